@@ -81,13 +81,20 @@ public:
     self_->send(parts_.applier, answer_queries{read.at, std::move(found.who), std::move(found.block)});
   }
 
-  void fail(const failed_read& read) {
-    auto found = take_read(read.ticket);
-    // The next leader can answer it as well.
-    if (keeps_ && read.why == refusal::no_leader && found.who.client)
-      keep({found.who.client, found.who.number, operation::query, std::move(found.block), found.who.deadline});
-    else
-      refuse_to(self_, found.who, read.why);
+  /// The next leader can answer them as well. They stay in front of what was kept since they were taken in.
+  void fail(const std::vector<failed_read>& reads) {
+    if (reads.empty())
+      return;
+    auto later = kept_.take_all();
+    for (const auto& read : reads) {
+      auto found = take_read(read.ticket);
+      if (keeps_ && read.why == refusal::no_leader && found.who.client)
+        keep({found.who.client, found.who.number, operation::query, std::move(found.block), found.who.deadline});
+      else
+        refuse_to(self_, found.who, read.why);
+    }
+    for (auto& lot : later)
+      kept_.push_back(std::move(lot));
   }
 
   /// Who awaits commands up to `index`, which are on their way to the applier.
@@ -252,6 +259,8 @@ private:
       return;
     }
     if (m.refused != 0) {
+      if (static_cast<refusal>(m.refused) == refusal::uncertain)
+        refuse_commands_before(m.number);
       self_->send(lot->client, submission_refused{lot->client_number, m.offset, static_cast<refusal>(m.refused)});
       forwarded_.erase(m.number);
       return;
@@ -376,12 +385,22 @@ private:
                && now() < lot.deadline && is_lost(lot);
          }))
       forwarded_.note_refused(number);
+    const auto uncertain = forwarded_.numbers_if(
+        [&](const auto& lot) { return lot.what == operation::command && !lot.is_refused && is_lost(lot); });
+    if (!uncertain.empty())
+      refuse_commands_before(uncertain.back());
     for (const auto& lot : forwarded_.take_if(
              [&](const auto& lot) { return is_lost(lot) && (!lot.is_refused || now() >= lot.deadline); }))
       self_->send(
           lot.client,
           submission_refused{lot.client_number, lot.answered, lot.is_refused ? refusal::no_leader : lot.when_lost()});
     keep_refused();
+  }
+
+  /// That batch may have been carried out. Earlier commands that were sent back must not be carried out behind it.
+  void refuse_commands_before(std::uint64_t number) {
+    for (const auto& overtaken : forwarded_.take_refused_before(number, operation::command))
+      self_->send(overtaken.client, submission_refused{overtaken.client_number, 0, refusal::no_leader});
   }
 
   void arm_forwards() {

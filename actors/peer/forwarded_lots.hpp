@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -93,16 +94,15 @@ public:
     return take_if([](const lot& each) { return each.is_refused; });
   }
 
-  /// A later lot was taken: these can be carried out no more.
-  [[nodiscard]] std::vector<lot> take_refused_before(std::uint64_t number) {
+  /// A later lot was taken, or may have been: these can be carried out no more.
+  [[nodiscard]] std::vector<lot> take_refused_before(std::uint64_t number, std::optional<operation> only = {}) {
     std::vector<lot> taken;
-    while (refused_ > 0) {
-      const auto first =
-          std::find_if(lots_.begin(), lots_.end(), [](const auto& each) { return each.second.is_refused; });
-      if (first->first >= number)
-        break;
-      taken.push_back(first->second);
-      erase(first->first);
+    for (auto next = lots_.begin(); refused_ > 0 && next != lots_.end() && next->first < number;) {
+      const auto& [its_number, each] = *next++;
+      if (each.is_refused && only.value_or(each.what) == each.what) {
+        taken.push_back(each);
+        erase(its_number);
+      }
     }
     return taken;
   }

@@ -214,8 +214,7 @@ private:
         this->send(replicator, *out.news);
     for (const auto& read : out.confirmed_reads)
       desk_.answer(read);
-    for (const auto& read : out.failed_reads)
-      desk_.fail(read);
+    desk_.fail(out.failed_reads);
     for (const auto& f : out.facts)
       logs().log(level_of(f.how), "peer={} group={} {}", parts_.self.value(), parts_.group.value(), f.what);
     if (out.install)

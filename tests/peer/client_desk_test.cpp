@@ -64,6 +64,10 @@ public:
     mind_.becomes_leader();
     settle();
   }
+  void begins_to_hand_over() {
+    peer_output out;
+    REQUIRE(mind_.mind().hand_over(nobody, now(), out).empty());
+  }
   void waits(duration span) {
     for (const auto until = now() + span; now() < until;) {
       mind_.wait(20ms);
@@ -123,8 +127,7 @@ private:
   void settle() {
     for (const auto& read : std::exchange(mind_.confirmed, {}))
       desk_.answer(read);
-    for (const auto& read : std::exchange(mind_.failed, {}))
-      desk_.fail(read);
+    desk_.fail(std::exchange(mind_.failed, {}));
     desk_.notice_leader();
     for (const auto& run : desk_.take_up_to(mind_.mind().entries().last_index())) {
       on_done(run.number);
@@ -183,6 +186,37 @@ SCENARIO("a query is not asked again once a later one was answered: its client w
   node.sees(link_sight::inward_closed, 2);
   CHECK(node.links[3].empty());
   CHECK(node.told.at(lost) == refusal::no_leader);
+}
+
+SCENARIO("a command that was sent back is not carried out behind a later one that may have been") {
+  desk_of_node_1 node;
+  node.hears_of_leader(2, 1);
+  const auto first = node.submits(operation::command);
+  const auto second = node.submits(operation::command);
+  node.is_answered(node.links[2][0], refusal::no_leader);
+  WHEN("the leader steps down") {
+    node.is_answered(node.links[2][1], refusal::uncertain);
+  }
+  WHEN("the leader dies") {
+    node.sees(link_sight::inward_closed, 2);
+  }
+  node.hears_of_leader(3, 2);
+  REQUIRE(node.links[3].empty());
+  CHECK(node.told.at(first) == refusal::no_leader);
+  CHECK(node.told.at(second) == refusal::uncertain);
+}
+
+SCENARIO("queries that a deposed leader had taken go to the next one before those that came during its handover") {
+  desk_of_node_1 node;
+  node.becomes_leader();
+  node.submits(operation::query);
+  node.submits(operation::query);
+  node.begins_to_hand_over();
+  node.submits(operation::query);
+  node.hears_of_leader(2, node.term() + 1);
+  REQUIRE(node.links[2].size() == 3);
+  for (std::uint64_t i = 0; i < 3; ++i)
+    CHECK(lot_in(node.links[2][i]) == i + 1);
 }
 
 SCENARIO("what a leader sends back waits for the next one as long as its client does") {
