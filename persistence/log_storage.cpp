@@ -300,10 +300,14 @@ std::optional<chore> log_storage::next_chore() {
   if (chore_running_ || failed_)
     return std::nullopt;
   auto next = retire_prefix();
-  if (!next && !removals_.empty()) {
-    next = std::move(removals_.front());
-    removals_.pop_front();
-  }
+  // Old snapshots go with the same chore: under load there are always segments to retire.
+  if (!removals_.empty())
+    next = [removals = std::exchange(removals_, {}), retire = std::move(next)] {
+      for (const auto& remove : removals)
+        remove();
+      if (retire)
+        (*retire)();
+    };
   if (!next && hint_->unsynced() >= hint_sync_every)
     next = hint_->plan_sync();
   if (!next)

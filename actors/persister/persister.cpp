@@ -38,6 +38,10 @@ public:
         is_starting_{has_log} {}
 
   typename Base::behavior_type make_behavior() override {
+    if (is_starting_) {
+      is_room_due_ = true;
+      this->delayed_send(this, start_takes, room_due{});
+    }
     return {
         [this](const recover_log& m) { return recover(m); },
         [this](const release_log& m) {
@@ -174,13 +178,7 @@ private:
 
   /// A chore may read or write hundreds of MiB. Behind a start that would delay the first votes, and the log's way back
   /// from the disk into the state machine, without which nobody is served. Many writes show that this is over.
-  [[nodiscard]] bool waits_for_start() {
-    if (!is_starting_ || epoch_ >= writes_of_start || store_->is_full())
-      return false;
-    if (!std::exchange(is_room_due_, true))
-      this->delayed_send(this, start_takes, room_due{});
-    return true;
-  }
+  [[nodiscard]] bool waits_for_start() const { return is_starting_ && epoch_ < writes_of_start && !store_->is_full(); }
 
   void finish_chore() {
     is_chore_running_ = false;

@@ -1,4 +1,5 @@
 // The beginning of the log goes when no group needs it any more, and whatever is missing otherwise is missed.
+#include "snapshots.hpp"
 #include "support.hpp"
 
 #include <doctest/doctest.h>
@@ -65,6 +66,21 @@ TEST_CASE("segments that no group needs leave the log, and one of them becomes t
   disk.crash_losing_all();
   log = std::make_unique<log_storage>(disk, "d/log", small_segments());
   CHECK(contents(*log, 0) == later);
+}
+
+TEST_CASE("old snapshots are removed although there are segments to retire at every chore") {
+  simulated_disk disk{1};
+  log_storage log{disk, "d/log", small_segments()};
+  submit(log, {voting(g0, 1)}, [] {});
+  std::uint64_t last = 0;
+  for (std::uint32_t round = 1; round <= 5; ++round) {
+    last = fill(disk, log, g0, last + 1, 3 * round);
+    save(log, 0, mark_at(last), "state");
+    submit(log, {beginning(g0, 1, last, last)}, [] {});
+    REQUIRE(run_chore(log));
+  }
+  CHECK(disk.list("d/log/snapshots").size() == 1);
+  CHECK(segments(disk).size() <= 2);
 }
 
 TEST_CASE("Z3: segments whose leave found no room to be synced go with the next ones, and on a full disk before") {
