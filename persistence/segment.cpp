@@ -21,29 +21,18 @@ constexpr std::size_t digits = 16;
 constexpr std::string_view retired = "retired-";
 constexpr std::string_view damaged = "damaged-";
 
-/// Zeros go out in writes of this many bytes.
+/// Zeros go out in writes of this many bytes. Each is synced, so that a group commit waits behind no more of them.
 constexpr std::size_t zeros_at_once = std::size_t{1} << 20;
-/// They are synced this often, so that a device's queue never holds all of them before a group commit.
-constexpr std::uint64_t sync_every_bytes = std::uint64_t{8} << 20;
 
 /// Writes zeros over the first `size_bytes`, and syncs them. False if there is no room.
 bool write_zeros(file& target, std::uint64_t size_bytes) {
   const std::string zeros(static_cast<std::size_t>(std::min<std::uint64_t>(size_bytes, zeros_at_once)), '\0');
-  std::uint64_t unsynced = 0;
-  for (std::uint64_t at = 0; at < size_bytes;) {
-    const auto step = std::min<std::uint64_t>(zeros.size(), size_bytes - at);
-    const auto part = std::string_view{zeros}.substr(0, static_cast<std::size_t>(step));
-    if (!if_room([&] { target.write_at(at, part); }))
-      return false;
-    at += step;
-    unsynced += step;
-    if (unsynced >= sync_every_bytes) {
-      if (!if_room([&] { target.sync_data(); }))
-        return false;
-      unsynced = 0;
+  return if_room([&] {
+    for (std::uint64_t at = 0; at < size_bytes; at += zeros.size()) {
+      target.write_at(at, std::string_view{zeros}.substr(0, static_cast<std::size_t>(size_bytes - at)));
+      target.sync_data();
     }
-  }
-  return if_room([&] { target.sync_data(); });
+  });
 }
 
 /// Makes a file with room for so many bytes, and lets `finish` do the rest. False, and nothing is left of it, if there
