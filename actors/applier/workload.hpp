@@ -12,6 +12,7 @@
 #include "troupe/state_machine.hpp"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -45,6 +46,8 @@ class entries_workload {
 public:
   entries_workload(std::vector<entry_batch> batches, std::vector<Who> waiting)
       : batches_{std::move(batches)}, waiting_{std::move(waiting)} {
+    if (!batches_.empty())
+      commands_.reserve(last().value() - batches_.front().first().value() + 1);
     std::size_t who = 0;
     for (const auto& batch : batches_) {
       bytes_ += batch.size_bytes();
@@ -81,6 +84,7 @@ public:
     portion.who = run.who;
     portion.offset = (run.who ? run.who->offset : 0) + static_cast<std::uint32_t>(next_ - run.begin);
     const auto given = std::min(run.end - next_, most_at_once);
+    portion.answers.ends.reserve(given);
     const auto applied = machine.apply(std::span{commands_}.subspan(next_, given), portion.answers);
     TROUPE_ASSERT(applied > 0 && applied <= given && applied == portion.answers.count(),
                   "a state machine answers each command it applies, once");
@@ -147,6 +151,8 @@ public:
     portion.offset = who_.offset + answered_;
     for (; !is_done() && !portion.answers.is_full() && portion.answers.count() < most_at_once; ++next_) {
       const auto before = portion.answers.count();
+      if (before % prefetched_queries == 0)
+        announce_next(machine);
       machine.query((*next_).content, portion.answers);
       TROUPE_ASSERT(portion.answers.count() == before + 1, "a state machine answers each query, once");
     }
@@ -162,6 +168,16 @@ public:
   }
 
 private:
+  static constexpr std::size_t prefetched_queries = 32;
+
+  void announce_next(const state_machine& machine) const {
+    std::array<std::string_view, prefetched_queries> contents;
+    std::size_t count = 0;
+    for (auto each = next_; each != entry_iterator{} && count < contents.size(); ++each)
+      contents[count++] = (*each).content;
+    machine.prefetch_queries(std::span{contents}.first(count));
+  }
+
   entry_block block_;
   Who who_;
   entry_iterator next_;

@@ -26,6 +26,8 @@ std::string words_of(const call_header& header) {
   return words;
 }
 
+} // namespace
+
 std::optional<call_header> header_of(std::string_view words) {
   if (words.size() < 2)
     return std::nullopt;
@@ -52,8 +54,6 @@ std::optional<call_header> header_of(std::string_view words) {
   return header;
 }
 
-} // namespace
-
 void append_call(std::string& out, const call_header& header, std::span<const std::string_view> arguments) {
   kv::append_argument(out, words_of(header));
   for (const auto each : arguments)
@@ -67,6 +67,7 @@ std::optional<read_call> call_of(std::string_view call) {
   if (!header)
     return std::nullopt;
   read_call found{*header, {}};
+  found.arguments.reserve(8); // Few commands have more.
   while (const auto each = parts.next())
     found.arguments.push_back(*each);
   if (!parts.ended() || found.arguments.empty())

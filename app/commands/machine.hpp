@@ -37,6 +37,9 @@ void append_call(std::string& out, const call_header& header, std::span<const st
 /// is to go through the log.
 inline constexpr std::string_view ask_through_log = "?log\r\n";
 
+/// The first argument that `append_call` wrote; nothing if it makes no sense.
+[[nodiscard]] std::optional<call_header> header_of(std::string_view words);
+
 /// What `append_call` wrote.
 struct read_call {
   call_header header;

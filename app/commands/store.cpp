@@ -2,6 +2,7 @@
 
 #include "app/commands/call.hpp"
 #include "app/commands/machine.hpp"
+#include "app/commands/prefetch.hpp"
 #include "app/commands/transaction.hpp"
 #include "app/kv/integer.hpp"
 #include "app/kv/reply.hpp"
@@ -64,6 +65,8 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
   all_.clock().notes_changes = notes_changes;
   all_.clock().has_changed_whole = false;
   while (applied < commands.size() && !answers.is_full()) {
+    if (applied % trie_prefetch::most_keys == 0)
+      prefetch(commands.subspan(applied));
     const auto& next = commands[applied++];
     all_.begin_entry(next.index.value(), next.leader_time / 1000);
     state_.waiting.begin_entry(all_);
@@ -87,6 +90,20 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
     backups_.drop_idle(all_.clock().now);
   tell_news(false);
   return applied;
+}
+
+void store::prefetch(std::span<const command> next) const {
+  trie_prefetch keys;
+  for (const auto& each : next.first(std::min(next.size(), trie_prefetch::most_keys)))
+    commands::add_likely_key(keys, all_, each.content);
+  keys.run();
+}
+
+void store::prefetch_queries(std::span<const std::string_view> contents) const {
+  trie_prefetch keys;
+  for (const auto each : contents)
+    commands::add_likely_key(keys, all_, each);
+  keys.run();
 }
 
 void store::note_changes(const std::optional<commands::author>& by) {

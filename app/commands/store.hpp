@@ -51,6 +51,7 @@ public:
 
   [[nodiscard]] std::size_t apply(std::span<const command> commands, answer_list& answers) override;
   void query(std::string_view content, answer_list& answers) override;
+  void prefetch_queries(std::span<const std::string_view> contents) const override;
 
   /// In constant time, and shares the entries with the picture; each part of the store is copied when it is next
   /// written to. Equal states make equal bytes, whatever their histories and wherever chunks end.
@@ -74,6 +75,7 @@ public:
   [[nodiscard]] std::size_t size() const { return values().size(); }
 
 private:
+  void prefetch(std::span<const command> next) const;
   void carry_out(std::string_view content, bool may_write, std::string& out);
   bool change(opcode code, command_reader& arguments, std::string& out);
   bool write(opcode code, command_reader& arguments, std::string& out);

@@ -81,7 +81,7 @@ kv::stream_id last_id_at(const call& c, std::size_t i) {
 
 void say(reply_writer& reply, kv::stream_id id) {
   char text[48];
-  auto* end = std::to_chars(text, text + sizeof text, id.ms).ptr;
+  auto* end = std::to_chars(text, text + sizeof text / 2, id.ms).ptr;
   *end++ = '-';
   end = std::to_chars(end, text + sizeof text, id.seq).ptr;
   reply.bulk({text, static_cast<std::size_t>(end - text)});

@@ -12,6 +12,16 @@
 
 namespace troupe::kv {
 
+/// Has the processor begin to load so many bytes. They need not all be there: a prefetch never faults.
+inline void prefetch_bytes(const void* from, std::size_t bytes) {
+  constexpr std::uintptr_t cache_line = 64;
+  const auto first = reinterpret_cast<std::uintptr_t>(from);
+  for (auto line = first / cache_line * cache_line; line < first + bytes; line += cache_line) {
+    __builtin_prefetch(reinterpret_cast<const void*>(line)); // NOLINT(performance-no-int-to-ptr)
+    asm volatile(""); // GCC drops loops and functions that only prefetch.
+  }
+}
+
 /// What a record begins with. Behind it lie the deadline, if it `has_deadline`, then of a string `string_part`, else
 /// the value itself, and at last the key and a string's bytes.
 struct record_block : counted {
@@ -41,6 +51,9 @@ public:
   [[nodiscard]] std::int64_t deadline() const { return block_->has_deadline ? deadline_place() : 0; }
   /// What it adds to the hash of the whole state, for its key's `key_hash`. See `entry_hash`.
   [[nodiscard]] std::uint64_t state_hash(std::uint64_t key_hash) const;
+
+  /// Has the processor begin to load the record: its head, its key and a short value.
+  void prefetch() const { prefetch_bytes(block_.get(), 192); }
 
   /// Of a string: whether a part of it was written to since it was set as a whole. Redis keeps such a one in another
   /// way, and OBJECT ENCODING tells it. No snapshot does, as in Redis.

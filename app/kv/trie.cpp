@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <limits>
+#include <span>
 
 namespace troupe::kv {
 
@@ -48,10 +49,24 @@ struct leaf_node : trie_node {
   explicit leaf_node(generation now) : trie_node{now, true} {}
   std::vector<leaf_slot> slots; // In order.
 
+  /// The first slot whose hash is not less. It searches without branches: no processor can predict hashes.
+  [[nodiscard]] std::size_t first_from(std::uint64_t hash) const {
+    std::size_t at = 0;
+    for (auto left = slots.size(); left > 0; left /= 2)
+      at += static_cast<std::size_t>(slots[at + left / 2].hash < hash) * (left - left / 2);
+    return at;
+  }
   [[nodiscard]] std::size_t place(std::uint64_t hash, std::string_view key) const {
+    const auto first = first_from(hash);
+    if (first == slots.size() || !slots[first].is_before(hash, key)) // Hardly ever do two keys have the same hash.
+      return first;
     const auto at = std::partition_point(slots.begin(), slots.end(),
                                          [&](const leaf_slot& each) { return each.is_before(hash, key); });
     return static_cast<std::size_t>(at - slots.begin());
+  }
+  void prefetch_records() const {
+    for (const auto& slot : slots)
+      slot.entry.prefetch();
   }
   /// Leaves are many: room is made for a few entries at a time, not for twice as many. But twice where a leaf may be of
   /// any size.
@@ -83,10 +98,12 @@ const inner_node& as_inner(const trie_node& node) {
 /// The node, to be written to in generation `now`: itself or, if a picture shows it, a copy in its place.
 trie_node& writable(std::shared_ptr<trie_node>& link, generation now) {
   if (link->made != now) {
-    if (link->is_leaf)
+    if (link->is_leaf) {
+      as_leaf(*link).prefetch_records(); // The copy counts one more owner in each.
       link = std::make_shared<leaf_node>(as_leaf(*link));
-    else
+    } else {
       link = std::make_shared<inner_node>(as_inner(*link));
+    }
     link->made = now;
   }
   return *link;
@@ -124,12 +141,6 @@ const leaf_slot* find_slot(const trie_node* node, std::uint64_t hash, std::strin
   if (!node)
     return nullptr;
   const auto& slots = as_leaf(*node).slots;
-  const auto first =
-      std::partition_point(slots.begin(), slots.end(), [&](const leaf_slot& each) { return each.hash < hash; });
-  if (first == slots.end() || first->hash != hash)
-    return nullptr;
-  if (first->entry.key() == key) // Hardly ever do two keys have the same hash.
-    return &*first;
   const auto at = as_leaf(*node).place(hash, key);
   return at < slots.size() && slots[at].is(hash, key) ? &slots[at] : nullptr;
 }
@@ -302,6 +313,33 @@ std::size_t count_nodes(const trie_node& root) {
   return count;
 }
 
+void trie_prefetch::add(const trie& in, std::string_view key) {
+  // A small trie is in the cache anyway, and hashing a long key twice costs more than the wait.
+  constexpr std::size_t least_entries = 1024;
+  constexpr std::size_t most_key_bytes = 256;
+  if (count_ < most_keys && in.size() >= least_entries && key.size() <= most_key_bytes)
+    lookups_[count_++] = {in.root_.get(), key_hash(key)};
+}
+
+void trie_prefetch::run() {
+  const auto all = std::span{lookups_}.first(std::exchange(count_, 0));
+  bool descends = true;
+  for (std::size_t depth = 0; std::exchange(descends, false); ++depth)
+    for (auto& [node, hash] : all)
+      if (node && !node->is_leaf) {
+        node = as_inner(*node).children[way(hash, depth)].get();
+        prefetch_bytes(node, sizeof(inner_node));
+        descends = true;
+      }
+  for (const auto& [node, hash] : all)
+    if (node)
+      prefetch_bytes(as_leaf(*node).slots.data(), as_leaf(*node).slots.size() * sizeof(leaf_slot));
+  for (const auto& [node, hash] : all)
+    if (node)
+      if (const auto at = as_leaf(*node).first_from(hash); at < as_leaf(*node).slots.size())
+        as_leaf(*node).slots[at].entry.prefetch();
+}
+
 trie_walk::trie_walk(const trie_node& root) : path_{{&root, 0}} {}
 
 const record* trie_walk::next() {
@@ -312,6 +350,8 @@ const record* trie_walk::next() {
       continue;
     }
     ++path_.back().second;
+    if (node->is_leaf && at == 0)
+      as_leaf(*node).prefetch_records();
     if (node->is_leaf)
       return &as_leaf(*node).slots[at].entry;
     if (const auto& child = as_inner(*node).children[at])

@@ -5,6 +5,7 @@
 #include "app/kv/hash.hpp"
 #include "app/kv/record.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -89,6 +90,8 @@ public:
   [[nodiscard]] trie_picture picture();
 
 private:
+  friend class trie_prefetch;
+
   void walk_from(std::uint64_t from, void* who, seen see) const;
 
   template <class Make, class How>
@@ -97,6 +100,25 @@ private:
   generation now_ = 0; // Before the root, which is made in it.
   std::shared_ptr<trie_node> root_;
   std::uint64_t state_hash_ = 0;
+};
+
+/// Brings the records of several keys into the processor's cache. One lookup waits for memory at each level of a large
+/// trie. These go down together, a level at a time, so that their waits overlap. Changes nothing.
+class trie_prefetch {
+public:
+  static constexpr std::size_t most_keys = 32;
+
+  /// Keys beyond `most_keys` are ignored. `in` must not change before `run`.
+  void add(const trie& in, std::string_view key);
+  void run();
+
+private:
+  struct lookup {
+    const trie_node* node; ///< Null: the key is not there.
+    std::uint64_t hash;
+  };
+  std::array<lookup, most_keys> lookups_;
+  std::size_t count_ = 0;
 };
 
 /// Walks a picture in the trie's order.

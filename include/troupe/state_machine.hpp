@@ -108,6 +108,10 @@ public:
   /// A checksum of the state, equal for equal states, however they came about; must be quick. Replicas compare theirs
   /// at agreed places of the log, and one that differs ends. Nothing: this state machine has none.
   [[nodiscard]] virtual std::optional<std::uint64_t> state_hash() const { return std::nullopt; }
+
+  /// A hint: `query` will probably be called with these next. A large state can have the processor load what they need
+  /// all at once. Must change nothing; the views are valid during the call only.
+  virtual void prefetch_queries(std::span<const std::string_view> /*contents*/) const {}
 };
 
 } // namespace troupe

@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include <malloc.h>
+
 #include <memory>
 #include <random>
 #include <string>
@@ -79,3 +81,28 @@ TEST_CASE("Pictures and snapshots change nothing of what follows") {
 }
 
 } // namespace troupe::testing
+
+TEST_CASE("A snapshot of a hash and a list of a million items copies neither, nor do the writes behind it") {
+  using namespace troupe;
+  kv::store store;
+  const auto call = [&](const std::vector<std::string_view>& words) {
+    auto content = testing::encoded(kv::opcode::call, {});
+    commands::append_call(content, {}, words);
+    return testing::carry_out(store, content);
+  };
+  const auto allocated = [] { return ::mallinfo2().uordblks + ::mallinfo2().hblkhd; };
+  for (int i = 0; i < 1'000'000; ++i) {
+    const auto item = std::to_string(i);
+    call({"HSET", "hash", item, item});
+    call({"RPUSH", "list", item});
+  }
+  const auto hash_before = store.state_hash();
+  const auto bytes_before = allocated();
+  const auto snapshot = store.save();
+  CHECK_EQ(call({"HSET", "hash", "500000", "new"}), ":0\r\n");
+  CHECK_EQ(call({"LSET", "list", "500000", "new"}), "+OK\r\n");
+  CHECK_LT(allocated(), bytes_before + (std::size_t{256} << 10));
+  store.load(*snapshot);
+  CHECK(store.state_hash() == hash_before);
+  CHECK_EQ(call({"LINDEX", "list", "500000"}), "$6\r\n500000\r\n");
+}
