@@ -86,7 +86,7 @@ void command_watch::answered(const mark& of, std::string_view reply, const sessi
 
 void command_watch::all_answered() {
   if (texts_.capacity() > kept_text_bytes)
-    texts_ = {};
+    std::string{}.swap(texts_); // Assigning an empty string would keep the room.
   texts_.clear();
   texts_begin_ = 0;
 }

@@ -316,7 +316,7 @@ void conversation::fill(std::uint64_t sequence, std::string_view reply, output& 
 /// A large reply's room is not kept for the next one: thousands of clients may each read one.
 void conversation::release_scratch() {
   if (scratch_.capacity() > most_scratch_bytes)
-    scratch_ = {};
+    std::string{}.swap(scratch_); // Assigning an empty string would keep the room.
 }
 
 bool conversation::may_ask_for(std::size_t values) const {

@@ -58,7 +58,7 @@ void conversation::note_mark(std::span<const std::string_view> arguments) {
 void conversation::note_transaction_for_cache(bool was_begun, std::uint64_t sequence) {
   session_.caching->unmark();
   if (was_begun)
-    session_.caching->hear({.own = sequence}, first_sequence_);
+    session_.caching->hear({.keys = {}, .own = sequence}, first_sequence_);
 }
 
 void conversation::hear_invalidation(const invalidation& what, output& out) {

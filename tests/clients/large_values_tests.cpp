@@ -1,6 +1,8 @@
 // Values as large as a node takes by default.
 #include "tests/clients/clients.hpp"
 
+#include <deque>
+
 using namespace troupe;
 
 TEST_CASE("values of 32 MiB are written and read through leader and follower, and the leader stays") {
@@ -21,4 +23,23 @@ TEST_CASE("values of 32 MiB are written and read through leader and follower, an
   REQUIRE(after);
   CHECK_EQ(after->id.value(), before->id.value());
   CHECK_EQ(after->term.value(), before->term.value());
+}
+
+TEST_CASE("RESP3 connections that have each read a large value do not keep room for it") {
+  auto one = served_cluster{{}, 1};
+  constexpr std::size_t value_bytes = std::size_t{2} << 20;
+  REQUIRE(one.call(one.leader, {"SET", "large", std::string(value_bytes, 'x')}).is_ok());
+  const auto resident_bytes = [&] {
+    const auto info = one.call(one.leader, {"INFO", "memory"}).text;
+    const std::string field = "used_memory_rss:";
+    return std::stoull(info.substr(info.find(field) + field.size()));
+  };
+  const auto before = resident_bytes();
+  std::deque<raw_connection> idle;
+  for (int i = 0; i < 60; ++i) {
+    auto& client = idle.emplace_back(one.port(one.leader));
+    client.say("CLIENT REPLY SKIP\r\nHELLO 3\r\nGET large\r\n");
+    REQUIRE(client.hear(value_bytes + 12).ends_with("x\r\n"));
+  }
+  CHECK_LT(resident_bytes(), before + 20 * value_bytes);
 }
