@@ -11,16 +11,25 @@
 
 namespace troupe {
 
-/// News from the leader. Carries the lease (law 5): beyond `lease_until` the replicator says nothing, not even a
+/// Whether the quorum was complete before a follower's last answer came. A quick network and a quick disk may be two
+/// different followers', so writes and reads are judged apart.
+struct spare_for {
+  bool writes = false;
+  bool reads = false;
+};
+
+/// News from the leader. Carries the lease: beyond `lease_until` the replicator says nothing, not even a
 /// heartbeat, until it is renewed.
 struct leader_news {
   instant lease_until;
   log_index commit;
   log_index last;
-  /// The newest read round; if it is news, it goes out at once.
+  /// The newest read round; if it is news, it goes out without waiting for a heartbeat.
   std::uint64_t read_round = 0;
   /// Freshly appended entries, consecutive; may be empty.
   std::vector<entry_batch> appended;
+  /// Of the follower that this copy is for.
+  spare_for spare = {};
 };
 
 /// Entries a replicator asked for.

@@ -26,7 +26,7 @@ peer_options stage_knobs::options_of(peer_id node) const {
   const auto percent = at < clock_percent.size() ? clock_percent[at] : 100;
   auto& times = options.times;
   for (auto* span : {&times.heartbeat, &times.election_timeout_min, &times.election_timeout_max, &times.commit_notice,
-                     &options.client_deadline})
+                     &times.spare_interval, &options.client_deadline})
     *span = scaled(*span, percent);
   return options;
 }
@@ -45,6 +45,7 @@ stage_knobs draw_knobs(dice& chance, std::uint64_t nodes) {
     times.election_timeout_min = times.heartbeat * draw(chance, 3, 8);
     times.election_timeout_max = times.election_timeout_min * draw(chance, 2, 3);
     times.commit_notice = milliseconds{draw(chance, 0, 20)};
+    times.spare_interval = 2 * times.commit_notice; // Long enough for a few clients to fill a batch.
   }
   knobs.peers.client_deadline = milliseconds{draw(chance, 1000, 5000)};
   auto& limits = knobs.peers.limits;

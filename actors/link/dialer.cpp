@@ -60,10 +60,12 @@ public:
 private:
   behavior_type make_behavior() override {
     return {
-        [this](const request_vote& m) { pass_on(m); },
-        [this](const vote_reply& m) { pass_on(m); },
+        // The frequent messages come first: CAF tries the handlers in this order.
+        [this](link_flush_due) { flush_burst(); },
         [this](const append_entries& m) { pass_on(m); },
         [this](const append_reply& m) { pass_on(m); },
+        [this](const request_vote& m) { pass_on(m); },
+        [this](const vote_reply& m) { pass_on(m); },
         [this](const install_snapshot& m) { pass_on(m); },
         [this](const snapshot_reply& m) { pass_on(m); },
         [this](const timeout_now& m) { pass_on(m); },
@@ -74,7 +76,6 @@ private:
         [this](const seen_at_door& m) { remote_lives(m.boot); },
         [this](const vouched& m) { hear_voucher(m); },
         [this](const addresses_resolved& m) { hear_resolver(m); },
-        [this](link_flush_due) { flush_burst(); },
         [this](link_due m) { timer_fired(m.epoch); },
         [this](stop_link) { stop(); },
     };

@@ -126,6 +126,8 @@ public:
   [[nodiscard]] std::uint32_t renew_incarnation(peer_id follower);
   /// What that follower has lost, as far as it said to this leadership.
   [[nodiscard]] repair repair_of(peer_id follower) const;
+  /// `peer_output::news` as that follower's replicator is to hear it.
+  [[nodiscard]] leader_news news_for(peer_id follower, leader_news news) const;
   /// Gives every replicator the leader's news and lease again.
   void renew_lease(instant now, peer_output& out);
 

@@ -176,6 +176,11 @@ repair consensus::repair_of(peer_id follower) const {
   return std::get<leader_role>(role_).members.at(follower).repair;
 }
 
+leader_news consensus::news_for(peer_id follower, leader_news news) const {
+  news.spare = std::get<leader_role>(role_).members.at(follower).spare;
+  return news;
+}
+
 std::uint32_t consensus::renew_incarnation(peer_id follower) {
   return ++std::get<leader_role>(role_).members.at(follower).incarnation;
 }
@@ -190,11 +195,17 @@ void consensus::handle(const follower_heard& report, instant now, peer_output& o
     ++counters_.stale_replies_dropped;
     return;
   }
-  auto& known = std::get<leader_role>(role_).members.at(report.follower);
+  auto& leading = std::get<leader_role>(role_);
+  auto& known = leading.members.at(report.follower);
   TROUPE_ASSERT(report.match <= log_.last_index(), "a follower proves only what it was sent",
                 "peer " + std::to_string(report.follower.value()) + " is said to have entry "
                     + std::to_string(report.match.value()) + ", and the log ends at "
                     + std::to_string(log_.last_index().value()));
+  // Those who made up the newest quorum stay needed until a newer one forms: so a quorum is always served at once.
+  if (report.match > known.match)
+    known.spare.writes = report.match <= commit_;
+  if (report.read_round > known.read_round)
+    known.spare.reads = report.read_round <= leading.acknowledged_round;
   known.match = std::max(known.match, report.match);
   known.sent_at = std::max(known.sent_at, report.sent_at);
   known.read_round = std::max(known.read_round, report.read_round);
@@ -232,6 +243,7 @@ void consensus::confirm_reads(peer_output& out) {
   auto& leading = std::get<leader_role>(role_);
   const auto acknowledged = quorum_value(
       members_, [&](peer_id id) { return id == self_ ? leading.reads.round() : leading.members.at(id).read_round; });
+  leading.acknowledged_round = acknowledged;
   for (auto& read : leading.reads.confirm(TROUPE_MUTANT(Q1) ? leading.reads.round() : acknowledged, own_term_commit()))
     out.confirmed_reads.push_back(read);
 }

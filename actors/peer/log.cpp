@@ -108,7 +108,10 @@ bool raft_log::in_window(log_index index) const {
 }
 
 std::deque<entry_batch>::const_iterator raft_log::batch_of(log_index index) const {
-  return std::partition_point(window_.begin(), window_.end(),
+  // Nearly always it is one of the newest, and a search through all would miss the cache at each step.
+  constexpr std::ptrdiff_t newest = 16;
+  const bool is_new = std::ssize(window_) > newest && (window_.end() - newest)->first() <= index;
+  return std::partition_point(is_new ? window_.end() - newest : window_.begin(), window_.end(),
                               [index](const entry_batch& batch) { return batch.last() < index; });
 }
 

@@ -25,6 +25,8 @@ std::string misfit(const peer_options& options) {
     return must_be("times.heartbeat", times.heartbeat, "more than", "nothing", none);
   if (times.commit_notice < none)
     return must_be("times.commit_notice", times.commit_notice, "at least", "nothing", none);
+  if (times.spare_interval < none)
+    return must_be("times.spare_interval", times.spare_interval, "at least", "nothing", none);
   if (times.election_timeout_min <= 2 * times.heartbeat)
     return must_be("times.election_timeout_min", times.election_timeout_min, "more than", "2 x times.heartbeat",
                    2 * times.heartbeat);

@@ -45,16 +45,25 @@ public:
 
   typename Base::behavior_type make_behavior() override {
     return {
-        // From other peers.
-        [this](const request_vote& m) { hear(m); },
-        [this](const vote_reply& m) { hear(m); },
+        // The messages of every write and read come first: CAF tries the handlers in this order.
         [this](const append_entries& m) { hear(m); },
+        [this](const persisted& m) { step(m); },
+        [this](submit& m) { accept(m); },
+        [this](const flush_due&) {
+          is_flush_armed_ = false;
+          act([&](peer_output& out) { mind_.flush(now(), out); });
+        },
         [this](append_reply& m) {
           if (is_sign_of_life(m))
             note_contact(m.about.from);
           else
             route(m);
         },
+        [this](const follower_heard& m) { step(m); },
+        [this](const applied& m) { note_applied(m); },
+        // From other peers.
+        [this](const request_vote& m) { hear(m); },
+        [this](const vote_reply& m) { hear(m); },
         [this](const install_snapshot& m) { hear(m); },
         [this](snapshot_reply& m) {
           snapshots_.hear(m);
@@ -73,7 +82,6 @@ public:
         },
         // From its owner and from clients.
         [this](const begin& m) { begin_to_play(m); },
-        [this](submit& m) { accept(m); },
         [this](const start& m) {
           const auto reply = desk_.begin_agreement(m);
           arm_flush();
@@ -84,27 +92,20 @@ public:
         [this](const stop_peer&) { stop(); },
         [this](const lost_request& m) { route_lost(m); },
         // From its own actors.
-        [this](const persisted& m) { step(m); },
         [this](const disk_room& m) { step(m); },
         [this](const log_read& m) { supply_.take(m, hands_over()); },
-        [this](const applied& m) { note_applied(m); },
         [this](const picture_taken& m) { snapshots_.take(m); },
         [this](const snapshot_written& m) { snapshots_.take(m); },
         [this](const snapshot_checked& m) { snapshots_.take(m); },
         [this](const piece_read& m) { snapshots_.take(m, hands_over()); },
         [this](const piece_stored& m) { step(m); },
         [this](const reception_failed& m) { step(m); },
-        [this](const follower_heard& m) { step(m); },
         [this](const fetch_entries& m) { supply_.fetch(m, hands_over()); },
         [this](const fetch_piece& m) { snapshots_.fetch(m); },
         [this](const deadline_due& m) { deadline(m); },
         [this](const forwards_due&) {
           desk_.expire_forwards();
           arm_flush();
-        },
-        [this](const flush_due&) {
-          is_flush_armed_ = false;
-          act([&](peer_output& out) { mind_.flush(now(), out); });
         },
         [this](const founding_news& m) { waits_for_ = m.waits_for; },
         [this](const link_sighting& m) {
@@ -211,7 +212,7 @@ private:
       renew_replicator(*out.renew);
     if (out.news)
       for (const auto& [id, replicator] : replicators_)
-        this->send(replicator, *out.news);
+        this->send(replicator, mind_.news_for(id, *out.news));
     for (const auto& read : out.confirmed_reads)
       desk_.answer(read);
     desk_.fail(out.failed_reads);

@@ -4,6 +4,7 @@
 
 #include "actors/peer/ballot.hpp"
 #include "actors/peer/read_index.hpp"
+#include "messages/replication.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -51,6 +52,7 @@ struct member_progress {
   bool has_say = true;
   /// Its disk takes no commands.
   bool is_disk_full = false;
+  spare_for spare = {};
 };
 
 /// A leader's way out of its office (thesis 3.10): it takes nothing new, finishes what it took, and asks a follower that
@@ -68,6 +70,8 @@ struct leader_role {
   /// The last index before this term: an entry behind it is of the leader's own term.
   log_index before_term;
   read_index reads;
+  /// The newest read round that a quorum has echoed.
+  std::uint64_t acknowledged_round = 0;
   /// Of the last entry stamped, and when that was.
   std::int64_t log_time = 0;
   instant stamped_at;

@@ -37,11 +37,9 @@ void progress::handle(const leader_news& news, instant now, progress_output& out
   commit_ = std::max(commit_, news.commit);
   last_ = std::max(last_, news.last);
   read_round_ = std::max(read_round_, news.read_round);
+  spare_ = news.spare;
   take_in(news.appended);
   send_what_may_go(now, out);
-  // A read waits for a round trip: it does not wait for the next heartbeat as well.
-  if (read_round_ > round_told_ && may_speak(now))
-    send_heartbeat(now, out);
   settle_notice(now);
 }
 
@@ -243,12 +241,33 @@ std::vector<entry_batch> progress::copy_request(std::size_t max_bytes) {
 }
 
 void progress::send_what_may_go(instant now, progress_output& out) {
+  batch_due_.reset();
+  send_entries(now, out);
+  // A read waits for a round trip: it does not wait for the next heartbeat as well.
+  if (read_round_ > round_told_ && may_speak(now) && !(spare_.reads && gathers(last_told_at_, now)))
+    send_heartbeat(now, out);
+}
+
+/// Whether it is too soon behind `since` for a spare follower's next request. If so, that request is due later.
+bool progress::gathers(instant since, instant now) {
+  const auto due = since + std::min(options_.times.spare_interval, options_.times.heartbeat / 2);
+  if (now >= due)
+    return false;
+  batch_due_ = std::min(due, batch_due_.value_or(due));
+  return true;
+}
+
+void progress::send_entries(instant now, progress_output& out) {
   if (transfer_)
     return advance_transfer(now, out);
   fetch_if_needed(out);
   if (!may_speak(now) || is_held_back_ || losses_ > most_losses)
     return;
   if (streaming_) {
+    // Who catches up, or has much coming, gains nothing by waiting.
+    const bool has_little = !outbox_.empty() && outbox_end() > last_ && outbox_bytes_ < quick_bytes;
+    if (spare_.writes && has_little && gathers(entries_sent_at_, now))
+      return;
     while (!outbox_.empty() && window_is_open())
       send(take_request(options_.limits.request_bytes), *previous_, now, out);
     fetch_if_needed(out);
@@ -275,6 +294,7 @@ void progress::send(std::vector<entry_batch> batches, log_position previous, ins
   if (streaming_ && sent.entries > 0) {
     next_ = sent.last.index.next();
     previous_ = sent.last;
+    entries_sent_at_ = now;
   }
   in_flight_bytes_ += sent.bytes;
   in_flight_entries_ += sent.entries;

@@ -54,6 +54,9 @@ public:
   /// When the follower is to be told of the commit index, if nothing else will.
   [[nodiscard]] std::optional<instant> notice_due() const { return notice_due_; }
 
+  /// When the entries or the read round go out that gather for a spare follower; nothing if none do.
+  [[nodiscard]] std::optional<instant> batch_due() const { return batch_due_; }
+
   [[nodiscard]] log_index match() const { return match_; }
   [[nodiscard]] log_index next() const { return next_; }
   [[nodiscard]] bool is_streaming() const { return streaming_; }
@@ -77,6 +80,8 @@ private:
 
   void take_in(const std::vector<entry_batch>& batches);
   void send_what_may_go(instant now, progress_output& out);
+  void send_entries(instant now, progress_output& out);
+  [[nodiscard]] bool gathers(instant since, instant now);
   [[nodiscard]] bool window_is_open() const;
   [[nodiscard]] std::vector<entry_batch> take_request(std::size_t max_bytes);
   [[nodiscard]] std::vector<entry_batch> copy_request(std::size_t max_bytes);
@@ -142,6 +147,9 @@ private:
   instant last_told_at_{};
   instant try_again_at_{}; ///< What was put off; not the next heartbeat: reads send some between.
   std::optional<instant> notice_due_;
+  spare_for spare_;
+  instant entries_sent_at_{};
+  std::optional<instant> batch_due_;
   std::uint64_t stale_replies_ = 0;
   std::uint64_t refusals_ = 0;
 };

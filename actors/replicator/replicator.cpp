@@ -17,8 +17,8 @@ public:
   typename Base::behavior_type make_behavior() override {
     return {
         [this](const leader_news& m) { step(m); },
-        [this](const entries_fetched& m) { step(m); },
         [this](const append_reply& m) { step(m); },
+        [this](const entries_fetched& m) { step(m); },
         [this](const snapshot_reply& m) { step(m); },
         [this](const lost_request& m) { step(m); },
         [this](const piece_fetched& m) { step(m); },
@@ -27,7 +27,7 @@ public:
           let_time_pass();
         },
         [this](const notice_due&) {
-          is_notice_armed_ = false;
+          armed_for_.pop_back();
           let_time_pass();
         },
     };
@@ -77,10 +77,11 @@ private:
       is_beat_armed_ = true;
       this->delayed_send(this, std::max(mind_.next_beat() - now(), duration::zero()), beat_due{});
     }
-    if (const auto due = mind_.notice_due(); due && !is_notice_armed_) {
-      is_notice_armed_ = true;
-      this->delayed_send(this, std::max(*due - now(), duration::zero()), notice_due{});
-    }
+    for (const auto& due : {mind_.batch_due(), mind_.notice_due()})
+      if (due && (armed_for_.empty() || *due < armed_for_.back())) {
+        armed_for_.push_back(*due);
+        this->delayed_send(this, std::max(*due - now(), duration::zero()), notice_due{});
+      }
   }
 
   [[nodiscard]] instant now() { return this->clock().now(); }
@@ -89,7 +90,7 @@ private:
   peer_actor leader_;
   raft_actor follower_;
   bool is_beat_armed_ = false;
-  bool is_notice_armed_ = false;
+  std::vector<instant> armed_for_; ///< Each `notice_due` that is under way, the soonest last.
 };
 
 } // namespace

@@ -1,5 +1,5 @@
 /// \file
-/// How a peer is timed and bounded. Every bound of law 6 is here, with its unit.
+/// How a peer is timed and bounded. Every bound is here, with its unit.
 #pragma once
 
 #include "troupe/types.hpp"
@@ -19,6 +19,10 @@ struct timing {
   duration election_timeout_max = std::chrono::milliseconds{1000};
   /// A commit index no other message carries is told to a follower after this long at the latest.
   duration commit_notice = std::chrono::milliseconds{10};
+  /// A follower whose last answer the quorum did not need gets requests at most this often, in larger batches. When a
+  /// needed follower stalls, clients wait up to so much longer, once. Zero: every follower gets everything at once.
+  /// Half of `heartbeat` counts at most.
+  duration spare_interval = std::chrono::milliseconds{4};
 };
 
 /// Bounds of one peer. What exceeds one is refused at once, with an error of its own.
@@ -51,7 +55,7 @@ struct bounds {
 /// What is kept of an operation besides its encoding, at most.
 inline constexpr std::size_t operation_cost_bytes = 128;
 
-/// Bounds of what gathers between clients and their peer, in a gateway or a port (law 6).
+/// Bounds of what gathers between clients and their peer, in a gateway or a port.
 struct gather_limits {
   /// A lot is closed when it holds this much; a single larger operation is a lot by itself.
   std::size_t lot_bytes = std::size_t{4} << 20;

@@ -19,7 +19,7 @@ public:
     if (!appended.empty())
       last_ = appended.back().last();
     commit_ = std::max(commit_, log_index{commit});
-    mind_.handle(leader_news{now_ + 500ms, commit_, last_, round, std::move(appended)}, now_, out_);
+    mind_.handle(leader_news{now_ + 500ms, commit_, last_, round, std::move(appended), spare}, now_, out_);
   }
 
   void answers(const append_entries& to, bool success, std::uint64_t match, log_position conflict = {},
@@ -63,6 +63,8 @@ public:
     answers(probe, true, probe.previous.index.value());
     REQUIRE(mind_.is_streaming());
   }
+
+  spare_for spare; ///< What the leader's news say.
 
 private:
   progress mind_;
@@ -364,4 +366,61 @@ TEST_CASE("R6 requests are cut to their bounds without skipping an entry") {
     }
   }
   CHECK(expected == log_index{18});
+}
+
+SCENARIO("a spare follower gets its entries in batches") {
+  lone_replicator r{at(4, 10)};
+  r.agrees();
+  r.spare.writes = true;
+  r.leads(10, {batch(5, 11, {"a"})});
+  CHECK(r.sends_one().batches.size() == 1); // The first after a pause goes at once.
+  r.leads(10, {batch(5, 12, {"b"})});
+  r.wait(3ms);
+  r.leads(10, {batch(5, 13, {"c"})});
+  REQUIRE(r.sent().empty());
+  REQUIRE(r.mind().batch_due());
+  WHEN("the interval is over") {
+    r.wait(1ms);
+    CHECK(r.sends_one().batches.size() == 2);
+  }
+  WHEN("the quorum needs it again") {
+    r.spare.writes = false;
+    r.leads();
+    CHECK(r.sends_one().batches.size() == 2);
+  }
+  WHEN("much has gathered") {
+    r.leads(10, {batch(5, 14, {std::string(300'000, 'd')})});
+    CHECK(r.sends_one().batches.size() == 3);
+  }
+  WHEN("the lease runs out meanwhile") {
+    r.wait(600ms);
+    CHECK(r.sent().empty());
+  }
+  CHECK_FALSE(r.mind().batch_due());
+}
+
+TEST_CASE("a follower that is spare for reads hears only the newest round, and gets entries at once") {
+  lone_replicator r{at(4, 10)};
+  r.agrees();
+  r.spare.reads = true;
+  r.leads(0, {}, 1);
+  r.leads(0, {}, 2);
+  CHECK(r.sent().empty());
+  CHECK(r.mind().batch_due());
+  r.wait(4ms);
+  CHECK(r.sends_one().read_round == 2);
+  r.leads(0, {batch(5, 11, {"a"})}, 3);
+  CHECK(r.sends_one().read_round == 3);
+}
+
+TEST_CASE("without a spare interval every follower gets everything at once") {
+  peer_options options;
+  options.times.spare_interval = 0ms;
+  lone_replicator r{at(4, 10), options};
+  r.agrees();
+  r.spare = {true, true};
+  r.leads(0, {batch(5, 11, {"a"})});
+  r.leads(0, {batch(5, 12, {"b"})});
+  r.leads(0, {}, 1);
+  CHECK(r.sent().size() == 3);
 }
