@@ -6,6 +6,7 @@ set_source_files_properties(
   options/values_test.cpp stories/scenarios.cpp clients/hostile_requests_tests.cpp links/refused_forwards_test.cpp links/silence_test.cpp
   links/strangers_test.cpp minds/disputed_test.cpp minds/story_test.cpp minds/workload_test.cpp
   stories/client_slow_parts.cpp stories/overload_in_flight.cpp stories/slow_parts.cpp stories/stage_ledger.cpp
+  app/prefetch_tests.cpp clients/event_loop_tests.cpp minds/spare_followers_test.cpp
   stories/swarm.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The start of every test program, and what nearly every test includes, parsed once.
@@ -70,8 +71,9 @@ if(TARGET troupe_app_minds)
   troupe_tests(options LINK troupe_app_minds)
   troupe_tests(redis LINK troupe_app_minds)
   target_compile_definitions(redis_tests PRIVATE TROUPE_REDIS_COMMANDS="${CMAKE_CURRENT_SOURCE_DIR}/redis")
-  # The others share names with it.
-  set_source_files_properties(redis/backup_files_tests.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  # The others share names with these.
+  set_source_files_properties(redis/backup_files_tests.cpp redis/server_replies_tests.cpp redis/three_nodes.cpp
+                              PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   # The checkers' idea of the store is held against the store; and a new cluster is made while the power fails.
   target_sources(app_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/register_model.cpp
                                    ${PROJECT_SOURCE_DIR}/stage/simulated_disk.cpp)
@@ -86,7 +88,7 @@ endif()
 troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer CAF LINK troupe_actors)
-troupe_tests(embedding CAF LINK troupe_actors)
+troupe_tests(embedding CAF LINK troupe_actors CAF::io)
 # By hand, too: ninja -C build/dev idle_peers && build/dev/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)
@@ -124,6 +126,8 @@ if(TARGET troupe)
       add_dependencies(${name}_tests troupe)
     endif()
   endforeach()
+  target_compile_definitions(redis_tests PRIVATE TROUPE_PROGRAM="$<TARGET_FILE:troupe>")
+  add_dependencies(redis_tests troupe)
   # A disk that stalls or fails, for tests/process: LD_PRELOAD puts it before the node's C library.
   add_library(disk_shim MODULE process/disk_shim.cpp)
   target_include_directories(disk_shim PRIVATE ${PROJECT_SOURCE_DIR})

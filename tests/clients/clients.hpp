@@ -7,6 +7,7 @@
 #include <doctest/doctest.h>
 
 #include <arpa/inet.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -139,6 +140,13 @@ public:
         heard.append(piece, static_cast<std::size_t>(n));
     }
     return heard;
+  }
+
+  /// Gives the socket to the caller. It sends small writes at once from now on.
+  [[nodiscard]] int release() {
+    const int yes = 1;
+    ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+    return std::exchange(socket_, -1);
   }
 
   /// Says no more, and goes on listening.

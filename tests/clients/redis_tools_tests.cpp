@@ -70,3 +70,14 @@ TEST_CASE("redis-benchmark runs against leader and follower, without and with pi
       CHECK_EQ(three.call(at, {"GET", "counter:__rand_int__"}).text, std::to_string(counted));
     }
 }
+
+TEST_CASE("redis-benchmark's default run goes through at a follower whose leader was just killed") {
+  auto three = served_cluster{};
+  three.cluster.kill_hard(three.leader); // Any later, a write could end as UNCERTAIN, and the tool stops at any error.
+  REQUIRE(three.call(three.follower, {"GET", "nothing"}).what == resp_reply::kind::null);
+  const auto run = shell(three, "redis-benchmark --csv -n 1000 -p " + std::to_string(three.port(three.follower)));
+  CHECK_MESSAGE(run.code == 0, run.text);
+  for (const auto* row : {"PING_INLINE", "ZPOPMIN", "LRANGE_600", "MSET"})
+    CHECK_MESSAGE(run.text.find(row) != std::string::npos, run.text);
+  CHECK_EQ(three.call(three.follower, {"GET", "counter:__rand_int__"}).text, "1000");
+}

@@ -48,6 +48,16 @@ read_back() {
   expect $'OK\nQUEUED\nQUEUED\nOK\n6' <<< $'multi\nset greeting again!\nstrlen greeting\nexec'
 }
 
+# At a terminal, redis-cli first asks for the commands' documentation, and its prompt follows SELECT and MULTI.
+type_at_prompt() {
+  local screen wanted
+  screen=$(printf '%s\n' 'select 2' multi 'strlen greeting' exec 'help hset' quit |
+    TERM=dumb REDISCLI_HISTFILE=/dev/null script --quiet --return --command "${cli[*]}" /dev/null)
+  for wanted in '[2](TX)> QUEUED' '1) (integer) 0' HSET; do
+    [[ $screen == *"$wanted"* ]] || fail 'redis-cli at a terminal' "$wanted" "$screen"
+  done
+}
+
 look_for_large_keys() {
   expect_line 'Sampled 6 keys in the keyspace!' --bigkeys
   expect_line 'Biggest +list found .*queue.* has 3 items' --bigkeys
@@ -101,6 +111,7 @@ if [ "${2:-}" = through-failures ]; then
 else
   fill
   read_back
+  type_at_prompt
   look_for_large_keys
   measure
   load_and_scan "$1"

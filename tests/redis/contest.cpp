@@ -26,6 +26,20 @@ bool is_special(const std::vector<std::string>& command) {
       || name.starts_with("sort") || name.starts_with("geo") || is_by_member(command);
 }
 
+/// Has a well-formed XADD name the id that it would leave to the clock.
+void pin_id(std::vector<std::string>& xadd, const std::string& id) {
+  std::size_t at = 2;
+  for (;; ++at) {
+    const auto option = name_of({xadd.at(at)});
+    if (option == "maxlen" || option == "minid" || option == "limit")
+      at += xadd.at(at + 1) == "~" || xadd.at(at + 1) == "=" ? 2 : 1;
+    else if (option != "nomkstream")
+      break;
+  }
+  if (xadd[at] == "*")
+    xadd[at] = id;
+}
+
 /// What tells all about a value of a type.
 std::vector<std::vector<std::string>> readers_of(const std::string& type, const std::string& key) {
   std::vector<std::vector<std::string>> all{{"PEXPIRETIME", key}, {"OBJECT", "ENCODING", key}};
@@ -48,14 +62,16 @@ std::vector<std::vector<std::string>> readers_of(const std::string& type, const 
 
 } // namespace
 
-contest::contest() {
+contest::contest() : contest{[](bool resp3) { return std::make_unique<state_machine>(resp3); }} {}
+
+contest::contest(contestant_maker make) : make_{std::move(make)} {
   static_cast<void>(redis_.ask({"CONFIG", "SET", "rdbcompression", "no"})); // DUMP does not compress here.
 }
 
 std::optional<difference> contest::play(const std::vector<step>& steps, bool resp3) {
   static_cast<void>(redis_.ask({"HELLO", resp3 ? "3" : "2"}));
   static_cast<void>(redis_.ask({"FLUSHALL"}));
-  ours_.emplace(resp3);
+  ours_ = make_(resp3);
   found_.reset();
   select("0");
   for (std::size_t i = 0; i < steps.size() && !found_; ++i) {
@@ -117,6 +133,8 @@ void contest::play_one(words command) {
   if (name == "xadd" && wanted.starts_with('$')) // Redis reads its clock again for the id.
     if (const auto id = std::atoll(text_of(wanted).c_str()); std::llabs(id - now) < 1000)
       now = id;
+  if (name == "xadd" && wanted.starts_with('$') && !text_of(wanted).empty() && ours_->has_own_clock())
+    pin_id(command, text_of(wanted));
   const auto got = ours_->ask(command, now);
   if (!source.empty()) {
     ++compared_;

@@ -1,5 +1,5 @@
 /// \file
-/// Sequences of commands played to redis-server and to the state machine, until a reply differs.
+/// Sequences of commands played to redis-server and to Troupe, until a reply differs.
 #pragma once
 
 #include "tests/redis/oracle.hpp"
@@ -26,7 +26,9 @@ struct difference {
 
 class contest {
 public:
+  /// With the state machine alone.
   contest();
+  explicit contest(contestant_maker make);
 
   /// Plays from empty databases on. Nothing if all replies agree.
   [[nodiscard]] std::optional<difference> play(const std::vector<step>& steps, bool resp3);
@@ -50,7 +52,8 @@ private:
   void even_out(const words& command, const std::string& wanted, const std::string& got);
 
   oracle redis_;
-  std::optional<state_machine> ours_;
+  contestant_maker make_;
+  std::unique_ptr<contestant> ours_;
   std::string database_;
   std::optional<difference> found_;
   std::size_t compared_ = 0;

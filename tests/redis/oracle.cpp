@@ -55,63 +55,10 @@ oracle::oracle() {
 }
 
 oracle::~oracle() {
-  ::close(socket_);
   ::kill(process_, SIGKILL);
   ::waitpid(process_, nullptr, 0);
   std::error_code ignored;
   std::filesystem::remove_all(directory_, ignored);
-}
-
-void oracle::send(const std::vector<std::string>& arguments) {
-  auto request = "*" + std::to_string(arguments.size()) + "\r\n";
-  for (const auto& each : arguments)
-    request += "$" + std::to_string(each.size()) + "\r\n" + each + "\r\n";
-  for (std::string_view rest = request; !rest.empty();) {
-    const auto sent = ::send(socket_, rest.data(), rest.size(), MSG_NOSIGNAL);
-    if (sent <= 0)
-      throw std::runtime_error{"redis-server is gone"};
-    rest.remove_prefix(static_cast<std::size_t>(sent));
-  }
-}
-
-std::string oracle::receive() {
-  auto end = std::string::npos;
-  while ((end = heard_.empty() ? std::string::npos : end_of(heard_, 0)) == std::string::npos) {
-    char bytes[65536];
-    const auto count = ::recv(socket_, bytes, sizeof bytes, 0);
-    if (count <= 0)
-      throw std::runtime_error{"redis-server is gone"};
-    heard_.append(bytes, static_cast<std::size_t>(count));
-  }
-  auto reply = heard_.substr(0, end);
-  heard_.erase(0, end);
-  return reply;
-}
-
-std::string oracle::ask(const std::vector<std::string>& arguments) {
-  send(arguments);
-  return receive();
-}
-
-oracle::answers oracle::ask_at_once(const std::vector<std::vector<std::string>>& commands) {
-  send({"MULTI"});
-  send({"TIME"});
-  for (const auto& each : commands)
-    send(each);
-  send({"EXEC"});
-  static_cast<void>(receive());
-  static_cast<void>(receive());
-  answers all;
-  for (std::size_t i = 0; i < commands.size(); ++i)
-    all.replies.push_back(receive());
-  const auto done = receive();
-  if (!done.starts_with('*'))
-    return all; // One of them was refused before it was queued, and none was carried out.
-  all.replies = elements_of(done);
-  const auto time = elements_of(all.replies.front());
-  all.time = std::stol(text_of(time.at(0))) * 1000 + std::stol(text_of(time.at(1))) / 1000;
-  all.replies.erase(all.replies.begin());
-  return all;
 }
 
 } // namespace troupe::testing

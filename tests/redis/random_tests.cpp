@@ -57,12 +57,22 @@ bool expires_soon(const std::vector<std::string>& command) {
   return false;
 }
 
-std::vector<step> sequence_of(const forms& all, std::uint64_t seed) {
+/// Whether a few milliseconds between two servers' clocks could change the reply.
+bool needs_same_clock(const std::vector<std::string>& command) {
+  const auto name = name_of(command);
+  if (name == "xclaim" || name == "xautoclaim")
+    return command.size() > 4 && std::atoll(command[4].c_str()) > 0; // The least idle time.
+  if (name == "expire" || name == "pexpire")
+    return has_word(command, "GT") || has_word(command, "LT");
+  return name == "xpending" && has_word(command, "IDLE");
+}
+
+std::vector<step> sequence_of(const forms& all, std::uint64_t seed, bool has_same_clock) {
   dice random{seed};
   const auto part = random.below(all.parts());
   const auto draw = [&] {
     auto command = all.draw(random, part);
-    while (is_too_much(command) || expires_soon(command))
+    while (is_too_much(command) || expires_soon(command) || (!has_same_clock && needs_same_clock(command)))
       command = all.draw(random, part);
     return command;
   };
@@ -78,20 +88,17 @@ std::vector<step> sequence_of(const forms& all, std::uint64_t seed) {
   return steps;
 }
 
-} // namespace
-
-TEST_CASE("random commands of every data type get redis-server's replies") {
+void play_sequences(contest& both, bool has_same_clock) {
   using clock = std::chrono::steady_clock;
   const forms all{TROUPE_REDIS_COMMANDS "/random.forms"};
-  contest both;
   const auto only = number_from("TROUPE_SEED", 0);
   const std::chrono::minutes time{number_from("TROUPE_MINUTES", 0)};
   const auto end = clock::now() + time;
   const auto first = only != 0 ? only : time.count() != 0 ? std::random_device{}() : 1;
-  const auto last = only != 0 ? only : number_from("TROUPE_SEEDS", 40);
+  const auto last = only != 0 ? only : number_from("TROUPE_SEEDS", has_same_clock ? 40 : 20);
   std::set<std::string> failed; // One failure of each command is told.
   for (auto seed = first; failed.size() < 20 && (time.count() != 0 ? clock::now() < end : seed <= last); ++seed) {
-    const auto steps = sequence_of(all, seed);
+    const auto steps = sequence_of(all, seed, has_same_clock);
     const bool resp3 = seed % 2 == 0;
     const auto found = both.play(steps, resp3);
     if (!found || !failed.insert(name_of(found->command)).second)
@@ -104,4 +111,16 @@ TEST_CASE("random commands of every data type get redis-server's replies") {
     FAIL_CHECK(text);
   }
   MESSAGE(both.compared(), " replies compared");
+}
+
+} // namespace
+
+TEST_CASE("random commands of every data type get redis-server's replies") {
+  contest both;
+  play_sequences(both, true);
+}
+
+TEST_CASE("random commands get redis-server's replies from three nodes, asked in turn") {
+  contest both{three_nodes()};
+  play_sequences(both, false);
 }

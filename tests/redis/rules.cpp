@@ -83,13 +83,6 @@ std::string without_tree(std::string reply) {
   return reply;
 }
 
-bool has_word(const words& command, std::string_view word) {
-  return std::any_of(command.begin() + 1, command.end(), [&](const std::string& each) {
-    return std::equal(each.begin(), each.end(), word.begin(), word.end(),
-                      [](char one, char other) { return std::toupper(static_cast<unsigned char>(one)) == other; });
-  });
-}
-
 bool has_order(const std::string& key, oracle* redis) {
   if (redis == nullptr)
     return false;
@@ -104,6 +97,13 @@ std::string name_of(const words& command) {
   for (auto& each : name)
     each = static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
   return name;
+}
+
+bool has_word(const words& command, std::string_view word) {
+  return std::any_of(command.begin() + 1, command.end(), [&](const std::string& each) {
+    return std::equal(each.begin(), each.end(), word.begin(), word.end(),
+                      [](char one, char other) { return std::toupper(static_cast<unsigned char>(one)) == other; });
+  });
 }
 
 bool agree(const words& command, const std::string& wanted, const std::string& got, oracle* redis) {

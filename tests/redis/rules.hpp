@@ -13,6 +13,9 @@ namespace troupe::testing {
 /// In lower case.
 [[nodiscard]] std::string name_of(const std::vector<std::string>& command);
 
+/// Whether an argument is `word`, which is given in upper case.
+[[nodiscard]] bool has_word(const std::vector<std::string>& command, std::string_view word);
+
 /// `redis` is asked how it keeps a key, since only small values have an order. Null if the key has changed since.
 [[nodiscard]] bool agree(const std::vector<std::string>& command, const std::string& wanted, const std::string& got,
                          oracle* redis);

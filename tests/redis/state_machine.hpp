@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/kv/databases.hpp"
+#include "tests/redis/contestant.hpp"
 
 #include <cstdint>
 #include <string>
@@ -10,21 +11,20 @@
 
 namespace troupe::testing {
 
-class state_machine {
+class state_machine final : public contestant {
 public:
   /// `waits`: a command that waits is asked as by a client of its own, whose time is over at once; else as in a
   /// transaction.
   explicit state_machine(bool resp3, bool waits = false) : resp3_{resp3}, waits_{waits} {}
 
-  void select(const std::string& database) { database_ = static_cast<std::uint8_t>(std::stoi(database)); }
+  void select(const std::string& database) override { database_ = static_cast<std::uint8_t>(std::stoi(database)); }
 
-  /// Its reply to a command; `now`: milliseconds since 1970, 0 for what the clock says.
-  [[nodiscard]] std::string ask(const std::vector<std::string>& words, std::int64_t now = 0);
+  [[nodiscard]] std::string ask(const std::vector<std::string>& words, std::int64_t now = 0) override;
 
   [[nodiscard]] kv::databases& all() { return all_; }
 
-  /// Its reply to a transaction as a whole.
-  [[nodiscard]] std::string ask_at_once(const std::vector<std::vector<std::string>>& transaction, std::int64_t now);
+  [[nodiscard]] std::string ask_at_once(const std::vector<std::vector<std::string>>& transaction,
+                                        std::int64_t now) override;
 
 private:
   kv::databases all_;
