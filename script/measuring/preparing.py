@@ -10,6 +10,7 @@ import tempfile
 from measuring.servers import Impossible
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+FIRST_RELEASE = "022c53a"
 
 
 def say(words):
@@ -55,11 +56,33 @@ def build(*targets):
             if not os.access(f"{there}/bin/{target}", os.X_OK):
                 raise Impossible(f"TROUPE_BUILD={there}: there is no program bin/{target}")
         return [f"{there}/bin/{target}" for target in targets]
-    for command in (["cmake", "--preset", "release"], ["cmake", "--build", "--preset", "release", "--target", *targets]):
-        done = subprocess.run(command, cwd=TOP, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        if done.returncode != 0:
-            raise Impossible(f"{' '.join(command)} failed: {done.stdout.strip().splitlines()[-1]}")
-    return [f"{TOP}/build/release/bin/{target}" for target in targets]
+    return build_in(TOP, targets)
+
+
+def run_step(command, place):
+    done = subprocess.run(command, cwd=place, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    if done.returncode != 0:
+        raise Impossible(f"{' '.join(command)} failed: {done.stdout.strip().splitlines()[-1]}")
+
+
+def build_in(tree, targets):
+    say(f"building {' '.join(targets)} in {tree} (minutes, the first time)")
+    run_step(["cmake", "--preset", "release"], tree)
+    run_step(["cmake", "--build", "--preset", "release", "--target", *targets], tree)
+    return [f"{tree}/build/release/bin/{target}" for target in targets]
+
+
+def build_first_release(target):
+    """The path of that program of the first release. Its library_bench is today's, linked with the library of then."""
+    tree = f"{TOP}/build/first-release"
+    os.makedirs(tree, exist_ok=True)
+    run_step(["git", "archive", "--output", f"{tree}.tar", FIRST_RELEASE], TOP)
+    run_step(["tar", "-xf", f"{tree}.tar"], tree)  # Files get the commit's time, so nothing is compiled twice.
+    with open(f"{tree}/CMakeLists.txt", "a") as lists:
+        lists.write(f'add_executable(library_bench "{TOP}/tests/bench/library_bench.cpp")\n'
+                    "target_include_directories(library_bench PRIVATE include)\n"
+                    "target_link_libraries(library_bench PRIVATE troupe_library)\n")
+    return build_in(tree, [target])[0]
 
 
 def machine(place):

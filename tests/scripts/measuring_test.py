@@ -78,6 +78,10 @@ class Tables(unittest.TestCase):
         self.assertEqual(compare.cells(rows[0], found[rows[0]]), ["SET", "redis", "200", "600", "0.33", "7", "7"])
         self.assertEqual(compare.cells(rows[1], found[rows[1]]), ["GET", "redis", "not measured: nobody answers"])
 
+    def test_the_first_release_is_held_against_the_same_other(self):
+        compare = load("compare")
+        found = [[Speed(300, 3, 0)], [Speed(400, 2, 0)], [Speed(100, 9, 0)]]
+        self.assertEqual(compare.cells(compare.ROWS[0], found)[2:], ["300", "400", "0.75", "3", "2", "100", "0.25", "9"])
 
     def test_servers_that_do_not_start_leave_a_table_that_says_so(self):
         done = run("compare", "--rows", "set-1", TROUPE_BUILD="/nowhere")
