@@ -37,6 +37,7 @@ endif()
 
 find_package(CAF 0.17 REQUIRED)
 find_package(ISAL REQUIRED)
+find_package(URING REQUIRED)
 find_package(spdlog REQUIRED)
 
 option(TROUPE_MUTANTS "Build historic bugs in, asleep until script/mutants or troupe sim --mutant wakes one" OFF)

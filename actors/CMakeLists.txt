@@ -20,7 +20,9 @@ set(shells
 file(GLOB minds CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp *.cpp)
 list(REMOVE_ITEM minds ${shells})
 add_library(troupe_minds STATIC ${minds})
-target_link_libraries(troupe_minds PUBLIC troupe_messages)
+target_link_libraries(troupe_minds PUBLIC troupe_messages PRIVATE URING::uring)
+# The kernel's headers that liburing includes define macros with common names.
+set_source_files_properties(loop/socket_calls.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_precompile_headers(troupe_minds REUSE_FROM troupe_messages)
 
 set(present)
@@ -30,7 +32,7 @@ foreach(shell ${shells})
   endif()
 endforeach()
 add_library(troupe_actors STATIC ${present})
-target_link_libraries(troupe_actors PUBLIC troupe_minds troupe_persistence CAF::io spdlog::spdlog)
+target_link_libraries(troupe_actors PUBLIC troupe_minds troupe_persistence CAF::core spdlog::spdlog)
 target_compile_definitions(troupe_actors PUBLIC CAF_ENABLE_TYPE_ID_CHECKS SPDLOG_FMT_EXTERNAL)
 target_precompile_headers(troupe_actors PRIVATE <caf/all.hpp> <spdlog/spdlog.h>
                           ${PROJECT_SOURCE_DIR}/messages/protocol.hpp)

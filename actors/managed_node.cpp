@@ -73,6 +73,8 @@ node_options options_of(const node_config& config) {
   options.insecure = config.insecure;
   options.data_directory = config.data_directory;
   options.segment_bytes = config.segment_bytes;
+  if (config.applier == applier_mode::thread)
+    options.where.applier = placement::detached;
   options.peer = config.options;
   if (!config.keep_seed)
     options.peer.seed = std::uint64_t{dice()} << 32 | dice();

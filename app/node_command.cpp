@@ -2,6 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/loop/event_loop.hpp"
 #include "actors/peer/handover.hpp"
 #include "actors/running_node.hpp"
 #include "app/commands/store.hpp"
@@ -174,6 +175,8 @@ node_options options_of(const node_settings& settings) {
   const auto directory = std::filesystem::absolute(settings.data_directory, gone);
   options.data_directory = gone ? settings.data_directory : directory.string();
   options.segment_bytes = settings.segment_bytes;
+  if (settings.has_applier_thread)
+    options.where.applier = placement::detached;
   options.peer = settings.peer;
   options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
@@ -192,6 +195,7 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.limits = settings.client_limits;
   options.together.output_bytes = settings.max_output_all;
   options.gather = settings.gather;
+  options.batch_wait = settings.batch_wait;
   options.max_clients = max_clients;
   options.together.input_bytes = settings.max_input_all;
   options.vanished_after = settings.client_vanished_after;
@@ -239,6 +243,7 @@ void reload(node_settings& settings, const configuration_reader& read_again, con
 [[noreturn]] void serve(node_settings& settings, std::uint64_t max_clients, stop_signals& stop,
                         const configuration_reader& read_again, const output_files& outputs) {
   node_system_config config;
+  caf::put(config.content, event_loop::io_setting, settings.io);
   auto files = real_file_system(); // Outlives every actor that writes.
   caf::actor_system system{config};
   const auto options = options_of(settings);

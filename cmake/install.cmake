@@ -46,6 +46,7 @@ write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/troupe-config-ver
 install(FILES ${PROJECT_BINARY_DIR}/package/troupe-config.cmake
               ${PROJECT_BINARY_DIR}/package/troupe-config-version.cmake
               ${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake ${CMAKE_CURRENT_LIST_DIR}/FindISAL.cmake
+              ${CMAKE_CURRENT_LIST_DIR}/FindURING.cmake
         DESTINATION ${package_dir} COMPONENT library)
 
 # Found from where the file lies, so that an installed tree can be moved.

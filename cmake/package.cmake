@@ -49,6 +49,6 @@ set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Raft as actors: development files
 Replicates a state machine of your own, and tries it on a virtual clock with
 everything going wrong.")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-    "libcaf-dev (>= 0.17), libcaf-dev (<< 0.18), libspdlog-dev, libfmt-dev, libisal-dev")
+    "libcaf-dev (>= 0.17), libcaf-dev (<< 0.18), libspdlog-dev, libfmt-dev, libisal-dev, liburing-dev")
 
 include(CPack)

@@ -3,6 +3,7 @@
 #include "troupe/assert.hpp"
 
 #include <chrono>
+#include <cstdlib>
 #include <map>
 #include <thread>
 
@@ -31,7 +32,16 @@ loop_register& shared_loops() {
   return loops;
 }
 
+io_interface wanted_by(const caf::actor_system& system) {
+  const char* variable = std::getenv("TROUPE_IO");
+  const auto word = caf::get_or(system.config(), event_loop::io_setting, variable != nullptr ? variable : "");
+  return word == to_string(io_interface::epoll) ? io_interface::epoll : io_interface::io_uring;
+}
+
 } // namespace
+
+event_loop::event_loop(caf::actor_system& system)
+    : caf::execution_unit{&system}, sockets_{std::in_place, wanted_by(system)} {}
 
 /// The system's destructor waits for the thread.
 void event_loop::start(const std::shared_ptr<event_loop>& loop) {

@@ -27,6 +27,8 @@ class loop_place;
 /// own.
 class event_loop final : public caf::execution_unit, public std::enable_shared_from_this<event_loop> {
 public:
+  static constexpr const char* io_setting = "troupe.io";
+
   /// A place on the loop that the actors of `system` share; it begins if it is not there.
   [[nodiscard]] static loop_place shared_by(caf::actor_system& system);
   /// A place on a new one.
@@ -35,7 +37,8 @@ public:
   /// One more, while there is another.
   [[nodiscard]] loop_place another_place();
 
-  explicit event_loop(caf::actor_system& system) : caf::execution_unit{&system} {}
+  /// Uses io_uring unless `io_setting` of the system's configuration, or else the variable `TROUPE_IO`, says `epoll`.
+  explicit event_loop(caf::actor_system& system);
   ~event_loop() override;
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
@@ -84,7 +87,7 @@ private:
   [[nodiscard]] bool ends();
   void desert();
 
-  std::optional<sockets> sockets_{std::in_place}; ///< Until the loop has ended.
+  std::optional<sockets> sockets_; ///< Until the loop has ended.
   timers<later> timers_;
   std::vector<caf::resumable*> ready_;   ///< Each with a reference that is the loop's.
   std::vector<caf::resumable*> running_; ///< They have their turn now; those before `next_running_` had it.

@@ -15,6 +15,7 @@
 #include <cerrno>
 #include <chrono>
 #include <limits>
+#include <span>
 #include <system_error>
 #include <utility>
 
@@ -49,8 +50,8 @@ int milliseconds_until(std::optional<instant> until) {
   return static_cast<int>(std::min<std::int64_t>(rounded, std::numeric_limits<int>::max()));
 }
 
-bool may_try_again(int fault) {
-  return fault == EAGAIN || fault == EWOULDBLOCK || fault == EINTR;
+bool is_failure(std::ptrdiff_t result) {
+  return result < 0 && result != -EAGAIN && result != -EINTR;
 }
 
 } // namespace
@@ -68,9 +69,9 @@ void stream::close() {
   home_->close(*this);
 }
 
-sockets::sockets()
+sockets::sockets(io_interface wanted)
     : epoll_{opened(::epoll_create1(EPOLL_CLOEXEC), "epoll_create1")},
-      wake_{opened(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd")}, spare_{open_spare()}, input_(read_bytes) {
+      wake_{opened(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd")}, spare_{open_spare()}, wanted_{wanted} {
   epoll_event event{};
   event.events = EPOLLIN | EPOLLET; // Each `wake` is told once, so nobody has to read what it wrote.
   event.data.ptr = nullptr;
@@ -82,6 +83,11 @@ sockets::~sockets() {
     ::close(each->descriptor_);
   for (const int each : {spare_, wake_, epoll_})
     ::close(each);
+}
+
+/// Made at first use, on the loop's thread: the loops of disks have no sockets and need no ring.
+socket_calls& sockets::calls() {
+  return calls_ ? *calls_ : calls_.emplace(wanted_);
 }
 
 stream& sockets::take(int descriptor, stream_owner& owner, bool is_listening) {
@@ -124,50 +130,40 @@ void sockets::wait(std::optional<instant> until) {
     if (!each->is_closed_)
       end(*each);
   forget_closed();
-  if (next_event_ == events_.size())
-    hear_from_kernel(until);
-  heard_bytes_ = 0;
-  while (next_event_ < events_.size() && heard_bytes_ < turn_bytes) {
-    const auto [which, what] = events_[next_event_++];
-    if (which != nullptr && !which->is_closed_)
-      hear(*which, what);
-  }
+  std::array<epoll_event, turn_sockets> room;
+  int count = 0;
+  do // Signals interrupt the wait, and so does the kernel when it takes a ring down.
+    count = ::epoll_wait(epoll_, room.data(), turn_sockets, milliseconds_until(until));
+  while (count < 0 && errno == EINTR);
+  const auto events = std::span{room}.first(static_cast<std::size_t>(std::max(count, 0)));
+  batch_.clear();
+  for (const auto& event : events)
+    if (auto* from = static_cast<stream*>(event.data.ptr); from != nullptr && !from->is_listening_ && !from->is_closed_)
+      hear(*from, event.events);
+  receive_all();
+  for (const auto& event : events)
+    if (const auto* door = static_cast<stream*>(event.data.ptr); door != nullptr && door->is_listening_)
+      accept_from(*door);
 }
 
 /// Lets go of the streams that are closed, wherever they are still listed.
 void sockets::forget_closed() {
-  if (closed_.empty())
-    return;
-  for (auto i = next_event_; i < events_.size(); ++i)
-    if (events_[i].which != nullptr && events_[i].which->is_closed_)
-      events_[i].which = nullptr;
   std::erase_if(unwatched_, [](const auto* each) { return each->is_closed_; });
   std::erase_if(closed_, [](const auto& each) { return !each->is_flushing_; });
 }
 
-void sockets::hear_from_kernel(std::optional<instant> until) {
-  std::array<epoll_event, turn_sockets> said;
-  const int count = ::epoll_wait(epoll_, said.data(), turn_sockets, milliseconds_until(until));
-  events_.clear();
-  next_event_ = 0;
-  for (int i = 0; i < count; ++i) {
-    const auto& each = said.at(static_cast<std::size_t>(i));
-    events_.push_back({static_cast<stream*>(each.data.ptr), each.events});
-  }
-}
-
 void sockets::hear(stream& from, std::uint32_t events) {
-  if (from.is_listening_)
-    return accept_from(from);
   const bool has_failed = (events & (EPOLLERR | EPOLLHUP)) != 0;
   if ((events & EPOLLIN) != 0 || has_failed) {
     if (from.wants_input_ && !from.has_input_ended_)
-      read_from(from); // What came before a failure is heard first.
+      batch_.push_back(&from); // What came before a failure is heard first.
     else if (has_failed)
       return end(from);
   }
-  if ((events & EPOLLOUT) != 0 && !from.is_closed_)
-    send_to(from);
+  if ((events & EPOLLOUT) != 0) {
+    from.is_full_ = false;
+    flush(from);
+  }
 }
 
 void sockets::accept_from(const stream& door) {
@@ -193,13 +189,35 @@ void sockets::refuse_one(const stream& door) {
   spare_ = open_spare();
 }
 
-void sockets::read_from(stream& from) {
-  const auto got = ::recv(from.descriptor_, input_.data(), input_.size(), 0);
-  heard_bytes_ += static_cast<std::size_t>(std::max<ssize_t>(got, 0));
-  if (got > 0)
-    return from.owner_->hear_bytes(from, {input_.data(), static_cast<std::size_t>(got)});
-  if (got < 0)
-    return may_try_again(errno) ? void() : end(from);
+void sockets::receive_all() {
+  std::erase_if(batch_, [](const auto* each) { return each->is_closed_; });
+  if (batch_.empty())
+    return;
+  // A link that brings megabytes gets nearly a whole read, also among many clients that bring little.
+  const auto shares_of = [](const stream* each) { return each->brings_much_ ? std::size_t{4} : 1; };
+  std::size_t shares = 0;
+  for (const auto* each : batch_)
+    shares += shares_of(each);
+  input_.resize(std::max(input_.size(), std::min(turn_bytes, read_bytes * batch_.size())));
+  batch_calls_.clear();
+  auto room = std::span{input_};
+  for (const auto* each : batch_) {
+    const auto bytes = std::min(read_bytes, turn_bytes / shares * shares_of(each));
+    batch_calls_.push_back({each->descriptor_, room.first(bytes)});
+    room = room.subspan(bytes);
+  }
+  calls().receive(batch_calls_);
+  for (std::size_t i = 0; i < batch_.size(); ++i)
+    if (!batch_[i]->is_closed_)
+      hear_received(*batch_[i], batch_calls_[i]);
+}
+
+void sockets::hear_received(stream& from, const socket_call& call) {
+  from.brings_much_ = call.result == std::ssize(call.bytes);
+  if (call.result > 0)
+    return from.owner_->hear_bytes(from, {call.bytes.data(), static_cast<std::size_t>(call.result)});
+  if (call.result < 0)
+    return is_failure(call.result) ? end(from) : void();
   from.has_input_ended_ = true;
   watch(from); // It would be readable for ever.
   from.owner_->hear_end_of_input(from);
@@ -212,39 +230,41 @@ void sockets::flush(stream& which) {
 }
 
 void sockets::send_flushed() {
-  for (auto* each : std::exchange(flushed_, {})) {
+  batch_.clear();
+  batch_calls_.clear();
+  for (auto* each : flushed_) {
     each->is_flushing_ = false;
-    if (!each->is_closed_)
-      send_to(*each);
+    if (each->is_closed_)
+      continue;
+    batch_.push_back(each);
+    batch_calls_.push_back({each->descriptor_, std::span{each->output_}.subspan(each->sent_)});
   }
+  flushed_.clear();
+  if (batch_.empty())
+    return;
+  calls().send(batch_calls_);
+  for (std::size_t i = 0; i < batch_.size(); ++i)
+    note_sent(*batch_[i], batch_calls_[i].result);
+  // Only now: an owner may write to any of its streams, or close them.
+  for (std::size_t i = 0; i < batch_.size(); ++i)
+    if (batch_calls_[i].result > 0 && !batch_[i]->is_closed_)
+      batch_[i]->owner_->hear_sent(*batch_[i], static_cast<std::size_t>(batch_calls_[i].result));
 }
 
-void sockets::send_to(stream& to) {
-  const auto unsent = to.unsent();
-  const auto taken =
-      unsent == 0 ? 0 : ::send(to.descriptor_, to.output_.data() + to.sent_, unsent, MSG_NOSIGNAL | MSG_DONTWAIT);
-  if (taken < 0 && !may_try_again(errno)) {
-    // epoll tells the failure, too: what the other end has said before it is heard first.
-    to.output_.clear();
-    to.sent_ = 0;
-    to.is_full_ = false;
-    return watch(to);
-  }
-  const auto sent = static_cast<std::size_t>(std::max<ssize_t>(taken, 0));
-  to.sent_ += sent;
-  to.is_full_ = sent < unsent;
+void sockets::note_sent(stream& to, std::ptrdiff_t result) {
+  // A failure only drops the output. epoll tells it, too, behind what the other end has said before it.
+  to.sent_ += is_failure(result) ? to.unsent() : static_cast<std::size_t>(std::max<std::ptrdiff_t>(result, 0));
+  to.is_full_ = to.unsent() > 0;
   if (!to.is_full_) {
     to.sent_ = 0;
-    if (to.output_.capacity() > kept_output_bytes)
-      to.output_ = {};
     to.output_.clear();
+    if (to.output_.capacity() > kept_output_bytes)
+      to.output_.shrink_to_fit();
   } else if (to.sent_ > to.output_.size() / 2) { // So each byte is moved once at most, on average.
     to.output_.erase(to.output_.begin(), to.output_.begin() + static_cast<std::ptrdiff_t>(to.sent_));
     to.sent_ = 0;
   }
   watch(to);
-  if (sent > 0)
-    to.owner_->hear_sent(to, sent);
 }
 
 void sockets::watch(stream& which) {

@@ -2,6 +2,7 @@
 /// The sockets of an event loop.
 #pragma once
 
+#include "actors/loop/socket_calls.hpp"
 #include "actors/loop/stream.hpp"
 #include "troupe/types.hpp"
 
@@ -15,12 +16,12 @@ namespace troupe {
 
 /// All sockets of one loop, watched with epoll. Everything but `wake` is called on the loop's thread.
 ///
-/// A turn reads each readable socket once, until it has `turn_bytes` or has looked at `turn_sockets` of them: so
+/// A turn reads each readable socket once, `turn_sockets` of them at most, and they share `turn_bytes`. So
 /// megabytes from many clients hold up neither heartbeats nor timers. The next turn goes on with those that were left.
 class sockets {
 public:
   /// Throws `std::system_error` if the kernel gives no descriptors.
-  sockets();
+  explicit sockets(io_interface wanted = io_interface::io_uring);
   ~sockets();
   sockets(const sockets&) = delete;
   sockets& operator=(const sockets&) = delete;
@@ -42,27 +43,25 @@ public:
   /// Whether anything was.
   [[nodiscard]] bool has_flushed() const { return !flushed_.empty(); }
 
+  /// The interface in use, which is `epoll` where the kernel forbids io_uring.
+  [[nodiscard]] io_interface interface() { return calls().interface(); }
+
   /// What one read brings at most.
   static constexpr std::size_t read_bytes = std::size_t{64} << 10;
-  static constexpr std::size_t turn_bytes = std::size_t{512} << 10;
+  static constexpr std::size_t turn_bytes = std::size_t{1} << 20;
   static constexpr std::size_t turn_sockets = 64;
 
 private:
   friend class stream;
 
-  /// What epoll has said of a stream, and nobody has looked at yet.
-  struct event {
-    stream* which;
-    std::uint32_t what;
-  };
-
-  void hear_from_kernel(std::optional<instant> until);
+  socket_calls& calls();
   void forget_closed();
   stream& take(int descriptor, stream_owner& owner, bool is_listening);
   void accept_from(const stream& door);
   void hear(stream& from, std::uint32_t events);
-  void read_from(stream& from);
-  void send_to(stream& to);
+  void receive_all();
+  void hear_received(stream& from, const socket_call& call);
+  void note_sent(stream& to, std::ptrdiff_t result);
   void watch(stream& which);
   void end(stream& which);
   void flush(stream& which);
@@ -74,9 +73,10 @@ private:
   int spare_; ///< Given up for a moment when there are no descriptors left.
   std::uint64_t last_id_ = 0;
   std::vector<char> input_;
-  std::vector<event> events_;
-  std::size_t next_event_ = 0;
-  std::size_t heard_bytes_ = 0; ///< In this turn.
+  io_interface wanted_;
+  std::optional<socket_calls> calls_;
+  std::vector<stream*> batch_;           ///< The streams that are received from, or sent to, together.
+  std::vector<socket_call> batch_calls_; ///< One for each of them.
   std::unordered_map<std::uint64_t, std::unique_ptr<stream>> streams_;
   std::vector<stream*> flushed_;
   std::vector<stream*> unwatched_;              ///< The kernel refused to watch them: they end in the next turn.

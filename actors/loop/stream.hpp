@@ -49,7 +49,7 @@ public:
   /// What the kernel has not taken yet.
   [[nodiscard]] std::size_t unsent() const { return output_.size() - sent_; }
 
-  /// Whether bytes are to be read. It begins with yes.
+  /// Whether bytes are to be read. It begins with yes. What this turn has received already is still heard.
   void read(bool wanted);
 
   /// Ends the connection at once, whatever waits in it. Its owner hears nothing more of it.
@@ -67,6 +67,7 @@ private:
   std::size_t sent_ = 0;      ///< Of the output.
   std::uint32_t watched_ = 0; ///< The events that epoll watches.
   bool is_listening_ = false; ///< It has no other end: it brings connections.
+  bool brings_much_ = false;  ///< Its last read filled all the room it was given.
   bool wants_input_ = true;
   bool has_input_ended_ = false;
   bool is_flushing_ = false; ///< Its output is sent at the end of the turn,

@@ -48,9 +48,18 @@ std::optional<lot_book::submission> lot_book::next(operation what) {
   waiting_bytes_ -= lot.block.size_bytes();
   auto next = submission{++last_number_, what, lot.block.take()};
   TROUPE_ASSERT(next.block.count > 0, "a lot holds at least one operation");
-  kind.unaccepted = next.number;
+  kind.unaccepted = kind.last_submitted = next.number;
   submitted_.emplace(next.number, std::move(lot));
   return next;
+}
+
+bool lot_book::has_few_behind_unanswered(operation what) const {
+  // From here on the operations cost more than their batch's messages and sync.
+  constexpr std::size_t enough_operations = 512;
+  constexpr std::size_t enough_bytes = std::size_t{128} << 10;
+  const auto& kind = of(what);
+  return kind.waiting.size() == 1 && kind.waiting.front().block.count() < enough_operations
+      && kind.waiting.front().block.size_bytes() < enough_bytes && submitted_.contains(kind.last_submitted);
 }
 
 void lot_book::accepted(std::uint64_t number) {

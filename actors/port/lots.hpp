@@ -66,6 +66,9 @@ public:
   /// The next lot to submit, if one waits, none of its kind is unaccepted, and its answers have room.
   [[nodiscard]] std::optional<submission> next(operation what);
 
+  /// Whether only a few operations of this kind wait, while the batch before them is unanswered.
+  [[nodiscard]] bool has_few_behind_unanswered(operation what) const;
+
   void accepted(std::uint64_t number);
 
   /// Hands `answered`'s answers to `deliver(const delivery&)`, run by run. Answers to a lot that is not known (any
@@ -156,6 +159,7 @@ private:
   struct kind {
     std::deque<lot> waiting; ///< The last one is gathering.
     std::optional<std::uint64_t> unaccepted;
+    std::uint64_t last_submitted = 0;
   };
 
   template <class F>
@@ -177,6 +181,7 @@ private:
   }
 
   [[nodiscard]] kind& of(operation what) { return kinds_.at(what == operation::command ? 0 : 1); }
+  [[nodiscard]] const kind& of(operation what) const { return kinds_.at(what == operation::command ? 0 : 1); }
 
   gather_limits limits_;
   std::array<kind, 2> kinds_;

@@ -214,12 +214,39 @@ void add_timing(std::vector<setting>& table) {
       named("commit-notice", section, "How long a commit index waits, at most, for a message that carries it along."),
       usual.commit_notice, 100us, 1s,
       [](program_options& options) -> duration& { return times_of(options).commit_notice; }));
+  table.push_back(a_duration(
+      named("spare-interval", section,
+            "A follower that the quorum does not need gets entries in batches, this far apart. Clients wait up to so "
+            "much longer when a needed follower stalls. 0ms: all followers get every entry at once."),
+      usual.spare_interval, 0us, 1s,
+      [](program_options& options) -> duration& { return times_of(options).spare_interval; }));
+  table.push_back(a_duration(
+      named("batch-wait", section,
+            "How long a few commands wait, at most, for the answer to the batch before them, so that more can join "
+            "them. 0ms: they go at once."),
+      resp::usual_batch_wait, 0us, 1s,
+      [](program_options& options) -> duration& { return node_of(options).batch_wait; }));
   table.push_back(a_duration(named("client-deadline", section,
                                    "When a read that cannot be confirmed, or a command passed to a leader that does "
                                    "not answer, ends with an error."),
                              peer_options{}.client_deadline, 10ms, 600s, [](program_options& options) -> duration& {
                                return node_of(options).peer.client_deadline;
                              }));
+}
+
+void add_event_loop(std::vector<setting>& table) {
+  const std::string section = "Event loop";
+  table.push_back(a_choice(named("io", section,
+                                 "How sockets are read and written. Where the kernel forbids io_uring, the node takes "
+                                 "epoll; INFO shows it as multiplexing_api."),
+                           {"io_uring", "epoll"}, "io_uring",
+                           [](program_options& options, std::string_view word) { node_of(options).io = word; }));
+  table.push_back(a_choice(named("applier", section,
+                                 "Where commands are carried out: on the event loop, or on a thread of their own. A "
+                                 "thread pays when commands compute much and a core is free."),
+                           {"loop", "thread"}, "loop", [](program_options& options, std::string_view word) {
+                             node_of(options).has_applier_thread = word == "thread";
+                           }));
 }
 
 void add_peer_bounds(std::vector<setting>& table) {
@@ -344,6 +371,7 @@ std::vector<setting> node_table() {
   std::vector<setting> table;
   add_identity(table);
   add_timing(table);
+  add_event_loop(table);
   add_storage(table);
   add_peer_bounds(table);
   add_client_access(table);

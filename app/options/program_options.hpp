@@ -31,6 +31,8 @@ struct node_settings {
   bool insecure = false; ///< Addresses other than loopback are wanted, though nothing is encrypted.
   std::uint64_t segment_bytes = 0;
   std::string log_level;
+  std::string io;                  ///< `io_uring` or `epoll`.
+  bool has_applier_thread = false; ///< The state machine runs beside the event loop, not on it.
   peer_options peer;
   std::uint64_t max_clients = 0; ///< Redis connections at a time.
   duration client_vanished_after{};
@@ -41,6 +43,7 @@ struct node_settings {
   std::uint64_t max_input_all = 0;  ///< Commands of all of them that are not whole or wait for earlier ones, in bytes.
   std::uint64_t max_output_all = 0; ///< Replies that all of them have not taken, in bytes.
   gather_limits gather;
+  duration batch_wait{}; ///< See `resp::reception_limits`.
   /// All of the above that are set, as text, by the names of their settings.
   std::map<std::string, std::string, std::less<>> written;
 };

@@ -42,7 +42,7 @@ public:
   gateway(caf::actor_config& config, peer_actor peer, gateway_options options, endpoint bound, std::vector<int> sockets)
       : on_loop_with_sockets<gateway_actor::base>{config}, peer_{std::move(peer)}, options_{std::move(options)},
         sockets_{std::move(sockets)}, local_address_{to_string(bound)}, port_{bound.port},
-        reception_{{options_.limits, options_.together, options_.gather}, *this} {
+        reception_{{options_.limits, options_.together, options_.gather, options_.batch_wait}, *this} {
     auto& records = reception_.records();
     records.settings = server_settings{shown_settings(), options_.most_clients};
     records.figures = options_.figures;
@@ -310,6 +310,7 @@ private:
 
   void tell_status(const peer_state& state) {
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
+    reception_.records().io = to_string(loop().its_sockets().interface());
     reception_.hear_status({state, reception_.size(), most_clients(), port_, uptime,
                             static_cast<std::int64_t>(::getpid()), reception_.waiting()});
   }

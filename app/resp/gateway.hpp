@@ -27,6 +27,7 @@ struct gateway_options {
   client_limits limits;
   gateway_limits together;
   gather_limits gather;
+  duration batch_wait = usual_batch_wait; ///< See `reception_limits`.
   /// Connections at a time; one more gets Redis's error and is closed.
   std::size_t max_clients = 10000;
   /// What CONFIG SET may raise that to.

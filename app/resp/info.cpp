@@ -62,7 +62,7 @@ void server(const teller& to) {
   to.line("server_name", "troupe");
   to.line("os", std::string{system.sysname} + " " + system.release + " " + system.machine);
   to.line("arch_bits", 8 * sizeof(void*));
-  to.line("multiplexing_api", "epoll");
+  to.line("multiplexing_api", to.records.io);
   to.line("process_id", static_cast<std::uint64_t>(to.status.process));
   to.line("run_id", to.records.run_id);
   to.line("tcp_port", to.status.port);

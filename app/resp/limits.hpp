@@ -2,6 +2,7 @@
 /// What one client may take up. Every bound but one is an option of the program.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 
 namespace troupe::resp {
@@ -38,5 +39,8 @@ struct gateway_limits {
   /// 64 KiB once it has sent much at a time.
   std::size_t input_bytes = std::size_t{256} << 20;
 };
+
+/// The default of `reception_limits::batch_wait` in the program and in the simulator.
+inline constexpr std::chrono::milliseconds usual_batch_wait{2};
 
 } // namespace troupe::resp

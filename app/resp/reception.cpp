@@ -224,9 +224,20 @@ void reception::submit_gathered() {
 void reception::submit_lots() {
   if (!has_peer_)
     return abandon_lots();
-  for (const auto what : {operation::command, operation::query})
-    if (auto next = book_.next(what))
-      outside_->hand_in(std::move(*next));
+  submit_next(operation::command, commands_wait_until_, commands_alarm);
+  submit_next(operation::query, queries_wait_until_, queries_alarm);
+}
+
+void reception::submit_next(operation what, instant& waits_until, std::uint64_t alarm) {
+  if (book_.has_few_behind_unanswered(what) && now() < waits_until) {
+    alarms_.insert({waits_until, alarm}); // `wake` ends by submitting.
+    return ask_for_alarm();
+  }
+  if (auto next = book_.next(what)) {
+    alarms_.erase({waits_until, alarm});
+    waits_until = now() + limits_.batch_wait;
+    outside_->hand_in(std::move(*next));
+  }
 }
 
 void reception::hear_accepted(const submission_accepted& m) {

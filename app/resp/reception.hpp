@@ -33,6 +33,9 @@ struct reception_limits {
   client_limits each;
   gateway_limits together;
   gather_limits gather;
+  /// A small batch waits for the answer to the batch before it, at most this long after that one left. Each batch costs
+  /// messages and a sync on every node, so fewer of them serve more clients. With nothing under way, none waits.
+  duration batch_wait{};
 };
 
 /// A client that is there.
@@ -169,6 +172,7 @@ private:
 
   void submit_soon();
   void submit_lots();
+  void submit_next(operation what, instant& waits_until, std::uint64_t alarm);
   void refuse(const operation_run& run, refusal why);
   void abandon_lots();
 
@@ -181,6 +185,8 @@ private:
   static constexpr auto pause_alarm = std::numeric_limits<std::uint64_t>::max();
   static constexpr auto idle_alarm = pause_alarm - 1;
   static constexpr auto memory_alarm = pause_alarm - 2;
+  static constexpr auto commands_alarm = pause_alarm - 3;
+  static constexpr auto queries_alarm = pause_alarm - 4;
   /// No command of a client has this number: answers to the ones it has left behind may come later than it went.
   static constexpr auto farewell_sequence = std::numeric_limits<std::uint64_t>::max() / 2;
   /// Whom answers to entries are for that say whether memory is full.
@@ -204,6 +210,8 @@ private:
   std::set<instant> wake_ups_;                         ///< Those that were asked for and are not over.
   /// What the log is still to hear of clients that are gone.
   std::map<std::uint64_t, std::string> farewells_;
+  instant commands_wait_until_; ///< See `reception_limits::batch_wait`.
+  instant queries_wait_until_;
   clock_entries clock_;
   bool wants_role_ = false; ///< The clock has to know whether this node leads.
   bool is_leader_ = false;  ///< As the peer said last.

@@ -20,7 +20,8 @@ namespace {
 class door final : public resp::outside {
 public:
   door(resp_door::pointer self, peer_actor peer, const door_parts& parts)
-      : self_{self}, peer_{std::move(peer)}, parts_{parts}, reception_{{parts.limits, {}, parts.gather}, *this} {
+      : self_{self}, peer_{std::move(peer)}, parts_{parts},
+        reception_{{parts.limits, {}, parts.gather, resp::usual_batch_wait}, *this} {
     self_->send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
   }
 

@@ -47,6 +47,12 @@ struct listen_error : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+/// Where a node calls its state machine. Either way a command that takes seconds holds up no heartbeat.
+enum class applier_mode {
+  loop,   ///< On the event loop, beside sockets and Raft: no thread is woken for a command.
+  thread, ///< On a thread of its own: for commands that compute much, when a core is free.
+};
+
 /// What a node is and where it lives.
 struct node_config {
   /// Which of `peers` this is; from 1.
@@ -72,13 +78,15 @@ struct node_config {
   /// What to do when the node cannot go on. If empty: the words go to stderr and the process ends at once with code 1,
   /// running no destructors.
   node_end_handler on_end = {};
+  /// Where the state machine runs.
+  applier_mode applier = applier_mode::loop;
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
 ///
 /// Logs warnings to stderr, unless logging.hpp is told otherwise. The node's threads: one for sockets, Raft
-/// and the state machine, two for the disk, one that remembers peers, two workers of CAF (none of these two in an actor
-/// system of yours), and one more for as long as a name is looked up.
+/// and the state machine, one that takes over from it during long commands, two for the disk, one that remembers peers,
+/// and two workers of CAF (not in an actor system of yours). `applier_mode::thread` adds one, and so does a name lookup.
 class node {
 public:
   /// Starts a node in an actor system of its own: recovers what the data directory holds, listens, and takes part from
@@ -120,7 +128,6 @@ public:
   /// Stops taking part and closes everything; idempotent. Operations that have no outcome by then get `stopped` or
   /// `uncertain`. May be called by several threads. When it returns, no actor and no file of the node is left, and no
   /// thread but one that looks up a name; with an actor system of its own, the destructor waits for that one, too.
-  /// (Known: CAF 0.17 now and then forgets the descriptor of a socket that was shut while it connected.)
   void stop();
 
   /// What node_port.hpp's `port_of` hands out.

@@ -407,3 +407,43 @@ TEST_CASE("CLIENT LIST shows who is there, in the order of their coming") {
   CHECK_NE(second, std::string::npos);
   CHECK_EQ(list.find("id=" + std::to_string(bob)), std::string::npos);
 }
+
+SCENARIO("a few commands wait a moment for the answer to the batch before them") {
+  auto limits = reception_limits{};
+  limits.batch_wait = usual_batch_wait;
+  auto house = front_of_house{limits};
+  const auto says = [&](const std::string& commands) {
+    house.says(house.client_comes(), commands);
+    house.turn_ends();
+  };
+  says("SET a 1\r\n");
+  house.accepts(1);
+  says("SET b 1\r\n");
+  says("SET c 1\r\n");
+  REQUIRE_EQ(house.handed_in(), words{"command 1"});
+  WHEN("that batch is answered") {
+    house.answers(1);
+    CHECK_EQ(house.handed_in(), (words{"command 1", "command 2"}));
+  }
+  WHEN("that batch is refused") {
+    house.refuses(1, refusal::uncertain);
+    CHECK_EQ(house.handed_in(), (words{"command 1", "command 2"}));
+  }
+  WHEN("no answer comes") {
+    house.passed += usual_batch_wait;
+    CHECK(house.wake_ups.contains(house.now()));
+    house.desk.wake();
+    CHECK_EQ(house.handed_in(), (words{"command 1", "command 2"}));
+  }
+  WHEN("many more come") {
+    std::string many;
+    for (int i = 0; i < 600; ++i)
+      many += "INCR n\r\n";
+    says(many);
+    CHECK_EQ(house.handed_in(), (words{"command 1", "command 602"}));
+  }
+  WHEN("another client reads") {
+    says("GET z\r\n");
+    CHECK_EQ(house.handed_in(), (words{"command 1", "query 1"}));
+  }
+}

@@ -17,6 +17,7 @@ namespace {
 class slow_machine final : public state_machine {
 public:
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    thread = std::this_thread::get_id();
     for (const auto& each : commands) {
       if (each.content == "long")
         std::this_thread::sleep_for(2s); // As long as it would compute.
@@ -27,11 +28,18 @@ public:
   void query(std::string_view content, answer_list& answers) override { answers.add(content); }
   std::unique_ptr<state_view> save() override { return view_of({}); }
   void load(chunk_source& chunks) override { read_all(chunks); }
+
+  std::thread::id thread; ///< That applied last.
 };
 
 } // namespace
 
 TEST_CASE("A command that takes two seconds deposes no leader, and what comes behind it waits") {
+  auto applier = applier_mode::loop;
+  SUBCASE("on the loop") {}
+  SUBCASE("on a thread of its own") {
+    applier = applier_mode::thread;
+  }
   be_quiet();
   scratch_directory disk;
   const auto addresses = free_addresses(3);
@@ -42,6 +50,7 @@ TEST_CASE("A command that takes two seconds deposes no leader, and what comes be
     for (std::size_t k = 0; k < addresses.size(); ++k)
       config.peers[peer_id{k + 1}] = addresses[k];
     config.data_directory = disk / std::to_string(i + 1);
+    config.applier = applier;
     config.segment_bytes = 64 << 10;
     nodes.push_back(std::make_unique<node>(config, std::make_shared<slow_machine>()));
   }
@@ -63,4 +72,21 @@ TEST_CASE("A command that takes two seconds deposes no leader, and what comes be
     CHECK(now.term == before.term);
     CHECK(now.longest_leader_silence < 1s);
   }
+}
+
+TEST_CASE("With a thread of its own the state machine is not called where callbacks are") {
+  be_quiet();
+  scratch_directory disk;
+  node_config config;
+  config.id = peer_id{1};
+  config.peers[config.id] = free_addresses(1).front();
+  config.data_directory = disk / "1";
+  config.segment_bytes = 64 << 10;
+  config.applier = applier_mode::thread;
+  const auto machine = std::make_shared<slow_machine>();
+  std::promise<std::thread::id> called_back;
+  node one{config, machine};
+  REQUIRE(eventually([&] { return one.submit("first").get().is_answered(); }));
+  one.read("", [&](const outcome&) { called_back.set_value(std::this_thread::get_id()); });
+  CHECK((called_back.get_future().get() != machine->thread));
 }

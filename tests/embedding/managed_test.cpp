@@ -4,6 +4,7 @@
 #include "troupe/node_port.hpp"
 
 #include <caf/all.hpp>
+#include <caf/io/middleman.hpp>
 
 #include <future>
 #include <memory>
@@ -225,6 +226,10 @@ TEST_CASE("several threads may stop a node at a time, and each finds it stopped 
 TEST_CASE("a node lives in an actor system of its user's, and leaves it as it was") {
   cluster three;
   caf::actor_system_config config;
+  SUBCASE("without CAF's I/O module") {}
+  SUBCASE("with it, as programs written for the first release have it") {
+    config.load<caf::io::middleman>();
+  }
   config.set("scheduler.policy", caf::atom("sharing"));
   caf::actor_system system{config};
   for (std::size_t i = 0; i < 3; ++i)

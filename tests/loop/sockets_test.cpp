@@ -8,6 +8,7 @@
 
 #include <array>
 #include <chrono>
+#include <deque>
 #include <functional>
 #include <string>
 #include <utility>
@@ -65,6 +66,16 @@ struct pair_of_ends {
   int other = -1;
 };
 
+/// Has the test run once with each.
+io_interface each_interface() {
+  auto which = io_interface::io_uring;
+  SUBCASE("io_uring") {}
+  SUBCASE("epoll") {
+    which = io_interface::epoll;
+  }
+  return which;
+}
+
 void turn(sockets& all) {
   all.wait(instant{});
   all.send_flushed();
@@ -73,7 +84,7 @@ void turn(sockets& all) {
 } // namespace
 
 TEST_CASE("Bytes are heard and sent, once for all that is said in a turn") {
-  sockets all;
+  sockets all{each_interface()};
   listener owner;
   pair_of_ends ends{all, owner};
   ends.say("ab");
@@ -90,7 +101,7 @@ TEST_CASE("Bytes are heard and sent, once for all that is said in a turn") {
 }
 
 TEST_CASE("Whoever is not to be read waits, and says nothing twice") {
-  sockets all;
+  sockets all{each_interface()};
   listener owner;
   pair_of_ends ends{all, owner};
   ends.ours->read(false);
@@ -113,7 +124,7 @@ TEST_CASE("Whoever is not to be read waits, and says nothing twice") {
 }
 
 TEST_CASE("What the kernel has no room for leaves when there is some, in order") {
-  sockets all;
+  sockets all{each_interface()};
   listener owner;
   pair_of_ends ends{all, owner};
   auto said = std::string{};
@@ -139,7 +150,7 @@ TEST_CASE("What the kernel has no room for leaves when there is some, in order")
 }
 
 TEST_CASE("Its end is heard behind its last bytes, and a stream that was closed says nothing") {
-  sockets all;
+  sockets all{each_interface()};
   listener owner;
   pair_of_ends one{all, owner};
   one.say("last");
@@ -167,10 +178,63 @@ TEST_CASE("Its end is heard behind its last bytes, and a stream that was closed 
 }
 
 TEST_CASE("wait ends when it is woken, before or meanwhile, and at its time") {
-  sockets all;
+  sockets all{each_interface()};
   all.wake();
   all.wait(std::nullopt);
   const auto begin = std::chrono::steady_clock::now();
   all.wait(begin + 20ms);
   CHECK(std::chrono::steady_clock::now() >= begin + 20ms);
+}
+
+TEST_CASE("Hundreds of connections that all echo much at once each get their own bytes back") {
+  sockets all{each_interface()};
+  constexpr std::size_t count = 200;
+  const auto text_of = [](std::size_t i) { return std::string(30'000 + i, static_cast<char>(i)) + "."; };
+  std::deque<listener> owners(count);
+  std::deque<pair_of_ends> ends;
+  for (std::size_t i = 0; i < count; ++i) {
+    ends.emplace_back(all, owners[i]).say(text_of(i));
+    owners[i].on_bytes = [&heard = owners[i].heard](stream& from) {
+      from.output().insert(from.output().end(), heard.begin(), heard.end());
+      from.flush();
+      heard.clear();
+    };
+  }
+  turn(all);
+  std::size_t in_first_turn = 0;
+  for (const auto& each : owners)
+    in_first_turn += each.sent;
+  CHECK(in_first_turn == sockets::turn_bytes);
+  for (int i = 0; i < 20; ++i)
+    all.wait(instant{});
+  all.send_flushed(); // More sends than the ring holds.
+  for (std::size_t i = 0; i < count; ++i)
+    CHECK((ends[i].take() == text_of(i)));
+}
+
+TEST_CASE("A connection that was sent much once does not keep the room") {
+  sockets all{each_interface()};
+  listener owner;
+  pair_of_ends ends{all, owner};
+  ends.ours->output().assign(60'000, 'x');
+  ends.ours->flush();
+  turn(all);
+  REQUIRE(owner.sent == 60'000);
+  CHECK(ends.ours->output().capacity() < 60'000);
+}
+
+TEST_CASE("A stream that brings much gets nearly a whole read among many that bring little") {
+  sockets all{each_interface()};
+  listener of_link;
+  listener of_clients;
+  pair_of_ends link{all, of_link};
+  link.say(std::string(2 * sockets::read_bytes, 'l'));
+  turn(all);
+  of_link.heard.clear();
+  std::deque<pair_of_ends> clients;
+  while (clients.size() + 1 < sockets::turn_sockets)
+    clients.emplace_back(all, of_clients).say("c");
+  turn(all);
+  CHECK(of_clients.heard.size() == clients.size());
+  CHECK(of_link.heard.size() > sockets::read_bytes * 9 / 10);
 }

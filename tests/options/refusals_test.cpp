@@ -51,6 +51,10 @@ std::vector<std::string> bad_samples(const setting& of) {
     return {"", "JSON", "xml", "json,table"};
   if (of.name == "enable-debug-command")
     return {"", "true", "YES", "localhost"};
+  if (of.name == "io" || of.name == "applier")
+    return {"", "select", "EPOLL", "threads"};
+  if (of.name == "spare-interval" || of.name == "batch-wait") // No time at all is good here.
+    return {"", "100", "ms", "-1ms", "1.5s", "2s", "100 ms"};
   if (of.name == "requirepass")
     return {""};
   if (of.name == "workload")

@@ -71,6 +71,8 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
   const std::vector<row> rows{
       {"heartbeat", "51ms", microseconds([](auto& n) { return n.peer.times.heartbeat; }), 51'000},
       {"commit-notice", "250us", microseconds([](auto& n) { return n.peer.times.commit_notice; }), 250},
+      {"spare-interval", "0ms", microseconds([](auto& n) { return n.peer.times.spare_interval; }), 0},
+      {"batch-wait", "350us", microseconds([](auto& n) { return n.batch_wait; }), 350},
       {"client-deadline", "7s", microseconds([](auto& n) { return n.peer.client_deadline; }), 7'000'000},
       {"segment-size", "4KiB", [](const node_settings& n) { return n.segment_bytes; }, 4096},
       {"snapshot-log-size", "41MiB", [](const node_settings& n) { return n.peer.snapshots.log_bytes; }, 41u << 20},

@@ -63,6 +63,8 @@ struct made_up_world {
       {"workload", {"set", "get", "set"}},
       {"cluster", {"red", "green", "blue"}},
       {"requirepass", {"red", "green", "blue"}},
+      {"io", {"epoll", "io_uring", "epoll"}},
+      {"applier", {"thread", "loop", "thread"}},
       {"enable-debug-command", {"yes", "local", "yes"}},
   };
   if (of.name == "peers" && of.form == setting::shape::count) // The demo's.

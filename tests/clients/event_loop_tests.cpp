@@ -1,0 +1,26 @@
+// The settings of a node's event loop, as clients meet them.
+#include "actors/loop/socket_calls.hpp"
+#include "tests/clients/clients.hpp"
+
+using namespace troupe;
+
+TEST_CASE("INFO names the interface that --io asks for, if the kernel allows it") {
+  for (const auto wanted : {io_interface::io_uring, io_interface::epoll}) {
+    auto one = served_cluster{{"--io", std::string{to_string(wanted)}, "--segment-size", "1MiB"}, 1};
+    const auto line = "multiplexing_api:" + std::string{to_string(socket_calls{wanted}.interface())};
+    CHECK(one.call(one.leader, {"INFO", "server"}).text.find(line) != std::string::npos);
+  }
+}
+
+TEST_CASE("with --applier thread clients write, read and wait, while snapshots are taken") {
+  auto three = served_cluster{{"--applier", "thread", "--segment-size", "1MiB", "--snapshot-log-entries", "1000"}};
+  raw_connection waiting{three.port(three.follower)};
+  waiting.say("BLPOP jobs 0\r\n");
+  const auto load =
+      shell(three, "redis-benchmark -q -c 20 -n 10000 -p " + std::to_string(three.port(three.leader)) + " INCR count");
+  REQUIRE_MESSAGE(load.code == 0, load.text);
+  CHECK_EQ(three.call(three.follower, {"GET", "count"}).text, "10000");
+  CHECK(three.call(three.leader, {"RPUSH", "jobs", "a"}).what == resp_reply::kind::integer);
+  const std::string served = "*2\r\n$4\r\njobs\r\n$1\r\na\r\n";
+  CHECK_EQ(waiting.hear(served.size()), served);
+}
