@@ -189,18 +189,23 @@ void event_loop::run_jobs() {
       running_.swap(ready_);
     if (running_.empty())
       return;
+    bool has_backlog = false;
     while (next_running_ < running_.size()) // While one of them computes for long, the stand-in goes on behind it.
-      run_one(running_[next_running_++]);
+      has_backlog = run_one(running_[next_running_++]) || has_backlog;
     next_running_ = 0;
     running_.clear();
+    if (has_backlog)
+      sockets_->send_flushed(); // Output does not wait for a long mailbox: its receivers can work meanwhile.
   }
 }
 
-void event_loop::run_one(caf::resumable* job) {
-  if (job->resume(this, most_messages) == caf::resumable::resume_later)
+bool event_loop::run_one(caf::resumable* job) {
+  const bool has_more = job->resume(this, most_messages) == caf::resumable::resume_later;
+  if (has_more)
     ready_.push_back(job);
   else
     intrusive_ptr_release(job);
+  return has_more;
 }
 
 event_loop::long_work::long_work(event_loop& loop) {

@@ -82,7 +82,8 @@ private:
   void take_jobs_of_others();
   void send_due();
   void run_jobs();
-  void run_one(caf::resumable* job);
+  /// Returns whether the actor has messages left.
+  bool run_one(caf::resumable* job);
   /// Ends the loop if nobody has a place on it any more.
   [[nodiscard]] bool ends();
   void desert();

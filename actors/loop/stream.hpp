@@ -44,7 +44,7 @@ public:
 
   /// What is to be sent is appended here; then `flush`.
   [[nodiscard]] std::vector<char>& output() { return output_; }
-  /// Sends the output at the end of the loop's turn: once, whatever is said until then.
+  /// Sends the output by the end of the loop's turn, together with whatever is said until then.
   void flush();
   /// What the kernel has not taken yet.
   [[nodiscard]] std::size_t unsent() const { return output_.size() - sent_; }

@@ -25,9 +25,9 @@ public:
 
   typename Base::behavior_type make_behavior() override {
     return {
+        [this](call& m) { take_in(m.what, m.content, std::move(m.then)); }, // First: CAF tries them in order.
         [this](const carry_out& m) { return promise(operation::command, m.command.view()); },
         [this](const look_up& m) { return promise(operation::query, m.query.view()); },
-        [this](call& m) { take_in(m.what, m.content, std::move(m.then)); },
         [this](const submit_due&) {
           is_submit_armed_ = false;
           submit_gathered();
@@ -60,6 +60,8 @@ private:
 
   /// All operations are one client's to the book; each waits under its number.
   static constexpr std::uint64_t everyone = 1;
+  /// So many do not wait for the rest of the mailbox: disks and followers work on them meanwhile.
+  static constexpr std::size_t enough_operations = 512;
 
   response promise(operation what, std::string_view content) {
     auto later = this->template make_response_promise<outcome>();
@@ -79,6 +81,8 @@ private:
     book_.begin(what, bytes, answer_bytes) += content;
     book_.end(what, everyone, ++last_operation_);
     waiting_.emplace(last_operation_, operation_waiting{what, std::move(who)});
+    if (++gathered_ == enough_operations)
+      submit_gathered();
     // Runs behind everything that is in the mailbox by now: what arrives together travels together.
     if (!std::exchange(is_submit_armed_, true))
       this->send(this, submit_due{});
@@ -87,6 +91,7 @@ private:
   void submit_gathered() {
     if (is_lost_)
       return;
+    gathered_ = 0;
     for (const auto what : {operation::command, operation::query})
       if (auto next = book_.next(what))
         this->send(peer_, submit{client_actor{node_port_actor{this}}, next->number, what, std::move(next->block)});
@@ -142,6 +147,7 @@ private:
   lot_book book_;
   std::unordered_map<std::uint64_t, operation_waiting> waiting_;
   std::uint64_t last_operation_ = 0;
+  std::size_t gathered_ = 0; ///< Operations taken in since the last try to submit.
   bool is_submit_armed_ = false;
   bool is_lost_ = false;
 };
