@@ -13,7 +13,9 @@ namespace troupe::backup {
 mapped_file::mapped_file(const std::string& path) {
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   struct stat about {};
-  if (file < 0 || ::fstat(file, &about) != 0) {
+  if (file < 0 && path == "-") {
+    trouble_ = "standard input cannot be read twice; write what comes from there to a file first";
+  } else if (file < 0 || ::fstat(file, &about) != 0) {
     trouble_ = errno == ENOENT ? "there is no such file" : std::strerror(errno);
   } else if (!S_ISREG(about.st_mode)) {
     trouble_ = S_ISDIR(about.st_mode) ? "is a folder; name the file in it"

@@ -126,6 +126,7 @@ private:
   }
 
   void write_all() {
+    client_.use(database_); // `look_at_server` has left another one selected.
     rdb_reader from{file_.bytes()};
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 100 == 0)

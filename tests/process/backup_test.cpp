@@ -74,3 +74,22 @@ TEST_CASE("A backup made under load, from a follower, while the leader is killed
   CHECK(no_backup.end.words() == "exit code 1");
   CHECK_MESSAGE(no_backup.err.find("it is no backup") != std::string::npos, no_backup.err);
 }
+
+TEST_CASE("Restore puts each key back into its own database") {
+  real_cluster one{1};
+  one.start_all();
+  const auto door = one.cluster.at(one.await_leader()).client;
+  auto client = resp_client::connect(door, 5s);
+  const std::vector<std::string> databases{"0", "2", "15"};
+  for (const auto& each : databases)
+    REQUIRE(client.call_all({{"SELECT", each}, {"SET", "key", each}}, 10s).back().is_ok());
+  const auto file = one.scratch / "backup.rdb";
+  REQUIRE(run_to_end({"backup", "--at", to_string(door), file}).end.words() == "exit code 0");
+  REQUIRE(client.call({"FLUSHALL"}, 10s).is_ok());
+  const auto restored = run_to_end({"restore", "--at", to_string(door), file});
+  REQUIRE_MESSAGE(restored.end.words() == "exit code 0", verdict(restored));
+  for (const auto& each : databases) {
+    REQUIRE(client.call({"SELECT", each}, 10s).is_ok());
+    CHECK(client.call({"GET", "key"}, 10s).text == each);
+  }
+}
