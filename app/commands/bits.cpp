@@ -27,7 +27,7 @@ std::uint64_t bit_offset(const call& c, std::size_t i, unsigned width) {
 
 void require_room_for_bits(std::uint64_t end) {
   if (end > 8 * kv::max_value_bytes)
-    call::refuse(bad_bit_offset);
+    call::refuse(beyond_string_limit);
 }
 
 namespace {

@@ -10,6 +10,9 @@
 namespace troupe::commands {
 
 inline constexpr std::string_view bad_bit_offset = "ERR bit offset is not an integer or out of range";
+/// For a string that Redis would make, and that is longer than `kv::max_value_bytes`.
+inline constexpr std::string_view beyond_string_limit =
+    "ERR Troupe changes only the first 16 MiB of a string in place; spread the data over several keys";
 
 /// Argument `i` as the place of a bit; `#5` is that of the fifth field of `width` bits, if `width` is given. Throws
 /// `refused` for a place that no string of Redis has.

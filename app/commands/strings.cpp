@@ -1,4 +1,5 @@
 // Strings.
+#include "app/commands/bits.hpp"
 #include "app/commands/call.hpp"
 #include "app/commands/decimal.hpp"
 #include "app/commands/expiry.hpp"
@@ -236,8 +237,9 @@ void setrange(call& c) {
   if (c[3].empty())
     return c.reply.integer(static_cast<std::uint64_t>(size));
   const auto end = static_cast<std::uint64_t>(offset) + c[3].size();
+  constexpr auto limit_of_redis = std::uint64_t{512} << 20;
   if (end > kv::max_value_bytes)
-    call::refuse(too_long);
+    call::refuse(end > limit_of_redis ? too_long : beyond_string_limit);
   c.db.write(c[1], static_cast<std::size_t>(offset), c[3]);
   c.reply.integer(std::max<std::uint64_t>(size, end));
 }

@@ -167,3 +167,13 @@ TEST_CASE("rows without any text are bounded, too") {
   CHECK(all.run(sort).starts_with("-ERR what is to be stored would exceed"));
   CHECK_EQ(all.run({"sort", "list", "by", "nosort", "get", "x", "get", "#", "store", "stored"}), ":40000\r\n");
 }
+
+TEST_CASE("a string that only Troupe finds too long is refused in Troupe's words") {
+  bounded all;
+  const std::string_view own = "-ERR Troupe changes only the first 16 MiB";
+  CHECK(all.run({"SETBIT", "k", "200000000", "1"}).starts_with(own));
+  CHECK(all.run({"BITFIELD", "k", "SET", "u8", "200000000", "1"}).starts_with(own));
+  CHECK(all.run({"SETRANGE", "k", "20000000", "x"}).starts_with(own));
+  CHECK(all.run({"SETRANGE", "k", "600000000", "x"}).starts_with("-ERR string exceeds maximum allowed size"));
+  CHECK_EQ(all.run({"EXISTS", "k"}), ":0\r\n");
+}
