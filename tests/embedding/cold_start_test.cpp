@@ -81,7 +81,7 @@ TEST_CASE("a store's chores wait until a start is over, which many writes show")
   REQUIRE(world.await_leader() == peer_id{1});
   REQUIRE(world.start(peer, "1").is_leader);
   CHECK(world.hear(1).size() == 1);
-  // The first write came with the election, so a second later than this they may have begun.
+  // A second behind the start they may have begun.
   if (const auto so_far = chores->load(); std::chrono::steady_clock::now() - made_at < 1s)
     CHECK(so_far == 0);
   for (int i = 0; i < 100; ++i) {

@@ -27,7 +27,7 @@ public:
   }
   void query(std::string_view content, answer_list& answers) override { answers.add(content); }
   std::unique_ptr<state_view> save() override { return view_of({}); }
-  void load(chunk_source& chunks) override { read_all(chunks); }
+  void load(chunk_source& chunks) override { static_cast<void>(read_all(chunks)); }
 
   std::thread::id thread; ///< That applied last.
 };

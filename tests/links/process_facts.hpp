@@ -20,9 +20,13 @@ inline std::size_t resident_bytes() {
   return resident * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
 }
 
+/// But for the ring of an event loop, which is made with the first bytes and stays.
 inline std::size_t open_files() {
-  const std::filesystem::directory_iterator files{"/proc/self/fd"};
-  return static_cast<std::size_t>(std::distance(files, std::filesystem::directory_iterator{}));
+  std::size_t count = 0;
+  std::error_code closed_meanwhile;
+  for (const auto& each : std::filesystem::directory_iterator{"/proc/self/fd"})
+    count += std::filesystem::read_symlink(each, closed_meanwhile) != "anon_inode:[io_uring]" ? 1 : 0;
+  return count;
 }
 
 /// Whether a fact that is about to come true does so soon. For facts of the kernel, which sends no message.

@@ -14,7 +14,8 @@ namespace {
 /// Writes and reads through one node, one command after the other, and keeps what was no answer.
 class steady_client {
 public:
-  explicit steady_client(const endpoint& at) : client_{resp_client::connect(at, 5s)}, thread_{[this] { work(); }} {}
+  explicit steady_client(const endpoint& at)
+      : client_{resp_client::connect(at, 5s)}, thread_{[this, key = to_string(at)] { work(key); }} {}
 
   /// What failed, each in its own words.
   std::vector<std::string> stop() {
@@ -25,10 +26,10 @@ public:
   [[nodiscard]] int written() const { return written_; }
 
 private:
-  void work() {
+  void work(const std::string& key) {
     for (int i = 1; !is_over_; ++i) {
       const auto value = std::to_string(i);
-      const auto answers = client_.call_all({{"SET", "steady", value}, {"GET", "steady"}}, 20s);
+      const auto answers = client_.call_all({{"SET", key, value}, {"GET", key}}, 20s);
       if (!answers[0].is_ok() || answers[1].text != value)
         failures_.push_back(answers[0].text + " / " + answers[1].text);
       if (answers[1].is_lost())
@@ -60,6 +61,10 @@ TEST_CASE("Leadership goes round three nodes under load, and no client sees an e
   steady_client at_leader{three.cluster.at(leader).client};
   steady_client at_other{three.cluster.at(three.other_than(leader)).client};
   for (int i = 0; i < 6; ++i) {
+    // Both clients are at work under each leader.
+    const auto here = at_leader.written();
+    const auto there = at_other.written();
+    CHECK(comes_true([&] { return at_leader.written() > here + 2 && at_other.written() > there + 2; }, 20s));
     const auto heir = three.other_than(leader);
     std::vector<std::string> words{"transfer", "--at", to_string(three.cluster.at(leader).client)};
     if (i % 2 == 0)
@@ -75,7 +80,6 @@ TEST_CASE("Leadership goes round three nodes under load, and no client sees an e
   CHECK_MESSAGE(wrong.empty(), listed(wrong));
   const auto also_wrong = at_other.stop();
   CHECK_MESSAGE(also_wrong.empty(), listed(also_wrong));
-  CHECK(at_leader.written() > 10);
 
   const auto to_itself = run_to_end(
       {"transfer", "--at", to_string(three.cluster.at(leader).client), "--to", std::to_string(leader.value())});
