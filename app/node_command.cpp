@@ -243,7 +243,7 @@ void reload(node_settings& settings, const configuration_reader& read_again, con
 [[noreturn]] void serve(node_settings& settings, std::uint64_t max_clients, stop_signals& stop,
                         const configuration_reader& read_again, const output_files& outputs) {
   node_system_config config;
-  caf::put(config.content, event_loop::io_setting, settings.io);
+  caf::put(config.content, std::string{event_loop::io_setting}, settings.io);
   auto files = real_file_system(); // Outlives every actor that writes.
   caf::actor_system system{config};
   const auto options = options_of(settings);
