@@ -34,8 +34,8 @@ loop_register& shared_loops() {
 
 io_interface wanted_by(const caf::actor_system& system) {
   const char* variable = std::getenv("TROUPE_IO");
-  const auto word =
-      caf::get_or(system.config(), std::string{event_loop::io_setting}, variable != nullptr ? variable : "");
+  const std::string fallback = variable != nullptr ? variable : "";
+  const auto word = caf::get_or(caf::content(system.config()), std::string{event_loop::io_setting}, fallback);
   return word == to_string(io_interface::epoll) ? io_interface::epoll : io_interface::io_uring;
 }
 
