@@ -18,6 +18,8 @@ else()
   include(cmake/embedded.cmake)
 endif()
 
+find_package(OpenSSL 3 REQUIRED)
+
 option(TROUPE_FUZZ "Build the fuzz targets, and nothing else (clang only)" OFF)
 if(TROUPE_FUZZ)
   find_package(ISAL REQUIRED)

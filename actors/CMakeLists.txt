@@ -20,7 +20,7 @@ set(shells
 file(GLOB minds CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp *.cpp)
 list(REMOVE_ITEM minds ${shells})
 add_library(troupe_minds STATIC ${minds})
-target_link_libraries(troupe_minds PUBLIC troupe_messages PRIVATE URING::uring)
+target_link_libraries(troupe_minds PUBLIC troupe_messages OpenSSL::SSL PRIVATE URING::uring)
 # The kernel's headers that liburing includes define macros with common names.
 set_source_files_properties(loop/socket_calls.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_precompile_headers(troupe_minds REUSE_FROM troupe_messages)

@@ -39,6 +39,8 @@ void require_sound(const node_config& config) {
   require(!config.peers.contains(nobody), "peers names 0, which is nobody");
   require(!config.data_directory.empty(), "data_directory is empty");
   require(!config.cluster.empty(), "cluster is empty");
+  require(config.tls != tls_mode::off || config.certificates.certificate.empty(),
+          "certificates are given, and tls is off; set it to tls_mode::require");
   constexpr auto least_segment = std::size_t{4} << 10;
   constexpr auto most_segment = std::size_t{1} << 30;
   require(config.segment_bytes >= least_segment && config.segment_bytes <= most_segment,
@@ -60,6 +62,10 @@ void require_sound(const node_config& config) {
               + "): a full lot would always be refused");
 }
 
+tls::shared_credentials credentials_of(const node_config& config) {
+  return load_credentials(config.certificates, config.tls, config.cluster, config.id);
+}
+
 /// Chance enters here, and nowhere below.
 node_options options_of(const node_config& config) {
   require_sound(config);
@@ -71,6 +77,8 @@ node_options options_of(const node_config& config) {
     options.peers.emplace(id, parse_address("peers: " + std::to_string(id.value()), address));
   options.listen = config.listen.empty() ? options.peers.at(config.id) : parse_address("listen", config.listen);
   options.insecure = config.insecure;
+  options.tls = config.tls;
+  options.credentials = credentials_of(config);
   options.data_directory = config.data_directory;
   options.segment_bytes = config.segment_bytes;
   if (config.applier == applier_mode::thread)
@@ -105,13 +113,15 @@ struct node::inside {
   node_port_actor port;
   port_actor public_port;
   std::string bound;
+  acceptor_actor acceptor;
+  node_config started_with;
   std::once_flag stopped;
 
   inside(caf::actor_system* given, const node_config& config, std::shared_ptr<state_machine> machine)
       : system{given ? *given : own.emplace().system}, running{system, *files, options_of(config), std::move(machine),
                                                                config.on_end ? config.on_end : end_process},
         peer{running.peer()}, port{spawn_port(system, placement::io, peer, {config.gather})},
-        public_port{port}, bound{to_string(running.bound())} {}
+        public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, started_with{config} {}
 
   ~inside() { stop(); }
 
@@ -177,6 +187,11 @@ peer_state node::state() const {
 
 std::string node::listening_at() const {
   return inside_->bound;
+}
+
+void node::reload_certificates() {
+  if (auto loaded = credentials_of(inside_->started_with))
+    caf::anon_send(inside_->acceptor, credentials_reloaded{std::move(loaded)});
 }
 
 void node::stop() {

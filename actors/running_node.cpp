@@ -2,6 +2,7 @@
 #include "actors/link/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/tls/names.hpp"
 #include "persistence/loss.hpp"
 
 #include <algorithm>
@@ -156,6 +157,16 @@ node_system_config::node_system_config() {
   set("scheduler.max-throughput", 200u);
 }
 
+tls::shared_credentials load_credentials(const tls_files& files, tls_mode tls, const std::string& cluster,
+                                         peer_id self) {
+  if (tls == tls_mode::off && files.certificate.empty())
+    return nullptr;
+  auto loaded = std::make_shared<const tls::credentials>(files);
+  if (tls != tls_mode::off)
+    loaded->require_valid_for(tls::node_uri(cluster, self));
+  return loaded;
+}
+
 running_node::running_node(caf::actor_system& system, file_system& files, node_options options,
                            std::shared_ptr<state_machine> machine, node_end_handler on_end)
     : system_{system} {
@@ -197,6 +208,8 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   link.is_founded = directory_->is_founded();
   link.listen = options.listen;
   link.insecure = options.insecure;
+  link.tls = options.tls;
+  link.credentials = options.credentials;
   link.seed = options.peer.seed;
   // All that may be under way to one node fits, each kind within its own bound: a window of requests, the one that
   // closes it included, and as much again as one for what passes it; clients' operations; and answers to them. Whoever

@@ -32,8 +32,10 @@ struct node_options {
   std::map<peer_id, endpoint> peers;
   /// Where peers' links are accepted; port 0 picks a free one.
   endpoint listen;
-  /// Allows addresses that other machines reach, though nothing is encrypted yet.
+  /// Allows addresses that other machines reach, though TLS is not required.
   bool insecure = false;
+  tls_mode tls = tls_mode::off;
+  tls::shared_credentials credentials; ///< See `load_credentials`.
   std::string data_directory;
   std::size_t segment_bytes = std::size_t{64} << 20;
   peer_options peer;
@@ -44,6 +46,11 @@ struct node_options {
   /// Is told when all members are known to run newer releases than 022c53a. May be null.
   std::shared_ptr<known_releases> releases;
 };
+
+/// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls` is
+/// off. Throws `tls_error`.
+[[nodiscard]] tls::shared_credentials load_credentials(const tls_files& files, tls_mode tls, const std::string& cluster,
+                                                       peer_id self);
 
 class running_node {
 public:
@@ -61,6 +68,9 @@ public:
   [[nodiscard]] const peer_actor& peer() const { return troupe_.peer; }
   /// Where peers' links are accepted.
   [[nodiscard]] const endpoint& bound() const { return bound_; }
+
+  /// Takes `credentials_reloaded` for all links.
+  [[nodiscard]] const acceptor_actor& acceptor() const { return acceptor_; }
 
   /// From now on `watcher` hears why the cluster is not founded yet, if it is not.
   void tell_founding_to(const founding_watcher& watcher) const;

@@ -1,6 +1,7 @@
 // The `troupe` program: from a command line to one of its verbs.
 #include "app/backup/backup_command.hpp"
 #include "app/bench/bench_command.hpp"
+#include "app/cert/cert_command.hpp"
 #include "app/demo_command.hpp"
 #include "app/log_command.hpp"
 #include "app/node_command.hpp"
@@ -48,6 +49,8 @@ int main(int argc, char** argv) {
     code = run_restore(*restore);
   else if (auto transfer = std::get_if<transfer_settings>(&options))
     code = run_transfer(*transfer);
+  else if (auto cert = std::get_if<cert_settings>(&options))
+    code = run_cert(*cert);
   else
     code = run_status(std::get<status_settings>(options));
   return static_cast<int>(code);

@@ -160,6 +160,11 @@ std::uint64_t make_room_for_clients(std::uint64_t clients) {
   return limit.rlim_cur - other_descriptors;
 }
 
+tls::shared_credentials credentials_of(const node_settings& settings) {
+  const bool uses_tls = settings.tls != tls_mode::off || settings.tls_clients != tls_mode::off;
+  return uses_tls ? load_credentials(settings.certificates, settings.tls, settings.cluster, settings.id) : nullptr;
+}
+
 // Chance enters the program here and nowhere below: the disk's identity, and the seed of everything random.
 node_options options_of(const node_settings& settings) {
   std::random_device dice;
@@ -170,6 +175,8 @@ node_options options_of(const node_settings& settings) {
     options.peers.emplace(each.id, each.address);
   options.listen = settings.listen;
   options.insecure = settings.insecure;
+  options.tls = settings.tls;
+  options.credentials = credentials_of(settings);
   // Whole, for the log: a relative path leads elsewhere when the node is started from elsewhere.
   std::error_code gone;
   const auto directory = std::filesystem::absolute(settings.data_directory, gone);
@@ -192,6 +199,9 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   resp::gateway_options options;
   options.listen = settings.client;
   options.insecure = settings.insecure;
+  options.tls = settings.tls_clients;
+  options.tls_of_nodes = settings.tls;
+  options.clients = tls::from_client(settings.cluster, settings.wants_client_certificates);
   options.limits = settings.client_limits;
   options.together.output_bytes = settings.max_output_all;
   options.gather = settings.gather;
@@ -239,6 +249,20 @@ void reload(node_settings& settings, const configuration_reader& read_again, con
   logs().set_level(level);
 }
 
+// The files are read here, beside the event loop. If one is wrong, all stays as it was.
+void reload_certificates(const node_settings& settings, const running_node& node, const resp::gateway_actor& gateway) {
+  try {
+    const auto loaded = credentials_of(settings);
+    if (!loaded)
+      return;
+    caf::anon_send(node.acceptor(), credentials_reloaded{loaded});
+    caf::anon_send(gateway, credentials_reloaded{loaded});
+    logs().info("event=certificates_reloaded expires={}", in_log_quotes(tls::date_of(loaded->expires_at())));
+  } catch (const tls_error& wrong) {
+    logs().error("event=certificates_refused why={}", in_log_quotes(wrong.what()));
+  }
+}
+
 // Serves until a signal comes, and ends the process. Throws what `running_node` throws.
 [[noreturn]] void serve(node_settings& settings, std::uint64_t max_clients, stop_signals& stop,
                         const configuration_reader& read_again, const output_files& outputs) {
@@ -254,6 +278,7 @@ void reload(node_settings& settings, const configuration_reader& read_again, con
   running_node node{system, *files, options, store, end_at_once};
   auto at_door = gateway_options_of(settings, max_clients);
   at_door.releases = options.releases;
+  at_door.credentials = options.credentials;
   at_door.figures = figures;
   at_door.home = {settings.id.value(), options.peer.seed};
   auto opened = resp::spawn_gateway(system, node.peer(), at_door);
@@ -265,8 +290,10 @@ void reload(node_settings& settings, const configuration_reader& read_again, con
   std::cout << "ready id=" << settings.id.value() << " client=" << to_string(door.bound)
             << " peer=" << to_string(node.bound()) << std::endl;
   auto signal = stop.wait();
-  for (; signal.number == SIGHUP; signal = stop.wait())
+  for (; signal.number == SIGHUP; signal = stop.wait()) {
     reload(settings, read_again, outputs);
+    reload_certificates(settings, node, door.gateway);
+  }
   logs().info("event=stopping signal={} sender={}", signal.number, signal.sender);
   // An impatient second signal ends what may hold this up.
   stop.let_go();
@@ -292,6 +319,9 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
     serve(settings, make_room_for_clients(settings.max_clients), stop, read_again, outputs);
   } catch (const storage_error& fault) {
     code = exit_code::bad_data;
+    words = fault.what();
+  } catch (const tls_error& fault) {
+    code = exit_code::usage;
     words = fault.what();
   } catch (const std::exception& fault) {
     words = fault.what();

@@ -28,6 +28,11 @@ std::optional<node_status> read_status(const std::string& json) try {
                                 each.at("connected").get<bool>(), each.at("has_say").get<bool>()});
   if (const auto waits_for = read.find("waits_for"); waits_for != read.end() && !waits_for->is_null())
     status.waits_for = waits_for->get<std::string>(); // Nodes of the first release do not say it.
+  if (const auto found = read.find("tls"); found != read.end()) {
+    status.tls = "nodes " + found->at("nodes").get<std::string>() + ", clients " + found->at("clients").get<std::string>()
+        + ", valid until " + tls::date_of(found->at("expires_at").get<std::int64_t>());
+    status.tls_warning = found->at("warning").is_null() ? "" : found->at("warning").get<std::string>();
+  }
   status.json = json;
   return status;
 } catch (const nlohmann::json::exception&) {
@@ -49,6 +54,10 @@ std::string status_table_text(const node_status& status) {
               ? "none"
               : std::to_string(status.snapshot.value()) + " (" + std::to_string(status.snapshot_bytes) + " bytes)")
       << '\n';
+  if (!status.tls.empty())
+    out << "tls       " << status.tls << '\n';
+  if (!status.tls_warning.empty())
+    out << "warning   " << status.tls_warning << '\n';
   if (!status.waits_for.empty())
     out << "founded   not yet: " << status.waits_for << '\n';
   if (status.is_disk_full)
@@ -67,12 +76,12 @@ std::string status_table_text(const node_status& status) {
   return out.str();
 }
 
-std::optional<no_status> give_password(resp_client& client, const std::string& password, duration timeout) {
-  if (password.empty())
+std::optional<no_status> log_in(resp_client& client, const server_access& access, duration timeout) {
+  if (access.login().empty())
     return std::nullopt;
-  const auto reply = client.call({"AUTH", password}, timeout);
-  if (reply.is_error("WRONGPASS"))
-    return no_status{true, "the password is wrong"};
+  const auto reply = client.call(access.login(), timeout);
+  if (reply.what == resp_reply::kind::error && !reply.is_error("ERR")) // ERR: the server wants no password.
+    return no_status{true, reply.text};
   return reply.is_lost() ? std::optional{no_status{false, reply.text}} : std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/resp_client.hpp"
+#include "app/server_access.hpp"
 
 #include <optional>
 #include <string>
@@ -34,6 +35,8 @@ struct node_status {
   bool has_say = true;                    ///< False: its log is to be repaired first.
   std::vector<follower_status> followers; ///< Only from a leader.
   std::string waits_for;                  ///< Why its cluster is not founded yet; empty once it is.
+  std::string tls;                        ///< Its modes and when its certificate expires; empty without TLS.
+  std::string tls_warning;                ///< Empty unless that is soon.
   std::string json;                       ///< As the node said it.
 };
 
@@ -50,7 +53,7 @@ struct no_status {
 };
 
 /// Says the password, if there is one. Nothing if it was taken, or is not needed; else why not.
-[[nodiscard]] std::optional<no_status> give_password(resp_client& client, const std::string& password, duration timeout);
+[[nodiscard]] std::optional<no_status> log_in(resp_client& client, const server_access& access, duration timeout);
 
 /// Asks the node at the other end of `client`.
 [[nodiscard]] std::variant<node_status, no_status> ask_status(resp_client& client, duration timeout);

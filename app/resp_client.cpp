@@ -41,6 +41,8 @@ resp_client& resp_client::operator=(resp_client&& other) noexcept {
   std::swap(socket_, other.socket_);
   std::swap(trouble_, other.trouble_);
   std::swap(received_, other.received_);
+  std::swap(tls_, other.tls_);
+  std::swap(records_, other.records_);
   return *this;
 }
 
@@ -53,6 +55,7 @@ void resp_client::close() {
     ::close(socket_);
   socket_ = -1;
   received_.clear();
+  tls_.reset();
 }
 
 resp_reply resp_client::lose(std::string why) {
@@ -75,7 +78,7 @@ bool resp_client::wait_for(short events, instant deadline) {
   }
 }
 
-resp_client resp_client::connect(const endpoint& to, duration timeout) {
+resp_client resp_client::connect(const endpoint& to, duration timeout, const tls::shared_credentials& credentials) {
   resp_client result;
   auto deadline = now() + timeout;
   addrinfo hints{};
@@ -110,8 +113,35 @@ resp_client resp_client::connect(const endpoint& to, duration timeout) {
     int on = 1;
     ::setsockopt(result.socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     result.trouble_.clear();
+    if (credentials)
+      result.start_tls(credentials, tls::to_host(to.host), deadline - now());
   }
   return result;
+}
+
+void resp_client::start_tls(const tls::shared_credentials& credentials, const tls::peer_rule& rule, duration timeout) {
+  const auto deadline = now() + timeout;
+  tls_ = std::make_unique<tls::session>(credentials, rule, records_);
+  while (take_in({}) && send_records(deadline) && tls_->is_opening() && wait_for(POLLIN, deadline)
+         && receive_some(deadline)) {
+  }
+}
+
+bool resp_client::send_records(instant deadline) {
+  const auto records = std::exchange(records_, {});
+  return send_all({records.data(), records.size()}, deadline);
+}
+
+bool resp_client::take_in(std::string_view bytes) {
+  std::string plain;
+  if (tls_)
+    tls_->receive(bytes, plain, records_);
+  received_.feed(tls_ ? plain : bytes);
+  if (!tls_ || tls_->trouble().empty())
+    return true;
+  static_cast<void>(::send(socket_, records_.data(), records_.size(), MSG_NOSIGNAL)); // The server's log says why.
+  lose("TLS: " + tls_->trouble());
+  return false;
 }
 
 bool resp_client::send_all(std::string_view bytes, instant deadline) {
@@ -123,8 +153,9 @@ bool resp_client::send_all(std::string_view bytes, instant deadline) {
       // A node that stops reading until its answers are fetched must not stop us both.
       if (!wait_for(POLLOUT | POLLIN, deadline) || !receive_some(now()))
         return false;
-    } else if (errno != EINTR) {
-      lose(std::strerror(errno));
+    } else if (const int fault = errno; fault != EINTR) {
+      if (!tls_ || receive_some(now())) // TLS may have said why the server has hung up.
+        lose(std::strerror(fault));
       return false;
     }
   }
@@ -136,10 +167,8 @@ bool resp_client::receive_some(instant deadline) {
   while (true) {
     char buffer[64 * 1024];
     auto size = ::recv(socket_, buffer, sizeof buffer, 0);
-    if (size > 0) {
-      received_.feed({buffer, static_cast<std::size_t>(size)});
-      return true;
-    }
+    if (size > 0)
+      return take_in({buffer, static_cast<std::size_t>(size)});
     if (size == 0) {
       lose("the connection was closed");
       return false;
@@ -173,8 +202,12 @@ std::vector<resp_reply> resp_client::call_all(const std::vector<std::vector<std:
   std::string bytes;
   for (const auto& words : commands)
     bytes += encode(words);
-  if (is_open())
+  if (tls_) {
+    tls_->send(bytes, records_);
+    send_records(deadline);
+  } else if (is_open()) {
     send_all(bytes, deadline);
+  }
   std::vector<resp_reply> replies;
   while (replies.size() < commands.size())
     replies.push_back(is_open() ? read_reply(deadline) : lost(trouble_));

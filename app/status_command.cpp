@@ -10,13 +10,13 @@
 namespace troupe {
 
 exit_code run_status(const status_settings& settings) {
-  auto client = resp_client::connect(settings.at, settings.timeout);
-  auto refused = give_password(client, settings.password, settings.timeout);
+  auto client = resp_client::connect(settings.at, settings.timeout, settings.access.credentials);
+  auto refused = log_in(client, settings.access, settings.timeout);
   auto answer = refused ? std::variant<node_status, no_status>{std::move(*refused)} : ask_status(client, settings.timeout);
   if (auto none = std::get_if<no_status>(&answer)) {
-    const auto wants_password = none->why.find("NOAUTH") != std::string::npos;
-    std::cerr << "troupe status: " << to_string(settings.at) << ": " << none->why
-              << (wants_password ? "; give the node's password as TROUPE_REQUIREPASS or --requirepass" : "") << '\n';
+    std::cerr << "troupe status: " << to_string(settings.at) << ": " << server_error(none->why) << '\n';
+    if (none->why.starts_with("LOADING") || none->why.starts_with("CLUSTERDOWN"))
+      return exit_code::no_leader;
     return none->reached ? exit_code::failed : exit_code::unreachable;
   }
   const auto& status = std::get<node_status>(answer);

@@ -22,18 +22,19 @@ exit_code refuse(exit_code code, const endpoint& at, const std::string& words) {
 
 exit_code run_transfer(const transfer_settings& settings) {
   const auto until = std::chrono::steady_clock::now() + settings.timeout;
-  auto client = resp_client::connect(settings.at, settings.timeout);
-  if (const auto refused = give_password(client, settings.password, settings.timeout))
-    return refuse(refused->reached ? exit_code::failed : exit_code::unreachable, settings.at, in_plain(refused->why));
+  auto client = resp_client::connect(settings.at, settings.timeout, settings.access.credentials);
+  if (const auto refused = log_in(client, settings.access, settings.timeout))
+    return refuse(refused->reached ? exit_code::failed : exit_code::unreachable, settings.at,
+                  server_error(refused->why));
   std::vector<std::string> command{"TROUPE", "TRANSFER"};
   if (settings.to != 0)
     command.push_back(std::to_string(settings.to));
   const auto answer = client.call(command, settings.timeout);
   if (answer.is_lost())
-    return refuse(exit_code::unreachable, settings.at, in_plain(answer.text));
+    return refuse(exit_code::unreachable, settings.at, server_error(answer.text));
   if (!answer.is_ok())
     return refuse(answer.is_error("CLUSTERDOWN") ? exit_code::no_leader : exit_code::failed, settings.at,
-                  in_plain(answer.text));
+                  server_error(answer.text));
   for (;;) {
     const auto said = ask_status(client, settings.timeout);
     if (const auto* none = std::get_if<no_status>(&said))

@@ -7,7 +7,8 @@ if(TROUPE_PROGRAM)
   install(FILES ${packaging}/node.toml DESTINATION /etc/troupe COMPONENT service EXCLUDE_FROM_ALL)
   install(FILES ${packaging}/sysusers.conf DESTINATION /usr/lib/sysusers.d RENAME troupe.conf COMPONENT service
           EXCLUDE_FROM_ALL)
-  install(FILES ${PROJECT_SOURCE_DIR}/docs/service.md DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
+  install(FILES ${PROJECT_SOURCE_DIR}/docs/service.md ${PROJECT_SOURCE_DIR}/docs/operations.md
+          DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
   install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION /usr/share/doc/troupe RENAME copyright COMPONENT service
           EXCLUDE_FROM_ALL)
   set(CPACK_COMPONENTS_ALL program service)
@@ -49,6 +50,6 @@ set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Raft as actors: development files
 Replicates a state machine of your own, and tries it on a virtual clock with
 everything going wrong.")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-    "libcaf-dev (>= 0.17), libcaf-dev (<< 0.18), libspdlog-dev, libfmt-dev, libisal-dev, liburing-dev")
+    "libcaf-dev (>= 0.17), libcaf-dev (<< 0.18), libspdlog-dev, libfmt-dev, libisal-dev, liburing-dev, libssl-dev")
 
 include(CPack)

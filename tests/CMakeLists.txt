@@ -6,7 +6,7 @@ set_source_files_properties(
   options/values_test.cpp stories/scenarios.cpp clients/hostile_requests_tests.cpp links/refused_forwards_test.cpp links/silence_test.cpp
   links/strangers_test.cpp minds/disputed_test.cpp minds/story_test.cpp minds/workload_test.cpp
   stories/client_slow_parts.cpp stories/overload_in_flight.cpp stories/slow_parts.cpp stories/stage_ledger.cpp
-  app/prefetch_tests.cpp clients/event_loop_tests.cpp minds/spare_followers_test.cpp
+  app/prefetch_tests.cpp clients/event_loop_tests.cpp minds/spare_followers_test.cpp hosts/tls_test.cpp embedding/tls_test.cpp
   stories/swarm.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The start of every test program, and what nearly every test includes, parsed once.
@@ -30,7 +30,7 @@ function(troupe_tests name)
   else()
     target_precompile_headers(${name}_tests REUSE_FROM troupe_tests_main)
   endif()
-  if(name MATCHES "^(persistence|process)$")
+  if(name MATCHES "^(persistence|process|security)$")
     # Their files name helpers of their own alike: each is compiled by itself.
     set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF)
   endif()
@@ -88,7 +88,7 @@ endif()
 troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer CAF LINK troupe_actors)
-troupe_tests(embedding CAF LINK troupe_actors CAF::io)
+troupe_tests(embedding CAF LINK troupe_actors troupe_app_minds CAF::io) # The program's parts make certificates.
 # By hand, too: ninja -C build/dev idle_peers && build/dev/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)
@@ -119,13 +119,14 @@ if(TARGET troupe_stage)
 endif()
 if(TARGET troupe)
   # These start the program itself.
-  foreach(name process clients programs hosts sim)
+  foreach(name process clients programs hosts sim security)
     troupe_tests(${name} LINK troupe_app_minds nlohmann_json::nlohmann_json)
     if(TARGET ${name}_tests)
       target_compile_definitions(${name}_tests PRIVATE TROUPE_PROGRAM="$<TARGET_FILE:troupe>")
       add_dependencies(${name}_tests troupe)
     endif()
   endforeach()
+  target_sources(security_tests PRIVATE process/token_load.cpp process/token_ledger.cpp)
   target_compile_definitions(redis_tests PRIVATE TROUPE_PROGRAM="$<TARGET_FILE:troupe>")
   add_dependencies(redis_tests troupe)
   # A disk that stalls or fails, for tests/process: LD_PRELOAD puts it before the node's C library.

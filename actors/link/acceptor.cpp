@@ -8,6 +8,7 @@
 #include "messages/envelope_codec.hpp"
 
 #include <algorithm>
+#include <ctime>
 #include <unordered_map>
 #include <utility>
 
@@ -35,6 +36,7 @@ struct inward {
   /// Not 0: it has introduced itself, and waits until it is durably known. Of all links another.
   std::uint64_t introduction = 0;
   std::size_t queued_bytes = 0;
+  bool has_spoken = false;
   /// It has had our last word, and is not listened to. It ends when that is out.
   bool leaving = false;
 
@@ -76,6 +78,7 @@ private:
         [this](const vouch_for& m) { vouch(m); },
         [this](const peer_noted& m) { hear_noted(m); },
         [this](link_due) { timer_fired(); },
+        [this](const credentials_reloaded& m) { reload(m); },
         [this](stop_link) { stop(); },
     };
   }
@@ -103,6 +106,36 @@ private:
     begin_dialing_all();
   }
 
+  // --- Certificates --------------------------------------------------------------------------------------------------
+
+  void reload(const credentials_reloaded& m) {
+    renew_tls(options_.credentials = m.credentials);
+    for (const auto& [id, dialer] : dialers_)
+      send(dialer, m);
+  }
+
+  /// Certificates go by the system's clock, as OpenSSL does.
+  void warn_of_expiry() {
+    const auto warning = options_.credentials ? options_.credentials->expiry_warning(std::time(nullptr)) : "";
+    if (!warning.empty() && expiry_said_.times(warning, clock().now()) > 0)
+      logs().warn("event=certificate_expires words={}", in_log_quotes(warning));
+  }
+
+  /// Why a connection that begins with these bytes is not even parsed; empty if it is.
+  [[nodiscard]] std::string_view wrong_transport(const stream& from, std::string_view bytes) const {
+    if (options_.tls == tls_mode::require && from.tls_session() == nullptr)
+      return "this node takes TLS only (--tls require), and the link is plain";
+    if (options_.tls == tls_mode::off && tls::begins_as_tls(bytes))
+      return "the other end tries TLS, which is off on this node (--tls)";
+    return {};
+  }
+
+  /// Empty if the link is plain, or its certificate names the node that its hello names.
+  [[nodiscard]] std::string wrong_certificate(const inward& link, const hello& words) const {
+    const auto* session = link.socket->tls_session();
+    return session ? tls::unless_named(session->peer_uris(), tls::node_uri(options_.me.cluster, words.from)) : "";
+  }
+
   // --- Connections ---------------------------------------------------------------------------------------------------
 
   void let_in(stream& from) override {
@@ -113,6 +146,8 @@ private:
     link.address = other_end_of(from.descriptor()).host;
     link.begun = link.heard = now;
     bound_unacknowledged(from.descriptor(), options_);
+    if (options_.tls != tls_mode::off)
+      from.start_tls(options_.credentials, tls::from_node(options_.me.cluster));
   }
 
   /// Silent connections lock nobody out: the oldest of them goes.
@@ -135,6 +170,9 @@ private:
     auto* link = find(from.id());
     if (link == nullptr || link->leaving)
       return;
+    if (!std::exchange(link->has_spoken, true))
+      if (const auto why = wrong_transport(from, bytes); !why.empty())
+        return dismiss(*link, {link_refusal::other, std::string{why}});
     link->heard = clock().now();
     if (link->parser.missing() == 0)
       link->quiet_since = link->heard;
@@ -190,7 +228,9 @@ private:
     const auto at = connections_.find(lost.id());
     if (at == connections_.end())
       return;
-    if (at->second.peer != nobody) {
+    if (const auto why = lost.tls_trouble(); !why.empty()) {
+      note_dismissal(at->second, {link_refusal::other, why});
+    } else if (at->second.peer != nobody) {
       logs().debug("event=inward_closed peer={}", at->second.peer.value());
       if (!at->second.leaving)
         send(witness_, link_sighting{at->second.peer, link_sight::inward_closed});
@@ -253,6 +293,8 @@ private:
       return dismiss(link, {link_refusal::malformed, "said more before it was answered"});
     if (words->magic != hello_magic || !is_spoken(words->version))
       return dismiss(link, judge(options_.me, known_, *words).value());
+    if (const auto why = wrong_certificate(link, *words); !why.empty())
+      return dismiss(link, {link_refusal::other, why});
     if (words->role == link_role::founder && words->version >= 2)
       return answer_founder(link, *words);
     if (!options_.is_founded)
@@ -472,6 +514,7 @@ private:
         note_dismissal(link, {link_refusal::silent, why_overdue(link)});
       drop(link);
     }
+    warn_of_expiry();
     arm_timer();
   }
 
@@ -493,6 +536,7 @@ private:
   std::optional<founding_door> founding_; ///< Until the cluster is founded.
   std::unordered_map<std::uint64_t, inward> connections_; ///< By the id of the stream.
   log_throttle said_;
+  log_throttle expiry_said_{std::chrono::hours{24}};
   log_throttle told_; ///< By members: strangers use up none of it.
 };
 
@@ -502,7 +546,7 @@ std::variant<link_door, std::string> spawn_acceptor(caf::actor_system& system, c
                                                     const std::map<peer_id, acquaintance>& known,
                                                     const std::map<peer_id, dialer_actor>& dialers,
                                                     const raft_actor& local, const link_listener& listener) {
-  if (auto words = check_exposure(options.listen, options.insecure))
+  if (auto words = check_exposure(options.listen, options.insecure || options.tls == tls_mode::require))
     return std::move(*words);
   auto listening = listen_on(options.listen);
   if (auto* words = std::get_if<std::string>(&listening))

@@ -20,7 +20,7 @@ struct link_door {
 /// sender is the node that introduced itself on that connection. As a `link_witness` it is told, too, what becomes of
 /// links: of the inward one in order with what came on it. `known` holds the uuids remembered of earlier runs;
 /// members are `known` and whoever has a dialer. Says in words why it cannot listen: the address is taken, foreign, or
-/// reachable by others without `options.insecure`.
+/// reachable by others without TLS or `options.insecure`.
 [[nodiscard]] std::variant<link_door, std::string>
 spawn_acceptor(caf::actor_system& system, const link_options& options, const std::map<peer_id, acquaintance>& known,
                const std::map<peer_id, dialer_actor>& dialers, const raft_actor& local, const link_listener& listener);

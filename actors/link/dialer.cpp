@@ -77,6 +77,7 @@ private:
         [this](const vouched& m) { hear_voucher(m); },
         [this](const addresses_resolved& m) { hear_resolver(m); },
         [this](link_due m) { timer_fired(m.epoch); },
+        [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
         [this](stop_link) { stop(); },
     };
   }
@@ -121,7 +122,7 @@ private:
     send(caf::actor_cast<raft_actor>(current_sender()), std::move(reply));
   }
 
-  /// Law 6: a link's queue has an end. An oversized message goes alone.
+  /// A link's queue is bounded. An oversized message goes alone.
   bool has_room(const encoded_message& message) {
     const auto bytes = frame_bytes(message);
     const bool is_short = message.tail.empty() && bytes <= short_message_bytes;
@@ -193,11 +194,12 @@ private:
     dial_next();
   }
 
-  void dial_next() {
-    while (next_address_ < addresses_.size()) {
+  /// `is_plain`: the first of the addresses that are left has just shown that it does not speak TLS.
+  void dial_next(bool is_plain = false) {
+    for (; next_address_ < addresses_.size(); is_plain = false) {
       const auto begun = begin_connect(addresses_[next_address_++], options_);
       if (const auto* socket = std::get_if<int>(&begun))
-        return take_connection(*socket);
+        return take_connection(*socket, is_plain);
       note_trouble(std::get<std::string>(begun));
     }
     if (unanswered_ == addresses_.size() && std::exchange(dials_again_, false))
@@ -206,10 +208,12 @@ private:
   }
 
   /// The connect is under way: the hello leaves when it is done.
-  void take_connection(int socket) {
+  void take_connection(int socket, bool is_plain) {
     const auto now = clock().now();
     link_.emplace();
     link_->socket = &add_stream(socket);
+    if (options_.tls != tls_mode::off && !is_plain)
+      link_->socket->start_tls(options_.credentials, tls::to_node(options_.me.cluster, remote_));
     link_->begun = link_->heard = link_->pinged = now;
     progress_ = progress::introducing;
     link_->version = std::exchange(next_version_, protocol_version);
@@ -331,7 +335,8 @@ private:
     progress_ = progress::up;
     backoff_.reset();
     said_ = log_throttle{};
-    logs().info("event=link_up peer={} boot={} disk={}", remote_.value(), link_->boot, to_string(link_->disk));
+    logs().info("event=link_up peer={} boot={} disk={} tls={}", remote_.value(), link_->boot, to_string(link_->disk),
+                link_->socket->tls_session() != nullptr);
     send(listener_, link_up{remote_, link_->disk, link_->boot, link_->version});
     dials_again_ = false;
     tell_witness(link_sight::outward_open, link_->boot);
@@ -356,10 +361,24 @@ private:
 
   /// An older program is at that address, until it is replaced: the next call is in today's version again.
   void ask_in_oldest_version() {
+    next_version_ = oldest_protocol_version;
+    dial_same_address(link_->socket->tls_session() == nullptr);
+  }
+
+  void dial_same_address(bool is_plain) {
     drop_connection();
     --next_address_;
-    next_version_ = oldest_protocol_version;
-    dial_next();
+    dial_next(is_plain);
+  }
+
+  /// Somebody is there, so this never counts as a dead node. A refused certificate never leads to a plain link.
+  void lose_to_tls(const stream& lost) {
+    if (options_.tls == tls_mode::allow && lost.tls_session()->was_answered_plainly())
+      return dial_same_address(true);
+    if (progress_ == progress::up)
+      return lose(lost.tls_trouble());
+    note_trouble(lost.tls_trouble(), spdlog::level::warn);
+    end_attempt();
   }
 
   /// Whether whoever has refused us is the node that we mean is known now. Another at its address, of another cluster
@@ -393,6 +412,8 @@ private:
   void lose(stream& lost) override {
     if (!is_ours(lost))
       return;
+    if (!lost.tls_trouble().empty())
+      return lose_to_tls(lost);
     if (progress_ == progress::up)
       return dial_again();
     if (progress_ == progress::introducing && !closing_)
@@ -512,10 +533,10 @@ private:
   }
 
   /// Says what is wrong once a minute while there is no link, not at every attempt.
-  void note_trouble(std::string_view what) {
+  void note_trouble(std::string_view what, spdlog::level::level_enum level = spdlog::level::info) {
     if (const auto times = said_.times(what, clock().now()); times > 0)
-      logs().info("event=link_waiting peer={} address={} times={} why={}", remote_.value(), to_string(where_), times,
-                  in_log_quotes(what));
+      logs().log(level, "event=link_waiting peer={} address={} times={} why={}", remote_.value(), to_string(where_),
+                 times, in_log_quotes(what));
   }
 
   void stop() {

@@ -39,7 +39,7 @@ struct open_to_peers;
 using acceptor_actor =
     caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_door>,
                      caf::reacts_to<open_to_peers>, caf::reacts_to<link_due>,
-                     caf::reacts_to<stop_link>>;
+                     caf::reacts_to<credentials_reloaded>, caf::reacts_to<stop_link>>;
 
 /// What is known of `peer` has changed: it was met for the first time or in a later life, or an older copy of it was
 /// refused. Whoever hears this makes it durable and says so to `to`, with `peer_noted`; until then the peer is not
@@ -117,7 +117,7 @@ struct link_flush_due {};
 using dialer_actor =
     raft_actor::extend<caf::reacts_to<ask_standing>, caf::reacts_to<begin_dialing>, caf::reacts_to<seen_at_door>, caf::reacts_to<vouched>,
                        caf::reacts_to<addresses_resolved>, caf::reacts_to<link_flush_due>, caf::reacts_to<link_due>,
-                       caf::reacts_to<stop_link>>;
+                       caf::reacts_to<credentials_reloaded>, caf::reacts_to<stop_link>>;
 
 /// Asks whether the node that answered a dialer is who it says, on the disk it is known by.
 struct vouch_for {
@@ -133,6 +133,7 @@ struct vouch_for {
 
 } // namespace troupe
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::credentials_reloaded)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_up)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_down)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_refused)

@@ -69,12 +69,12 @@ bool is_loopback(const endpoint& where) {
   return equal_ignoring_case(where.host, "localhost");
 }
 
-std::optional<std::string> check_exposure(const endpoint& where, bool insecure) {
-  if (insecure || is_loopback(where))
+std::optional<std::string> check_exposure(const endpoint& where, bool is_guarded) {
+  if (is_guarded || is_loopback(where))
     return std::nullopt;
   return "refusing to listen on " + to_string(where)
-      + ": links between nodes are neither authenticated nor encrypted, and other machines can reach this address;"
-        " listen on a loopback address, or pass --insecure if the network itself keeps strangers out";
+      + ": plain links between nodes are neither authenticated nor encrypted, and other machines can reach this address;"
+        " listen on a loopback address, require TLS, or pass --insecure if the network itself keeps strangers out";
 }
 
 } // namespace troupe

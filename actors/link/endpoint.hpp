@@ -28,10 +28,8 @@ struct endpoint {
 /// Only this machine can reach it: 127.0.0.0/8, ::1, or `localhost`.
 [[nodiscard]] bool is_loopback(const endpoint& where);
 
-/// Whether a node may listen there. A link is not authenticated and not encrypted yet: whoever reaches the port can
-/// claim to be a member. So anything but loopback is refused, in words for the operator, unless `insecure` says that
-/// the network itself keeps strangers out. Mutual TLS will be the other way to have it allowed, and is asked about
-/// here.
-[[nodiscard]] std::optional<std::string> check_exposure(const endpoint& where, bool insecure);
+/// Whether a node may listen there for other nodes. Without TLS, whoever reaches the port can claim to be a member. So
+/// anything but loopback is refused, in words for the operator, unless TLS or the network keeps strangers out.
+[[nodiscard]] std::optional<std::string> check_exposure(const endpoint& where, bool is_guarded);
 
 } // namespace troupe

@@ -63,7 +63,7 @@ struct hello {
 
 /// Why an end closes, in `closing` frames and in reports. Never renumbered.
 enum class link_refusal : std::uint16_t {
-  other = 0,         ///< A code of a later version.
+  other = 0,         ///< The words say why: TLS, or a code of a later version.
   not_a_peer = 1,    ///< Does not speak this protocol.
   wrong_version = 2, ///< Speaks another version of it.
   wrong_cluster = 3,

@@ -4,6 +4,7 @@
 
 #include "actors/link/endpoint.hpp"
 #include "actors/link/hello.hpp"
+#include "actors/tls/credentials.hpp"
 #include "troupe/types.hpp"
 
 #include <cstddef>
@@ -19,6 +20,8 @@ struct link_options {
   endpoint listen;
   /// Allows `listen` to be an address that other machines reach; see `check_exposure`.
   bool insecure = false;
+  tls_mode tls = tls_mode::off;
+  tls::shared_credentials credentials; ///< Not null, unless `tls` is off.
 
   /// False: the cluster is to be founded first. Until then no peer is listened to, and none is linked.
   bool is_founded = true;
@@ -49,6 +52,11 @@ struct link_options {
 
   /// Seeds the jitter of the back-off.
   std::uint64_t seed = 1;
+};
+
+/// The certificate files were read again. New connections use these, and those that they no longer trust end.
+struct credentials_reloaded {
+  tls::shared_credentials credentials;
 };
 
 /// The link to `peer` carries messages: it has introduced itself and is believed.

@@ -87,6 +87,9 @@ protected:
     this->loop().its_sockets().listen(socket, *this);
   }
 
+  /// See `sockets::renew_tls`.
+  void renew_tls(const tls::shared_credentials& mine) { this->loop().its_sockets().renew_tls(*this, mine); }
+
   // What its sockets do: see `stream_owner`.
   virtual void let_in(stream& from) { from.close(); }
   virtual void hear(stream& from, std::string_view bytes) = 0;

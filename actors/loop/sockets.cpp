@@ -26,6 +26,9 @@ namespace {
 /// A buffer that grew for much is not kept for the little behind it: thousands of connections may each have had much.
 constexpr std::size_t kept_output_bytes = std::size_t{16} << 10;
 
+/// What one read brings during a handshake: thousands of them may wait in the queue.
+constexpr std::size_t handshake_read_bytes = std::size_t{4} << 10;
+
 /// Connections that one turn takes from a listening socket.
 constexpr int most_accepted = 64;
 
@@ -99,7 +102,7 @@ stream& sockets::take(int descriptor, stream_owner& owner, bool is_listening) {
   event.events = made.watched_;
   event.data.ptr = &made;
   if (::epoll_ctl(epoll_, EPOLL_CTL_ADD, descriptor, &event) != 0)
-    unwatched_.push_back(&made);
+    failed_.push_back(&made);
   return made;
 }
 
@@ -126,7 +129,9 @@ void sockets::wake() {
 }
 
 void sockets::wait(std::optional<instant> until) {
-  for (auto* each : std::exchange(unwatched_, {}))
+  if (has_handshakes() || !failed_.empty()) // Who hears of an end may have work for the loop.
+    until = instant{};
+  for (auto* each : std::exchange(failed_, {}))
     if (!each->is_closed_)
       end(*each);
   forget_closed();
@@ -141,6 +146,8 @@ void sockets::wait(std::optional<instant> until) {
     if (auto* from = static_cast<stream*>(event.data.ptr); from != nullptr && !from->is_listening_ && !from->is_closed_)
       hear(*from, event.events);
   receive_all();
+  if (has_handshakes())
+    run_handshakes();
   for (const auto& event : events)
     if (const auto* door = static_cast<stream*>(event.data.ptr); door != nullptr && door->is_listening_)
       accept_from(*door);
@@ -148,14 +155,14 @@ void sockets::wait(std::optional<instant> until) {
 
 /// Lets go of the streams that are closed, wherever they are still listed.
 void sockets::forget_closed() {
-  std::erase_if(unwatched_, [](const auto* each) { return each->is_closed_; });
+  std::erase_if(failed_, [](const auto* each) { return each->is_closed_; });
   std::erase_if(closed_, [](const auto& each) { return !each->is_flushing_; });
 }
 
 void sockets::hear(stream& from, std::uint32_t events) {
   const bool has_failed = (events & (EPOLLERR | EPOLLHUP)) != 0;
   if ((events & EPOLLIN) != 0 || has_failed) {
-    if (from.wants_input_ && !from.has_input_ended_)
+    if (from.is_read())
       batch_.push_back(&from); // What came before a failure is heard first.
     else if (has_failed)
       return end(from);
@@ -202,7 +209,8 @@ void sockets::receive_all() {
   batch_calls_.clear();
   auto room = std::span{input_};
   for (const auto* each : batch_) {
-    const auto bytes = std::min(read_bytes, turn_bytes / shares * shares_of(each));
+    const auto most = each->tls_ && each->tls_->is_opening() ? handshake_read_bytes : read_bytes;
+    const auto bytes = std::min(most, turn_bytes / shares * shares_of(each));
     batch_calls_.push_back({each->descriptor_, room.first(bytes)});
     room = room.subspan(bytes);
   }
@@ -214,17 +222,30 @@ void sockets::receive_all() {
 
 void sockets::hear_received(stream& from, const socket_call& call) {
   from.brings_much_ = call.result == std::ssize(call.bytes);
-  if (call.result > 0)
-    return from.owner_->hear_bytes(from, {call.bytes.data(), static_cast<std::size_t>(call.result)});
   if (call.result < 0)
     return is_failure(call.result) ? end(from) : void();
-  from.has_input_ended_ = true;
-  watch(from); // It would be readable for ever.
-  from.owner_->hear_end_of_input(from);
+  if (call.result == 0)
+    return end_input(from);
+  const std::string_view bytes{call.bytes.data(), static_cast<std::size_t>(call.result)};
+  if (!from.tls_)
+    from.owner_->hear_bytes(from, bytes);
+  else if (from.tls_->is_opening())
+    queue_handshake(from, bytes);
+  else
+    decrypt(from, bytes);
+}
+
+void sockets::end_input(stream& of) {
+  if (of.tls_ && of.tls_->is_opening())
+    return end(of); // Its output could never leave.
+  of.has_input_ended_ = true;
+  watch(of); // It would be readable for ever.
+  of.owner_->hear_end_of_input(of);
 }
 
 void sockets::flush(stream& which) {
-  if (which.is_closed_ || which.is_full_ || which.unsent() == 0 || std::exchange(which.is_flushing_, true))
+  const bool has_output = which.wire_bytes() > 0 || (!which.plain_output_.empty() && which.tls_->can_send());
+  if (which.is_closed_ || which.is_full_ || !has_output || std::exchange(which.is_flushing_, true))
     return;
   flushed_.push_back(&which);
 }
@@ -236,6 +257,8 @@ void sockets::send_flushed() {
     each->is_flushing_ = false;
     if (each->is_closed_)
       continue;
+    if (each->tls_)
+      encrypt(*each);
     batch_.push_back(each);
     batch_calls_.push_back({each->descriptor_, std::span{each->output_}.subspan(each->sent_)});
   }
@@ -246,20 +269,30 @@ void sockets::send_flushed() {
   for (std::size_t i = 0; i < batch_.size(); ++i)
     note_sent(*batch_[i], batch_calls_[i].result);
   // Only now: an owner may write to any of its streams, or close them.
-  for (std::size_t i = 0; i < batch_.size(); ++i)
-    if (batch_calls_[i].result > 0 && !batch_[i]->is_closed_)
-      batch_[i]->owner_->hear_sent(*batch_[i], static_cast<std::size_t>(batch_calls_[i].result));
+  for (std::size_t i = 0; i < batch_.size(); ++i) {
+    auto& to = *batch_[i];
+    if (batch_calls_[i].result <= 0 || to.is_closed_)
+      continue;
+    if (!to.tls_)
+      to.owner_->hear_sent(to, static_cast<std::size_t>(batch_calls_[i].result));
+    else if (to.encrypted_ > 0)
+      to.owner_->hear_sent(to, to.is_full_ ? 0 : std::exchange(to.encrypted_, 0));
+  }
+}
+
+void sockets::release(std::vector<char>& output) {
+  output.clear();
+  if (output.capacity() > kept_output_bytes)
+    output.shrink_to_fit();
 }
 
 void sockets::note_sent(stream& to, std::ptrdiff_t result) {
   // A failure only drops the output. epoll tells it, too, behind what the other end has said before it.
-  to.sent_ += is_failure(result) ? to.unsent() : static_cast<std::size_t>(std::max<std::ptrdiff_t>(result, 0));
-  to.is_full_ = to.unsent() > 0;
+  to.sent_ += is_failure(result) ? to.wire_bytes() : static_cast<std::size_t>(std::max<std::ptrdiff_t>(result, 0));
+  to.is_full_ = to.wire_bytes() > 0;
   if (!to.is_full_) {
     to.sent_ = 0;
-    to.output_.clear();
-    if (to.output_.capacity() > kept_output_bytes)
-      to.output_.shrink_to_fit();
+    release(to.output_);
   } else if (to.sent_ > to.output_.size() / 2) { // So each byte is moved once at most, on average.
     to.output_.erase(to.output_.begin(), to.output_.begin() + static_cast<std::ptrdiff_t>(to.sent_));
     to.sent_ = 0;
@@ -268,15 +301,14 @@ void sockets::note_sent(stream& to, std::ptrdiff_t result) {
 }
 
 void sockets::watch(stream& which) {
-  const std::uint32_t wanted =
-      (which.wants_input_ && !which.has_input_ended_ ? EPOLLIN : 0U) | (which.is_full_ ? EPOLLOUT : 0U);
+  const std::uint32_t wanted = (which.is_read() ? EPOLLIN : 0U) | (which.is_full_ ? EPOLLOUT : 0U);
   if (std::exchange(which.watched_, wanted) == wanted)
     return;
   epoll_event event{};
   event.events = wanted;
   event.data.ptr = &which;
   if (::epoll_ctl(epoll_, EPOLL_CTL_MOD, which.descriptor_, &event) != 0)
-    unwatched_.push_back(&which);
+    failed_.push_back(&which);
 }
 
 void sockets::end(stream& which) {
@@ -288,6 +320,7 @@ void sockets::end(stream& which) {
 void sockets::close(stream& which) {
   if (std::exchange(which.is_closed_, true))
     return;
+  send_last_record(which);
   // A copy of the descriptor may live on in a process that this one has forked.
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, which.descriptor_, nullptr);
   ::shutdown(which.descriptor_, SHUT_RDWR); // Closing alone would keep it until a stuck peer has read.

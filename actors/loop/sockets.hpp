@@ -6,7 +6,9 @@
 #include "actors/loop/stream.hpp"
 #include "troupe/types.hpp"
 
+#include <array>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <unordered_map>
@@ -32,6 +34,8 @@ public:
   void listen(int descriptor, stream_owner& owner);
   /// Closes all sockets of `owner`.
   void close_all(const stream_owner& owner);
+  /// Gives reloaded credentials to the TLS streams of `owner`. Those that are no longer trusted end in the next turn.
+  void renew_tls(const stream_owner& owner, const tls::shared_credentials& mine);
 
   /// Waits until a socket has something to say, `wake` is called or `until` has come, and tells the owners.
   /// Nothing: however long. A time that is past: not at all.
@@ -67,19 +71,34 @@ private:
   void flush(stream& which);
   void close(stream& which);
   void refuse_one(const stream& door);
+  void end_input(stream& of);
+  static void release(std::vector<char>& output);
+
+  struct handshake_step {
+    std::uint64_t stream_id;
+    std::string bytes;
+  };
+  [[nodiscard]] bool has_handshakes() const { return !handshakes_[0].empty() || !handshakes_[1].empty(); }
+  void queue_handshake(stream& from, std::string_view bytes);
+  void run_handshakes();
+  void decrypt(stream& from, std::string_view bytes);
+  void encrypt(stream& to);
+  static void send_last_record(stream& to);
 
   int epoll_;
   int wake_;
   int spare_; ///< Given up for a moment when there are no descriptors left.
   std::uint64_t last_id_ = 0;
   std::vector<char> input_;
+  std::string decrypted_;
+  std::array<std::deque<handshake_step>, 2> handshakes_; ///< Of nodes and of clients: neither waits behind the other.
   io_interface wanted_;
   std::optional<socket_calls> calls_;
   std::vector<stream*> batch_;           ///< The streams that are received from, or sent to, together.
   std::vector<socket_call> batch_calls_; ///< One for each of them.
   std::unordered_map<std::uint64_t, std::unique_ptr<stream>> streams_;
   std::vector<stream*> flushed_;
-  std::vector<stream*> unwatched_;              ///< The kernel refused to watch them: they end in the next turn.
+  std::vector<stream*> failed_;                 ///< TLS or epoll has refused them: they end in the next turn.
   std::vector<std::unique_ptr<stream>> closed_; ///< Until nobody can be about to look at them.
 };
 

@@ -2,8 +2,11 @@
 /// A connected socket on the event loop, and who hears of it.
 #pragma once
 
+#include "actors/tls/session.hpp"
+
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -19,7 +22,7 @@ public:
   virtual void hear_connection(stream& from) = 0;
   /// `bytes` are valid until this returns.
   virtual void hear_bytes(stream& from, std::string_view bytes) = 0;
-  /// The kernel has taken `bytes` of the output.
+  /// The kernel has taken `bytes` of the output. With TLS they may be 0: it has taken part of a record.
   virtual void hear_sent(stream& to, std::size_t bytes) = 0;
   /// The other end says no more, and may still listen.
   virtual void hear_end_of_input(stream& from) = 0;
@@ -42,12 +45,24 @@ public:
   [[nodiscard]] std::uint64_t id() const { return id_; }
   [[nodiscard]] int descriptor() const { return descriptor_; }
 
+  /// Puts TLS in front, before anything is read or written. Output waits for the handshake. If an accepted connection
+  /// turns out to be plain, it goes on without: its owner asks `tls_session` when the first bytes come.
+  void start_tls(tls::shared_credentials mine, tls::peer_rule rule);
+  /// Null if the connection is plain. It stays while the owner hears of the end.
+  [[nodiscard]] const tls::session* tls_session() const { return tls_.get(); }
+  /// Why TLS has failed; empty if it has not.
+  [[nodiscard]] std::string tls_trouble() const {
+    return tls_ && !tls_->trouble().empty() ? "TLS: " + tls_->trouble() : "";
+  }
+
   /// What is to be sent is appended here; then `flush`.
-  [[nodiscard]] std::vector<char>& output() { return output_; }
+  [[nodiscard]] std::vector<char>& output() { return tls_ ? plain_output_ : output_; }
   /// Sends the output by the end of the loop's turn, together with whatever is said until then.
   void flush();
   /// What the kernel has not taken yet.
-  [[nodiscard]] std::size_t unsent() const { return output_.size() - sent_; }
+  [[nodiscard]] std::size_t unsent() const { return tls_ ? plain_output_.size() + encrypted_ : wire_bytes(); }
+  /// Tells the other end that nothing more comes. All output must have been taken.
+  void end_output();
 
   /// Whether bytes are to be read. It begins with yes. What this turn has received already is still heard.
   void read(bool wanted);
@@ -59,17 +74,24 @@ public:
 private:
   friend class sockets;
 
+  [[nodiscard]] std::size_t wire_bytes() const { return output_.size() - sent_; }
+  [[nodiscard]] bool is_read() const { return wants_input_ && !has_input_ended_ && !is_queued_; }
+
   sockets* home_;
   stream_owner* owner_;
   int descriptor_;
   std::uint64_t id_;
-  std::vector<char> output_;
-  std::size_t sent_ = 0;      ///< Of the output.
-  std::uint32_t watched_ = 0; ///< The events that epoll watches.
-  bool is_listening_ = false; ///< It has no other end: it brings connections.
-  bool brings_much_ = false;  ///< Its last read filled all the room it was given.
+  std::unique_ptr<tls::session> tls_;
+  std::vector<char> plain_output_; ///< With TLS: not encrypted yet.
+  std::size_t encrypted_ = 0;      ///< With TLS: the plain bytes that `output_` stands for.
+  std::vector<char> output_;       ///< As it goes over the network.
+  std::size_t sent_ = 0;           ///< Of the output.
+  std::uint32_t watched_ = 0;      ///< The events that epoll watches.
+  bool is_listening_ = false;      ///< It has no other end: it brings connections.
+  bool brings_much_ = false;       ///< Its last read filled all the room it was given.
   bool wants_input_ = true;
   bool has_input_ended_ = false;
+  bool is_queued_ = false;   ///< Bytes of its handshake wait for their turn.
   bool is_flushing_ = false; ///< Its output is sent at the end of the turn,
   bool is_full_ = false;     ///< or when the kernel has room again.
   bool is_closed_ = false;

@@ -22,7 +22,7 @@ constexpr int most_beginnings = 5;
 class backup_run {
 public:
   explicit backup_run(const backup_settings& settings)
-      : settings_{settings}, file_{settings.file}, client_{settings.at, settings.password, settings.timeout} {}
+      : settings_{settings}, file_{settings.file}, client_{settings.at, settings.access, settings.timeout} {}
 
   exit_code play() {
     if (!file_.trouble().empty())
@@ -60,14 +60,14 @@ private:
 
   exit_code refuse(const resp_reply& why) {
     if (why.is_lost())
-      return refuse(exit_code::unreachable, to_string(settings_.at) + ": " + in_plain(why.text));
+      return refuse(exit_code::unreachable, to_string(settings_.at) + ": " + server_error(why.text));
     if (why.text.find("unknown") != why.text.npos && why.text.find("command") != why.text.npos)
       return refuse(exit_code::failed,
                     to_string(settings_.at)
                         + ": the server does not know TROUPE BACKUP: it is no node of Troupe, or of "
                           "an older release; upgrade all nodes first");
     return refuse(is_no_leader(why) ? exit_code::no_leader : exit_code::failed,
-                  to_string(settings_.at) + ": " + in_plain(why.text));
+                  to_string(settings_.at) + ": " + server_error(why.text));
   }
 
   /// Reads all pieces, unless the backup is gone: then `is_whole_` stays false.

@@ -26,8 +26,8 @@ bool is_no_leader(const resp_reply& why) {
   return false;
 }
 
-patient_client::patient_client(endpoint to, std::string password, duration patience)
-    : to_{std::move(to)}, password_{std::move(password)}, patience_{patience} {}
+patient_client::patient_client(endpoint to, server_access access, duration patience)
+    : to_{std::move(to)}, access_{std::move(access)}, patience_{patience} {}
 
 void patient_client::use(unsigned database) {
   if (std::exchange(database_, database) != database)
@@ -37,19 +37,21 @@ void patient_client::use(unsigned database) {
 std::optional<resp_reply> patient_client::open(instant until) {
   if (client_.is_open())
     return std::nullopt;
-  client_ = resp_client::connect(to_, until - now());
+  client_ = resp_client::connect(to_, until - now(), access_.credentials);
   if (!client_.is_open())
     return resp_reply{resp_reply::kind::lost, client_.trouble(), 0, {}};
   has_connected_ = true;
   std::vector<std::vector<std::string>> greeting;
-  if (!password_.empty())
-    greeting.push_back({"AUTH", password_});
+  if (!access_.login().empty())
+    greeting.push_back(access_.login());
   if (database_ != 0)
     greeting.push_back({"SELECT", std::to_string(database_)});
   if (!greeting.empty())
     for (const auto& answer : client_.call_all(greeting, until - now()))
-      if (!answer.is_ok())
+      if (!answer.is_ok()) {
+        client_.close(); // The next try greets again.
         return answer;
+      }
   return std::nullopt;
 }
 
@@ -74,7 +76,7 @@ std::vector<resp_reply> patient_client::ask_all(const std::vector<std::vector<st
       answers.assign(commands.size(), *wrong);
     else
       answers = client_.call_all(commands, until - now());
-    if (!has_connected_) // Where nobody ever was, nobody is waited for.
+    if (!has_connected_ || client_.has_tls_failed()) // Where nobody ever was, nobody is waited for.
       return answers;
     const auto is_to_be_asked_again = std::any_of(
         answers.begin(), answers.end(), [](const auto& each) { return each.is_lost() || is_no_leader(each); });

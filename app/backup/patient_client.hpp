@@ -4,6 +4,7 @@
 
 #include "actors/link/endpoint.hpp"
 #include "app/resp_client.hpp"
+#include "app/server_access.hpp"
 
 #include <optional>
 #include <string>
@@ -17,7 +18,7 @@ namespace troupe::backup {
 /// Asks again for as long as `patience` allows: so only for what may be carried out twice.
 class patient_client {
 public:
-  patient_client(endpoint to, std::string password, duration patience);
+  patient_client(endpoint to, server_access access, duration patience);
 
   [[nodiscard]] resp_reply ask(const std::vector<std::string>& words) { return ask_all({words}).front(); }
   /// One answer for each command. Sends all of them again if one of them was not answered. The last answers are given
@@ -35,7 +36,7 @@ private:
   std::optional<resp_reply> open(instant until);
 
   endpoint to_;
-  std::string password_;
+  server_access access_;
   duration patience_;
   unsigned database_ = 0;
   resp_client client_;

@@ -104,8 +104,10 @@ std::optional<rdb_key> rdb_reader::next() {
       case rdb_mark::idle_time: static_cast<void>(from.length()); break;
       case rdb_mark::frequency: static_cast<void>(from.byte()); break;
       case rdb_mark::remark:
-        static_cast<void>(from.string());
-        static_cast<void>(from.string());
+        if (from.string() != commands::users_remark)
+          static_cast<void>(from.string());
+        else if (users_ = users::user_table::decode(from.string()); !users_)
+          commands::dump::refuse_format();
         break;
       case rdb_mark::functions:
         static_cast<void>(from.string());

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/commands/dump_values.hpp"
+#include "app/users/user_table.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -40,11 +41,14 @@ public:
   [[nodiscard]] std::size_t read_bytes() const { return file_.size() - rest_.size(); }
   /// Whether it has functions (scripts that the server keeps), which Troupe does not.
   [[nodiscard]] bool has_functions() const { return has_functions_; }
+  /// The users that it has met so far; null if none.
+  [[nodiscard]] const users::shared_table& saved_users() const { return users_; }
 
 private:
   std::string_view file_;
   std::string_view rest_;
   unsigned database_ = 0;
+  users::shared_table users_;
   bool has_functions_ = false;
 };
 

@@ -3,6 +3,7 @@
 #include "app/backup/mapped_file.hpp"
 #include "app/backup/patient_client.hpp"
 #include "app/backup/rdb_reader.hpp"
+#include "app/backup/restored_users.hpp"
 #include "app/kv/databases.hpp"
 #include "app/kv/integer.hpp"
 #include "app/options/shown.hpp"
@@ -40,7 +41,7 @@ struct given_up {
 class restore_run {
 public:
   explicit restore_run(const restore_settings& settings)
-      : settings_{settings}, file_{settings.file}, client_{settings.at, settings.password, settings.timeout} {}
+      : settings_{settings}, file_{settings.file}, client_{settings.at, settings.access, settings.timeout} {}
 
   exit_code play() {
     try {
@@ -48,7 +49,9 @@ public:
         throw given_up{exit_code::usage, in_plain(settings_.file) + ": " + file_.trouble()};
       look_at_file();
       look_at_server();
+      look_at_users();
       write_all();
+      write_users();
     } catch (const unreadable& wrong) {
       return refuse({exit_code::failed, in_plain(settings_.file) + ": " + wrong.what()});
     } catch (const given_up& why) {
@@ -58,6 +61,9 @@ public:
     std::cout << "restored " << keys_in_words(written_) << " to " << to_string(settings_.at);
     if (expired_ > 0)
       std::cout << "; the time of " << keys_in_words(expired_) << " was over";
+    if (users_)
+      std::cout << "; users: " << user_commands_.size() << " restored, " << users_->all().size() - user_commands_.size()
+                << " kept as the cluster had them";
     std::cout << std::endl;
     return exit_code::ok;
   }
@@ -89,9 +95,9 @@ private:
       throw unreadable{*damage};
     const auto limit = client_.ask({"CONFIG", "GET", "proto-max-bulk-len"});
     if (limit.is_lost())
-      throw given_up{exit_code::unreachable, to_string(settings_.at) + ": " + in_plain(limit.text)};
-    if (limit.what == resp_reply::kind::error)
-      throw given_up{exit_code::failed, to_string(settings_.at) + ": " + in_plain(limit.text)};
+      throw given_up{exit_code::unreachable, to_string(settings_.at) + ": " + server_error(limit.text)};
+    if (limit.what == resp_reply::kind::error && !limit.is_error("NOPERM"))
+      throw given_up{exit_code::failed, to_string(settings_.at) + ": " + server_error(limit.text)};
     const auto most = limit.elements.size() == 2 ? strict_integer(limit.elements[1].text) : std::nullopt;
     const auto argument_bytes = static_cast<std::size_t>(most.value_or(std::int64_t{32} << 20));
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
@@ -104,6 +110,7 @@ private:
       if (const auto wrong = too_large(*key, argument_bytes); !wrong.empty())
         throw unreadable{wrong};
     }
+    users_ = settings_.keys_only ? nullptr : from.saved_users();
     if (from.has_functions())
       std::cerr << "troupe restore: the file has functions, which Troupe does not; they are left out\n";
   }
@@ -115,13 +122,29 @@ private:
       const auto size = client_.ask({"DBSIZE"});
       if (size.what != resp_reply::kind::integer)
         throw given_up{size.is_lost() ? exit_code::unreachable : exit_code::failed,
-                       to_string(settings_.at) + ": " + in_plain(size.text)};
+                       to_string(settings_.at) + ": " + server_error(size.text)};
       if (size.number > 0 && !settings_.replace)
         throw given_up{
             exit_code::failed,
             to_string(settings_.at) + ": database " + std::to_string(database) + " has "
                 + keys_in_words(static_cast<std::uint64_t>(size.number))
                 + " already; --replace writes all the same: keys of the same names are replaced, and others stay"};
+    }
+  }
+
+  void look_at_users() {
+    if (!users_)
+      return;
+    const auto listed = client_.ask({"ACL", "LIST"});
+    require_done(listed, "the backup has users (--keys-only leaves them out)");
+    user_commands_ = user_commands(*users_, listed, settings_.access.user, settings_.replace);
+  }
+
+  void write_users() {
+    for (const auto& each : user_commands_) {
+      has_begun_ = true;
+      progress_.show(std::chrono::steady_clock::now(), "writing user " + shown(each[2]));
+      require_done(client_.ask(each), "user " + shown(each[2]));
     }
   }
 
@@ -160,18 +183,18 @@ private:
     has_begun_ = true;
     const auto answers = client_.ask_all(batch_);
     for (std::size_t i = 0; i < answers.size(); ++i)
-      require_done(answers[i], batch_[i][1]);
+      require_done(answers[i], "key " + shown(batch_[i][1]));
     written_ += batch_.size();
     batch_.clear();
     batch_bytes_ = 0;
   }
 
-  void require_done(const resp_reply& answer, const std::string& key) {
+  void require_done(const resp_reply& answer, const std::string& about) {
     if (answer.what == resp_reply::kind::error || answer.is_lost())
       throw given_up{answer.is_lost()           ? exit_code::unreachable
                          : is_no_leader(answer) ? exit_code::no_leader
                                                 : exit_code::failed,
-                     to_string(settings_.at) + ": key " + shown(key) + ": " + in_plain(answer.text)};
+                     to_string(settings_.at) + ": " + about + ": " + server_error(answer.text)};
   }
 
   /// Its parts may not be added twice: if one was not answered at once, the key is begun anew.
@@ -188,7 +211,7 @@ private:
       });
       const bool is_done = !last.is_lost() && !is_no_leader(last) && (beginning == 1 || has_all(key));
       if (is_done || beginning == most_beginnings) {
-        require_done(last, std::string{key.value.key()});
+        require_done(last, "key " + shown(key.value.key()));
         if (!is_done)
           throw given_up{exit_code::failed,
                          to_string(settings_.at) + ": key " + shown(std::string{key.value.key()})
@@ -212,6 +235,8 @@ private:
   progress_line progress_;
   std::set<unsigned> databases_;
   unsigned database_ = 0;
+  users::shared_table users_;
+  std::vector<words> user_commands_;
   std::vector<words> batch_;
   std::size_t batch_bytes_ = 0;
   bool has_begun_ = false; ///< A write was sent, answered or not.

@@ -2,6 +2,7 @@
 /// A client's socket, which never blocks.
 #pragma once
 
+#include "actors/tls/session.hpp"
 #include "app/bench/outgoing.hpp"
 #include "app/bench/poller.hpp"
 
@@ -19,6 +20,8 @@ namespace troupe::bench {
 struct server_address {
   sockaddr_storage at{};
   socklen_t size = 0;
+  tls::shared_credentials credentials = {}; ///< Null: connections are plain.
+  std::string host = {};                    ///< What its certificate must name.
 };
 
 class connection {
@@ -37,14 +40,21 @@ public:
   void send(outgoing& from);
 
   struct input {
-    std::string_view bytes; ///< In the buffer that was given; none if nothing has come.
+    std::string_view bytes; ///< Valid until the next call; none if nothing has come.
     std::string trouble;    ///< Why nothing can come any more.
   };
-  [[nodiscard]] input receive(std::span<char> buffer) const;
+  [[nodiscard]] input receive(std::span<char> buffer);
 
   void close();
 
 private:
+  /// Both return whether the socket takes more.
+  bool send_plain(outgoing& from);
+  bool send_encrypted(outgoing& from);
+
+  std::unique_ptr<tls::session> tls_;
+  std::vector<char> records_; ///< Encrypted, and not sent yet.
+  std::string decrypted_;
   poller* waits_;
   std::uint32_t name_;
   int socket_ = -1;

@@ -22,9 +22,9 @@ constexpr std::string_view of_redis_cluster =
 
 /// The first that fits counts.
 constexpr std::array remedies{
-    remedy{"NOAUTH", "; give the server's password as TROUPE_REQUIREPASS or --requirepass"},
-    remedy{"WRONGPASS", "; give the server's password as TROUPE_REQUIREPASS or --requirepass"},
-    remedy{"without any password configured", "; the server has no password: leave out --requirepass"},
+    remedy{"NOAUTH", "; give the server's password as TROUPE_REQUIREPASS or with --password-file"},
+    remedy{"WRONGPASS", "; give the server's password as TROUPE_REQUIREPASS or with --password-file"},
+    remedy{"without any password configured", "; the server has no password: give none"},
     remedy{"invalid bulk length", "; the server takes no value of this size: give a smaller --value-size"},
     remedy{"WRONGTYPE", "; a key that begins with troupe-bench: holds something else: delete it"},
     remedy{"READONLY", "; this server is a replica: name its master with --at, or only read with --workload get"},
@@ -35,7 +35,7 @@ constexpr std::array remedies{
     remedy{"BUSY", "; the server is at a bound of its own: give fewer --clients, a smaller --pipeline or --value-size"},
     remedy{"CLUSTERDOWN", "; the node knows no leader: look at the nodes with `troupe status`"},
     remedy{"LOADING", "; the server is still reading its data: try again later"},
-    remedy{"NOPERM", "; the user `default` may not do this at the server"},
+    remedy{"NOPERM", "; give a --user who may PING, and GET and SET troupe-bench:*"},
 };
 
 } // namespace

@@ -26,8 +26,10 @@ std::string argument(std::string_view text) {
 
 load::load(const server_address& server, const bench_settings& settings, requests& asks)
     : server_{server}, asks_{asks}, patience_{settings.timeout}, buffer_(std::size_t{256} << 10) {
-  if (!settings.password.empty()) {
-    greeting_ = "*2\r\n" + argument("AUTH") + argument(settings.password);
+  if (const auto login = settings.access.login(); !login.empty()) {
+    greeting_ = "*" + std::to_string(login.size()) + "\r\n";
+    for (const auto& each : login)
+      greeting_ += argument(each);
     ++greetings_;
   }
   greeting_ += "*1\r\n" + argument("PING");
@@ -113,6 +115,8 @@ void load::read_from(client& who) {
     why = take_replies(who, bytes, now);
   if (!why.empty())
     return lose(who, why);
+  if (who.at == client::stage::greeting)
+    who.line.send(who.out); // The greeting waits for the handshake of TLS.
   fill(who, now);
 }
 

@@ -44,9 +44,13 @@ std::variant<std::vector<numeric>, std::string> look_up(const endpoint& where) {
 
 std::variant<found_server, no_server> question(resp_client& client, const bench_settings& settings) {
   resp_reply password;
-  if (!settings.password.empty()) // A server without one complains, and then serves.
-    password = client.call({"AUTH", settings.password}, settings.timeout);
+  if (!settings.access.login().empty()) // A server without one complains, and then serves.
+    password = client.call(settings.access.login(), settings.timeout);
   const auto pong = client.call({"PING"}, settings.timeout);
+  if (password.is_error("DENIED") || (password.what == resp_reply::kind::error && !settings.access.user.empty()))
+    return no_server{exit_code::failed, with_remedy(password.text)};
+  if (client.has_tls_failed())
+    return no_server{exit_code::unreachable, client.trouble()};
   if (pong.is_lost())
     return no_server{exit_code::unreachable, pong.text + "; --at wants the address at which Redis clients are served"};
   if (pong.what == resp_reply::kind::error) {
@@ -85,9 +89,11 @@ std::variant<found_server, no_server> find_server(const bench_settings& settings
     trouble = client.trouble();
     if (!client.is_open())
       continue;
+    if (settings.access.credentials)
+      client.start_tls(settings.access.credentials, tls::to_host(settings.at.host), settings.timeout);
     auto result = question(client, settings);
     if (auto* server = std::get_if<found_server>(&result))
-      server->address = each.address;
+      server->address = {each.address.at, each.address.size, settings.access.credentials, settings.at.host};
     return result;
   }
   return no_server{exit_code::unreachable, trouble + "; start a server there, or name another address with --at"};

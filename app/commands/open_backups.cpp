@@ -40,7 +40,8 @@ std::string backup_query(backup_step step, std::uint64_t name, std::uint64_t num
   return query;
 }
 
-bool open_backups::answer(std::string_view query, kv::databases& all, std::string& out) {
+bool open_backups::answer(std::string_view query, kv::databases& all, const users::user_table& users,
+                          std::string& out) {
   kv::command_reader arguments{query};
   auto words = arguments.next().value_or("");
   if (words.size() != 1 + 3 * 8 || !arguments.ended())
@@ -51,7 +52,7 @@ bool open_backups::answer(std::string_view query, kv::databases& all, std::strin
   const auto number = kv::ordered_at(words.substr(8));
   const auto now = static_cast<std::int64_t>(kv::ordered_at(words.substr(16)));
   switch (step) {
-  case backup_step::begin: begin(name, all, now, out); return true;
+  case backup_step::begin: begin(name, all, users, now, out); return true;
   case backup_step::read: read(name, number, now, out); return true;
   case backup_step::end:
     open_.erase(name);
@@ -61,7 +62,8 @@ bool open_backups::answer(std::string_view query, kv::databases& all, std::strin
   return false;
 }
 
-void open_backups::begin(std::uint64_t name, kv::databases& all, std::int64_t now, std::string& out) {
+void open_backups::begin(std::uint64_t name, kv::databases& all, const users::user_table& users, std::int64_t now,
+                         std::string& out) {
   if (open_.size() >= most) // While no entry comes, nobody looks.
     std::erase_if(open_, [&](const auto& each) { return each.second->used_at + idle_milliseconds < now; });
   if (open_.size() >= most)
@@ -69,7 +71,7 @@ void open_backups::begin(std::uint64_t name, kv::databases& all, std::int64_t no
                                "ERR " + std::to_string(most)
                                    + " backups are being read already; each is dropped when nobody has read it for "
                                      "a minute, or by TROUPE BACKUP END");
-  const auto& made = *(open_[name] = std::unique_ptr<backup>{new backup{rdb_writer{all}, 0, {}, now, {}}});
+  const auto& made = *(open_[name] = std::unique_ptr<backup>{new backup{rdb_writer{all, users}, 0, {}, now, {}}});
   reply::append_array(out, 3);
   reply::append_bulk(out, text_of_backup(name));
   reply::append_integer(out, static_cast<std::int64_t>(made.writer.keys()));

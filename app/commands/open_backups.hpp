@@ -22,7 +22,8 @@ public:
   static constexpr std::int64_t idle_milliseconds = 60'000;
 
   /// Carries out a query, which `backup_query` has made, and appends the reply. False if it makes no sense.
-  [[nodiscard]] bool answer(std::string_view query, kv::databases& all, std::string& out);
+  [[nodiscard]] bool answer(std::string_view query, kv::databases& all, const users::user_table& users,
+                            std::string& out);
 
   /// `now`: milliseconds since 1970, by the state's clock. Those of the nodes that ask may say something else.
   void drop_idle(std::int64_t now);
@@ -37,7 +38,8 @@ private:
     std::optional<std::int64_t> idle_since; ///< By the state's clock; nothing if it was used since the last look.
   };
 
-  void begin(std::uint64_t name, kv::databases& all, std::int64_t now, std::string& out);
+  void begin(std::uint64_t name, kv::databases& all, const users::user_table& users, std::int64_t now,
+             std::string& out);
   void read(std::uint64_t name, std::uint64_t number, std::int64_t now, std::string& out);
 
   std::map<std::uint64_t, std::unique_ptr<backup>> open_;

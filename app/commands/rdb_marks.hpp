@@ -10,6 +10,9 @@ namespace troupe::commands {
 
 inline constexpr std::string_view rdb_magic = "REDIS";
 
+/// Names the remark that holds the users (app/users/user_table.hpp). Redis passes over it.
+inline constexpr std::string_view users_remark = "troupe-users";
+
 enum class rdb_mark : std::uint8_t {
   slot = 244,          ///< Of Valkey's clusters: three lengths.
   functions = 245,     ///< Scripts that the server keeps: a string.

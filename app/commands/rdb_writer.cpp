@@ -60,12 +60,14 @@ void append_remark(std::string& out, std::string_view name, std::string_view tex
 
 } // namespace
 
-rdb_writer::rdb_writer(kv::databases& all) : index_{all.clock().index} {
+rdb_writer::rdb_writer(kv::databases& all, const users::user_table& users) : index_{all.clock().index} {
   for (unsigned number = 0; number < kv::databases::count; ++number) {
     pictures_.push_back(all.at(number).picture());
     keys_ += pictures_.back().count;
   }
   write_head(all.clock());
+  if (users.version() > 0)
+    append_remark(out(), users_remark, users.encoded());
 }
 
 void rdb_writer::write_head(const kv::machine_clock& clock) {

@@ -4,6 +4,7 @@
 
 #include "app/kv/databases.hpp"
 #include "app/kv/piece_buffer.hpp"
+#include "app/users/user_table.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -20,7 +21,7 @@ namespace troupe::commands {
 class rdb_writer {
 public:
   /// Takes a picture of the databases, in constant time. They may change from then on.
-  explicit rdb_writer(kv::databases& all);
+  explicit rdb_writer(kv::databases& all, const users::user_table& users = *users::user_table::initial());
 
   /// The next piece; an empty one is the end. The last one ends with the checksum of all.
   [[nodiscard]] std::string next();

@@ -6,6 +6,7 @@
 //
 //     "TKV3" | u64 checksum | clock | { database, kind and deadline | key | value } per entry | an empty argument
 //            | one argument for each client that waits (see waiting.cpp) | an empty argument
+//            | the users, as one argument (see app/users/user_table.hpp), if anybody has ever changed them
 //
 // Numbers behind the magic are little-endian, those within arguments big-endian. Everything else is an argument of
 // command.hpp: length and bytes. The checksum is of the state hash and `clock`, which is one argument: last index, log
@@ -113,7 +114,7 @@ auto with_value(const record& of, F does) {
 /// Writes a picture out, as much at a time as a chunk takes, however large a value is.
 class written_picture final : public state_view {
 public:
-  explicit written_picture(store_state& state) : is_old_{!state.all.has_new_forms()} {
+  explicit written_picture(store_state& state) : is_old_{!state.all.has_new_forms()}, users_{state.users} {
     auto& all = state.all;
     if (is_old_) {
       pictures_.push_back(all.at(0).picture());
@@ -169,7 +170,8 @@ private:
     if (is_old_ || next_waiting_ > waiting_.size())
       return false;
     append_argument(out(), next_waiting_ < waiting_.size() ? waiting_[next_waiting_] : "");
-    ++next_waiting_;
+    if (++next_waiting_ > waiting_.size() && users_->version() > 0)
+      append_argument(out(), users_->encoded());
     return true;
   }
 
@@ -210,6 +212,7 @@ private:
   }
 
   bool is_old_;
+  users::shared_table users_;
   std::vector<trie_picture> pictures_; ///< Of each database.
   std::size_t database_ = 0;
   std::optional<trie_walk> walk_;
@@ -362,6 +365,8 @@ void read_new(parts_of& parts, store_state& state) {
     if (!state.waiting.read_row(made, row))
       refuse("a client that waits makes no sense");
   if (!parts.is_over())
+    state.users = users::user_table::decode(parts.argument());
+  if (!state.users || !parts.is_over())
     refuse("goes on behind its end");
   if (checksum_of(state.state_hash(), clock) != checksum)
     refuse("holds other entries than it says");

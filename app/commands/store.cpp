@@ -130,6 +130,8 @@ void store::tell_news(bool is_new_state) {
   auto news = commands::waiting_news{state_.waiting.take_changed(), is_new_state, {}, {}};
   if (!changes_.steps.empty())
     news.keys = std::make_shared<const commands::key_changes>(std::exchange(changes_, {}));
+  if (std::exchange(told_users_, state_.users->version()) != state_.users->version())
+    news.users = state_.users;
   const auto due = state_.next_due();
   if (due != told_due_ && (told_due_ <= all_.clock().now || (due != 0 && due < told_due_)))
     news.due = told_due_ = due;
@@ -153,7 +155,8 @@ void store::carry_out(std::string_view content, bool may_write, std::string& out
   const auto code = arguments.code();
   const auto before = out.size();
   bool is_understood = false;
-  const bool is_new = code == opcode::call || code == opcode::ask || (code >= opcode::exec && code <= opcode::memory);
+  const bool is_new =
+      code == opcode::call || code == opcode::ask || (code >= opcode::exec && code <= opcode::delete_users);
   if (may_write && is_new)
     forget_old_changes();
   if (code == opcode::call || code == opcode::ask) {
@@ -190,6 +193,8 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::exec: return commands::carry_out_transaction(all_, arguments.rest(), out);
   case opcode::wait: return state_.waiting.wait(all_, arguments.rest(), out);
   case opcode::end_wait: return state_.waiting.end(all_, arguments.rest(), out);
+  case opcode::set_user:
+  case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), out);
   case opcode::tick:
     if (!arguments.ended())
       return false;
@@ -256,7 +261,8 @@ bool store::read(opcode code, command_reader& arguments, bool is_entry, std::str
   case opcode::get: return get(arguments, is_entry, out);
   case opcode::watch: return watch(arguments, is_entry, out);
   case opcode::reload: return reload(arguments, is_entry, out);
-  case opcode::backup: return !is_entry && backups_.answer(arguments.rest(), all_, out);
+  case opcode::backup: return !is_entry && backups_.answer(arguments.rest(), all_, *state_.users, out);
+  case opcode::users: return users::carry_out(state_.users, code, arguments.rest(), out);
   case opcode::strlen:
   case opcode::type: {
     const auto key = exactly<1>(arguments);

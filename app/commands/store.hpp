@@ -9,6 +9,7 @@
 #include "app/commands/waiting.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/databases.hpp"
+#include "app/users/user_table.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <cstdint>
@@ -24,8 +25,11 @@ namespace troupe::kv {
 struct store_state {
   databases all;
   commands::waiting_clients waiting;
+  users::shared_table users = users::user_table::initial();
 
-  [[nodiscard]] std::uint64_t state_hash() const { return all.state_hash() + waiting.state_hash(); }
+  [[nodiscard]] std::uint64_t state_hash() const {
+    return all.state_hash() + waiting.state_hash() + users->state_hash();
+  }
   /// When an entry is wanted next; see `commands::waiting_news`. 0: at no time.
   [[nodiscard]] std::int64_t next_due() const;
 };
@@ -114,6 +118,7 @@ private:
   databases& all_ = state_.all;
   store_listeners listeners_;
   std::int64_t told_due_ = 0;
+  std::uint64_t told_users_ = 0;  ///< Their version.
   commands::key_changes changes_; ///< Not told yet.
   commands::open_backups backups_;
 };

@@ -18,6 +18,10 @@
 #include <string_view>
 #include <vector>
 
+namespace troupe::users {
+class user_table;
+}
+
 namespace troupe::commands {
 
 /// A node, from one start to its end.
@@ -74,8 +78,9 @@ struct waiting_news {
   std::optional<std::int64_t> due;
   /// If the node has asked for them (`store_figures::want_changes`); null: there are none.
   std::shared_ptr<const key_changes> keys = {};
+  std::shared_ptr<const users::user_table> users = {}; ///< Null: they have not changed.
 
-  [[nodiscard]] bool is_empty() const { return changed.empty() && !is_new_state && !due && !keys; }
+  [[nodiscard]] bool is_empty() const { return changed.empty() && !is_new_state && !due && !keys && !users; }
 };
 
 /// What `append_wait` and `append_end_of_wait` wrote; nothing if it makes no sense.

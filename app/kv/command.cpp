@@ -61,6 +61,9 @@ std::optional<opcode> command_reader::code() {
   case opcode::end_wait:
   case opcode::tick:
   case opcode::memory:
+  case opcode::set_user:
+  case opcode::delete_users:
+  case opcode::users:
   case opcode::get:
   case opcode::exists:
   case opcode::strlen:

@@ -29,6 +29,8 @@ enum class opcode : std::uint8_t {
   end_wait = 11, ///< what becomes of one: see there.
   tick = 12,     ///< nothing. Moves the log's time on, and removes many keys that are due.
   memory = 13,   ///< one byte: 1 if memory has become full, 0 if there is room again.
+  set_user = 14,     ///< ACL SETUSER: see app/users/user_table.hpp.
+  delete_users = 15, ///< ACL DELUSER: see there.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.
   strlen = 34, ///< key.
@@ -39,6 +41,7 @@ enum class opcode : std::uint8_t {
   ask = 38,    ///< any command that changes nothing, in the same form as `call`.
   reload = 40, ///< nothing. The replica writes its state out and reads it back.
   backup = 41, ///< a step of a backup: see app/commands/open_backups.hpp. Never an entry.
+  users = 42,  ///< asks for all users: see app/users/user_table.hpp.
 };
 
 [[nodiscard]] constexpr bool is_read(opcode code) {

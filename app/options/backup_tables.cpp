@@ -1,4 +1,5 @@
 // The settings of `troupe backup` and `troupe restore`.
+#include "app/options/security_tables.hpp"
 #include "app/options/settings.hpp"
 #include "app/options/value_kinds.hpp"
 
@@ -25,19 +26,17 @@ std::vector<setting> common_table(const std::string& about_file, const std::stri
   table.push_back(
       a_duration(named("timeout", section, about_time), 30s, 1ms, 3600s,
                  [](program_options& options) -> duration& { return std::get<Settings>(options).timeout; }));
-  table.push_back(
-      a_password(named("requirepass", section,
-                       "The node's password, if it has one. Better kept in the variable: others see flags."),
-                 [](program_options& options) -> std::string& { return std::get<Settings>(options).password; }));
   return table;
 }
 
 } // namespace
 
 std::vector<setting> backup_table() {
-  return common_table<backup_settings>(
+  auto table = common_table<backup_settings>(
       "Where to write it. Nothing may be there yet; only you may read it. - stands for stdout.",
       "How long to go on trying while there is no leader, or no answer.");
+  add_server_access(table);
+  return table;
 }
 
 std::vector<setting> restore_table() {
@@ -47,8 +46,12 @@ std::vector<setting> restore_table() {
   table.push_back(
       a_toggle(named("replace", "Settings",
                      "Write also if there are keys already: those of the same names are replaced, and "
-                     "others stay."),
+                     "others stay. So are users of the same names."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).replace; }));
+  table.push_back(
+      a_toggle(named("keys-only", "Settings", "Leave out the users that the backup has."),
+               [](program_options& options) -> bool& { return std::get<restore_settings>(options).keys_only; }));
+  add_server_access(table);
   return table;
 }
 

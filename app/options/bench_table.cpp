@@ -1,5 +1,6 @@
 // The settings of `troupe bench`.
 #include "app/options/checks.hpp"
+#include "app/options/security_tables.hpp"
 #include "app/options/settings.hpp"
 #include "app/options/value_kinds.hpp"
 
@@ -88,10 +89,7 @@ std::vector<setting> bench_table() {
   table.push_back(a_duration(named("timeout", section, "How long to wait for connections, and for the last answers."),
                              5s, 1ms, 600s,
                              [](program_options& options) -> duration& { return bench_of(options).timeout; }));
-  table.push_back(
-      a_password(named("requirepass", section,
-                       "The server's password, if it has one. Better kept in the variable: others see flags."),
-                 [](program_options& options) -> std::string& { return bench_of(options).password; }));
+  add_server_access(table);
   return table;
 }
 

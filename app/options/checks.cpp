@@ -32,19 +32,24 @@ void check_addresses(const node_settings& node, const std::vector<resolved_value
   if (node.insecure)
     return;
   auto refuse = [&](std::string_view name, const endpoint& address) {
-    wrong.push_back(said(values, name) + ": " + to_string(address)
-                    + " is not loopback, and nothing that troupe sends is encrypted or authenticated yet; accepted: "
-                      "127.0.0.1, ::1 or localhost, or --insecure on a network that only friends can reach");
+    wrong.push_back(said(values, name) + ": " + to_string(address) + " is not loopback, and "
+                    + (name == "client" ? "anybody there could be a client; accepted: --password-file, --tls-auth-clients"
+                                        : "anybody there could be a member; accepted: --tls require (see troupe cert --help)")
+                    + ", a loopback address, or --insecure on a network that only friends can reach");
   };
+  if (is_given(values, "client") && !is_loopback(node.client) && node.client_password.empty()
+      && !node.wants_client_certificates)
+    refuse("client", node.client);
+  if (node.tls == tls_mode::require)
+    return;
   if (is_given(values, "peers"))
     for (const auto& peer : node.peers)
       if (!is_loopback(peer.address)) {
         refuse("peers", peer.address);
         break;
       }
-  for (auto [name, address] : {std::pair{"listen", &node.listen}, std::pair{"client", &node.client}})
-    if (is_given(values, name) && !is_loopback(*address))
-      refuse(name, *address);
+  if (is_given(values, "listen") && !is_loopback(node.listen))
+    refuse("listen", node.listen);
 }
 
 // Clients and peers speak differently, and one port has one owner.

@@ -16,4 +16,7 @@ void derive(bench_settings& bench, std::vector<resolved_value>& values);
 /// What does not fit together, each in a line that names the settings and where they came from.
 [[nodiscard]] std::vector<std::string> misfits(const node_settings& node, const std::vector<resolved_value>& values);
 
+/// What its action lacks, or does not take.
+[[nodiscard]] std::vector<std::string> misfits(const cert_settings& cert, const std::vector<resolved_value>& values);
+
 } // namespace troupe

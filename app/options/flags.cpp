@@ -119,7 +119,7 @@ private:
         continue;
       }
       const auto [first, is_new] = result_.values.emplace(of.name, *value);
-      if (!is_new)
+      if (!is_new && !of.is_secret) // A secret is refused even once, and not repeated.
         complain(of.flag() + ": given twice, as " + shown(first->second) + " and as " + shown(*value)
                  + "; give it once");
     }

@@ -20,6 +20,7 @@ verbs
   demo      run a whole cluster on this machine, or prove that it survives kill -9 (--once)
   status    ask a node who leads and how far everybody is
   transfer  have another node lead
+  cert      make and revoke certificates for TLS
   log       look at a node's data directory: verify it, or dump what lies there
   sim       play whole clusters on a virtual clock, with everything going wrong, and judge them
   bench     load a Redis-compatible server and tell how fast it is
@@ -63,7 +64,7 @@ constexpr std::string_view node_about = R"(troupe node - run one node of a clust
 Prints `ready id=N client=HOST:PORT peer=HOST:PORT` on stdout once it listens. Logs go to stderr, one line per event.
 SIGTERM or SIGINT stops it cleanly (exit code 0); kill -9 costs nothing that was acknowledged.
 SIGHUP, which log rotation sends, stops nothing: the node opens the file that its stderr goes to anew, reads its
-configuration file again, and logs what it has taken from there and what needs a restart.
+configuration file and its certificates again, and logs what it has taken from there and what needs a restart.
 A new cluster serves once all its members have met; until then each says whom it waits for.
 
 examples
@@ -114,6 +115,23 @@ examples
   troupe transfer --at 127.0.0.1:7001 --to 3
 )";
 
+constexpr std::string_view cert_about = R"(troupe cert - make and revoke certificates for TLS
+
+usage: troupe cert init [--cluster NAME]            a certificate authority: ca.crt, ca.key, ca.crl
+       troupe cert node --id N [--hosts HOST,...]   node-N.crt and node-N.key
+       troupe cert client --name NAME               NAME.crt and NAME.key, for nodes with --tls-auth-clients
+       troupe cert revoke --name NAME               adds NAME.crt to ca.crl
+
+All files are in --dir. Only you may read the keys, and no certificate or key is ever overwritten: to renew one, give
+another --name. A node's certificate names its cluster and its id, and is good for no other node, and for no client.
+
+examples
+  troupe cert init
+  troupe cert node --id 1 --hosts db1.example,10.0.0.1
+  troupe node --config node.toml --tls-cert certs/node-1.crt --tls-key certs/node-1.key --tls-ca certs/ca.crt
+  redis-cli --tls --cacert certs/ca.crt -p 7001 ping
+)";
+
 constexpr std::string_view bench_about = R"(troupe bench - load a Redis-compatible server and tell how fast it is
 
 Many clients ask a node, or any other server that Redis clients talk to, and every answer is timed. Prints how many were
@@ -141,6 +159,7 @@ usage: troupe backup --at HOST:PORT FILE
 The copy has every write that was acknowledged before it began, of all databases, and nothing that came after it was taken.
 Clients go on meanwhile. The file is an RDB file of version 10: `troupe restore` reads it, and so do Redis from 7.0 on and
 tools for its files. It is checked as it comes, durable when this ends, and readable by you alone.
+It also has the users, with the hashes of their passwords.
 
 Exit code 3 if there is no leader, 4 if nothing answers.
 
@@ -155,6 +174,7 @@ usage: troupe restore --at HOST:PORT FILE
 
 FILE is one of `troupe backup`, or the dump.rdb of Redis or Valkey. All of it is read and checked before anything is written.
 Keys keep their deadlines: those whose time is over by now are left out. Clients see keys as they come, so let yours wait. Functions, which Troupe does not have, are left out, and said so.
+The users of a backup are written last. Those that the cluster has already stay, but for a `default` that may do everything.
 
 Exit code 3 if there is no leader, 4 if nothing answers.
 
@@ -199,6 +219,7 @@ std::string_view about_verb(verb which) {
   case verb::backup: return backup_about;
   case verb::restore: return restore_about;
   case verb::transfer: return transfer_about;
+  case verb::cert: return cert_about;
   }
   return "";
 }
@@ -247,6 +268,10 @@ std::string printed_config(verb which, const std::vector<resolved_value>& values
   for (const auto& each : values) {
     if (each.from == source::none) {
       out << "# " << each.of->name << ": not set" << (each.of->required ? ", required" : "") << '\n';
+      continue;
+    }
+    if (each.of->is_secret) {
+      out << "# " << each.of->name << ": set and not shown, from " << each.source_words() << '\n';
       continue;
     }
     // A count as TOML writes it: without zeros in front, and not beyond its integers.

@@ -1,5 +1,6 @@
 // The settings of `troupe node`. Defaults come from the structs they fill, so that library and program agree; but for
 // what large values of Redis clients need.
+#include "app/options/security_tables.hpp"
 #include "app/options/settings.hpp"
 #include "app/options/units.hpp"
 #include "app/options/value_kinds.hpp"
@@ -102,17 +103,6 @@ problem take_election_timeout(program_options& options, std::string_view text) {
   return std::nullopt;
 }
 
-problem take_cluster(program_options& options, std::string_view text) {
-  auto is_plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_'
-        || c == '-';
-  };
-  if (text.empty() || text.size() > 64 || !std::all_of(text.begin(), text.end(), is_plain))
-    return "is no name for a cluster";
-  node_of(options).cluster = text;
-  return std::nullopt;
-}
-
 void add_identity(std::vector<setting>& table) {
   const std::string section = "Who and where";
   auto id = named("id", section, "This node's number among --peers.");
@@ -154,17 +144,16 @@ void add_identity(std::vector<setting>& table) {
   data.required = true;
   table.push_back(std::move(data));
 
-  auto cluster = named("cluster", section, "The cluster's name; nodes of different clusters refuse each other.");
-  cluster.value_name = "NAME";
-  cluster.accepted = "1 to 64 letters, digits, '.', '_' or '-'";
+  auto cluster =
+      a_plain_name(named("cluster", section, "The cluster's name; nodes of different clusters refuse each other."),
+                   [](program_options& options) -> std::string& { return node_of(options).cluster; });
   cluster.fallback = "troupe";
-  cluster.take = take_cluster;
   table.push_back(std::move(cluster));
 
   table.push_back(
       a_toggle(named("insecure", section,
-                     "Allow addresses other than loopback, although nothing is encrypted and members do not "
-                     "authenticate each other."),
+                     "Allow addresses other than loopback without TLS, and serve clients there without a password. "
+                     "Only for a network that keeps strangers out."),
                [](program_options& options) -> bool& { return node_of(options).insecure; }));
 }
 
@@ -181,11 +170,6 @@ setting max_memory(const std::string& section) {
 
 void add_client_access(std::vector<setting>& table) {
   const std::string section = "What Redis clients may do";
-  table.push_back(
-      a_password(named("requirepass", section,
-                       "The password that clients have to give (AUTH). Better kept in the file or the "
-                       "variable: others see flags."),
-                 [](program_options& options) -> std::string& { return node_of(options).client_password; }));
   table.push_back(a_choice(named("enable-debug-command", section,
                                  "Whether clients may say DEBUG: all, or those of this machine. For tests alone."),
                            {"no", "yes", "local"}, "no", [](program_options& options, std::string_view word) {
@@ -370,6 +354,7 @@ void add_client_bounds(std::vector<setting>& table) {
 std::vector<setting> node_table() {
   std::vector<setting> table;
   add_identity(table);
+  add_node_security(table);
   add_timing(table);
   add_event_loop(table);
   add_storage(table);

@@ -6,6 +6,7 @@
 #include "app/options/log_verb.hpp"
 #include "app/options/nearest.hpp"
 #include "app/options/recover_verb.hpp"
+#include "app/options/security_tables.hpp"
 #include "app/options/shown.hpp"
 #include "app/options/sim_verb.hpp"
 
@@ -36,7 +37,14 @@ std::vector<std::string> take_all(program_options& options, std::vector<resolved
   for (auto& each : values) {
     if (each.from == source::none)
       continue;
-    auto meant = as_meant(each.of->is_path ? value_kind::path : value_kind::words, each.written, world);
+    if (each.of->is_secret && each.from == source::flag && !each.written.empty()) {
+      wrong.push_back(each.of->flag() + ": all users of this machine can see flags; give the password with "
+                      "--password-file FILE, as " + each.of->variable() + ", or in the TOML file");
+      continue;
+    }
+    auto meant = each.of->is_secret
+        ? meant_value{each.written, std::nullopt, std::nullopt}
+        : as_meant(each.of->is_path ? value_kind::path : value_kind::words, each.written, world);
     const auto place = each.of->name + ": " + shown(each.written) + " (" + each.source_words() + ") ";
     if (meant.doubt)
       doubts.push_back(each.of->name + " (" + each.source_words() + "): " + *meant.doubt);
@@ -62,6 +70,8 @@ std::vector<std::string> fit_together(program_options& options, std::vector<reso
     derive(*node, values);
     return misfits(*node, values);
   }
+  if (auto cert = std::get_if<cert_settings>(&options))
+    return misfits(*cert, values);
   if (auto bench = std::get_if<bench_settings>(&options))
     derive(*bench, values);
   if (auto demo = std::get_if<demo_settings>(&options); demo && demo->once && demo->peers < 3)
@@ -102,6 +112,8 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   for (const auto& each : doubts)
     world.warn(program + ": " + each);
   if (wrong.empty())
+    wrong = complete_security(options, values, world);
+  if (wrong.empty())
     wrong = fit_together(options, values);
   if (wrong.empty() && flags.print_config)
     return early_end{exit_code::ok, printed_config(which, values)};
@@ -136,12 +148,12 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
   if (first == "sim")
     return parse_sim({arguments.begin() + 1, arguments.end()}, world);
   const std::vector<std::string> known{"node",    "demo",     "status",  "log",    "sim",       "bench",
-                                       "backup",  "restore",  "transfer", "recover", "--help",   "--version"};
+                                       "backup",  "restore",  "transfer", "recover", "cert", "--help",   "--version"};
   const auto near = nearest(first, known);
   return usage_error("troupe",
                      {shown(first) + " is neither a verb nor a flag known here"
                       + (near->is_close ? "; did you mean " + near->name + "?" : "")
-                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, --help, --version"});
+                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, --help, --version"});
 }
 
 } // namespace troupe

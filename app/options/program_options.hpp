@@ -4,6 +4,7 @@
 
 #include "actors/link/endpoint.hpp"
 #include "app/resp/limits.hpp"
+#include "app/server_access.hpp"
 #include "troupe/peer_options.hpp"
 
 #include <cstdint>
@@ -28,7 +29,11 @@ struct node_settings {
   endpoint client;                 ///< Where Redis clients are accepted.
   std::string data_directory;
   std::string cluster;
-  bool insecure = false; ///< Addresses other than loopback are wanted, though nothing is encrypted.
+  bool insecure = false; ///< Addresses other than loopback are wanted, though nothing keeps strangers out.
+  tls_mode tls = tls_mode::off;
+  tls_mode tls_clients = tls_mode::off;
+  tls_files certificates;
+  bool wants_client_certificates = false;
   std::uint64_t segment_bytes = 0;
   std::string log_level;
   std::string io;                  ///< `io_uring` or `epoll`.
@@ -63,7 +68,7 @@ struct status_settings {
   endpoint at;
   output_format output = output_format::table;
   duration timeout{};
-  std::string password; ///< Of the node; empty: none is given.
+  server_access access;
 };
 
 /// `troupe log`.
@@ -120,7 +125,7 @@ struct bench_settings {
   output_format output = output_format::table;
   std::string plot; ///< A file; empty: none.
   duration timeout{};
-  std::string password; ///< Of the server; empty: none is given.
+  server_access access;
 };
 
 /// `troupe transfer`.
@@ -128,7 +133,7 @@ struct transfer_settings {
   endpoint at;
   std::uint64_t to = 0; ///< 0: any member that can lead.
   duration timeout{};
-  std::string password; ///< Of the node; empty: none is given.
+  server_access access;
 };
 
 /// `troupe backup`.
@@ -136,7 +141,7 @@ struct backup_settings {
   endpoint at;
   std::string file; ///< `-`: stdout.
   duration timeout{};
-  std::string password; ///< Of the node; empty: none is given.
+  server_access access;
 };
 
 /// `troupe restore`.
@@ -144,13 +149,25 @@ struct restore_settings {
   endpoint at;
   std::string file;
   bool replace = false; ///< Also where there are keys already.
+  bool keys_only = false; ///< The users are left out.
   duration timeout{};
-  std::string password; ///< Of the node; empty: none is given.
+  server_access access;
+};
+
+/// `troupe cert`. What is empty or 0 was not given.
+struct cert_settings {
+  std::string action; ///< `init`, `node`, `client` or `revoke`.
+  std::string directory;
+  std::string cluster;
+  std::uint64_t id = 0;
+  std::vector<std::string> hosts;
+  std::string name;
+  std::uint64_t days = 0;
 };
 
 /// What to run: one alternative per verb.
 using program_options =
     std::variant<node_settings, demo_settings, status_settings, log_settings, recover_settings, sim_settings,
-                 bench_settings, backup_settings, restore_settings, transfer_settings>;
+                 bench_settings, backup_settings, restore_settings, transfer_settings, cert_settings>;
 
 } // namespace troupe

@@ -2,6 +2,8 @@
 
 #include "app/options/settings.hpp"
 
+#include <algorithm>
+
 namespace troupe {
 
 settings_change take_over(node_settings& running, const node_settings& read) {
@@ -23,6 +25,9 @@ settings_change take_over(node_settings& running, const node_settings& read) {
     std::get<node_settings>(changed).written[each.name] = now->second;
     change.taken.push_back(each.name);
   }
+  if (read.client_password != running.client_password && read.written.contains("password-file")
+      && std::count(change.needs_restart.begin(), change.needs_restart.end(), "password-file") == 0)
+    change.needs_restart.emplace_back("password-file"); // The same file, with another password.
   running = std::get<node_settings>(std::move(changed));
   return change;
 }

@@ -13,6 +13,7 @@ std::string_view name_of(verb which) {
   case verb::backup: return "backup";
   case verb::restore: return "restore";
   case verb::transfer: return "transfer";
+  case verb::cert: return "cert";
   }
   return "";
 }
@@ -32,6 +33,7 @@ std::span<const setting> settings_of(verb which) {
   static const auto backup = backup_table();
   static const auto restore = restore_table();
   static const auto transfer = transfer_table();
+  static const auto cert = cert_table();
   switch (which) {
   case verb::node: return node;
   case verb::demo: return demo;
@@ -40,6 +42,7 @@ std::span<const setting> settings_of(verb which) {
   case verb::backup: return backup;
   case verb::restore: return restore;
   case verb::transfer: return transfer;
+  case verb::cert: return cert;
   }
   return {};
 }
@@ -53,6 +56,7 @@ program_options blank_options(verb which) {
   case verb::backup: return backup_settings{};
   case verb::restore: return restore_settings{};
   case verb::transfer: return transfer_settings{};
+  case verb::cert: return cert_settings{};
   }
   return node_settings{};
 }

@@ -18,10 +18,10 @@ namespace troupe {
 /// What is wrong, in words; nothing if all is well.
 using problem = std::optional<std::string>;
 
-enum class verb { node, demo, status, bench, backup, restore, transfer };
+enum class verb { node, demo, status, bench, backup, restore, transfer, cert };
 
 inline constexpr std::array all_verbs{verb::node,   verb::demo,    verb::status,  verb::bench,
-                                      verb::backup, verb::restore, verb::transfer};
+                                      verb::backup, verb::restore, verb::transfer, verb::cert};
 
 [[nodiscard]] std::string_view name_of(verb which);
 
@@ -45,6 +45,7 @@ struct setting {
   shape form = shape::text;
   bool required = false;
   bool is_path = false;
+  bool is_secret = false;     ///< It is taken to the letter, never shown, and refused as a flag.
   bool is_operand = false;    ///< Its value may stand without the flag.
   bool is_reloadable = false; ///< SIGHUP has a node take it from a file that has changed.
   /// Puts a value, as written, into the options of its verb, or says what is wrong with it.
@@ -68,5 +69,6 @@ struct setting {
 [[nodiscard]] std::vector<setting> backup_table();
 [[nodiscard]] std::vector<setting> restore_table();
 [[nodiscard]] std::vector<setting> transfer_table();
+[[nodiscard]] std::vector<setting> cert_table();
 
 } // namespace troupe

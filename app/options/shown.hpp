@@ -8,8 +8,7 @@
 namespace troupe {
 
 /// Without control characters, which a terminal would obey, and cut where it becomes long.
-[[nodiscard]] inline std::string in_plain(std::string_view text) {
-  constexpr std::size_t longest = 120;
+[[nodiscard]] inline std::string in_plain(std::string_view text, std::size_t longest = 120) {
   constexpr std::string_view digits = "0123456789abcdef";
   std::string result;
   for (const char c : text.substr(0, longest)) {

@@ -1,4 +1,5 @@
 // The settings of `troupe demo`, `troupe status` and `troupe transfer`.
+#include "app/options/security_tables.hpp"
 #include "app/options/settings.hpp"
 #include "app/options/value_kinds.hpp"
 
@@ -60,10 +61,7 @@ std::vector<setting> status_table() {
                            }));
   table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 2s, 1ms, 600s,
                              [](program_options& options) -> duration& { return status_of(options).timeout; }));
-  table.push_back(
-      a_password(named("requirepass", section,
-                       "The node's password, if it has one. Better kept in the variable: others see flags."),
-                 [](program_options& options) -> std::string& { return status_of(options).password; }));
+  add_server_access(table);
   return table;
 }
 
@@ -80,10 +78,7 @@ std::vector<setting> transfer_table() {
   table.push_back(std::move(to));
   table.push_back(a_duration(named("timeout", section, "How long to wait until another leads."), 10s, 1ms, 600s,
                              [](program_options& options) -> duration& { return transfer_of(options).timeout; }));
-  table.push_back(
-      a_password(named("requirepass", section,
-                       "The node's password, if it has one. Better kept in the variable: others see flags."),
-                 [](program_options& options) -> std::string& { return transfer_of(options).password; }));
+  add_server_access(table);
   return table;
 }
 

@@ -138,7 +138,36 @@ std::string enumerated(const std::vector<std::string>& words) {
   return result;
 }
 
+setting a_name(setting base, place<std::string> where) {
+  base.value_name = "NAME";
+  base.accepted = "a name without blanks";
+  base.take = [where](program_options& options, std::string_view text) -> problem {
+    if (text.empty() || text.find(' ') != text.npos)
+      return "is no name";
+    where(options) = text;
+    return std::nullopt;
+  };
+  return base;
+}
+
+setting a_plain_name(setting base, place<std::string> where) {
+  base.value_name = "NAME";
+  base.accepted = "1 to 64 letters, digits, '.', '_' or '-'";
+  base.take = [where](program_options& options, std::string_view text) -> problem {
+    const auto is_plain = [](char c) {
+      return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_'
+          || c == '-';
+    };
+    if (text.empty() || text.size() > 64 || !std::all_of(text.begin(), text.end(), is_plain))
+      return "is no plain name";
+    where(options) = text;
+    return std::nullopt;
+  };
+  return base;
+}
+
 setting a_password(setting base, place<std::string> where) {
+  base.is_secret = true;
   base.value_name = "PASSWORD";
   base.accepted = "any text but an empty one";
   base.take = [where](program_options& options, std::string_view text) -> problem {

@@ -38,7 +38,13 @@ using place = std::function<T&(program_options&)>;
 [[nodiscard]] setting a_file(setting base, const std::string& example,
                              std::function<void(program_options&, std::string_view)> put);
 
-/// A password: any text but an empty one.
+/// Any text without blanks.
+[[nodiscard]] setting a_name(setting base, place<std::string> where);
+
+/// A name that can stand in a URI and in a file's name.
+[[nodiscard]] setting a_plain_name(setting base, place<std::string> where);
+
+/// A password: any text but an empty one. It is a secret.
 [[nodiscard]] setting a_password(setting base, place<std::string> where);
 
 /// "a, b or c".

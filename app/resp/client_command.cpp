@@ -134,9 +134,11 @@ void kill(node_call& c) {
   const auto read = read_kill_filter(c.arguments.subspan(2), c.client.who.id);
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
+  if (read.filter.user && !c.records().access.table().all().contains(*read.filter.user))
+    return c.error_about("ERR No such user ", *read.filter.user);
   auto count = c.around.end_clients(read.filter, c.client.who.id);
   const auto& who = c.client.who;
-  if (read.filter.fits({who.id, who.address, who.local_address, client_type::normal})) {
+  if (read.filter.fits({who.id, who.address, who.local_address, client_type::normal, c.client.as.user})) {
     c.client.is_leaving = true;
     ++count;
   }

@@ -38,7 +38,7 @@ client_type type_of(std::string_view word) {
 bool client_filter::fits(const client_traits& one) const {
   return (ids.empty() || std::find(ids.begin(), ids.end(), one.id) != ids.end())
       && (address.empty() || address == one.address) && (local_address.empty() || local_address == one.local_address)
-      && (type == client_type::any || type == one.type) && one.id != spared;
+      && (type == client_type::any || type == one.type) && (!user || *user == one.user) && one.id != spared;
 }
 
 filter_words read_kill_filter(words given, std::uint64_t asker) {
@@ -68,8 +68,7 @@ filter_words read_kill_filter(words given, std::uint64_t asker) {
     } else if (is_word(name, "laddr")) {
       filter.local_address = value;
     } else if (is_word(name, "user")) {
-      if (value != "default")
-        return wrong(quoted("ERR No such user ", value));
+      filter.user = value;
     } else if (is_word(name, "skipme") && (is_word(value, "yes") || is_word(value, "no"))) {
       filter.spared = is_word(value, "yes") ? asker : 0;
     } else {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,6 +20,7 @@ struct client_traits {
   std::string_view address;
   std::string_view local_address;
   client_type type = client_type::normal;
+  std::string_view user = "default";
 };
 
 struct client_filter {
@@ -26,6 +28,7 @@ struct client_filter {
   std::string address;            ///< Empty: any.
   std::string local_address;      ///< Empty: any.
   client_type type = client_type::any;
+  std::optional<std::string> user;
   std::uint64_t spared = 0; ///< Not this one; 0: nobody is spared.
 
   [[nodiscard]] bool fits(const client_traits& one) const;

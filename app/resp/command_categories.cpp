@@ -50,6 +50,10 @@ bool has_word(std::string_view words, std::string_view word) {
 
 } // namespace
 
+std::span<const std::string_view> all_categories() {
+  return all;
+}
+
 std::vector<std::string_view> categories_of(const command_description& command, const subcommand* its) {
   const auto flags = its != nullptr ? its->flags : command.flags;
   const auto is_container = its == nullptr && command.name != "command" && !subcommands_of(command.name).empty();

@@ -25,6 +25,12 @@ void append_array(std::string& out, const std::vector<std::string>& arguments) {
 }
 
 constexpr std::string_view redacted = "(redacted)";
+constexpr std::size_t most_shown_rules = 32;
+
+bool is_secret_setting(std::string_view name) {
+  return is_word(name, "requirepass") || is_word(name, "masterauth") || is_word(name, "tls-key-file-pass")
+      || is_word(name, "tls-client-key-file-pass");
+}
 
 } // namespace
 
@@ -117,11 +123,19 @@ std::vector<std::string_view> without_secrets(std::span<const std::string_view> 
       shown[i] = redacted;
   };
   if (is_word(arguments.front(), "auth"))
-    hide(1, 2);
+    hide(1, arguments.size());
+  // A password without its > is a mistake, and still a password. So only what is plainly none is shown.
+  if (arguments.size() > 3 && is_word(arguments[0], "acl") && is_word(arguments[1], "setuser"))
+    for (std::size_t i = 3; i < arguments.size(); ++i)
+      if (const std::string rule{arguments[i]}; rule.starts_with('#') || rule.starts_with('!') || i >= most_shown_rules
+          || !users::check_rules({&rule, 1}, check_command_rule).empty())
+        hide(i, 1);
+  if (arguments.size() > 4 && is_word(arguments[0], "acl") && is_word(arguments[1], "dryrun"))
+    hide(4, arguments.size());
   for (std::size_t i = 1; i < arguments.size(); ++i)
     if (is_word(arguments.front(), "hello") && is_word(arguments[i], "auth"))
       hide(i + 1, 2);
-    else if (is_word(arguments.front(), "config") && is_word(arguments[i], "requirepass"))
+    else if (is_word(arguments.front(), "config") && is_secret_setting(arguments[i]))
       hide(i + 1, 1);
   return shown;
 }

@@ -59,7 +59,7 @@ private:
   std::uint32_t texts_begin_ = 0; ///< What `text_at` of the first one in it is.
 };
 
-/// `arguments` without secrets: those of AUTH, HELLO AUTH and CONFIG SET requirepass are replaced as Redis does it.
+/// `arguments` without secrets: those of AUTH, HELLO, CONFIG SET and ACL become `(redacted)`.
 [[nodiscard]] std::vector<std::string_view> without_secrets(std::span<const std::string_view> arguments);
 
 } // namespace troupe::resp

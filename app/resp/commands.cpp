@@ -24,6 +24,7 @@ constexpr command_description of_the_node[] = {
     {"select", verb::select, 2, 0, 0, 0, "loading stale fast", "connection", "Change the selected database"},
     {"command", verb::command, -1, 0, 0, 0, "loading stale", "server", "Describe the commands"},
     {"config", verb::config, -2, 0, 0, 0, "", "server", "Show and change settings"},
+    {"acl", verb::acl, -2, 0, 0, 0, "", "server", "Show and change users and their permissions"},
     {"info", verb::info, -1, 0, 0, 0, "loading stale", "server", "Tell about this node and its part in the cluster"},
     {"client", verb::client, -2, 0, 0, 0, "", "connection", "Tell about client connections"},
     {"time", verb::time, 1, 0, 0, 0, "loading stale fast", "server", "Tell the time of this node"},
@@ -148,7 +149,6 @@ constexpr std::string_view no_channels = "there is no publish and subscribe yet"
 constexpr std::string_view by_raft = "the nodes that --peers names replicate to each other";
 constexpr std::string_view copy_keys = "copy keys with DUMP and RESTORE";
 constexpr missing_command missing[] = {
-    {"acl", "there is one user, default, whose password is the setting requirepass"},
     {"failover", by_raft},
     {"lolwut", "Troupe draws nothing"},
     {"migrate", copy_keys},
@@ -183,6 +183,10 @@ std::string why_not_served(std::string_view name) {
 }
 
 } // namespace
+
+bool is_only_of_redis(std::string_view name) {
+  return !why_not_served(name).empty();
+}
 
 std::string unknown_command(std::span<const std::string_view> arguments) {
   if (auto why = why_not_served(arguments.front()); !why.empty())

@@ -26,6 +26,7 @@ enum class verb : std::uint8_t {
   select,
   command,
   config,
+  acl,
   info,
   client,
   time,
@@ -111,6 +112,9 @@ struct command_description {
                                                       std::span<const std::string_view> arguments);
 
 [[nodiscard]] std::string lower_case(std::string_view text);
+
+/// Whether Redis 7.0 has a command of this name, and Troupe has not.
+[[nodiscard]] bool is_only_of_redis(std::string_view name);
 
 /// `ERR unknown command ...`, in the exact words that clients match.
 [[nodiscard]] std::string unknown_command(std::span<const std::string_view> arguments);

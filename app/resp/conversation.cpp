@@ -36,10 +36,7 @@ constexpr std::string_view no_debug =
 
 bool may_debug(const node_records& records, const session& client) {
   const auto allowed = records.settings.value_of("enable-debug-command");
-  const auto& address = client.who.address;
-  return allowed == "yes"
-      || (allowed == "local"
-          && (address.starts_with("127.") || address.starts_with("[::1]") || address.starts_with("::1")));
+  return allowed == "yes" || (allowed == "local" && client.who.origin.is_loopback);
 }
 
 bool is_sleep(const command_description& command, std::span<const std::string_view> arguments) {
@@ -70,7 +67,7 @@ conversation::conversation(client_identity who, const client_limits& limits, lot
     : limits_{&limits}, book_{&book}, around_{&around}, records_{&around.records()}, watch_{*records_},
       session_{std::move(who), {}, {}, {}}, parser_{limits}, kept_bytes_{limits.output_pause_bytes},
       value_bytes_{std::max(book.value_bytes(), unknown_value_bytes)} {
-  session_.has_password = records_->settings.now().password.empty();
+  log_in_by_default();
 }
 
 void conversation::hear(std::string_view bytes, output& out) {
@@ -89,7 +86,10 @@ bool conversation::may_go_on() const {
 void conversation::take_commands(output& out) {
   held_ = false;
   heard_at_ = around_->unix_time();
+  if (session_.as.generation != records_->access.generation())
+    follow_users(out);
   while (may_go_on()) {
+    parser_.limit_to_login(!session_.as.may);
     const auto found = parser_.next();
     if (found == parser::outcome::incomplete)
       return;
@@ -97,6 +97,7 @@ void conversation::take_commands(output& out) {
       return dismiss("ERR " + std::string{parser_.error()}, out);
     if (!take_command(parser_.arguments(), out))
       break;
+    has_asked_for_users_ = false;
     if (session_.until_heard > 0)
       --session_.until_heard;
     if (session_.caching)
@@ -127,7 +128,7 @@ const command_description* conversation::find(std::string_view name) {
 }
 
 bool conversation::take_command(std::span<const std::string_view> arguments, output& out) {
-  if (finishing_ || waiting_ || timed_ || !watching_.empty())
+  if (finishing_ || waiting_ || timed_ || awaits_users_ || !watching_.empty())
     return false; // It comes behind a command that decides what becomes of it, or that waits.
   const auto* command = find(arguments.front());
   if (!command) {
@@ -146,18 +147,17 @@ bool conversation::take_command(std::span<const std::string_view> arguments, out
       reject(wrong, out);
       return true;
     }
-  if (!session_.has_password && !command->needs_no_password()) {
-    reject(command->what == verb::exec ? "EXECABORT Transaction discarded because of: NOAUTH Authentication required."
-                                       : "NOAUTH Authentication required.",
-           out);
-    return true;
-  }
+  if (const auto judged = judge(*command, arguments, out); judged != verdict::allowed)
+    return judged == verdict::refused;
   if (command->what == verb::debug && !may_debug(*records_, session_)) {
+    around_->audit(session_, arguments, false);
     reject(no_debug, out);
     return true;
   }
   if (is_paused(*command) || !take_known(*command, arguments, out))
     return false;
+  if (!command->is_operation())
+    note_administration(*command, arguments);
   if (records_->monitors > 0)
     tell_monitors(*command, its, arguments);
   return true;
@@ -186,6 +186,8 @@ bool conversation::take_local(const command_description& command, std::span<cons
   }
   if (is_reload(command, arguments))
     return ask({true, true, 0, 1}, out, [](std::string& content) { kv::append_opcode(content, kv::opcode::reload); });
+  if (changes_users(command, arguments))
+    return take_user_change(arguments, out);
   if (is_backup(command, arguments))
     return take_backup(arguments, out);
   if (command.what == verb::wait || is_sleep(command, arguments))
@@ -196,6 +198,8 @@ bool conversation::take_local(const command_description& command, std::span<cons
   }
   scratch_.clear();
   carry_out_locally(session_, *around_, command, arguments, scratch_);
+  if (scratch_.starts_with("-WRONGPASS"))
+    note_failed_login(command, arguments);
   watch_.answered_at_once(taking_, scratch_, session_, *around_);
   ending_ = session_.is_leaving;
   say(scratch_, out, ending_);
@@ -244,6 +248,10 @@ void conversation::hear_answers(const lot_book::delivery& delivered, output& out
 }
 
 void conversation::hear_refusal(const operation_run& run, refusal why, output& out) {
+  if (awaits_users_ && slots_.front().what == awaits::users) {
+    hear_users({}, why);
+    return go_on(out);
+  }
   auto text = std::string{};
   for (std::uint32_t i = 0; i < run.count; ++i) {
     const auto sequence = run.first_sequence + i;
@@ -268,6 +276,13 @@ void conversation::fill(std::uint64_t sequence, std::string_view reply, output& 
   const auto at = sequence - first_sequence_;
   TROUPE_ASSERT(sequence >= first_sequence_ && at < slots_.size(), "an answer finds the slot that awaits it");
   auto& place = slots_[at];
+  if (place.what == awaits::users)
+    return hear_users(reply, std::nullopt);
+  if (std::exchange(awaits_users_, false)) {
+    const auto changed = users::read_answer(reply);
+    records_->access.hear(changed.table, false);
+    reply = changed.reply;
+  }
   TROUPE_ASSERT(place.what == awaits::query || place.what == awaits::logged_read || place.what == awaits::write,
                 "an operation is answered once");
   if (waiting_ && sequence == waiting_sequence_)
@@ -382,15 +397,19 @@ void conversation::write(std::string_view bytes, output& out) {
 }
 
 void conversation::dismiss(std::string_view error, output& out) {
+  std::string last_reply;
+  reply::append_error(last_reply, error);
+  end(error, last_reply, out);
+}
+
+void conversation::end(std::string_view why, std::string_view last_reply, output& out) {
   ending_ = true;
-  dismissal_ = error;
+  dismissal_ = why;
   if (waiting_)
     follow(waiting_command::dismissed{}, out);
   if (timed_)
     end_timed(out);
-  scratch_.clear();
-  reply::append_error(scratch_, error);
-  say(scratch_, out, true);
+  say(last_reply, out, true);
   parser_.give_up();
 }
 
@@ -406,6 +425,8 @@ void conversation::taken(std::size_t bytes, output& out) {
 }
 
 void conversation::keep_more(output& out) {
+  if (!session_.as.may)
+    return; // Not for strangers.
   // What is under way must still fit: beyond `output_bytes` the connection ends.
   const auto under_way = std::max(limits_->output_pause_bytes, value_bytes_);
   const auto most = std::max(limits_->output_bytes, under_way) - under_way;

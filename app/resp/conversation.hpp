@@ -83,11 +83,19 @@ public:
   /// The content of an entry that is to be written when the client is gone; empty if the log knows nothing of it.
   [[nodiscard]] std::string farewell() const;
 
+  /// TLS has verified the client's certificate. Comes before its first bytes.
+  void note_certificate();
+  /// The cluster's users have changed. If its own is gone, it ends behind the replies that it waits for.
+  void follow_users(output& out);
+
   /// CLIENT PAUSE is over: commands that waited for that are taken.
   void resume(output& out) { go_on(out); }
 
   /// It hears what was not asked for: as one that said MONITOR, or of what another client caches.
-  void overhear(std::string_view line, output& out) { write(line, out); }
+  void overhear(std::string_view line, output& out) {
+    follow_users(out); // Its user may have been deleted in this very turn.
+    write(line, out);
+  }
 
   /// What it caches has changed.
   void hear_invalidation(const invalidation& what, output& out);
@@ -137,7 +145,7 @@ public:
   [[nodiscard]] const session& about() const { return session_; }
 
 private:
-  enum class awaits : std::uint8_t { nothing, query, logged_read, write, info, json, role, handover, time };
+  enum class awaits : std::uint8_t { nothing, query, logged_read, write, info, json, role, handover, time, users };
 
   /// One request's place in the queue.
   struct slot {
@@ -186,6 +194,20 @@ private:
   template <class Encode>
   bool ask_plainly(const request& of, output& out, const Encode& encode);
 
+  // Who may do what.
+  enum class verdict { allowed, refused, waits };
+  [[nodiscard]] const std::string& requirepass() const { return records_->settings.now().password; }
+  void log_in_by_default();
+  verdict judge(const command_description& command, std::span<const std::string_view> arguments, output& out);
+  bool needs_users(const command_description& command, std::span<const std::string_view> arguments);
+  void ask_for_users();
+  void hear_users(std::string_view answer, std::optional<refusal> refused);
+  static bool changes_users(const command_description& command, std::span<const std::string_view> arguments);
+  bool take_user_change(std::span<const std::string_view> arguments, output& out);
+  void note_denial(const denial& what, std::string_view user);
+  void note_failed_login(const command_description& command, std::span<const std::string_view> arguments);
+  void note_administration(const command_description& command, std::span<const std::string_view> arguments);
+
   // Of a client that caches.
   void note_for_cache(bool is_read, std::string& content);
   void note_queued_for_cache(std::span<const std::string_view> arguments);
@@ -213,6 +235,7 @@ private:
   void hold_place(awaits what);
   /// An error for a command that is known, and was not carried out.
   void reject(std::string_view text, output& out);
+  void end(std::string_view why, std::string_view last_reply, output& out);
   void say_error(std::string_view text, output& out);
   void say(std::string_view reply, output& out, bool last = false);
   void fill(std::uint64_t sequence, std::string_view reply, output& out);
@@ -254,6 +277,9 @@ private:
   std::size_t held_reply_bytes_ = 0; ///< Text of the slots.
   std::size_t awaited_values_ = 0;   ///< Sum over the slots that await an operation.
   std::size_t value_bytes_;          ///< What a value is expected to take, judged by the last ones.
+  bool awaits_users_ = false;        ///< The first slot asks for them, or changes them. Commands behind it are not taken.
+  bool has_asked_for_users_ = false; ///< For the command that is being taken,
+  std::optional<refusal> users_refused_; ///< and why that was not answered.
   bool status_wanted_ = false;
   bool held_ = false;   ///< Commands wait in the parser.
   bool ending_ = false; ///< Nothing more is heard.

@@ -179,8 +179,8 @@ std::string conversation::description() const {
   text += " obl=" + std::to_string(unsent_bytes_) + " oll=" + std::to_string(slots_.size())
       + " omem=" + std::to_string(held_reply_bytes_);
   text += " tot-mem=" + std::to_string(input_bytes() + transaction_.bytes() + output_bytes());
-  text += " events=r cmd=" + name_of_number(taking_.number)
-      + " user=default redir=" + std::to_string(redirect_of(session_));
+  text += " events=r cmd=" + name_of_number(taking_.number) + " user=" + session_.as.user
+      + " redir=" + std::to_string(redirect_of(session_));
   text += session_.resp3 ? " resp=3" : " resp=2";
   return text + " lib-name=" + session_.library_name + " lib-ver=" + session_.library_version + "\n";
 }

@@ -50,7 +50,7 @@ bool conversation::take_transaction(verb what, std::span<const std::string_view>
     transaction_.close();
     records_->monitors -= session_.is_monitor ? 1 : 0;
     session_ = {std::move(session_.who), {}, {}, {}};
-    session_.has_password = records_->settings.now().password.empty();
+    log_in_by_default();
     say("+RESET\r\n", out);
     return true;
   case verb::multi:
@@ -117,6 +117,8 @@ void conversation::queue(const command_description& command, std::span<const std
                   out);
   if (is_alone(command, arguments))
     return refuse("ERR TROUPE " + lower_case(arguments[1]) + " is not supported in a transaction", out);
+  if (changes_users(command, arguments))
+    return refuse("ERR ACL " + lower_case(arguments[1]) + " is not supported in a transaction; send it by itself", out);
   if (command.flags.find("no_multi") != std::string_view::npos)
     return refuse("ERR Command not allowed inside a transaction", out);
   if (command.is_operation() && commands::takes_memory(*command.carried_out) && records_->is_memory_full())

@@ -26,6 +26,8 @@ constexpr auto linger_time = std::chrono::seconds{1};
 /// How long, when the node ends, clients that have all their replies are given to hang up first.
 constexpr auto farewell_time = std::chrono::milliseconds{50};
 
+constexpr auto handshake_deadline = std::chrono::seconds{10};
+
 /// So many connections beyond the limit are told so at a time; the ones behind them are closed without a word.
 constexpr std::size_t most_refused_at_once = 100;
 
@@ -33,6 +35,7 @@ constexpr std::size_t most_refused_at_once = 100;
 struct line {
   guest* who = nullptr;
   stream* socket = nullptr;
+  bool has_spoken = false;
   bool lingering = false; ///< Its last word is out, and no more can be said.
 };
 
@@ -45,6 +48,7 @@ public:
         reception_{{options_.limits, options_.together, options_.gather, options_.batch_wait}, *this} {
     auto& records = reception_.records();
     records.settings = server_settings{shown_settings(), options_.most_clients};
+    records.access.start(!options_.insecure);
     records.figures = options_.figures;
     records.members = options_.members;
     records.run_id = options_.run_id;
@@ -70,6 +74,8 @@ private:
         [this](wake_due) { reception_.wake(); },
         [this](const replica_news& m) { reception_.hear_news(m.news); },
         [this](linger_over m) { end_linger(m.client); },
+        [this](handshake_due m) { end_handshake(m.client); },
+        [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
         [this](parted_due) { look_who_is_left(); },
         [this](part_from_clients) { return begin_parting(); },
     };
@@ -85,6 +91,8 @@ private:
     auto all = options_.settings;
     all.insert(all.end(),
                {{"port", std::to_string(port_)},
+                {"tls-port", std::to_string(options_.tls == tls_mode::off ? 0 : port_)},
+                {"tls-auth-clients", options_.tls == tls_mode::off || options_.clients.needs_certificate ? "yes" : "no"},
                 {"bind", options_.listen.host},
                 {"protected-mode", options_.insecure ? "no" : "yes"},
                 {"maxclients", std::to_string(options_.max_clients)},
@@ -115,9 +123,14 @@ private:
     }
     notice_vanished(from.descriptor(), options_.vanished_after);
     const auto full = reception_.size() >= most_clients();
-    auto& one = reception_.let_in({++last_client_, to_string(other_end_of(from.descriptor())), local_address_, now()},
+    const auto address = other_end_of(from.descriptor());
+    auto& one = reception_.let_in({++last_client_, to_string(address), local_address_, now(), {is_loopback(address)}},
                                   static_cast<std::int64_t>(from.id()));
     lines_.emplace(from.id(), line{&one, &from});
+    if (options_.tls != tls_mode::off) {
+      from.start_tls(options_.credentials, options_.clients);
+      delayed_send(this, handshake_deadline, handshake_due{one.id()});
+    }
     if (!full)
       return;
     ++reception_.records().seen.refused_connections;
@@ -125,8 +138,31 @@ private:
   }
 
   void hear(stream& from, std::string_view bytes) override {
-    if (auto* at = find(from))
-      reception_.hear(*at->who, bytes);
+    auto* at = find(from);
+    if (at == nullptr)
+      return;
+    if (!std::exchange(at->has_spoken, true)) {
+      const bool is_plain = from.tls_session() == nullptr;
+      if (is_plain && options_.tls == tls_mode::require)
+        return reception_.dismiss(*at->who, "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or "
+                                            "troupe --tls-ca FILE");
+      if (is_plain && tls::begins_as_tls(bytes))
+        return reception_.dismiss(*at->who, "ERR the client tries TLS, which is off on this node");
+      if (!is_plain && options_.clients.needs_certificate)
+        at->who->mind.note_certificate();
+    }
+    reception_.hear(*at->who, bytes);
+  }
+
+  /// Where plain clients are served, a connection may stay silent for as long as it likes.
+  void end_handshake(std::uint64_t id) {
+    const auto* one = reception_.find(id);
+    const auto* session = one != nullptr ? socket_of(*one).tls_session() : nullptr;
+    if (session == nullptr || !session->is_opening()
+        || (session->state() == tls::session::phase::undecided && options_.tls == tls_mode::allow))
+      return;
+    note_end(*one, "TLS: no handshake within 10 s");
+    end_linger(id);
   }
 
   void hear_taken(stream& by, std::size_t bytes) override {
@@ -145,7 +181,9 @@ private:
     if (at == nullptr)
       return;
     const auto& one = *at->who;
-    if (!one.leaving && one.mind.output_bytes() > 0)
+    if (const auto why = lost.tls_trouble(); !why.empty())
+      note_end(one, why);
+    else if (!one.leaving && one.mind.output_bytes() > 0)
       note_end(one, "it was gone before it took its replies", spdlog::level::info);
     reception_.forget(one);
     lines_.erase(lost.id());
@@ -216,6 +254,25 @@ private:
 
   void log(std::string_view line) override { logs().warn("event=client_says text={}", in_log_quotes(line)); }
 
+  /// Every use is a line, also at the level `warn`, which is as far as CONFIG SET can turn the log down.
+  void audit(const session& of, std::span<const std::string_view> command, bool is_allowed) override {
+    if (!is_allowed && refusals_said_.times(std::string{host_of(of.who)}.append(of.as.user).append(command[1].substr(0, 32)), now()) == 0)
+      return;
+    logs().log(is_allowed && logs().should_log(spdlog::level::info) ? spdlog::level::info : spdlog::level::warn,
+               "event=admin user={} addr={} allowed={} command={}", in_log_quotes(of.as.user), of.who.address,
+               is_allowed, in_log_quotes(users::joined(shown_arguments(command))));
+  }
+
+  /// Without the user's name: people type passwords there.
+  void log_failed_login(const session& of) override {
+    if (const auto times = said_.times(host_of(of.who), now()); times > 0)
+      logs().warn("event=login_failed addr={} times={}", of.who.address, times);
+  }
+
+  static std::string_view host_of(const client_identity& who) {
+    return std::string_view{who.address}.substr(0, who.address.rfind(':'));
+  }
+
   void say(guest& to) override {
     auto& socket = socket_of(to);
     if (to.replies.hand_over(socket.output()))
@@ -256,7 +313,7 @@ private:
   bool last_word_out(const guest& to) override {
     auto& at = line_of(to);
     if (!std::exchange(at.lingering, true))
-      ::shutdown(at.socket->descriptor(), SHUT_WR);
+      at.socket->end_output();
     return true;
   }
 
@@ -277,8 +334,7 @@ private:
   /// Says why a connection ends: once a minute for each host and reason.
   void note_end(const guest& one, std::string_view why, spdlog::level::level_enum level = spdlog::level::warn) {
     const auto& who = one.mind.about().who;
-    const auto host = std::string_view{who.address}.substr(0, who.address.rfind(':'));
-    if (const auto times = said_.times(std::string{host}.append(why), clock().now()); times > 0)
+    if (const auto times = said_.times(std::string{host_of(who)}.append(why), clock().now()); times > 0)
       logs().log(level, "event=client_ended client={} addr={} input_bytes={} output_bytes={} times={} why={}", who.id,
                  who.address, one.input_bytes, one.mind.output_bytes(), times, in_log_quotes(why));
   }
@@ -312,7 +368,18 @@ private:
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
     reception_.records().io = to_string(loop().its_sockets().interface());
     reception_.hear_status({state, reception_.size(), most_clients(), port_, uptime,
-                            static_cast<std::int64_t>(::getpid()), reception_.waiting()});
+                            static_cast<std::int64_t>(::getpid()), reception_.waiting(), state_of_tls()});
+  }
+
+  [[nodiscard]] tls_status state_of_tls() const {
+    tls_status state{tls::name_of(options_.tls_of_nodes), tls::name_of(options_.tls), {}, {}, lines_.size()};
+    if (!options_.credentials)
+      return state;
+    state.expires_at = options_.credentials->expires_at();
+    state.warning = options_.credentials->expiry_warning(unix_time() / 1000);
+    for (const auto& [id, each] : lines_)
+      state.plain_clients -= each.socket->tls_session() != nullptr ? 1 : 0;
+    return state;
   }
 
   void lose_peer() {
@@ -333,14 +400,13 @@ private:
   std::unordered_map<std::uint64_t, line> lines_; ///< By the id of the stream.
   std::uint64_t last_client_ = 0;
   log_throttle said_;
+  log_throttle refusals_said_; ///< Of administration.
 };
 
 } // namespace
 
 std::variant<gateway_door, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
                                                       const gateway_options& options) {
-  if (auto words = check_exposure(options.listen, options.insecure))
-    return std::move(*words);
   auto listening = listen_on(options.listen);
   if (auto* words = std::get_if<std::string>(&listening))
     return std::move(*words);

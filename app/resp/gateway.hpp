@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/known_releases.hpp"
-#include "actors/link/endpoint.hpp"
+#include "actors/link/dialer.hpp"
 #include "actors/port/lots.hpp"
 #include "app/commands/store_figures.hpp"
 #include "app/resp/limits.hpp"
@@ -23,7 +23,11 @@ namespace troupe::resp {
 
 struct gateway_options {
   endpoint listen;       ///< Port 0: any free one.
-  bool insecure = false; ///< Listen where others than this machine can reach it, without authentication.
+  bool insecure = false; ///< Turns protected mode off: other machines need neither password nor certificate.
+  tls_mode tls = tls_mode::off;
+  tls_mode tls_of_nodes = tls_mode::off; ///< For INFO.
+  tls::shared_credentials credentials;   ///< Not null, unless `tls` is off.
+  tls::peer_rule clients;                ///< What TLS asks of them.
   client_limits limits;
   gateway_limits together;
   gather_limits gather;
@@ -55,6 +59,11 @@ struct linger_over {
   std::uint64_t client = 0;
 };
 
+/// A connection has had its time for a TLS handshake.
+struct handshake_due {
+  std::uint64_t client = 0;
+};
+
 /// Runs behind whatever the sockets have brought in this turn of the event loop: then it is time to submit.
 struct submit_due {};
 
@@ -76,6 +85,7 @@ struct parted_due {};
 using gateway_actor =
     client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<submit_due>, caf::reacts_to<look_due>,
                          caf::reacts_to<wake_due>, caf::reacts_to<replica_news>, caf::reacts_to<founding_news>,
+                         caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
                          caf::reacts_to<parted_due>, caf::replies_to<part_from_clients>::with<bool>>;
 
 /// An open gateway.
@@ -92,6 +102,7 @@ struct gateway_door {
 } // namespace troupe::resp
 
 TROUPE_LOCAL_MESSAGE(resp::linger_over)
+TROUPE_LOCAL_MESSAGE(resp::handshake_due)
 TROUPE_LOCAL_MESSAGE(resp::submit_due)
 TROUPE_LOCAL_MESSAGE(resp::look_due)
 TROUPE_LOCAL_MESSAGE(resp::wake_due)

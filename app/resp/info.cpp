@@ -177,6 +177,19 @@ void raft(const teller& to) {
   append_raft_lines(to.out, to.status.peer);
 }
 
+void encryption(const teller& to) {
+  const auto& tls = to.status.tls;
+  to.line("tls_nodes", tls.nodes);
+  to.line("tls_clients", tls.clients);
+  to.line("tls_plain_clients", tls.plain_clients);
+  if (!tls.expires_at)
+    return;
+  to.line("tls_certificate_expires_at", *tls.expires_at);
+  to.line("tls_certificate_expires_soon", tls.warning.empty() ? 0 : 1);
+  if (!tls.warning.empty())
+    to.line("tls_warning", tls.warning);
+}
+
 void command_counts(const teller& to) {
   const auto& all = to.records.statistics.counts();
   for (std::size_t i = 0; i < all.size(); ++i) {
@@ -245,6 +258,7 @@ constexpr section all_sections[] = {
     {"CPU", "cpu", told::by_default, cpu},
     {"Modules", "modules", told::by_default, modules},
     {"Raft", "raft", told::by_default, raft},
+    {"TLS", "tls", told::by_default, encryption},
     {"Commandstats", "commandstats", told::if_asked, command_counts},
     {"Errorstats", "errorstats", told::by_default, error_counts},
     {"Latencystats", "latencystats", told::if_asked, latency_counts},

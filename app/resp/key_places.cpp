@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <unordered_map>
 
 namespace troupe::resp {
 
@@ -60,7 +61,7 @@ constexpr alike table[] = {
     these("bitop", at(overwrites, 2), at(reads, 3, -1)),
     these("copy", at(reads, 1), at(overwrites, 2)),
     these("del unlink", at("RM delete", 1, -1)),
-    these("exists touch", at(ro, 1, -1)),
+    these("exists touch watch", at(ro, 1, -1)),
     these("expire expireat persist pexpire pexpireat geoadd hmset hset lset zadd xack xadd xclaim xsetid setrange",
           at(updates, 1)),
     these("object|encoding object|freq object|refcount object|idletime memory|usage", at(ro, 2)),
@@ -83,7 +84,7 @@ constexpr alike table[] = {
     these("blpop brpop bzpopmax bzpopmin", at(takes_out, 1, -2)),
     these("lmpop zmpop", counted(takes_out, 1)),
     these("lpop rpop spop zpopmax zpopmin getdel", at(takes_out, 1)),
-    these("sdiff sinter sunion mget watch", at(reads, 1, -1)),
+    these("sdiff sinter sunion mget", at(reads, 1, -1)),
     these("sdiffstore sunionstore", at(overwrites, 1), at(reads, 2, -1)),
     these("sinterstore", at(updates, 1), at(reads, 2, -1)),
     these("sintercard zdiff zinter zintercard zunion", counted(reads, 1)),
@@ -102,13 +103,17 @@ constexpr alike table[] = {
     these("eval_ro evalsha_ro fcall_ro", counted(reads, 2)),
 };
 
-bool is_among(std::string_view names, std::string_view name) {
-  for (auto at = names.find(name); at != std::string_view::npos; at = names.find(name, at + 1)) {
-    const auto end = at + name.size();
-    if ((at == 0 || names[at - 1] == ' ') && (end == names.size() || names[end] == ' '))
-      return true;
-  }
-  return false;
+/// The place behind the keyword, as the command's handler finds it: of several STOREs the last counts. 0: there is
+/// none.
+std::size_t behind_keyword(const key_place& place, words arguments) {
+  const bool takes_the_rest = place.last < 0;
+  const auto keyword = lower_case(place.keyword);
+  std::size_t found = 0;
+  for (auto i = static_cast<std::size_t>(takes_the_rest ? 1 : place.first);
+       i + 1 < arguments.size() && !(takes_the_rest && found > 0); i += 1 + values_of_option(arguments[i]))
+    if (is_word(arguments[i], keyword))
+      found = i + 1;
+  return found;
 }
 
 /// Some options change what a command does with its key.
@@ -127,11 +132,25 @@ std::string_view flags_of(std::string_view name, words arguments, const key_plac
 } // namespace
 
 std::span<const key_place> key_places(std::string_view name) {
-  const auto* found =
-      std::find_if(std::begin(table), std::end(table), [&](const alike& each) { return is_among(each.names, name); });
-  if (found == std::end(table))
-    return {};
-  return std::span{found->places}.first(found->count);
+  static const auto by_name = [] {
+    std::unordered_map<std::string_view, std::span<const key_place>> all;
+    for (const auto& each : table)
+      for (std::size_t at = 0; at < each.names.size();) {
+        const auto end = std::min(each.names.find(' ', at), each.names.size());
+        all.emplace(each.names.substr(at, end - at), std::span{each.places}.first(each.count));
+        at = end + 1;
+      }
+    return all;
+  }();
+  const auto found = by_name.find(name);
+  return found == by_name.end() ? std::span<const key_place>{} : found->second;
+}
+
+std::size_t values_of_option(std::string_view option) {
+  for (const auto* each : {"by", "get", "store", "storedist", "count", "block"})
+    if (is_word(option, each))
+      return 1;
+  return is_word(option, "limit") || is_word(option, "group") ? 2 : 0;
 }
 
 bool has_movable_keys(std::string_view name) {
@@ -145,13 +164,9 @@ std::optional<std::vector<found_key>> find_keys(std::string_view name, words arg
   auto found = std::vector<found_key>{};
   const auto size = static_cast<std::int64_t>(arguments.size());
   for (const auto& place : key_places(name)) {
-    auto first = std::int64_t{place.first};
-    if (!place.keyword.empty()) {
-      while (first < size && !is_word(arguments[static_cast<std::size_t>(first)], lower_case(place.keyword)))
-        ++first;
-      if (++first >= size)
-        continue;
-    }
+    auto first = place.keyword.empty() ? place.first : static_cast<std::int64_t>(behind_keyword(place, arguments));
+    if (first == 0)
+      continue;
     auto last = place.last >= 0 ? first + place.last : size + place.last;
     if (place.is_counted) {
       const auto count = first < size ? strict_integer(arguments[static_cast<std::size_t>(first)]) : std::nullopt;

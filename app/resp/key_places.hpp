@@ -1,5 +1,5 @@
 /// \file
-/// Where a command's keys stand among its arguments: COMMAND GETKEYS.
+/// Where a command's keys stand among its arguments: for COMMAND GETKEYS, and for permissions.
 #pragma once
 
 #include <optional>
@@ -30,6 +30,9 @@ struct found_key {
 
 /// Whether the first, last and step of a command's description do not tell all of its keys.
 [[nodiscard]] bool has_movable_keys(std::string_view name);
+
+/// How many values follow an option of SORT, GEORADIUS or XREAD. They may look like options themselves.
+[[nodiscard]] std::size_t values_of_option(std::string_view option);
 
 /// The keys among `arguments`, its name included; nothing if they do not say where they stand.
 [[nodiscard]] std::optional<std::vector<found_key>> find_keys(std::string_view name,

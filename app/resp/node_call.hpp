@@ -35,6 +35,7 @@ struct node_call {
 };
 
 /// Commands with subcommands, and some that have none; each in the file of its name.
+void carry_out_acl(node_call& c);
 void carry_out_client(node_call& c);
 void carry_out_config(node_call& c);
 void carry_out_debug(node_call& c);

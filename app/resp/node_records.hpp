@@ -3,8 +3,10 @@
 #pragma once
 
 #include "app/commands/store_figures.hpp"
+#include "app/resp/access_control.hpp"
 #include "app/resp/command_statistics.hpp"
 #include "app/resp/commands.hpp"
+#include "app/resp/denial_log.hpp"
 #include "app/resp/latency_events.hpp"
 #include "app/resp/memory_watch.hpp"
 #include "app/resp/server_settings.hpp"
@@ -67,6 +69,8 @@ struct node_records {
 
   server_settings settings;
   command_statistics statistics{all_commands().size() + all_subcommands().size()};
+  access_control access;
+  denial_log denials;
   slow_log slow;
   latency_events latency;
   memory_watch memory;

@@ -13,6 +13,7 @@
 namespace troupe::resp {
 
 struct guest;
+struct session;
 
 /// Sockets and actors, or what stands for them. Each call is carried out at once, and nothing of it comes back to the
 /// reception before that has returned to its caller.
@@ -38,6 +39,9 @@ public:
   virtual void settings_changed(const server_settings&) {}
   /// A line for the node's log.
   virtual void log(std::string_view) {}
+  /// For the node's log, too: see `surroundings`.
+  virtual void audit(const session&, std::span<const std::string_view> /*command*/, bool /*is_allowed*/) {}
+  virtual void log_failed_login(const session&) {}
 
   // -- a client's connection -----------------------------------------------------------------------------------------
 

@@ -18,6 +18,8 @@ constexpr std::size_t kept_places = 64;
 /// What Redis itself takes at most, by default: beyond that its own words stand alone.
 constexpr std::int64_t redis_argument_bytes = std::int64_t{512} << 20;
 constexpr std::int64_t redis_arguments = 1024 * 1024;
+constexpr std::int64_t login_arguments = 10;
+constexpr std::size_t login_argument_bytes = std::size_t{16} << 10;
 
 /// Redis's words, and the option that a user may raise.
 std::string beyond(std::string_view words, std::uint64_t is, std::string_view option, std::uint64_t most) {
@@ -104,7 +106,7 @@ parser::outcome parser::next() {
       if (at_ == window_.size())
         return outcome::incomplete;
       is_inline_ = window_[at_] != '*';
-      if (!is_inline_ && !counted_ && read_whole())
+      if (!is_inline_ && !counted_ && !is_limited_ && read_whole())
         return outcome::command;
     }
     const auto got = is_inline_ ? read_inline() : read_multibulk();
@@ -215,6 +217,8 @@ parser::outcome parser::read_count() {
   if (*count > static_cast<std::int64_t>(limits_->arguments))
     return fail(
         beyond("invalid multibulk length", static_cast<std::uint64_t>(*count), "--max-args", limits_->arguments));
+  if (is_limited_ && *count > login_arguments)
+    return fail("unauthenticated multibulk length");
   missing_ = *count > 0 ? static_cast<std::size_t>(*count) : 0;
   counted_ = true;
   return outcome::command;
@@ -232,6 +236,8 @@ parser::outcome parser::read_argument() {
         || *size > std::max(redis_argument_bytes, static_cast<std::int64_t>(limits_->argument_bytes)))
       return fail("invalid bulk length");
     size_ = static_cast<std::size_t>(*size);
+    if (is_limited_ && size_ > login_argument_bytes)
+      return fail("unauthenticated bulk length");
     if (size_ > limits_->argument_bytes)
       return fail(beyond("invalid bulk length", size_, "--max-argument-size", limits_->argument_bytes));
     command_bytes_ += size_;

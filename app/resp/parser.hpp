@@ -34,6 +34,9 @@ public:
   /// Gives the bytes that come next. They must stay valid and unchanged until `settle`.
   void feed(std::string_view bytes);
 
+  /// As in Redis, a client that has not logged in may send 10 arguments of 16 KiB at most.
+  void limit_to_login(bool is_limited) { is_limited_ = is_limited; }
+
   /// Looks for the next command. Gives the same one again until it is dropped.
   [[nodiscard]] outcome next();
 
@@ -94,6 +97,7 @@ private:
   std::size_t size_ = 0;          ///< That size.
   std::size_t command_bytes_ = 0; ///< Sum of the arguments' sizes announced so far.
   std::vector<place> places_;     ///< Arguments found, relative to `command_at_`. `read_whole` needs none.
+  bool is_limited_ = false;
   bool is_inline_ = false;
   std::string inline_text_; ///< Unquoted words of an inline command; `places_` then point into it.
   bool ready_ = false;      ///< `arguments_` holds a command.

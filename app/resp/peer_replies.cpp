@@ -19,7 +19,7 @@ void tell_status(commands::reply_writer& reply, verb what, std::string_view word
     return reply.status("HELP");
   }
   if (what == verb::troupe)
-    return reply.bulk(status_json(status.peer));
+    return reply.bulk(status_json(status.peer, status.tls));
   // Every node takes writes; there are no replicas that clients could be sent to.
   reply.array(3);
   reply.bulk("master");

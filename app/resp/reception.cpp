@@ -248,6 +248,10 @@ void reception::hear_accepted(const submission_accepted& m) {
 void reception::hear_answers(const submission_answered& m) {
   look_at_time();
   book_.answered(m, [this](const lot_book::delivery& part) {
+    if (part.run.client == users_alarm) {
+      records_.access.hear(users::read_answer(part.answers.at(part.first)).table, true);
+      return ask_for_users_later();
+    }
     if (auto* one = touch(part.run.client))
       one->mind.hear_answers(part, one->replies.end());
     else if (part.run.client == memory_teller)
@@ -255,6 +259,7 @@ void reception::hear_answers(const submission_answered& m) {
     else if (part.run.first_sequence == farewell_sequence)
       farewells_.erase(part.run.client);
   });
+  follow_users();
   tend_touched();
   submit_lots();
 }
@@ -269,6 +274,8 @@ void reception::hear_refusal(const submission_refused& m) {
 void reception::refuse(const operation_run& run, refusal why) {
   if (auto* one = touch(run.client))
     one->mind.hear_refusal(run, why, one->replies.end());
+  else if (run.client == users_alarm)
+    ask_for_users_later();
   else if (run.client == memory_teller)
     records_.memory.hear_end();
   else if (run.first_sequence == farewell_sequence && farewells_.contains(run.client) && has_peer_)
@@ -318,6 +325,8 @@ void reception::wake() {
       resume_all();
     } else if (id == idle_alarm) {
       end_idle();
+    } else if (id == users_alarm) {
+      ask_for_users();
     } else if (id == memory_alarm) {
       look_at_memory();
     } else if (auto* one = touch(id)) {
@@ -349,6 +358,8 @@ std::size_t reception::waiting() const {
 
 void reception::hear_news(const commands::waiting_news& news) {
   look_at_time();
+  records_.access.hear(news.users, false);
+  follow_users();
   if (news.is_new_state || news.keys)
     tell_changes(news);
   if (news.is_new_state) {

@@ -136,6 +136,10 @@ private:
   [[nodiscard]] std::int64_t unix_microseconds() const override { return outside_->unix_microseconds(); }
   void hand_over(peer_id to) override { outside_->hand_over(to); }
   void log(std::string_view line) override { outside_->log(line); }
+  void audit(const session& of, std::span<const std::string_view> command, bool is_allowed) override {
+    outside_->audit(of, command, is_allowed);
+  }
+  void log_failed_login(const session& of) override { outside_->log_failed_login(of); }
   void settings_changed() override;
   [[nodiscard]] std::string client_list(const client_filter& which) const override;
   std::size_t end_clients(const client_filter& which, std::uint64_t asker) override;
@@ -169,6 +173,9 @@ private:
   void hear_role(bool is_leader);
   void look_at_memory();
   void tell_of_memory();
+  void follow_users();
+  void ask_for_users();
+  void ask_for_users_later();
 
   void submit_soon();
   void submit_lots();
@@ -187,6 +194,7 @@ private:
   static constexpr auto memory_alarm = pause_alarm - 2;
   static constexpr auto commands_alarm = pause_alarm - 3;
   static constexpr auto queries_alarm = pause_alarm - 4;
+  static constexpr auto users_alarm = pause_alarm - 5; ///< Also whom the answers to that query are for.
   /// No command of a client has this number: answers to the ones it has left behind may come later than it went.
   static constexpr auto farewell_sequence = std::numeric_limits<std::uint64_t>::max() / 2;
   /// Whom answers to entries are for that say whether memory is full.
@@ -217,6 +225,8 @@ private:
   bool is_leader_ = false;  ///< As the peer said last.
   bool wants_memory_ = false; ///< What the process takes up is looked at when the peer has said what it is.
   duration memory_cost_{};    ///< How long that took the last time.
+  std::uint64_t users_followed_ = 0; ///< The generation that all connections go by.
+  bool polls_users_ = false;
   bool has_peer_ = true;
   bool is_asking_ = false;
   bool submit_is_due_ = false;

@@ -19,7 +19,7 @@ std::vector<std::uint64_t> reception::ids_of(const client_filter& which) const {
   auto ids = std::vector<std::uint64_t>{};
   for (const auto& [id, one] : guests_) {
     const auto& who = one.mind.about().who;
-    if (which.fits({id, who.address, who.local_address, client_type::normal})
+    if (which.fits({id, who.address, who.local_address, client_type::normal, one.mind.about().as.user})
         && std::find(ending_.begin(), ending_.end(), id) == ending_.end())
       ids.push_back(id);
   }

@@ -8,7 +8,8 @@ namespace {
 
 struct relay_state {
   news_listener to;
-  std::optional<std::int64_t> due; ///< The last one heard while nobody listened.
+  std::optional<std::int64_t> due;                ///< The last one heard while nobody listened.
+  std::shared_ptr<const users::user_table> users; ///< Likewise.
 };
 
 news_relay::behavior_type relay(news_relay::stateful_pointer<relay_state> self) {
@@ -18,10 +19,12 @@ news_relay::behavior_type relay(news_relay::stateful_pointer<relay_state> self) 
           self->send(self->state.to, m);
         else if (m.news.due)
           self->state.due = m.news.due;
+        if (m.news.users)
+          self->state.users = m.news.users;
       },
       [self](const listen_for_news& m) {
         self->state.to = m.who;
-        self->send(self->state.to, replica_news{{{}, true, self->state.due}});
+        self->send(self->state.to, replica_news{{{}, true, self->state.due, {}, self->state.users}});
       },
   };
 }

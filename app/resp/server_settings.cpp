@@ -27,15 +27,6 @@ std::string failure(std::string_view name, std::string_view why) {
 
 } // namespace
 
-bool is_password(std::string_view given, std::string_view password) {
-  unsigned difference = given.size() == password.size() ? 0 : 1;
-  for (std::size_t i = 0; i < given.size(); ++i) {
-    const auto other = password.empty() ? '\0' : password[i % password.size()];
-    difference |= static_cast<unsigned char>(given[i]) ^ static_cast<unsigned char>(other);
-  }
-  return difference == 0;
-}
-
 server_settings::server_settings(const pairs& of_this_node, std::uint64_t most_clients) : most_clients_{most_clients} {
   for (const auto& each : all_parameters())
     texts_.emplace_back(each.fallback);
@@ -69,7 +60,8 @@ std::string server_settings::set(std::span<const std::string_view> names_and_val
     if (one.use == treatment::fixed)
       return failure(name, "can't set immutable config");
     if (one.use == treatment::guarded)
-      return failure(name, "can't set protected config");
+      return failure(name,
+                     "can't set protected config: no client command names a file on the server; use troupe backup");
     const auto is_other_name = [&](std::size_t earlier) {
       return is_word(names_and_values[2 * earlier], lower_case(name));
     };

@@ -64,9 +64,6 @@ struct read_value {
 /// Reads a value that was given for `of`, which has the value `present`.
 [[nodiscard]] read_value read_parameter(const parameter& of, std::string_view given, std::string_view present);
 
-/// Compares in a time that depends on the length of `given` alone.
-[[nodiscard]] bool is_password(std::string_view given, std::string_view password);
-
 /// The parameters of one node, as they are now.
 class server_settings {
 public:

@@ -38,25 +38,25 @@ void select(node_call& c) {
   }
 }
 
-/// There is one user, `default`. Without a password he may come with whatever he has, as in Redis.
-bool lets_in(node_call& c, std::string_view user, std::string_view given) {
-  const auto& password = c.records().settings.now().password;
-  const auto fits = is_password(given, password) || password.empty();
-  if (!fits || user != "default")
-    return false;
-  c.client.has_password = true;
-  return true;
+/// Replies with the error if it fails. A user without a password may come with any, as in Redis.
+bool logs_in(node_call& c, std::string_view user, std::string_view password) {
+  auto& access = c.records().access;
+  auto made = access.log_in(user, password, c.client.who.origin, c.records().settings.now().password);
+  if (made)
+    c.client.as = *made;
+  else
+    c.reply.error(wrong_password);
+  return made.has_value();
 }
 
 void auth(node_call& c) {
+  const auto& records = c.records();
   if (c.size() > 3)
     c.reply.error(syntax_error);
-  else if (c.size() == 2 && c.records().settings.now().password.empty())
+  else if (c.size() == 2 && records.access.find(users::default_user, records.settings.now().password)->needs_no_password)
     c.reply.error("ERR AUTH <password> called without any password configured for the default user. Are you "
                   "sure your configuration is correct?");
-  else if (!lets_in(c, c.size() == 3 ? c[1] : "default", c[c.size() - 1]))
-    c.reply.error(wrong_password);
-  else
+  else if (logs_in(c, c.size() == 3 ? c[1] : users::default_user, c[c.size() - 1]))
     c.reply.ok();
 }
 
@@ -93,8 +93,8 @@ void hello(node_call& c) {
   for (std::size_t i = 2; i < c.size(); ++i) {
     const auto more = c.size() - 1 - i;
     if (c.is(i, "auth") && more >= 2) {
-      if (!lets_in(c, c[i + 1], c[i + 2]))
-        return c.reply.error(wrong_password);
+      if (!logs_in(c, c[i + 1], c[i + 2]))
+        return;
       i += 2;
     } else if (c.is(i, "setname") && more >= 1) {
       name = c[++i];
@@ -104,7 +104,7 @@ void hello(node_call& c) {
       return c.error_about("ERR Syntax error in HELLO option ", c[i]);
     }
   }
-  if (!c.client.has_password)
+  if (!c.client.as.may)
     return c.reply.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
                          "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
                          "version at the same time");
@@ -153,6 +153,7 @@ void carry_out_locally(session& client, surroundings& around, const command_desc
   case verb::select: return select(c);
   case verb::command: return describe_commands(c);
   case verb::config: return carry_out_config(c);
+  case verb::acl: return carry_out_acl(c);
   case verb::client: return carry_out_client(c);
   case verb::time: return tell_time(c);
   case verb::slowlog: return carry_out_slowlog(c);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/commands/waiting_calls.hpp"
+#include "app/resp/access_control.hpp"
 #include "app/resp/caching_client.hpp"
 #include "app/resp/client_filter.hpp"
 #include "app/resp/commands.hpp"
@@ -18,6 +19,7 @@
 namespace troupe::resp {
 
 struct node_records;
+struct session;
 
 /// What a conversation may ask of whoever holds all of them.
 class surroundings {
@@ -33,6 +35,9 @@ public:
   [[nodiscard]] virtual node_records& records() = 0;
   /// A line for the node's log.
   virtual void log(std::string_view) {}
+  /// A client has said a command of administration. Its secrets are left out already.
+  virtual void audit(const session&, std::span<const std::string_view> /*command*/, bool /*is_allowed*/) {}
+  virtual void log_failed_login(const session&) {}
   /// CONFIG SET has changed something.
   virtual void settings_changed() {}
   /// Whether all members know the commands that releases up to 022c53a do not.
@@ -66,6 +71,7 @@ struct client_identity {
   std::string address;       ///< `host:port` of the client.
   std::string local_address; ///< `host:port` it came to.
   instant since;             ///< When it came.
+  client_origin origin = {};
 };
 
 /// A client's own settings.
@@ -78,7 +84,7 @@ struct session {
   bool resp3 = false;
   bool is_muted = false;    ///< CLIENT REPLY OFF.
   unsigned until_heard = 0; ///< CLIENT REPLY SKIP: 2 as of that command, 1 as of the next, which gets no reply.
-  bool has_password = true; ///< It has given the one that there is, or there was none when it came.
+  login as = {};
   bool is_monitor = false;  ///< It hears what others ask.
   bool is_kept = false;     ///< CLIENT NO-EVICT.
   bool is_leaving = false;  ///< Its connection is to end behind the present reply.

@@ -29,12 +29,12 @@ constexpr std::string_view exposure =
     "--insecure decides when the node starts whether others than this machine reach it";
 constexpr std::string_view keepalive = "start the node with --client-keepalive to change it";
 constexpr std::string_view no_replicas = "a node of Troupe follows no Redis server; only \"\" can be set";
-constexpr std::string_view no_tls = "Troupe does not encrypt; let a proxy or a tunnel do it";
+constexpr std::string_view no_tls = "TLS is set when the node starts (--tls); SIGHUP reads its certificates again";
 
 constexpr parameter table[] = {
     {"acl-pubsub-default", "", "resetchannels", choice, kept, 0, 0, "allchannels resetchannels"},
     {"aclfile", "", "", text, fixed},
-    {"acllog-max-len", "", "128", number, kept, 0, most},
+    {"acllog-max-len", "", "128", number, obeyed, 0, most},
     {"active-defrag-cycle-max", "", "25", number, kept, 1, 99},
     {"active-defrag-cycle-min", "", "1", number, kept, 1, 99},
     {"active-defrag-ignore-bytes", "", "104857600", size, kept, 1, most},

@@ -48,7 +48,7 @@ void append_raft_lines(std::string& out, const peer_state& peer) {
              + ",connected=" + (follower.connected ? "1" : "0") + ",has_say=" + (follower.has_say ? "1" : "0"));
 }
 
-std::string status_json(const peer_state& peer) {
+std::string status_json(const peer_state& peer, const tls_status& tls) {
   auto json = nlohmann::ordered_json{};
   json["id"] = peer.id.value();
   json["role"] = peer.role;
@@ -74,6 +74,10 @@ std::string status_json(const peer_state& peer) {
   json["waits_for"] = nullptr;
   if (!peer.waits_for.empty())
     json["waits_for"] = peer.waits_for;
+  if (tls.expires_at)
+    json["tls"] = {{"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
+  if (!tls.warning.empty())
+    json["tls"]["warning"] = tls.warning;
   return json.dump();
 }
 

@@ -6,10 +6,19 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 namespace troupe::resp {
+
+struct tls_status {
+  std::string_view nodes = "off"; ///< The modes for both kinds of connection.
+  std::string_view clients = "off";
+  std::optional<std::int64_t> expires_at; ///< Of the certificate, if there is one, in seconds since 1970.
+  std::string warning;                    ///< From 14 days before that on.
+  std::size_t plain_clients = 0;          ///< Connected now, and known not to use TLS.
+};
 
 /// Everything INFO and TROUPE STATUS tell.
 struct node_status {
@@ -20,6 +29,7 @@ struct node_status {
   std::chrono::seconds uptime{};
   std::int64_t process = 0; ///< Its id in the operating system.
   std::size_t blocked_clients = 0;
+  tls_status tls = {};
 };
 
 /// Appends the lines of INFO's section about Raft.
@@ -28,7 +38,8 @@ void append_raft_lines(std::string& out, const peer_state& peer);
 /// `{"id","role","term","leader","commit","applied","last","log_start","snapshot":{"index","bytes"},"disk_full",
 /// "has_say","longest_leader_silence_us","followers":[{"id","match","lag","connected","has_say"}],"waits_for"}`, in one
 /// line; `leader` is null if none is known, `log_start` is the last index the log has forgotten, `lag` counts entries,
-/// `waits_for` says why the cluster is not founded yet, and is null once it is.
-[[nodiscard]] std::string status_json(const peer_state& peer);
+/// `waits_for` says why the cluster is not founded yet, and is null once it is. With a certificate there is also
+/// `"tls":{"nodes","clients","expires_at","warning"}`; `warning` is null until 14 days before that time.
+[[nodiscard]] std::string status_json(const peer_state& peer, const tls_status& tls = {});
 
 } // namespace troupe::resp

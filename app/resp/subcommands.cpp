@@ -9,6 +9,19 @@ namespace troupe::resp {
 namespace {
 
 constexpr subcommand table[] = {
+    {"acl", "cat", -2, "noscript loading stale"},
+    {"acl", "deluser", -3, "admin noscript loading stale"},
+    {"acl", "dryrun", -4, "admin noscript loading stale"},
+    {"acl", "genpass", -2, "noscript loading stale"},
+    {"acl", "getuser", 3, "admin noscript loading stale"},
+    {"acl", "help", 2, "loading stale"},
+    {"acl", "list", 2, "admin noscript loading stale"},
+    {"acl", "load", 2, "admin noscript loading stale"},
+    {"acl", "log", -2, "admin noscript loading stale"},
+    {"acl", "save", 2, "admin noscript loading stale"},
+    {"acl", "setuser", -3, "admin noscript loading stale"},
+    {"acl", "users", 2, "admin noscript loading stale"},
+    {"acl", "whoami", 2, "noscript loading stale"},
     {"client", "caching", 3, "noscript loading stale"},
     {"client", "getname", 2, "noscript loading stale"},
     {"client", "getredir", 2, "noscript loading stale"},

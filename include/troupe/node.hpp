@@ -13,6 +13,7 @@
 #include "troupe/client_messages.hpp"
 #include "troupe/peer_options.hpp"
 #include "troupe/state_machine.hpp"
+#include "troupe/tls.hpp"
 #include "troupe/types.hpp"
 
 #include <cstddef>
@@ -66,7 +67,7 @@ struct node_config {
   std::string cluster = "troupe";
   /// Where to listen for the others, if that is not this node's address in `peers` (say, `0.0.0.0:7101`).
   std::string listen = {};
-  /// Allows addresses that other machines reach, though nothing is encrypted or authenticated yet.
+  /// Allows addresses that other machines reach, though `tls` is not `require`: whoever reaches them can be a member.
   bool insecure = false;
   /// Size of a file of the log.
   std::size_t segment_bytes = std::size_t{64} << 20;
@@ -80,6 +81,9 @@ struct node_config {
   node_end_handler on_end = {};
   /// Where the state machine runs.
   applier_mode applier = applier_mode::loop;
+  /// Whether links to the other nodes are encrypted and authenticated, and by which files. Give both or neither.
+  tls_mode tls = tls_mode::off;
+  tls_files certificates = {};
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
@@ -92,6 +96,7 @@ public:
   /// Starts a node in an actor system of its own: recovers what the data directory holds, listens, and takes part from
   /// then on; in a new cluster once all its members have met, and until then operations are refused as `no_leader`, and
   /// `state().waits_for` says whom it waits for. Throws `std::invalid_argument` if the configuration makes no sense, `listen_error` if it cannot listen,
+  /// `tls_error` if its certificates cannot be used,
   /// and another `std::runtime_error` if the data directory is in use, not ours, damaged, or cannot be read; `what()`
   /// says what to do. Then nothing is left running.
   node(node_config config, std::shared_ptr<state_machine> machine);
@@ -124,6 +129,10 @@ public:
 
   /// Where peers are accepted, with the port that was bound.
   [[nodiscard]] std::string listening_at() const;
+
+  /// Reads `node_config::certificates` again. New links use them; links whose certificate is now revoked, or whose CA is
+  /// gone, end. Throws `tls_error`, and then changes nothing. Does nothing if TLS is off.
+  void reload_certificates();
 
   /// Stops taking part and closes everything; idempotent. Operations that have no outcome by then get `stopped` or
   /// `uncertain`. May be called by several threads. When it returns, no actor and no file of the node is left, and no

@@ -85,14 +85,15 @@ def ask(port, *words, timeout=5):
 
 
 class Troupe(Processes):
-    """Nodes of one cluster. Clients reach node N at `base` + N, other nodes at `base` + 20 + N."""
+    """Nodes of one cluster. Clients reach node N at `base` + N, other nodes at `base` + 20 + N. In `options`, {id} is N."""
 
     def __init__(self, program, directory, base, voters=3, options=()):
         super().__init__(directory)
         self.base, self.voters = base, voters
         peers = ",".join(f"{i}={self.address(20 + i)}" for i in range(1, voters + 1))
         self.commands = [[program, "node", "--id", str(i), "--peers", peers, "--client", self.address(i), "--data", f"{directory}/{i}",
-                          "--log-level", "warn", *options] for i in range(1, voters + 1)]
+                          "--log-level", "warn", *(word.replace("{id}", str(i)) for word in options)]
+                         for i in range(1, voters + 1)]
         for number, command in enumerate(self.commands, 1):
             self.start(command, f"node-{number}")
 

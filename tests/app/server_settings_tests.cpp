@@ -107,10 +107,3 @@ TEST_CASE("what Troupe cannot do is refused with a sentence of its own, unless i
   for (const auto& each : all_parameters())
     CHECK_MESSAGE((each.use == treatment::unable) == !each.why.empty(), each.name);
 }
-
-TEST_CASE("passwords are the same only if all of them is") {
-  CHECK(is_password("secret", "secret"));
-  for (const auto* other : {"", "secre", "secret ", "Secret", "secretsecret"})
-    CHECK_FALSE(is_password(other, "secret"));
-  CHECK_FALSE(is_password("x", ""));
-}

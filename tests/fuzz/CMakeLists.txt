@@ -5,7 +5,7 @@ set(TROUPE_FUZZ_SECONDS 6 CACHE STRING "Seconds ctest gives each fuzz target")
 set(coverage -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
 file(GLOB candidates CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/app/kv/*.cpp
      ${PROJECT_SOURCE_DIR}/app/commands/*.cpp ${PROJECT_SOURCE_DIR}/app/resp/*.cpp
-     ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
+     ${PROJECT_SOURCE_DIR}/app/users/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
 set(looked_at)
 foreach(candidate ${candidates})
   file(STRINGS ${candidate} shell REGEX "#include (<caf/|\"messages/protocol.hpp|\"actors/)")
@@ -18,7 +18,7 @@ add_library(troupe_looked_at STATIC ${looked_at} ${PROJECT_SOURCE_DIR}/actors/li
             ${PROJECT_SOURCE_DIR}/app/resp_reply.cpp ${PROJECT_SOURCE_DIR}/stage/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(troupe_looked_at PUBLIC ${coverage})
-target_link_libraries(troupe_looked_at PUBLIC ISAL::isal)
+target_link_libraries(troupe_looked_at PUBLIC ISAL::isal OpenSSL::SSL)
 # Its files name helpers of their own like others do.
 set_target_properties(troupe_looked_at PROPERTIES UNITY_BUILD OFF)
 
@@ -47,6 +47,9 @@ troupe_fuzz(codec -max_len=2048)
 troupe_fuzz(resp_parser -max_len=2048 ${words})
 troupe_fuzz(conversation -max_len=1024 ${words})
 troupe_fuzz(transcript -max_len=1024 ${words})
+troupe_fuzz(tls -max_len=2048 ${words})
+file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp)
+target_sources(fuzz_tls PRIVATE ${tls} ${PROJECT_SOURCE_DIR}/app/cert/authority.cpp)
 troupe_fuzz(reply -max_len=2048 ${words})
 # Strings grow up to 16 MiB, and by half as much again where more is expected.
 troupe_fuzz(store -max_len=2048 -malloc_limit_mb=64 -dict=${CMAKE_CURRENT_SOURCE_DIR}/store.dict)

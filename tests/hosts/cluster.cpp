@@ -28,7 +28,7 @@ hosted_cluster::hosted_cluster(std::size_t hosts, std::size_t members)
     : network{hosts}, members_{members == 0 ? hosts : members}, nodes_(hosts) {}
 
 void hosted_cluster::start(host_number host, const std::vector<std::string>& flags) {
-  auto words = std::vector<std::string>{"node",     "--insecure",
+  auto words = std::vector<std::string>{"node",     credentials ? "--tls=require" : "--insecure",
                                         "--id",     std::to_string(host),
                                         "--peers",  peers_flag(members_),
                                         "--client", host_network::address_of(host) + ":" + std::to_string(client_port),
@@ -59,7 +59,7 @@ void hosted_cluster::kill_hard(host_number host) {
 
 resp_client hosted_cluster::client(host_number host, host_number from) {
   const inside there{network.at(from)};
-  return resp_client::connect({host_network::address_of(host), client_port}, 5s);
+  return resp_client::connect({host_network::address_of(host), client_port}, 5s, credentials);
 }
 
 resp_reply hosted_cluster::call(host_number host, const std::vector<std::string>& words, duration timeout) {

@@ -42,6 +42,7 @@ public:
   explicit hosted_cluster(std::size_t hosts, std::size_t members = 0);
 
   host_network network;
+  tls::shared_credentials credentials; ///< Of its clients. Null: they are plain, and nodes get `--insecure`.
 
   [[nodiscard]] std::size_t size() const { return network.size(); }
 

@@ -43,7 +43,13 @@ std::vector<std::string> bad_samples(const setting& of) {
   if (of.name == "election-timeout")
     return {"",         "500ms",  "500..1000",    "500ms..",    "..1s",    "1s..500ms", "1ms..500ms",
             "1s..601s", "1s..1h", "500ms-1000ms", "500ms...1s", "-1s..1s", "0s..0s",    "1.5s..2s"};
-  if (of.name == "cluster")
+  if (of.name == "tls" || of.name == "tls-clients" || of.name == "action")
+    return {"", "true", "REQUIRE", "required"};
+  if (of.name == "hosts")
+    return {"", "a,", "a:7001", "a b", "URI:troupe://a/node/2", "fe80::1%eth0"};
+  if (of.name == "user")
+    return {"", "two words"};
+  if (of.name == "cluster" || of.name == "name")
     return {"", "two words", "a/b", "a,b", "\"quoted", "\x1b[31mred", std::string(65, 'a'), "caf\xc3\xa9"};
   if (of.name == "log-level")
     return {"", "INFO", "verbose", "error ", "1"};
@@ -196,6 +202,8 @@ TEST_CASE("Every flag is given once, and with its value") {
   for (const auto which : all_verbs)
     for (const auto& of : settings_of(which)) {
       const auto name = std::string{name_of(which)};
+      if (of.is_secret)
+        continue;
       const auto good = samples(of);
       const auto twice = refusal_of({name, of.flag() + "=" + good[0], of.flag() + "=" + good[1]});
       must_say(twice, of.flag() + ": given twice, as \"" + good[0] + "\" and as \"" + good[1] + "\"; give it once");

@@ -56,12 +56,11 @@ struct made_up_world {
       {"election-timeout", {"301ms..900ms", "302ms..900ms", "303ms..900ms"}},
       {"log-level", {"debug", "warn", "trace"}},
       {"output", {"json", "table", "json"}},
-      {"data", {"/a", "/b", "/c"}},
-      {"dir", {"/a", "/b", "/c"}},
-      {"plot", {"/a", "/b", "/c"}},
-      {"file", {"/a", "/b", "/c"}},
+      {"tls", {"off", "allow", "require"}},
+      {"tls-clients", {"off", "allow", "require"}},
+      {"action", {"init", "node", "client"}},
+      {"hosts", {"a", "b,10.0.0.1", "::1"}},
       {"workload", {"set", "get", "set"}},
-      {"cluster", {"red", "green", "blue"}},
       {"requirepass", {"red", "green", "blue"}},
       {"io", {"epoll", "io_uring", "epoll"}},
       {"applier", {"thread", "loop", "thread"}},
@@ -71,6 +70,10 @@ struct made_up_world {
     return {"4", "5", "6"};
   if (auto found = special.find(of.name); found != special.end())
     return found->second;
+  if (of.is_path)
+    return {"/a", "/b", "/c"};
+  if (of.value_name == "NAME")
+    return {"red", "green", "blue"};
   if (of.form == setting::shape::toggle)
     return {"true", "false", "true"};
   if (of.form == setting::shape::count)

@@ -109,15 +109,20 @@ TEST_CASE("Bench names cause and remedy where there is nothing to measure") {
     int code;
     std::string words;
   };
-  real_cluster one{1, {"--requirepass", "open"}};
+  const scratch_directory secrets;
+  for (const auto* each : {"open", "shut"})
+    std::ofstream{secrets / each} << each;
+  real_cluster one{1, {"--password-file", secrets / "open"}};
   one.start(peer_id{1});
   const auto at = to_string(one.cluster.at(peer_id{1}).client);
-  REQUIRE(comes_true([&] { return run_to_end({"status", "--at", at, "--requirepass", "open"}).end.code == 0; }));
+  REQUIRE(comes_true([&] {
+    return run_to_end({"status", "--at", at, "--password-file", secrets / "open"}).end.code == 0;
+  }));
   const std::vector<row> rows{
       {{"--at", "127.0.0.1:1"}, 4, "127.0.0.1:1: Connection refused; start a server there"},
       {{"--at", at}, 1, "NOAUTH Authentication required; give the server's password as TROUPE_REQUIREPASS"},
-      {{"--at", at, "--requirepass", "shut"}, 1, "WRONGPASS"},
-      {{"--at", at, "--requirepass", "open", "--value-size", "64MiB"}, 1, "give a smaller --value-size"},
+      {{"--at", at, "--password-file", secrets / "shut"}, 1, "WRONGPASS"},
+      {{"--at", at, "--password-file", secrets / "open", "--value-size", "64MiB"}, 1, "give a smaller --value-size"},
       {{"--at", at, "--plot", one.scratch / "none/a.svg"}, 2, "its folder is not there; make that first"},
   };
   for (const auto& each : rows) {

@@ -205,7 +205,7 @@ TEST_CASE("a backup is dropped when nobody reads it for a minute, whatever the c
   const auto ask = [&](backup_step step, std::uint64_t name, std::uint64_t number, std::int64_t now) {
     const auto query = troupe::commands::backup_query(step, name, number, now);
     std::string reply;
-    CHECK(open.answer(std::string_view{query}.substr(1), ours.all(), reply));
+    CHECK(open.answer(std::string_view{query}.substr(1), ours.all(), *troupe::users::user_table::initial(), reply));
     return reply.substr(0, reply.find(' '));
   };
   const auto state_clock = 100 * minute;

@@ -1,4 +1,5 @@
 // What a node answers alone is what redis-server answers, byte for byte, in RESP2 and RESP3.
+#include "app/resp/command_categories.hpp"
 #include "tests/app/front_of_house.hpp"
 #include "tests/redis/oracle.hpp"
 #include "tests/redis/replies.hpp"
@@ -25,7 +26,6 @@ CONFIG SET timeout 5 TIMEOUT 6
 CONFIG SET timeout 5 hz abc
 CONFIG GET timeout
 CONFIG SET databases 5
-CONFIG SET dir /
 CONFIG SET save "3600 1 300"
 CONFIG SET save "3600 1 300 100"
 CONFIG GET save
@@ -311,6 +311,99 @@ OBJECT ENCODING y
 OBJECT ENCODING w
 )";
 
+constexpr std::string_view asked_of_users = R"lines(
+ACL LIST
+ACL WHOAMI
+ACL CAT
+ACL FOO
+ACL SETUSER a
+ACL GETUSER a
+ACL SETUSER b on >x ~a* %R~b %W~b %W~c %R~r &ch +@hash -hget (+set ~z*) "(+get ~g)"
+ACL SETUSER c reset
+ACL SETUSER d +@all -@admin skip-sanitize-payload nopass allchannels allkeys
+ACL LIST
+ACL USERS
+ACL GETUSER b
+ACL GETUSER d
+ACL GETUSER no
+ACL SETUSER a foo
+ACL SETUSER a on +foo
+ACL SETUSER a +@foo
+ACL SETUSER a +config|foo
+ACL SETUSER a +config|get|foo
+ACL SETUSER a +get|
+ACL SETUSER a -get|a
+ACL SETUSER a ~* ~a
+ACL SETUSER a &* &a
+ACL SETUSER d ~a
+ACL SETUSER a #x
+ACL SETUSER a !2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881
+ACL SETUSER a %X~a
+ACL SETUSER a "~a b"
+ACL SETUSER a ""
+ACL SETUSER a (+get
+ACL SETUSER a (on)
+ACL SETUSER "a b"
+ACL GETUSER a
+ACL SETUSER a -migrate +publish +cluster|slots +@pubsub
+ACL DELUSER default
+ACL DELUSER a zz
+ACL CAT foo
+ACL CAT a b
+ACL GENPASS 0
+ACL GENPASS x
+ACL LOG
+ACL LOG x
+ACL LOG 1 2
+ACL LOG RESET
+ACL DRYRUN zz get a
+ACL DRYRUN b foo a
+ACL DRYRUN b get
+ACL DRYRUN b get c
+ACL DRYRUN b config get c
+ACL DRYRUN b get g
+ACL SETUSER b +acl +multi +exec +sort +select|1 +@string +copy +client|kill
+AUTH d x
+AUTH b no
+AUTH b x
+ACL WHOAMI
+GET q
+GET c
+SET c 1
+SET c 1 GET
+STRLEN c
+SET r 1
+GET r
+SET z1 1
+COPY r c
+COPY c r
+HSET a f 1
+HGET a f
+PING
+SELECT 1
+SELECT 2
+CONFIG GET a
+SORT a BY x*
+SORT a BY x
+SORT a GET #
+CLIENT KILL USER b
+MULTI
+GET q
+EXEC
+ACL SETUSER b -exec off <x
+MULTI
+EXEC
+AUTH b x
+ACL SETUSER default >y
+RESET
+GET a
+AUTH x
+AUTH y
+ACL SETUSER default nopass
+CONFIG SET requirepass z
+ACL GETUSER default
+)lines";
+
 std::string encoded(const std::vector<std::string>& words) {
   auto text = "*" + std::to_string(words.size()) + "\r\n";
   for (const auto& each : words)
@@ -347,4 +440,36 @@ TEST_CASE("every reply to what is asked of the server itself is redis-server's, 
 
 TEST_CASE("OBJECT ENCODING goes by the limits that the node was given when a key was written to") {
   compare(encodings, false);
+}
+
+TEST_CASE("ACL answers as redis-server does, byte for byte") {
+  for (const bool resp3 : {false, true})
+    compare(asked_of_users, resp3);
+}
+
+TEST_CASE("every category and every kind of key pattern allows the commands that it allows in redis-server") {
+  std::vector<std::string> calls;
+  const auto add = [&](std::string call, int words, int arity) {
+    for (; words < std::abs(arity); ++words)
+      call += " 1";
+    calls.push_back(call);
+  };
+  for (const auto& each : resp::all_commands())
+    if (!each.has_subcommands)
+      add(std::string{each.name}, 1,
+          each.name == "pfmerge" ? 3 : each.arity); // Without a source Redis 7.0 checks no key.
+  for (const auto& each : resp::all_subcommands())
+    if (each.container != "troupe" && each.name != "setinfo" && each.name != "no-touch") // Not of Redis 7.0.
+      add(std::string{each.container} + " " + std::string{each.name}, 2, each.arity);
+  std::vector<std::string> rules{"+@all -@scripting", "+@all -@scripting %R~*", "+@all -@scripting %W~*"};
+  for (const auto each : resp::all_categories())
+    rules.push_back("~* +@" + std::string{each});
+  std::string asked = "\n";
+  for (const auto& rule : rules) {
+    const auto user = rule.substr(rule.rfind(' ') + 1);
+    asked += "ACL SETUSER " + user + " " + rule + "\n";
+    for (const auto& call : calls)
+      asked += "ACL DRYRUN " + user + " " + call + "\n";
+  }
+  compare(asked, false);
 }

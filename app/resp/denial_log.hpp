@@ -1,0 +1,54 @@
+/// \file
+/// ACL LOG: the commands and logins that this node has refused of late.
+#pragma once
+
+#include "troupe/types.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace troupe::resp {
+
+class denial_log {
+public:
+  struct entry {
+    std::string_view reason;
+    std::string_view context; ///< `toplevel` or `multi`.
+    std::string object;
+    std::string user;
+    std::string client; ///< Its line in CLIENT LIST.
+    instant at;
+    std::uint64_t count = 1;
+  };
+
+  /// Keeps the `most` newest. One like any of the last ten, within a minute, is counted with that.
+  void add(entry one, std::size_t most) {
+    constexpr std::size_t longest = 1024; // Strangers choose these texts.
+    for (auto* text : {&one.object, &one.user, &one.client})
+      *text = text->substr(0, longest);
+    const auto end = entries_.begin() + std::min<std::ptrdiff_t>(10, std::ssize(entries_));
+    const auto alike = std::find_if(entries_.begin(), end, [&](const entry& each) {
+      return each.reason == one.reason && each.context == one.context && each.object == one.object
+          && each.user == one.user && one.at - each.at <= std::chrono::minutes{1};
+    });
+    if (alike != end) {
+      one.count += alike->count;
+      entries_.erase(alike);
+    }
+    entries_.push_front(std::move(one));
+    entries_.resize(std::min(entries_.size(), most));
+  }
+
+  void clear() { entries_.clear(); }
+  /// The newest first.
+  [[nodiscard]] const std::deque<entry>& entries() const { return entries_; }
+
+private:
+  std::deque<entry> entries_;
+};
+
+} // namespace troupe::resp

@@ -1,0 +1,34 @@
+/// \file
+/// Mutual TLS 1.3 between nodes. `troupe cert` makes the files; docs/operations.md says how to use and renew them.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+
+namespace troupe {
+
+/// Which connections a node takes.
+enum class tls_mode {
+  off,     ///< Plain ones only.
+  allow,   ///< Both, and TLS wherever the other end speaks it. It keeps nobody out: it is for switching a cluster.
+  require, ///< TLS only.
+};
+
+/// Paths of PEM files.
+struct tls_files {
+  /// The own certificate, then any intermediate ones. A node's has the URI `troupe://CLUSTER/node/ID` among its names.
+  std::string certificate = {};
+  /// Its private key, without a passphrase. A file that others can read is refused.
+  std::string key = {};
+  /// The certificate authorities to trust: one, or several while one replaces another.
+  std::string ca = {};
+  /// Lists of revoked certificates. May be empty.
+  std::string crl = {};
+};
+
+/// A certificate, key or list cannot be used. `what()` names the file, the cause and the remedy.
+struct tls_error : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+} // namespace troupe

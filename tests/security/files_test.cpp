@@ -1,0 +1,140 @@
+#include "tests/options/world.hpp"
+#include "tests/process/program.hpp"
+#include "tests/security/certificates.hpp"
+#include "tests/security/checks.hpp"
+
+using namespace troupe;
+using namespace troupe::testing;
+
+namespace {
+
+using word_list = std::vector<std::string>;
+
+std::string why_refused(const tls_files& files) {
+  try {
+    tls::credentials{files}.require_valid_for("troupe://troupe/node/1");
+    return {};
+  } catch (const tls_error& wrong) {
+    return wrong.what();
+  }
+}
+
+bool shell_succeeds(const scratch_directory& in, const std::string& line) {
+  return std::system(("cd " + in.path() + " && (" + line + ") >/dev/null 2>&1").c_str()) == 0;
+}
+
+} // namespace
+
+TEST_CASE("troupe cert makes and revokes what openssl verifies strictly, and overwrites nothing") {
+  const scratch_directory in;
+  const auto run = [&](const word_list& words) { return run_to_end(word_list{"cert", "--dir", in.path()} + words); };
+  check_says(run({"node", "--id", "1"}).err, "run troupe cert init first");
+  REQUIRE(run({"init", "--cluster", "blue"}).end.code == 0);
+  check_says(run({"node", "--id", "1", "--hosts", "db1.example,fd00::1"}).out, "troupe://blue/node/1");
+  check_says(run({"client", "--name", "app"}).out, "troupe://blue/client/app");
+  const auto keys = contents(in / "ca.key") + contents(in / "node-1.key");
+  for (const auto& again : std::vector<word_list>{{"init"}, {"node", "--id", "1"}, {"client", "--name", "ca"}})
+    check_says(run(again).err, "is not overwritten");
+  CHECK(contents(in / "ca.key") + contents(in / "node-1.key") == keys);
+  CHECK(std::filesystem::status(in / "node-1.key").permissions() == std::filesystem::perms{0600});
+  const std::string verify = "openssl verify -x509_strict -CAfile ca.crt -crl_check -CRLfile ca.crl ";
+  CHECK(shell_succeeds(in, verify + "-purpose sslserver -verify_hostname db1.example -verify_ip fd00::1 node-1.crt"));
+  CHECK_FALSE(shell_succeeds(in, verify + "-purpose sslserver app.crt"));
+  for (const std::string name : {"app", "node-1"}) {
+    CHECK(shell_succeeds(in, verify + name + ".crt"));
+    CHECK(run({"revoke", "--name", name}).end.code == 0);
+  }
+  for (const std::string name : {"app", "node-1"})
+    CHECK(shell_succeeds(in, verify + name + ".crt 2>&1 | grep 'certificate revoked'"));
+  for (const auto& wrong :
+       std::vector<word_list>{{}, {"node"}, {"client"}, {"init", "--id", "1"}, {"client", "--name", "../x"}})
+    CHECK(run(wrong).end.code == 2);
+}
+
+TEST_CASE("TLS files that cannot work are refused with the file and the remedy") {
+  const scratch_directory in;
+  const test_authority ca;
+  const auto own = ca.node(1);
+  const auto good = ca.write(in / "good", own);
+  CHECK(why_refused(good).empty());
+  check_says(why_refused(ca.write(in / "x", ca.node(2))), "x.crt: the certificate names troupe://troupe/node/2");
+  check_says(why_refused(ca.write(in / "x", ca.node(1, valid_for(-60)))), "has expired; check the clock");
+  check_says(why_refused(ca.write(in / "x", test_authority{}.node(1))), "the CA that signed it must be in");
+  check_says(why_refused(ca.write(in / "x", own, own)), "x.crt is revoked");
+  check_says(why_refused(ca.write(in / "x", {own.certificate, ca.node(1).key})), "x.key is not the key of");
+  check_says(why_refused(ca.write(in / "x", {own.key, own.certificate})), "x.crt holds no certificate");
+  check_says(why_refused({good.certificate, good.key, in / "none"}), "none cannot be read");
+  check_says(why_refused({good.certificate, good.key, good.ca, good.ca}), "holds no revocation list");
+  std::ofstream{in / "cut"} << ca.pair.certificate.text << ca.pair.certificate.text.substr(0, 200);
+  check_says(why_refused({good.certificate, good.key, in / "cut"}), "certificate 2 is damaged");
+  REQUIRE(shell_succeeds(in, "openssl pkey -in good.key -aes128 -passout pass:abcd -out locked"));
+  check_says(why_refused({good.certificate, in / "locked", good.ca}), "has a passphrase");
+  for (const auto mode : {0640U, 0604U}) {
+    std::filesystem::permissions(good.key, std::filesystem::perms{mode});
+    const auto run = run_to_end(flags_of(
+        good, {"node", "--id", "1", "--peers", "1=127.0.0.1:1", "--client", "127.0.0.1:0", "--data", in / "data"}));
+    CHECK(run.end.code == 2);
+    check_says(run.err, "chmod 600 " + good.key);
+    CHECK_FALSE(std::filesystem::exists(in / "data"));
+  }
+}
+
+TEST_CASE("TLS files from elsewhere work: RSA, an intermediate CA, and whatever an editor made of them") {
+  const scratch_directory in;
+  const std::string make = "openssl req -x509 -nodes -newkey rsa:2048 ";
+  REQUIRE(shell_succeeds(in,
+                         make + "-subj /CN=root -keyout root.key -out root.crt && " + make
+                             + "-subj /CN=middle -keyout middle.key -out middle.crt -CA root.crt -CAkey root.key && "
+                             + make
+                             + "-subj /CN=node -keyout node.key -out node.crt -CA middle.crt -CAkey middle.key "
+                               "-addext subjectAltName=URI:troupe://troupe/node/1"));
+  for (const std::string edit :
+       {"cat", "sed 's/$/\\r/'", "tr '\\n' '\\r'", "sed 's/^/  /'", "iconv -t UTF-16", "head -c -1"})
+    for (const auto* trusted : {"root.crt", "middle.crt"}) {
+      CAPTURE(edit);
+      REQUIRE(shell_succeeds(in, "(" + edit + " <node.crt; " + edit + " <middle.crt) >chain"));
+      const auto mine =
+          std::make_shared<const tls::credentials>(tls_files{in / "chain", in / "node.key", in / trusted});
+      tls_end dialer{mine, tls::to_node("troupe", peer_id{1})};
+      tls_end acceptor{mine, tls::from_node("troupe")};
+      exchange_all(dialer, acceptor);
+      CHECK_MESSAGE(acceptor.session.can_send(), dialer.session.trouble());
+    }
+}
+
+TEST_CASE("a password comes from a file or the environment, to the letter, and is never shown") {
+  made_up_world world;
+  world.files = {{"/pw", "\xef\xbb\xbf\"hush, a\"\r\n"}, {"/empty", "\n"}, {"/two", "hush\nhush\n"}};
+  const auto password = [&](const word_list& more) {
+    return std::get<node_settings>(std::get<program_options>(world.run(good_node + more))).client_password;
+  };
+  const auto said = [&](const word_list& more) {
+    auto text = std::get<early_end>(world.run(good_node + more)).text;
+    CHECK_FALSE(contains(text, "hush"));
+    return text;
+  };
+  check_says(said({"--requirepass", "hush", "--requirepass=hush"}), "give the password with --password-file");
+  check_says(said({"--password-file", "/empty"}), "is empty");
+  check_says(said({"--password-file", "/two"}), "has several lines");
+  world.variables["TROUPE_REQUIREPASS"] = "'hush, b'";
+  CHECK(password({}) == "'hush, b'");
+  CHECK(password({"--password-file", "/pw"}) == "\"hush, a\"");
+  check_says(said({"--print-config"}), "# requirepass: set and not shown");
+}
+
+TEST_CASE("other machines may reach a node that keeps strangers out, and no other without --insecure") {
+  made_up_world world;
+  world.files["/pw"] = "secret";
+  const auto wrong = [&](const word_list& more) {
+    const auto result = world.run(
+        word_list{"node", "--id", "1", "--peers", "1=10.0.0.1:1", "--client", "0.0.0.0:2", "--data", "/d"} + more);
+    return std::holds_alternative<early_end>(result) ? std::get<early_end>(result).text : "";
+  };
+  const tls_files files{"/a", "/b", "/c", "/d"};
+  CHECK(wrong(flags_of(files, {"--password-file", "/pw"})).empty());
+  CHECK(wrong(flags_of(files, {"--tls-auth-clients"})).empty());
+  check_says(wrong(flags_of(files)), "anybody there could be a client");
+  check_says(wrong(flags_of(files, {"--password-file", "/pw", "--tls", "allow"})), "anybody there could be a member");
+  check_says(wrong({"--tls-cert", "/a"}), "it needs --tls-key FILE --tls-ca FILE");
+  check_says(wrong({"--insecure", "--tls-auth-clients"}), "only TLS carries certificates");
+}
