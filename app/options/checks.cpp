@@ -37,8 +37,8 @@ void check_addresses(const node_settings& node, const std::vector<resolved_value
                                         : "anybody there could be a member; accepted: --tls require (see troupe cert --help)")
                     + ", a loopback address, or --insecure on a network that only friends can reach");
   };
-  if (is_given(values, "client") && !is_loopback(node.client) && node.client_password.empty()
-      && !node.wants_client_certificates)
+  if (is_given(values, "client") && !is_loopback(node.client) && !is_given(values, "requirepass")
+      && !is_given(values, "password-file") && !node.wants_client_certificates)
     refuse("client", node.client);
   if (node.tls == tls_mode::require)
     return;

@@ -112,7 +112,8 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   for (const auto& each : doubts)
     world.warn(program + ": " + each);
   if (wrong.empty())
-    wrong = complete_security(options, values, world);
+    for (const auto& each : complete_security(options, values, world)) // Who only looks need not be able to read secrets.
+      flags.print_config ? world.warn(program + ": " + each) : wrong.push_back(each);
   if (wrong.empty())
     wrong = fit_together(options, values);
   if (wrong.empty() && flags.print_config)

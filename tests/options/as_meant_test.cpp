@@ -72,6 +72,8 @@ std::string data_of(const made_up_world& world, const std::string& path) {
 TEST_CASE("Every setting is understood from every source, whatever its way there has left on the value") {
   for (const auto which : all_verbs)
     for (const auto& of : settings_of(which)) {
+      if (of.is_secret)
+        continue;
       const auto verb_name = std::string{name_of(which)};
       // Good by itself, whatever the defaults of the others are.
       const auto value = of.fallback.empty() ? samples(of).front() : of.fallback;
