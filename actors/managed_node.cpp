@@ -1,4 +1,5 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
+#include "actors/members/tickets.hpp"
 #include "actors/port/port.hpp"
 #include "actors/running_node.hpp"
 #include "persistence/file_system.hpp"
@@ -33,9 +34,22 @@ void require(bool holds, const std::string& words) {
     throw std::invalid_argument{"node_config: " + words};
 }
 
+/// Fills in what the ticket says.
+node_config with_ticket(node_config config) {
+  if (config.ticket.empty())
+    return config;
+  const auto ticket = parse_ticket(config.ticket);
+  require(ticket.has_value(), "ticket is damaged, or is none of change_members");
+  require(config.id == nobody || config.id == ticket->id, "ticket is for " + node_name(ticket->id));
+  config.id = ticket->id;
+  config.cluster = ticket->cluster;
+  return config;
+}
+
 void require_sound(const node_config& config) {
   require(config.id != nobody, "id is 0, which is nobody; a node's id is from 1");
-  require(config.peers.contains(config.id), "peers does not name this node, " + std::to_string(config.id.value()));
+  require(config.peers.contains(config.id) || !config.ticket.empty(),
+          "peers does not name this node, " + std::to_string(config.id.value()));
   require(!config.peers.contains(nobody), "peers names 0, which is nobody");
   require(!config.data_directory.empty(), "data_directory is empty");
   require(!config.cluster.empty(), "cluster is empty");
@@ -75,7 +89,9 @@ node_options options_of(const node_config& config) {
   options.self = config.id;
   for (const auto& [id, address] : config.peers)
     options.peers.emplace(id, parse_address("peers: " + std::to_string(id.value()), address));
-  options.listen = config.listen.empty() ? options.peers.at(config.id) : parse_address("listen", config.listen);
+  if (!config.listen.empty())
+    options.listen = parse_address("listen", config.listen);
+  options.ticket = parse_ticket(config.ticket);
   options.insecure = config.insecure;
   options.tls = config.tls;
   options.credentials = credentials_of(config);
@@ -145,12 +161,12 @@ struct node::inside {
 
 node::node(node_config config, std::shared_ptr<state_machine> machine) {
   require_machine(machine);
-  inside_ = std::make_unique<inside>(nullptr, config, std::move(machine));
+  inside_ = std::make_unique<inside>(nullptr, with_ticket(std::move(config)), std::move(machine));
 }
 
 node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine) {
   require_machine(machine);
-  inside_ = std::make_unique<inside>(&system, config, std::move(machine));
+  inside_ = std::make_unique<inside>(&system, with_ticket(std::move(config)), std::move(machine));
 }
 
 node::~node() = default;
@@ -183,6 +199,19 @@ peer_state node::state() const {
       .receive([&](peer_state& state) { answer = std::move(state); },
                [&](const caf::error&) { answer.role = "stopped"; });
   return answer;
+}
+
+change_result node::change_members(const member_change& change) {
+  const auto& config = inside_->started_with;
+  const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
+  if (!prepared.wrong.empty())
+    return {change_result::kind::not_done, prepared.wrong};
+  caf::scoped_actor self{inside_->system};
+  change_result result{change_result::kind::unknown, "the node has stopped"};
+  self->request(caf::actor_cast<member_changer>(inside_->peer), caf::infinite, prepared.request)
+      .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },
+               [](const caf::error&) {});
+  return result;
 }
 
 std::string node::listening_at() const {

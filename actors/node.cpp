@@ -1,6 +1,7 @@
 #include "actors/node.hpp"
 
 #include "actors/applier/applier.hpp"
+#include "actors/members/recovery.hpp"
 #include "actors/peer/misfit.hpp"
 #include "actors/peer/peer.hpp"
 #include "actors/persister/archivist.hpp"
@@ -88,13 +89,15 @@ void close_disk(const shared_disk& disk) {
   caf::anon_send_exit(disk.archivist, caf::exit_reason::user_shutdown);
 }
 
-peer_troupe make_peer(caf::actor_system& system, peer_parts parts) {
+peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::optional<membership>& known) {
+  if (known)
+    parts.members = configuration::of({parts.self}); // Not looked at any further.
   require_whole(parts);
   parts.on_fatal = once(parts.on_fatal ? std::move(parts.on_fatal) : abort_with);
   peer_actor_parts made;
   made.self = parts.self;
   made.group = parts.group;
-  made.members = parts.members;
+  made.members.known = known.value_or(membership::of(parts.members));
   made.options = parts.options;
   made.others = std::move(parts.others);
   made.others.erase(parts.self); // Of whoever hands the same list to every peer.
@@ -111,6 +114,8 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts) {
     made.recovered = recover(system, made.persister, parts.group, tail_bytes);
   } else {
     made.recovered = parts.store->recover(parts.group, tail_bytes);
+    if (known)
+      made.members.logged = read_configurations(*parts.store, parts.group, made.recovered);
     made.archivist = spawn_archivist(system, parts.where.archivist, parts.on_fatal);
     made.persister =
         spawn_persister(system, parts.where.persister, std::move(parts.store), made.archivist, parts.on_fatal,

@@ -2,6 +2,7 @@
 /// Puts the actors of a peer together. The one place that decides where each of them runs.
 #pragma once
 
+#include "messages/membership.hpp"
 #include "messages/protocol.hpp"
 #include "troupe/peer.hpp"
 
@@ -15,7 +16,9 @@ struct peer_troupe {
   applier_actor applier;
 };
 
-/// `make`, for those who want to see all of the peer's actors. Throws as `make` does.
-[[nodiscard]] peer_troupe make_peer(caf::actor_system& system, peer_parts parts);
+/// `make`, for those who want to see all of the peer's actors. Throws as `make` does. With `known`, the newest
+/// committed configuration that its node has noted, members can change; the peer then needs a store of its own.
+[[nodiscard]] peer_troupe make_peer(caf::actor_system& system, peer_parts parts,
+                                    const std::optional<membership>& known = {});
 
 } // namespace troupe

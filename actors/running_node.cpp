@@ -18,13 +18,18 @@ namespace {
 /// As often as the store does.
 constexpr auto look_for_room_every = std::chrono::milliseconds{500};
 
+/// A leader that has removed itself needs a moment to answer what it took.
+constexpr auto end_after_removal = std::chrono::milliseconds{500};
+
+using keeper_actor = link_listener::extend<caf::reacts_to<members_committed>, caf::reacts_to<link_due>>;
+
 /// Keeps who the node has met, durably, and hears when the node itself is not believed. Detached: it writes to disk,
 /// once in each life of a peer.
-class identity_keeper : public link_listener::base {
+class identity_keeper : public keeper_actor::base {
 public:
   identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end,
                   std::set<peer_id> others, std::shared_ptr<known_releases> releases)
-      : link_listener::base{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)},
+      : keeper_actor::base{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)},
         unheard_{std::move(others)}, releases_{std::move(releases)} {
     note_release(nobody, 0);
   }
@@ -38,6 +43,12 @@ public:
             end_refused(m.words);
         },
         [this](const peer_identified& m) { remember(m); },
+        [this](const members_committed& m) {
+          unnoted_members_ = m.members;
+          std::erase_if(unnoted_, [&](const auto& each) { return !m.members.has(each.first, each.second.met.disk); });
+          note_all();
+        },
+        [this](link_due) { on_end_({node_end::reason::bad_data, removed_from_cluster, true}); },
     };
   }
 
@@ -72,7 +83,14 @@ private:
       unnoted_[m.peer] = m;
     else
       is_waiting_ = false;
+    note_all();
+  }
+
+  void note_all() {
     try {
+      if (unnoted_members_)
+        note(*unnoted_members_);
+      unnoted_members_.reset();
       for (; !unnoted_.empty(); unnoted_.erase(unnoted_.begin()))
         note(unnoted_.begin()->second);
     } catch (const io_error& failure) {
@@ -80,6 +98,27 @@ private:
     } catch (const std::exception& failure) {
       fail(failure);
     }
+  }
+
+  void note(const membership& members) {
+    const auto* before = directory_->changed_members().find(directory_->identity().node);
+    if (const auto* own = members.find(directory_->identity().node); own && before && own->address != before->address)
+      logs().warn("event=moved address={} remedy=\"restart this node, unless it listens there already\"", own->address);
+    directory_->remember_members(members);
+    const auto ids = members.ids();
+    logs().info("event=members version={} voters={} old_voters={} learners={}", members.version, listed(ids.incoming),
+                listed(ids.outgoing), listed(ids.learners));
+    if (members.has_removed(directory_->uuid()))
+      delayed_send(this, end_after_removal, link_due{});
+    unheard_.clear(); // No older program is linked any more.
+    note_release(nobody, 0);
+  }
+
+  static std::string listed(const std::vector<peer_id>& ids) {
+    std::string text;
+    for (const auto id : ids)
+      text += (text.empty() ? "" : ",") + std::to_string(id.value());
+    return text.empty() ? "none" : text;
   }
 
   void note(const peer_identified& m) {
@@ -103,6 +142,7 @@ private:
   std::shared_ptr<data_directory> directory_;
   node_end_handler on_end_;
   std::map<peer_id, peer_identified> unnoted_;
+  std::optional<membership> unnoted_members_;
   bool is_waiting_ = false; ///< For room.
   std::set<peer_id> unheard_; ///< Members of whom it is not known that they run a newer release than 022c53a.
   std::shared_ptr<known_releases> releases_;
@@ -129,6 +169,19 @@ node_end_handler once_per_reason(node_end_handler handler) {
     if (!flag.test_and_set())
       handler(end);
   };
+}
+
+void take_ticket(data_directory& directory, const join_ticket& ticket) {
+  const auto* own = directory.changed_members().find(ticket.id);
+  const bool has_joined = directory.ticket().empty();
+  if (has_joined ? own != nullptr && own->ticket_hash == ticket.members.find(ticket.id)->ticket_hash
+                 : directory.ticket() == ticket.secret && ticket.members.version <= directory.changed_members().version)
+    return; // It has been started with it before.
+  if (directory.standing().step != founding_step::fresh && (has_joined || directory.cluster_id() != ticket.members.cluster_id))
+    throw storage_error{directory.path(),
+                        "belongs to a cluster already, and a ticket is for a new disk: give an empty data directory",
+                        damage::none};
+  directory.remember_members(ticket.members, ticket.secret);
 }
 
 void log_recovery(peer_id self, const data_directory& directory, const recovery_report& report) {
@@ -179,14 +232,48 @@ running_node::running_node(caf::actor_system& system, file_system& files, node_o
   }
 }
 
+/// Returns the members as far as the directory knows them, and leaves exactly those in `options.peers`.
+membership running_node::open_directory(file_system& files, node_options& options) {
+  const auto noted = data_directory::read_identity(files, options.data_directory);
+  const auto is_named = [&](peer_id id) { return options.peers.contains(id); };
+  const bool is_named_alone = options.peers.size() == 1 && !options.ticket;
+  std::vector<peer_id> founders;
+  for (const auto& [id, address] : options.peers)
+    founders.push_back(id);
+  // Others may have joined while this node was away.
+  if (noted && noted->founding == founding_step::founded && std::all_of(noted->members.begin(), noted->members.end(), is_named))
+    founders = noted->members;
+  if (options.ticket)
+    founders = noted ? noted->members : std::vector{options.self};
+  directory_ = std::make_shared<data_directory>(files, options.data_directory, options.cluster, options.self, founders,
+                                                options.fresh_uuid);
+  if (options.ticket)
+    take_ticket(*directory_, *options.ticket);
+  auto members = directory_->changed_members();
+  if (members.version == 0) {
+    members.cluster_id = directory_->cluster_id();
+    for (const auto id : founders)
+      members.members[id] = {.address = to_string(options.peers.at(id)), .votes = true};
+  }
+  if (members.find(options.self) == nullptr)
+    throw storage_error{directory_->path(), "its ticket was withdrawn; get a new one with troupe member add", damage::none};
+  for (const auto& [id, one] : members.members)
+    options.peers.emplace(id, parse_endpoint(one.address).value_or(endpoint{}));
+  if (options.listen.host.empty())
+    options.listen = options.peers.at(options.self);
+  for (const auto& [id, address] : options.peers)
+    if (members.find(id) == nullptr)
+      logs().warn("event=not_a_member peer={} why=\"it is among the peers, and only troupe member add makes members\"", id.value());
+  if (is_named_alone && members.members.size() > 1)
+    logs().warn("event=peers_outdated remedy=\"name the other members, too: with these peers an empty disk founds a second cluster\"");
+  std::erase_if(options.peers, [ids = members.ids()](const auto& each) { return !ids.is_member(each.first); });
+  return members;
+}
+
 void running_node::open(file_system& files, node_options options, std::shared_ptr<state_machine> machine,
                         const node_end_handler& handler) {
   const auto on_end = once_per_reason(handler);
-  std::vector<peer_id> members;
-  for (const auto& [id, address] : options.peers)
-    members.push_back(id);
-  directory_ = std::make_shared<data_directory>(files, options.data_directory, options.cluster, options.self, members,
-                                                options.fresh_uuid);
+  const auto members = open_directory(files, options);
   log_options log;
   log.segment_bytes = options.segment_bytes;
   log.identity = directory_->identity();
@@ -196,15 +283,17 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   directory_->remember_log();
   log_recovery(options.self, *directory_, store->report());
 
-  std::set<peer_id> others{members.begin(), members.end()};
-  others.erase(options.self);
-  if (directory_->cluster_id() != 0)
-    others.clear(); // Only newer releases found a cluster with an id.
+  auto remotes = options.peers;
+  remotes.erase(options.self);
+  std::set<peer_id> others;
+  if (directory_->cluster_id() == 0 && members.version == 0) // Only newer releases found a cluster with an id.
+    for (const auto& [id, address] : remotes)
+      others.insert(id);
   keeper_ = system_.spawn<identity_keeper, caf::detached>(directory_, on_end, std::move(others), options.releases);
 
   link_options link;
   link.me = {options.cluster,    options.self,         directory_->uuid(), directory_->boot(),
-             directory_->lives(), directory_->cluster_id()};
+             directory_->lives(), directory_->cluster_id(), members, directory_->ticket()};
   link.is_founded = directory_->is_founded();
   link.listen = options.listen;
   link.insecure = options.insecure;
@@ -218,20 +307,17 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   const auto largest_request = std::max(limits.request_bytes, limits.proposal_bytes);
   link.queue_bytes = std::max(link.queue_bytes, limits.in_flight_bytes + 2 * largest_request + limits.forwarded_bytes
                                                     + gather_limits{}.answer_bytes);
-  auto remotes = options.peers;
-  remotes.erase(options.self);
   dialers_ = spawn_dialers(system_, link, remotes, keeper_);
 
   peer_parts parts;
   parts.self = options.self;
-  parts.members = configuration::of(std::move(members));
   parts.options = options.peer;
   parts.others.insert(dialers_.begin(), dialers_.end());
   parts.store = std::move(store);
   parts.machine = std::move(machine);
   parts.where = options.where;
   parts.on_fatal = [on_end](const std::string& words) { on_end({node_end::reason::failed, words}); };
-  troupe_ = make_peer(system_, std::move(parts));
+  troupe_ = make_peer(system_, std::move(parts), members);
 
   guard_ = system_.spawn(watch_over, troupe_.peer, on_end);
 

@@ -28,9 +28,11 @@ struct node_system_config : caf::actor_system_config {
 struct node_options {
   std::string cluster;
   peer_id self;
-  /// Every member's advertised address, this node's included.
+  /// Every founder's address, this node's included. Once members have changed: where to look first.
   std::map<peer_id, endpoint> peers;
-  /// Where peers' links are accepted; port 0 picks a free one.
+  /// For a directory that has not joined yet.
+  std::optional<join_ticket> ticket;
+  /// Where peers' links are accepted; port 0 picks a free one. Without a host: at the configuration's address.
   endpoint listen;
   /// Allows addresses that other machines reach, though TLS is not required.
   bool insecure = false;
@@ -85,6 +87,7 @@ public:
 private:
   void open(file_system& files, node_options options, std::shared_ptr<state_machine> machine,
             const node_end_handler& handler);
+  [[nodiscard]] membership open_directory(file_system& files, node_options& options);
   void found(const link_identity& me, const std::map<peer_id, endpoint>& members, const node_end_handler& on_end);
 
   caf::actor_system& system_;

@@ -4,6 +4,7 @@
 #include "app/cert/cert_command.hpp"
 #include "app/demo_command.hpp"
 #include "app/log_command.hpp"
+#include "app/members/member_command.hpp"
 #include "app/node_command.hpp"
 #include "app/options/parse.hpp"
 #include "app/recover/recover_command.hpp"
@@ -46,11 +47,13 @@ int main(int argc, char** argv) {
   else if (auto backup = std::get_if<backup_settings>(&options))
     code = run_backup(*backup);
   else if (auto restore = std::get_if<restore_settings>(&options))
-    code = run_restore(*restore);
+    code = restore->data_directory.empty() ? run_restore(*restore) : restore_new_cluster(*restore);
   else if (auto transfer = std::get_if<transfer_settings>(&options))
     code = run_transfer(*transfer);
   else if (auto cert = std::get_if<cert_settings>(&options))
     code = run_cert(*cert);
+  else if (auto member = std::get_if<member_settings>(&options))
+    code = run_member(*member);
   else
     code = run_status(std::get<status_settings>(options));
   return static_cast<int>(code);

@@ -6,6 +6,7 @@
 #include "actors/peer/handover.hpp"
 #include "actors/running_node.hpp"
 #include "app/commands/store.hpp"
+#include "app/members/joining.hpp"
 #include "app/options/reload.hpp"
 #include "app/output_files.hpp"
 #include "app/resp/gateway.hpp"
@@ -80,14 +81,23 @@ void end_soon() {
   ::_exit(static_cast<int>(bad_data ? exit_code::bad_data : exit_code::failed));
 }
 
+// A removed node answers its clients first: the main thread, which waits for signals, does that.
+void end_node(const node_end& end) {
+  if (!end.is_removed)
+    end_at_once(end);
+  ::kill(::getpid(), SIGUSR1);
+}
+
 // Ends a process whose node has stopped. Its actors are not taken down one by one: whatever was promised is on the disk,
 // and one of them may wait for a disk that hangs.
-[[noreturn]] void leave() {
-  end_soon<exit_code::ok>();
+[[noreturn]] void leave(bool is_removed) {
+  is_removed ? end_soon<exit_code::bad_data>() : end_soon<exit_code::ok>();
   // Not spdlog::shutdown: actors that are still ending may log, and would find no logger. Nor can an asynchronous
   // logger be asked to wait for its last line.
   while (spdlog::thread_pool()->queue_size() > 0)
     ::poll(nullptr, 0, 1);
+  if (is_removed)
+    end_at_once({node_end::reason::bad_data, removed_from_cluster});
   ::_exit(static_cast<int>(exit_code::ok));
 }
 
@@ -173,10 +183,16 @@ node_options options_of(const node_settings& settings) {
   options.self = settings.id;
   for (const auto& each : settings.peers)
     options.peers.emplace(each.id, each.address);
-  options.listen = settings.listen;
+  if (settings.listens_as_configured)
+    options.peers.clear();
+  else
+    options.listen = settings.listen;
   options.insecure = settings.insecure;
   options.tls = settings.tls;
   options.credentials = credentials_of(settings);
+  options.ticket = settings.ticket;
+  if (!settings.join.host.empty())
+    options.ticket = check_ticket(settings, settings.tls_clients == tls_mode::require ? options.credentials : nullptr);
   // Whole, for the log: a relative path leads elsewhere when the node is started from elsewhere.
   std::error_code gone;
   const auto directory = std::filesystem::absolute(settings.data_directory, gone);
@@ -211,7 +227,7 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.vanished_after = settings.client_vanished_after;
   options.most_clients = std::max(max_clients, raise_descriptor_limit(max_clients).rlim_max - other_descriptors);
   options.make_room = [](std::size_t clients) { raise_descriptor_limit(clients); };
-  options.members = settings.peers.size();
+  options.cluster = settings.cluster;
   options.settings = {{"requirepass", settings.client_password},
                       {"enable-debug-command", settings.debug_command},
                       {"maxmemory", std::to_string(settings.max_memory)},
@@ -275,7 +291,7 @@ void reload_certificates(const node_settings& settings, const running_node& node
   const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(news)};
   const auto figures = std::make_shared<commands::store_figures>();
   const auto store = std::make_shared<kv::store>(kv::store_listeners{options.releases, figures, resp::teller_of(news)});
-  running_node node{system, *files, options, store, end_at_once};
+  running_node node{system, *files, options, store, end_node};
   auto at_door = gateway_options_of(settings, max_clients);
   at_door.releases = options.releases;
   at_door.credentials = options.credentials;
@@ -294,23 +310,28 @@ void reload_certificates(const node_settings& settings, const running_node& node
     reload(settings, read_again, outputs);
     reload_certificates(settings, node, door.gateway);
   }
-  logs().info("event=stopping signal={} sender={}", signal.number, signal.sender);
+  const bool is_removed = signal.number == SIGUSR1 && signal.sender == static_cast<std::uint32_t>(::getpid());
+  if (!is_removed)
+    logs().info("event=stopping signal={} sender={}", signal.number, signal.sender);
   // An impatient second signal ends what may hold this up.
   stop.let_go();
-  hand_over_leadership(system, node.peer(), options.peer.times.election_timeout_max);
-  part_from_clients(system, door.gateway);
   const auto gateway = caf::actor_cast<caf::actor>(door.gateway);
   const auto peer = caf::actor_cast<caf::actor>(node.peer());
+  if (is_removed)
+    node.stop(); // No leader will come for the commands that wait: they are refused now.
+  else
+    hand_over_leadership(system, node.peer(), options.peer.times.election_timeout_max);
+  part_from_clients(system, door.gateway);
   caf::anon_send_exit(gateway, caf::exit_reason::user_shutdown);
   node.stop();
   await_end(system, {gateway, peer});
-  leave();
+  leave(is_removed);
 }
 
 } // namespace
 
 exit_code run_node(node_settings settings, const configuration_reader& read_again) {
-  stop_signals stop{SIGHUP};
+  stop_signals stop{SIGHUP, SIGUSR1};
   const output_files outputs;
   set_up_logging(settings.log_level);
   auto code = exit_code::failed;
@@ -320,6 +341,9 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
   } catch (const storage_error& fault) {
     code = exit_code::bad_data;
     words = fault.what();
+  } catch (const join_error& fault) {
+    code = fault.code;
+    words = fault.words;
   } catch (const tls_error& fault) {
     code = exit_code::usage;
     words = fault.what();

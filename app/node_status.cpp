@@ -33,6 +33,11 @@ std::optional<node_status> read_status(const std::string& json) try {
         + ", valid until " + tls::date_of(found->at("expires_at").get<std::int64_t>());
     status.tls_warning = found->at("warning").is_null() ? "" : found->at("warning").get<std::string>();
   }
+  for (const auto& each : read.value("members", nlohmann::json::array()))
+    status.members += (status.members.empty() ? "" : ", ") + each.at("id").dump()
+        + (each.at("role") == "voter" ? "" : " (" + each.at("role").get<std::string>() + ")");
+  if (read.contains("leader_heard_ago_ms"))
+    status.leader_heard_ago_ms = read.at("leader_heard_ago_ms").get<std::uint64_t>();
   status.json = json;
   return status;
 } catch (const nlohmann::json::exception&) {
@@ -54,6 +59,10 @@ std::string status_table_text(const node_status& status) {
               ? "none"
               : std::to_string(status.snapshot.value()) + " (" + std::to_string(status.snapshot_bytes) + " bytes)")
       << '\n';
+  if (!status.members.empty())
+    out << "members   " << status.members << '\n';
+  if (status.leader_heard_ago_ms)
+    out << "age       " << *status.leader_heard_ago_ms << " ms\n";
   if (!status.tls.empty())
     out << "tls       " << status.tls << '\n';
   if (!status.tls_warning.empty())
@@ -82,7 +91,10 @@ std::optional<no_status> log_in(resp_client& client, const server_access& access
   const auto reply = client.call(access.login(), timeout);
   if (reply.what == resp_reply::kind::error && !reply.is_error("ERR")) // ERR: the server wants no password.
     return no_status{true, reply.text};
-  return reply.is_lost() ? std::optional{no_status{false, reply.text}} : std::nullopt;
+  if (!reply.is_lost())
+    return std::nullopt;
+  const auto* hint = "; a node that has had no leader since its start holds a login back: give a longer --timeout";
+  return no_status{false, reply.text + (reply.text == "no answer in time" ? hint : "")};
 }
 
 std::variant<node_status, no_status> ask_status(resp_client& client, duration timeout) {

@@ -37,6 +37,8 @@ struct node_status {
   std::string waits_for;                  ///< Why its cluster is not founded yet; empty once it is.
   std::string tls;                        ///< Its modes and when its certificate expires; empty without TLS.
   std::string tls_warning;                ///< Empty unless that is soon.
+  std::string members;                    ///< Their ids, with the roles of those that are no voters.
+  std::optional<std::uint64_t> leader_heard_ago_ms;
   std::string json;                       ///< As the node said it.
 };
 

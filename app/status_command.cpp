@@ -1,5 +1,6 @@
 #include "app/status_command.hpp"
 
+#include "app/members/catching_up.hpp"
 #include "app/node_status.hpp"
 
 #include <iostream>
@@ -10,6 +11,8 @@
 namespace troupe {
 
 exit_code run_status(const status_settings& settings) {
+  if (const auto code = settings.waits ? wait_for_members(settings) : exit_code::ok; code != exit_code::ok)
+    return code;
   auto client = resp_client::connect(settings.at, settings.timeout, settings.access.credentials);
   auto refused = log_in(client, settings.access, settings.timeout);
   auto answer = refused ? std::variant<node_status, no_status>{std::move(*refused)} : ask_status(client, settings.timeout);

@@ -20,7 +20,7 @@ constexpr std::size_t checksum_bytes = 4;
 constexpr std::size_t most_section_bytes = std::size_t{64} << 20;
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 
-enum class section : std::uint8_t { configuration = 1, sessions = 2, removed = 3, cluster_version = 4 };
+enum class section : std::uint8_t { configuration = 1, sessions = 2, removed = 3, cluster_version = 4, members = 5 };
 
 void put_section(std::string& out, section type, std::string_view content) {
   wire_writer{out}.put(static_cast<std::uint8_t>(type)).put(static_cast<std::uint32_t>(content.size()));
@@ -68,6 +68,12 @@ std::optional<snapshot_head> decode_sections(std::string_view bytes) {
   if (!version)
     return std::nullopt;
   head.cluster_version = version->take<std::uint32_t>();
+  if (in.left() > 0) {
+    auto changed = take_section(in, section::members);
+    head.changed_members = changed ? decode_membership(changed->take_bytes(changed->left())) : std::nullopt;
+    if (!head.changed_members)
+      return std::nullopt;
+  }
   const bool is_whole = members->complete() && sessions->complete() && removed->complete() && version->complete();
   return is_whole && in.complete() ? std::optional{std::move(head)} : std::nullopt;
 }
@@ -97,9 +103,18 @@ std::string encode(const snapshot_head& head) {
   if (!TROUPE_MUTANT(S8))
     put_section(sections, section::removed, removed);
   put_section(sections, section::cluster_version, version);
+  if (head.changed_members)
+    put_section(sections, section::members, encode(*head.changed_members));
   std::string bytes{magic};
   wire_writer{bytes}.put(content_version).put(static_cast<std::uint32_t>(sections.size()));
   return bytes + sections;
+}
+
+std::optional<membership> membership_in(std::string_view first_bytes) {
+  wire_reader in{first_bytes};
+  static_cast<void>(in.take_bytes(magic.size() + sizeof content_version));
+  const auto head = decode_sections(in.take_bytes(in.take<std::uint32_t>()));
+  return head ? head->changed_members : std::nullopt;
 }
 
 snapshot_content::snapshot_content(std::string head, std::shared_ptr<chunk_source> state)

@@ -9,13 +9,14 @@
 ///     16  sections, each: u8 type | u32 bytes | content; all of these, each once, in this order:
 ///           1  configuration: three lists (incoming, outgoing, learners), each u32 count | u64 peer...
 ///           2  client sessions: u32 count, 0 while there are none
-///           3  removed members: u32 count | u64 peer...   (their ids are never used again)
+///           3  removed members: u32 count | u64 peer...   (always 0: section 5 has them)
 ///           4  cluster version: u32, 1
+///           5  the members with disks and addresses (membership.hpp), only once there is a configuration entry
 ///      .  the state, as the state machine saved it
 ///     -4  u32      CRC-32C of everything before
 #pragma once
 
-#include "troupe/configuration.hpp"
+#include "messages/membership.hpp"
 #include "troupe/state_machine.hpp"
 #include "troupe/storage.hpp"
 
@@ -32,10 +33,17 @@ struct snapshot_head {
   configuration members;
   std::vector<peer_id> removed;
   std::uint32_t cluster_version = 1;
+  std::optional<membership> changed_members = {};
   friend bool operator==(const snapshot_head&, const snapshot_head&) = default;
 };
 
 [[nodiscard]] std::string encode(const snapshot_head& head);
+
+/// A head with section 5 is no longer than this.
+inline constexpr std::size_t most_head_bytes = 2 * most_membership_bytes;
+
+/// Section 5, from the first `most_head_bytes` of a snapshot.
+[[nodiscard]] std::optional<membership> membership_in(std::string_view first_bytes);
 
 /// The content of a snapshot, chunk by chunk: head, state, checksum.
 class snapshot_content final : public chunk_source {

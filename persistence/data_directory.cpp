@@ -24,6 +24,8 @@ constexpr std::string_view first_line = "troupe data directory, format ";
 constexpr std::string_view format = "1";
 /// Of a directory that says how far its cluster is founded: programs that do not know what that means refuse it.
 constexpr std::string_view founding_format = "2";
+/// Of a directory whose log may have configuration entries, which older programs would ignore.
+constexpr std::string_view members_format = "3";
 constexpr std::size_t longest_cluster_name = 128;
 
 std::string list_of(const std::vector<peer_id>& members) {
@@ -54,7 +56,8 @@ std::string in_words(const data_directory::known_disk& disk) {
 
 std::string encode(const data_directory::content& content) {
   std::string text{first_line};
-  text += content.founding == founding_step::fresh ? format : founding_format;
+  const bool has_changed = content.changed_members.version > 0;
+  text += has_changed ? members_format : content.founding == founding_step::fresh ? format : founding_format;
   text += "\ncluster=" + content.cluster + "\nnode=" + std::to_string(content.node.value()) + "\nuuid="
       + to_string(content.disk) + "\nmembers=" + list_of(content.members) + "\nboot=" + std::to_string(content.boot)
       + "\n" + (content.lives.empty() ? "" : "lives=" + list_of(content.lives) + "\n")
@@ -62,6 +65,10 @@ std::string encode(const data_directory::content& content) {
       + (content.founding == founding_step::fresh        ? ""
              : content.founding == founding_step::agreed ? "founding=agreed\n"
                                                          : "founding=founded\n");
+  if (has_changed)
+    text += "configuration=" + to_hex(encode(content.changed_members)) + "\n";
+  if (!content.ticket.empty())
+    text += "ticket=" + to_hex(content.ticket) + "\n";
   for (const auto& [peer, disk] : content.peers)
     text += "peer=" + std::to_string(peer.value()) + ":" + in_words(disk) + "\n";
   char checksum[9];
@@ -113,6 +120,14 @@ bool take_line(data_directory::content& content, std::string_view key, std::stri
       content.boot = number.value_or(0);
     return number.has_value();
   }
+  if (key == "configuration") {
+    content.changed_members = decode_membership(from_hex(value)).value_or(membership{});
+    return true;
+  }
+  if (key == "ticket") {
+    content.ticket = from_hex(value);
+    return true;
+  }
   if (key == "log") {
     content.has_log = value == "made";
     return content.has_log;
@@ -149,7 +164,8 @@ constexpr std::size_t room_bytes = 4096;
 bool is_known_format(std::string_view text) {
   const auto line = text.substr(0, text.find('\n'));
   return text.size() > line.size() && line.starts_with(first_line)
-      && (line.substr(first_line.size()) == format || line.substr(first_line.size()) == founding_format);
+      && (line.substr(first_line.size()) == format || line.substr(first_line.size()) == founding_format
+          || line.substr(first_line.size()) == members_format);
 }
 
 /// Nothing unless the text is, byte by byte, what `encode` makes of some content; behind it zeros up to the end of the
@@ -269,7 +285,30 @@ void data_directory::take_stock() {
     standing_.disks[id] = disk.uuid;
 }
 
+void data_directory::remember_members(const membership& committed, const std::string& ticket) {
+  auto before = content_;
+  content_.changed_members = committed;
+  content_.members = committed.ids().incoming;
+  content_.founding = founding_step::founded;
+  if (!ticket.empty() || committed.has(content_.node, content_.disk))
+    content_.ticket = ticket;
+  std::erase_if(content_.peers, [&](const auto& each) { return !committed.has(each.first, each.second.uuid); });
+  for (const auto& [id, one] : committed.members)
+    if (id != content_.node && one.disk != troupe::uuid{})
+      content_.peers.try_emplace(id, known_disk{one.disk});
+  try {
+    save();
+  } catch (...) {
+    content_ = std::move(before);
+    throw;
+  }
+  standing_.step = founding_step::founded;
+  take_stock();
+}
+
 std::uint64_t data_directory::cluster_id() const {
+  if (content_.changed_members.version > 0)
+    return content_.changed_members.cluster_id;
   return content_.founding == founding_step::founded ? cluster_id_of(content_.cluster, standing_.disks) : 0;
 }
 
@@ -324,14 +363,16 @@ void data_directory::require_ours(const std::string& cluster, peer_id node, cons
                             + std::to_string(node.value()) + ". Use --id " + std::to_string(content_.node.value())
                             + ", or another directory",
                         damage::none};
-  if (content_.members != members)
+  if (content_.changed_members.has_removed(content_.disk))
+    throw storage_error{path_, removed_from_cluster, damage::none};
+  if (content_.changed_members.version == 0 && content_.members != members)
     throw storage_error{path_,
                         "belongs to a cluster of nodes " + list_of(content_.members) + "; asked for were nodes "
                             + list_of(members)
                             + (content_.founding == founding_step::agreed
                                    ? ". They have agreed to found it together: name the same nodes in --peers; or, if "
                                      "the cluster has never served, stop all nodes and empty all their data directories"
-                                   : ". Members cannot be changed yet, and another list would elect leaders that lack "
+                                   : ". Members change by troupe member, and another list would elect leaders that lack "
                                      "what was acknowledged: name the same nodes in --peers, or use another directory"),
                         damage::none};
 }

@@ -17,9 +17,12 @@
 ///     refused=yes                 (in the present life: the next start is not another one)
 ///     log=made                    (once there is a log: from then on it must be there)
 ///     founding=agreed             (on the disks below, to found the cluster; `founded` once all members have)
+///     configuration=HEX           (the newest committed one that is known: messages/membership.hpp)
+///     ticket=HEX                  (its secret, until that names this disk)
 ///     peer=ID:UUID:BOOT:LIFE:REFUSED   (none or more; without those at the end that were never noted)
 ///     checksum=HHHHHHHH           (CRC-32C of all lines above, hexadecimal)
 ///
+/// With a line `configuration` the first line says format 3, and `members` are its voters.
 /// With a line `founding` the first line says format 2. Without one the node's cluster was founded before there was that
 /// line if the log holds a vote; else the node is fresh.
 ///
@@ -29,6 +32,7 @@
 
 #include "messages/founding.hpp"
 #include "messages/lives.hpp"
+#include "messages/membership.hpp"
 #include "persistence/disk_identity.hpp"
 #include "persistence/file_system.hpp"
 #include "troupe/types.hpp"
@@ -42,6 +46,10 @@
 #include <vector>
 
 namespace troupe {
+
+inline const std::string removed_from_cluster =
+    "this node was removed from its cluster, and its disk never returns. To use the machine again, empty the data "
+    "directory, and join with a ticket of troupe member add";
 
 /// A data directory in use. Locked until destroyed.
 class data_directory {
@@ -106,6 +114,14 @@ public:
   /// Notes that the members agreed, or that the cluster is founded, with the disks of all; durable when this returns.
   void remember_standing(const founding_standing& standing);
 
+  /// The newest committed configuration that was noted; version 0 if members have never changed.
+  [[nodiscard]] const membership& changed_members() const { return content_.changed_members; }
+  /// The secret with which this disk joins; empty once it has.
+  [[nodiscard]] const std::string& ticket() const { return content_.ticket; }
+  /// Notes a committed configuration, durably when this returns. If it has removed this disk, no node starts on it again.
+  /// With a `ticket`, a directory that has never been a member's now belongs to that cluster.
+  void remember_members(const membership& committed, const std::string& ticket = {});
+
   /// What to write into the files below.
   [[nodiscard]] disk_identity identity() const {
     return {uuid_of_name(content_.cluster), content_.disk, content_.node};
@@ -124,6 +140,8 @@ public:
     bool has_log = false;
     founding_step founding = founding_step::fresh; ///< As noted; `fresh` if it is not.
     std::map<peer_id, known_disk> peers;
+    membership changed_members = {};
+    std::string ticket = {};
   };
 
   /// Reads the identity of the directory at `path`, and nothing else; no lock, no change. Nothing if there is none.

@@ -113,7 +113,9 @@ operation_id stage_clients::add(lot_draft& draft, unsigned client, peer_id id, c
 void stage_clients::submit(lot_draft draft, unsigned client, peer_id id) {
   const auto number = ++lot_number_;
   lots_[number] = {id, std::move(draft.operations), 0};
-  around_.runtime.tell(*around_.peer_of(id), troupe::submit{clients_[client], number, draft.what, draft.block.take()});
+  const read_policy reads{client % 2 == 0 ? read_policy::kind::local : read_policy::kind::leader};
+  around_.runtime.tell(*around_.peer_of(id),
+                       troupe::submit{clients_[client], number, draft.what, draft.block.take(), reads});
 }
 
 void stage_clients::hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers) {

@@ -50,6 +50,11 @@ std::string_view name_of(sometimes mark) {
   case sometimes::wiped_disk_refused: return "a wiped node is refused by its peers";
   case sometimes::old_copy_refused: return "an old copy of a disk is refused by the peers";
   case sometimes::minority_serves_nobody: return "a client of a minority is refused";
+  case sometimes::member_joins: return "a node joins with a ticket, and becomes a voter";
+  case sometimes::removed_node_ends: return "a removed node hears of it, and ends";
+  case sometimes::leader_removes_itself: return "a leader removes itself";
+  case sometimes::change_unknown: return "a change of members ends unknown";
+  case sometimes::cluster_restored: return "the best disk founds a new cluster";
   case sometimes::count_: break;
   }
   return "?";

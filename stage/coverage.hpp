@@ -55,6 +55,11 @@ enum class sometimes : std::uint8_t {
   wiped_disk_refused,
   old_copy_refused,
   minority_serves_nobody,
+  member_joins,
+  removed_node_ends,
+  leader_removes_itself,
+  change_unknown,
+  cluster_restored,
   count_
 };
 

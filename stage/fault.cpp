@@ -42,6 +42,10 @@ constexpr std::array kinds{
     kind_name{fault_kind::back_up, "back-up", "disks"},
     kind_name{fault_kind::put_back, "put-back", "disks"},
     kind_name{fault_kind::slow_apply, "slow-apply", "processes"},
+    kind_name{fault_kind::remove, "remove", "members"},
+    kind_name{fault_kind::replace, "replace", "members"},
+    kind_name{fault_kind::transfer, "transfer", "members"},
+    kind_name{fault_kind::restore, "restore", "members"},
     kind_name{fault_kind::clock, "clock", "clocks"},
 };
 
@@ -235,6 +239,7 @@ fault read_fault(words line) {
     f.node = need_node(line);
     f.ahead = need_step(line);
     break;
+  case fault_kind::restore: break;
   default: f.node = need_node(line); break;
   }
   if (line.take("for"))
@@ -317,6 +322,7 @@ std::string to_string(const fault& f) {
   case fault_kind::clock:
     line += ' ' + text(f.node) + (f.ahead < duration::zero() ? " -" + to_text(-f.ahead) : " +" + to_text(f.ahead));
     break;
+  case fault_kind::restore: break;
   default: line += ' ' + text(f.node); break;
   }
   if (f.lasts == for_good)
@@ -379,7 +385,7 @@ std::variant<std::set<fault_kind>, std::string> parse_fault_kinds(std::string_vi
       std::string all;
       for (const auto& each : kinds)
         all += ", " + std::string{each.name};
-      return "there are no faults called \"" + std::string{name} + "\"; there are: all, none, network, processes, disks"
+      return "there are no faults called \"" + std::string{name} + "\"; there are: all, none, network, processes, disks, members"
           + all;
     }
   }

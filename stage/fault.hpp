@@ -37,6 +37,10 @@ enum class fault_kind : std::uint8_t {
   back_up,    ///< A copy of `node`'s disk is put aside.
   put_back,   ///< `node` crashes, the copy takes the place of its disk, and it starts again at the end.
   slow_apply, ///< `node`'s state machine stands still.
+  remove,     ///< The operator removes `node`; at the end it joins again, with a new disk.
+  replace,    ///< The operator replaces `node`'s disk.
+  transfer,   ///< Whoever leads is asked to hand over to `node`.
+  restore,    ///< All crash. The best disk founds a new cluster alone, and the others join with new disks.
   clock       ///< `node`'s wall clock is `ahead` of what it was; at the end it is set right again.
 };
 
@@ -81,7 +85,7 @@ using fault_plan = std::vector<fault>;
 
 [[nodiscard]] std::string_view name_of(fault_kind what);
 
-/// Kinds by their names, or by the names of families: `all`, `none`, `network`, `processes`, `disks`; separated by
+/// Kinds by their names, or by the names of families: `all`, `none`, `network`, `processes`, `disks`, `members`; separated by
 /// commas. Or what is wrong.
 [[nodiscard]] std::variant<std::set<fault_kind>, std::string> parse_fault_kinds(std::string_view names);
 
@@ -89,6 +93,13 @@ using fault_plan = std::vector<fault>;
 /// come back from (its disk is wiped, rotten or old, or lies) befall a minority, always the same in one plan.
 [[nodiscard]] fault_plan draw_plan(dice& chance, std::uint64_t nodes, duration end, double per_second,
                                    const std::set<fault_kind>& kinds);
+
+[[nodiscard]] inline bool is_of_members(fault_kind what) {
+  return what >= fault_kind::remove && what <= fault_kind::restore;
+}
+
+/// Adds changes of members of those kinds to a plan. It may take faults out, so that a majority always stays able.
+void add_member_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, duration end, const std::set<fault_kind>& kinds);
 
 /// Adds to a plan that wall clocks are wrong from the beginning, and jump.
 void add_clock_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, duration end);

@@ -70,6 +70,7 @@ fault_plan draw_plan(dice& chance, std::uint64_t nodes, duration end, double per
   fault_plan plan;
   auto chosen = kinds;
   chosen.erase(fault_kind::clock); // See `add_clock_faults`.
+  std::erase_if(chosen, is_of_members);
   if (chosen.empty() || per_second <= 0)
     return plan;
   const auto any_node = [&] { return peer_id{1 + chance.below(nodes)}; };
@@ -119,6 +120,39 @@ fault_plan draw_plan(dice& chance, std::uint64_t nodes, duration end, double per
       continue;
     plan.push_back(std::move(f));
   }
+}
+
+void add_member_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, duration end, const std::set<fault_kind>& kinds) {
+  const auto ruins_disk = [](const fault& f) { return f.what == fault_kind::lie || f.what == fault_kind::rot || f.what == fault_kind::wipe; };
+  // A node that joins has met nobody, so it cannot tell an older copy of a disk from the disk.
+  std::erase_if(plan, [](const fault& f) { return f.what == fault_kind::put_back; });
+  if (chance.chance(60))
+    std::erase_if(plan, ruins_disk);
+  std::vector<peer_id> ruined; // Only these leave, if there are any.
+  for (const auto& each : plan)
+    if (ruins_disk(each))
+      ruined.push_back(each.node);
+  constexpr std::array usual{fault_kind::remove, fault_kind::replace, fault_kind::transfer};
+  const auto pause = [&] { return draw_span(chance, milliseconds{100}, milliseconds{8000}); };
+  for (auto at = pause(); at < end; at += pause()) {
+    fault f;
+    f.what = ruined.empty() && chance.chance(3) ? fault_kind::restore : usual[chance.below(usual.size())];
+    f.at = at;
+    if (f.what == fault_kind::remove)
+      f.lasts = draw_span(chance, milliseconds{200}, milliseconds{15'000});
+    if (f.what != fault_kind::restore)
+      f.node = ruined.empty() || f.what == fault_kind::transfer ? peer_id{1 + chance.below(nodes)} : ruined[chance.below(ruined.size())];
+    if (kinds.contains(f.what))
+      plan.push_back(f);
+    // A change takes milliseconds: by chance alone hardly any fault would meet it.
+    f.what = chance.chance(50) ? fault_kind::isolate : fault_kind::crash;
+    f.at += draw_span(chance, microseconds{10}, milliseconds{100});
+    f.lasts = draw_span(chance, milliseconds{20}, milliseconds{3000});
+    f.node = peer_id{1 + chance.below(nodes)};
+    if (kinds.contains(f.what) && chance.chance(50))
+      plan.push_back(f);
+  }
+  std::stable_sort(plan.begin(), plan.end(), [](const fault& one, const fault& other) { return one.at < other.at; });
 }
 
 void add_clock_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, duration end) {

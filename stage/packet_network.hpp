@@ -49,6 +49,8 @@ public:
   /// Makes a way anew on which what is sent now would wait for longer than `patience`, as its ends do with a connection
   /// on which nothing moves: what is on it is lost, and what comes later waits for none of that.
   void renew_if_stuck(peer_id from, peer_id to, duration patience);
+  /// What is on the way is lost.
+  void renew(peer_id from, peer_id to) { ++way_numbers_[{from, to}]; }
   [[nodiscard]] bool is_cut(peer_id from, peer_id to) const { return cuts_.contains({from, to}); }
 
   /// Decides whether `to` takes anything from `from`, as an introduction would; everybody is believed if there is none.

@@ -1,5 +1,6 @@
 #include "stage/safety_checker.hpp"
 
+#include "actors/peer/quorum.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -19,6 +20,7 @@ std::uint64_t key(log_index index, term_number term) {
 
 safety_checker::safety_checker(verdict& judge, std::vector<peer_id> members)
     : judge_{judge}, members_{std::move(members)} {
+  configurations_[{}] = membership::of(configuration::of(members_));
   for (const auto id : members_) {
     auto disk = std::make_shared<durable_model>();
     disk->on_durable = [this, id](const log_write& write) { becomes_durable(id, write); };
@@ -75,6 +77,9 @@ void safety_checker::fail(const std::string& what, term_number elected) {
 }
 
 void safety_checker::leaves(const peer_message& message) {
+  // The answer to a follower's read may be the first message that tells of a commit.
+  if (const auto* reply = std::get_if<forward_reply>(&message); reply && !trusts_commits_ && reply->answers.size() == sizeof(log_position))
+    commit_up_to(committed_by_leader(reply->about.from), "peer " + text(reply->about.from));
   std::visit(
       [&](const auto& m) {
         using type = std::decay_t<decltype(m)>;
@@ -102,6 +107,7 @@ void safety_checker::check_say(peer_id id, const std::string& what) {
 
 void safety_checker::check(const request_vote& message) {
   check_say(message.about.from, "runs for leader");
+  check_candidate(message.about.from);
   if (message.pre_vote)
     return;
   check(message.about, "request for votes");
@@ -127,7 +133,7 @@ void safety_checker::check(const vote_reply& message) {
 
 void safety_checker::check(const append_entries& message) {
   check(message.about, "AppendEntries");
-  check_leader(message);
+  check_leader(message.about);
   auto& sent = sent_[message.about.term];
   if (message.previous.index > log_index{})
     sent[message.previous.index.value()] = message.previous.term;
@@ -144,30 +150,31 @@ void safety_checker::check(const append_entries& message) {
   check_commit(message.about.from, message.about.term, message.commit);
 }
 
-void safety_checker::check_leader(const append_entries& message) {
-  const auto [leader, is_new] = leaders_.emplace(message.about.term, message.about.from);
-  if (leader->second != message.about.from)
-    return fail("peers " + text(leader->second) + " and " + text(message.about.from) + " both lead term "
-                    + text(message.about.term),
-                message.about.term);
+void safety_checker::check_leader(const envelope& about) {
+  const auto [leader, is_new] = leaders_.emplace(about.term, about.from);
+  if (leader->second != about.from)
+    return fail("peers " + text(leader->second) + " and " + text(about.from) + " both lead term "
+                    + text(about.term),
+                about.term);
   if (!is_new)
     return;
-  const auto votes = std::count_if(members_.begin(), members_.end(), [&](peer_id member) {
-    const auto cast = votes_.find({member, message.about.term});
-    return cast != votes_.end() && cast->second == message.about.from;
-  });
-  if (!trusts_commits_ && static_cast<std::size_t>(votes) <= members_.size() / 2)
-    return fail("peer " + text(message.about.from) + " leads term " + text(message.about.term) + " with "
+  const auto voted = [&](peer_id member) {
+    const auto cast = votes_.find({member, about.term});
+    return cast != votes_.end() && cast->second == about.from;
+  };
+  const auto votes = std::count_if(members_.begin(), members_.end(), voted);
+  if (!trusts_commits_ && !is_quorum(members_of(about.from).ids(), voted))
+    return fail("peer " + text(about.from) + " leads term " + text(about.term) + " with "
                     + std::to_string(votes) + " votes of " + std::to_string(members_.size()),
-                message.about.term);
+                about.term);
   // Leader completeness (§5.4.3): a leader's log holds all that was committed in earlier terms.
   for (auto i = log_index{1}; i <= committed(); i = i.next()) {
     // A leader that won late, of a term that others have left behind, need not have what they committed since.
-    if (ledger_[i.value() - 1].committed_in >= message.about.term)
+    if (ledger_[i.value() - 1].committed_in >= about.term)
       break;
-    const auto* entry = disks_.at(message.about.from)->written_at(i);
+    const auto* entry = disks_.at(about.from)->written_at(i);
     if (entry == nullptr || entry->term != ledger_[i.value() - 1].term)
-      return fail("peer " + text(message.about.from) + " leads term " + text(message.about.term)
+      return fail("peer " + text(about.from) + " leads term " + text(about.term)
                       + " without committed entry " + text(i),
                   i);
   }
@@ -192,9 +199,7 @@ const logged_entry* safety_checker::durable_on_quorum(log_index index) const {
     const auto* mine = disks_.at(id)->durable_at(index);
     if (mine == nullptr)
       continue;
-    const auto holders =
-        std::count_if(members_.begin(), members_.end(), [&](peer_id other) { return holds(other, mine->term); });
-    if (static_cast<std::size_t>(holders) > members_.size() / 2)
+    if (is_quorum_for(*disks_.at(id), index, [&](peer_id other) { return holds(other, mine->term); }))
       return mine;
   }
   return nullptr;
@@ -221,17 +226,16 @@ log_index safety_checker::committed_while_leading(peer_id id) const {
   for (const auto& [term, leader] : leaders_) {
     if (leader != id)
       continue;
-    std::vector<log_index> copies{disk.last()};
-    for (const auto member : members_)
-      if (const auto found = acknowledged_.find({term, member}); found != acknowledged_.end() && member != id)
-        copies.push_back(found->second);
-    const auto needed = members_.size() / 2 + 1;
-    if (copies.size() < needed)
-      continue;
-    std::sort(copies.begin(), copies.end(), std::greater<>{});
-    const auto index = copies[needed - 1];
-    if (const auto* entry = disk.durable_at(index); entry != nullptr && entry->term == term)
-      furthest = std::max(furthest, index);
+    const auto copy_of = [&, led = term](peer_id member) {
+      const auto found = acknowledged_.find({led, member});
+      return member == id ? disk.last() : found == acknowledged_.end() ? log_index{} : found->second;
+    };
+    for (const auto member : members_) {
+      const auto index = copy_of(member);
+      if (const auto* entry = disk.durable_at(index); entry != nullptr && entry->term == term
+          && is_quorum_for(disk, index, [&](peer_id other) { return copy_of(other) >= index; }))
+        furthest = std::max(furthest, index);
+    }
   }
   return furthest;
 }
@@ -390,6 +394,12 @@ void safety_checker::remember_entries(peer_id id, const log_write& write) {
                         + " than others do, or has another one before it",
                     view.index);
       before = batch.term();
+      // A leader without followers sends nothing that would show it.
+      if (is_new && term_starts_.emplace(before, view.index).second && members_.size() > 1 && members_of(id).ids().incoming == std::vector{id}
+          && !leaders_.contains(before))
+        check_leader({{}, id, id, before});
+      if (is_new && view.kind == entry_kind::configuration)
+        check_configuration({before, view.index}, view.content);
     }
 }
 
@@ -434,7 +444,8 @@ void safety_checker::check_uncommitted(peer_id id, term_number term, const log_w
   for (const auto& batch : write.append)
     if (batch.term() == term)
       bytes += batch.size_bytes();
-  if (bytes > *most_uncommitted_bytes_ + entry_overhead_bytes) // The no-op that opens a term goes beside it.
+  // The no-op that opens a term goes beside it, or a configuration.
+  if (bytes > *most_uncommitted_bytes_ + entry_overhead_bytes + (configurations_.size() > 1 ? most_membership_bytes : 0))
     fail("I16: peer " + text(id) + " has accepted " + std::to_string(bytes)
          + " bytes that are not committed; its bound is " + std::to_string(*most_uncommitted_bytes_));
 }

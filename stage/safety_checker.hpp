@@ -10,10 +10,12 @@
 /// disk (law 1).
 #pragma once
 
+#include "messages/membership.hpp"
 #include "stage/durable_model.hpp"
 #include "stage/verdict.hpp"
 #include "troupe/message_codec.hpp"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -58,7 +60,15 @@ public:
   /// Whether an entry of that term is known to be committed.
   [[nodiscard]] bool commit_of_term(term_number term) const { return !ledger_.empty() && ledger_.back().term == term; }
 
+  /// The last configuration in a node's log as written.
+  [[nodiscard]] const membership& members_of(peer_id id) const;
+  /// The node has a new disk, which has cast no vote.
+  void replace_disk(peer_id id, const uuid& disk);
+  /// That node founds a new cluster alone: all of its log is committed.
+  void found_anew(peer_id id, const membership& founder);
+
 private:
+  using logged_members = std::pair<const log_position, membership>;
   struct committed_entry {
     term_number term;
     term_number committed_in; ///< The term of the leader that committed it.
@@ -77,7 +87,14 @@ private:
   void check(const install_snapshot& message);
   void check(const snapshot_reply& message);
   void check(const envelope& about, std::string_view kind);
-  void check_leader(const append_entries& message);
+  void check_leader(const envelope& about);
+  // Members (safety_checker_members.cpp).
+  [[nodiscard]] const logged_members& members_at(const durable_model& disk, log_index index, bool is_durable) const;
+  [[nodiscard]] bool is_quorum_for(const durable_model& disk, log_index index, const std::function<bool(peer_id)>& holds) const;
+  [[nodiscard]] bool may_be_committed(log_position entry) const;
+  void check_configuration(log_position at, std::string_view content);
+  void check_candidate(peer_id id);
+
   void check_commit(peer_id leader, term_number term, log_index commit);
   void becomes_durable(peer_id id, const log_write& write);
   void is_written(peer_id id, const log_write& write);
@@ -98,6 +115,9 @@ private:
 
   verdict& judge_;
   std::vector<peer_id> members_;
+  std::map<log_position, membership> configurations_; ///< All that were ever written. The founders stand first.
+  std::map<term_number, log_index> term_starts_;
+  std::map<peer_id, uuid> new_disks_;
   std::map<peer_id, std::shared_ptr<durable_model>> disks_;
   std::map<std::pair<peer_id, term_number>, peer_id> votes_;
   std::map<term_number, peer_id> leaders_;

@@ -262,7 +262,7 @@ private:
         line_.need("->");
       f.others = need_nodes(line_, known());
       sample += " 1 -> 2";
-    } else if (verb != "network") {
+    } else if (verb != "network" && verb != "restore") {
       f.nodes = need_nodes(line_, known(), verb == "fill");
       sample += " 1";
     }

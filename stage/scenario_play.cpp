@@ -1,4 +1,5 @@
 // Plays a scenario, line by line. How it is read: scenario.cpp.
+#include "actors/peer/quorum.hpp"
 #include "stage/register_workload.hpp"
 #include "stage/scenario.hpp"
 #include "messages/text.hpp"
@@ -68,16 +69,14 @@ private:
   };
 
   [[nodiscard]] bool has_majority(const cluster& seen, peer_id id) {
-    std::uint64_t count = 0;
     for (const auto other : ids()) {
       if (!are_in_touch(id, other))
         continue;
-      ++count;
       if (const auto state = seen.states.find(other);
           state != seen.states.end() && state->second.term > seen.states.at(id).term)
         return false;
     }
-    return count > world_.nodes() / 2;
+    return is_quorum(world_.checker().members_of(id).ids(), [&](peer_id other) { return are_in_touch(id, other); });
   }
 
   [[nodiscard]] cluster look() {
@@ -166,7 +165,7 @@ private:
     // Who that is, before any of it befalls.
     const auto nodes = find(f.nodes);
     const auto others = find(f.others);
-    if (f.verb == "network")
+    if (f.verb == "network" || f.verb == "restore")
       return strike("", f);
     if (f.verb == "split") {
       std::string side;

@@ -33,6 +33,14 @@ void give_clocks(std::uint64_t seed, const simulation_options& options, run_opti
     add_clock_faults(run.plan, chance, knobs.nodes, options.lasts);
 }
 
+/// In one run of four, or in all if faults were chosen by name. Rolled apart, too.
+void change_members(std::uint64_t seed, const simulation_options& options, run_options& run) {
+  dice chance{seed ^ 0x6d656d62657273ull};
+  if (options.faults_per_second > 0 && std::any_of(options.faults.begin(), options.faults.end(), is_of_members)
+      && (options.faults.size() < fault_kinds || chance.chance(25)))
+    add_member_faults(run.plan, chance, run.world.knobs.nodes, options.lasts, options.faults);
+}
+
 } // namespace
 
 run_options plan_run(std::uint64_t seed, const simulation_options& options) {
@@ -46,6 +54,7 @@ run_options plan_run(std::uint64_t seed, const simulation_options& options) {
     run.pasts = draw_pasts(chance, nodes);
   run.lasts = options.lasts;
   give_clocks(seed, options, run);
+  change_members(seed, options, run);
   if (options.gate)
     send_through_gates(seed, options.gate, run.world);
   return run;

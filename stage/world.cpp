@@ -121,6 +121,7 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
     auto disk = std::make_unique<directory_disk>(chance_.fork(), id, members, options_.knobs.segment_bytes);
     auto& made = at(id);
     made.disk = disk.get();
+    made.members = membership::of(configuration::of(members));
     for (const auto other : members)
       if (other != id)
         made.book.emplace(other, std::nullopt);
@@ -151,6 +152,8 @@ stage_world::~stage_world() {
   for (auto& each : nodes_)
     if (each.node->alive())
       each.node->crash();
+  for (auto& each : nodes_)
+    each.links = nullptr;
   runtime_.strike();
 }
 
@@ -203,6 +206,13 @@ void stage_world::start_all() {
     for (const auto other : ids())
       if (id != other)
         at(id).book[other] = met(std::nullopt, introduce(*at(other).identity, id));
+  auto& founders = committed_members_[0];
+  for (const auto id : ids())
+    founders.members[id] = {.disk = at(id).disk->disk(), .address = text(id), .votes = true};
+  for (const auto id : ids()) {
+    at(id).members = at(id).identity->members = founders;
+    tell_members(id);
+  }
   if (options_.crash_image_every > 0)
     check_now_and_then();
   clients_.let_ask(true);
@@ -216,7 +226,7 @@ void stage_world::start(peer_id id) {
   node.started = runtime_.now();
   node.told_commit = node.applied = {};
   try {
-    node.node->start();
+    node.node->start(node.members);
   } catch (const storage_error& refused) {
     network_.remove(id);
     if (!node.doomed && !node.lied)
@@ -236,7 +246,8 @@ void stage_world::start(peer_id id) {
         start(id);
     });
   }
-  node.identity = link_identity{"stage", id, node.disk->disk(), node.disk->boot(), node.disk->lives()};
+  node.identity = link_identity{"stage", id, node.disk->disk(), node.disk->boot(), node.disk->lives(), node.members.cluster_id, node.members, node.ticket};
+  node.links = nullptr;
   if (node.lied && !survives_lie(id))
     return;
   const auto& report = node.node->disk();
@@ -257,6 +268,7 @@ void stage_world::start(peer_id id) {
       },
       report.vote().current_term);
   links_.began(id);
+  tell_members(id);
   clients_.welcome(id);
   for (unsigned i = 0; i < node.pauses; ++i)
     runtime_.hold_all_of(id);

@@ -26,6 +26,7 @@
 #include "troupe/workload.hpp"
 
 #include "actors/link/hello.hpp"
+#include "actors/members/messages.hpp"
 
 #include <functional>
 #include <map>
@@ -144,6 +145,18 @@ private:
     std::uint64_t overtaken = 0;                ///< Such messages that arrived behind later ones.
     log_index told_commit;                      ///< In this life, sent or heard.
     log_index applied;                          ///< In this life.
+    membership members;                         ///< As its links know them; durable.
+    std::string ticket;                         ///< Until they name its disk; durable.
+    members_listener links;                     ///< Of this life.
+  };
+
+  /// What the operator wants of a node.
+  struct wish {
+    unsigned removals = 0; ///< Faults that keep it out.
+    bool is_to_be_replaced = false;
+    std::string secret;                                    ///< Of the ticket that was asked for last.
+    std::shared_ptr<std::optional<change_outcome>> answer; ///< Null: nothing is asked.
+    instant asks_again{};
   };
 
   [[nodiscard]] world_node& at(peer_id id) { return nodes_[id.value() - 1]; }
@@ -167,6 +180,19 @@ private:
   void check_snapshots(peer_id id);
   void check_bookkeeping(peer_id id);
   void node_ended(peer_id id, std::uint64_t life, const std::string& why);
+
+  // Members (world_members.cpp).
+  void tell_members(peer_id id);
+  void hear_members(peer_id id, const membership& members);
+  void adopt_members_at(peer_id id, const membership& members);
+  void begin_change(const fault& f);
+  void operate();
+  void pursue(peer_id id);
+  [[nodiscard]] std::optional<change_request::kind> next_request(peer_id id);
+  void join_anew(peer_id id, const membership& members);
+  void restore();
+  void check_members(peer_id id);
+  void demand_all_members();
 
   void befall(const fault& f);
   void begin_fault(const fault& f);
@@ -202,6 +228,9 @@ private:
   std::vector<world_node> nodes_;
   std::map<std::pair<peer_id, peer_id>, unsigned> cuts_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, bool> belief_;
+  std::map<peer_id, wish> wishes_;                       ///< Empty until members are changed.
+  std::map<std::uint64_t, membership> committed_members_; ///< As peers have said, by version.
+  std::set<std::string> refused_tickets_;                 ///< Hashes of those whose change was not done.
   unsigned bad_networks_ = 0;
   std::map<std::uint64_t, fault> present_faults_; ///< By the order in which they befell.
   std::uint64_t fault_number_ = 0;

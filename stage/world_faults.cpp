@@ -164,6 +164,7 @@ void stage_world::begin_fault(const fault& f) {
     go_down(f.node);
     if (!node->retired) {
       node->disk->wipe();
+      node->ticket.clear();
       node->doomed = node->is_impostor = true;
       node->node->forgive();
     }
@@ -186,6 +187,10 @@ void stage_world::begin_fault(const fault& f) {
     if (++node->slow_applies == 1 && node->node->alive())
       runtime_.hold(caf::actor_cast<caf::strong_actor_ptr>(node->node->applier()));
     break;
+  case fault_kind::remove:
+  case fault_kind::replace:
+  case fault_kind::transfer:
+  case fault_kind::restore: begin_change(f); break;
   case fault_kind::clock: node->clock_ahead += f.ahead; break;
   }
 }
@@ -256,6 +261,10 @@ void stage_world::end_fault(const fault& f) {
       node->disk->limit_to(std::nullopt);
     break;
   case fault_kind::lie: end_lying(f.node); break;
+  case fault_kind::remove: --wishes_[f.node].removals; break;
+  case fault_kind::replace:
+  case fault_kind::transfer:
+  case fault_kind::restore:
   case fault_kind::reset:
   case fault_kind::back_up: break;
   case fault_kind::slow_apply:

@@ -1,6 +1,7 @@
 // Who believes whom: what nodes say of themselves to each other, judged as at production's doors. See world.hpp.
 #include "stage/world.hpp"
 
+#include "actors/tls/secrets.hpp"
 #include "messages/text.hpp"
 
 #include <chrono>
@@ -15,14 +16,25 @@ bool stage_world::believes(peer_id from, peer_id to) {
   auto& listener = at(to);
   if (!speaker.identity || !listener.identity)
     return true; // On its way when its sender died, or to nobody: not for this to say.
+  for (const auto& [one, other] : {std::pair{from, to}, std::pair{to, from}})
+    if (at(one).members.version > at(other).members.version && brings_newer_members(*at(other).identity, introduce(*at(one).identity, other)))
+      adopt_members_at(other, at(one).members);
   const auto key = std::pair{from.value() << 32 | speaker.life, to.value() << 32 | listener.life};
   const auto [known, is_new] = belief_.emplace(key, true);
   if (!is_new)
     return known->second;
-  const auto words = introduce(*speaker.identity, to);
+  auto words = introduce(*speaker.identity, to);
+  words.ticket = speaker.ticket;
   if (const auto notice = judge(*listener.identity, listener.book, words)) {
     known->second = false;
-    listener.book[from] = refused(listener.book[from], words, notice->reason);
+    if (notice->reason == link_refusal::joining) {
+      belief_.erase(known); // It shows its ticket at each call.
+      runtime_.tell(listener.node->peer(), ticket_shown{{change_request::kind::join, from, {}, false, tls::hash_of(words.ticket), words.disk}});
+    }
+    if (listener.book.contains(from))
+      listener.book[from] = refused(listener.book[from], words, notice->reason);
+    if (notice->reason == link_refusal::changed_disk && !speaker.is_impostor && committed_members_.rbegin()->second.has(from, words.disk))
+      runtime_.judge().fail("I14: node " + text(to) + " ends node " + text(from) + ", whose disk is a member");
     const bool is_old = notice->reason == link_refusal::old_disk;
     if (is_old && !speaker.is_impostor && !speaker.lied)
       runtime_.judge().fail("I14: node " + text(to) + " takes the disk of node " + text(from)
@@ -57,7 +69,7 @@ void stage_world::wear_out(peer_id impostor) {
     return; // It would not start.
   }
   for (const auto id : ids()) {
-    if (id == impostor || !at(id).book[impostor])
+    if (id == impostor || !at(id).book.contains(impostor) || !at(id).book[impostor])
       continue;
     words.to = id;
     const link_identity judging{words.cluster, id, {}};

@@ -80,6 +80,8 @@ void stage_world::demand_leader_of_first_quorum() {
 
 void stage_world::demand_liveness() {
   clients_.let_ask(false);
+  if (!wishes_.empty())
+    demand_all_members();
   auto candidates = able();
   const auto quorum = nodes_.size() / 2 + 1;
   if (candidates.size() < quorum)

@@ -7,7 +7,7 @@ set_source_files_properties(
   links/strangers_test.cpp minds/disputed_test.cpp minds/story_test.cpp minds/workload_test.cpp
   stories/client_slow_parts.cpp stories/overload_in_flight.cpp stories/slow_parts.cpp stories/stage_ledger.cpp
   app/prefetch_tests.cpp clients/event_loop_tests.cpp minds/spare_followers_test.cpp hosts/tls_test.cpp embedding/tls_test.cpp
-  stories/swarm.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  minds/members_test.cpp embedding/members_test.cpp stories/partitions.cpp stories/swarm.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The start of every test program, and what nearly every test includes, parsed once.
 add_library(troupe_tests_main OBJECT support/main.cpp)

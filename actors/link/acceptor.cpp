@@ -5,6 +5,7 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/loop_actor.hpp"
+#include "actors/tls/secrets.hpp"
 #include "messages/envelope_codec.hpp"
 
 #include <algorithm>
@@ -37,6 +38,9 @@ struct inward {
   std::uint64_t introduction = 0;
   std::size_t queued_bytes = 0;
   bool has_spoken = false;
+  uuid disk;
+  std::uint16_t version = 0;
+  std::optional<instant> removed_at; ///< From then on it carries nothing that Raft counts.
   /// It has had our last word, and is not listened to. It ends when that is out.
   bool leaving = false;
 
@@ -79,6 +83,7 @@ private:
         [this](const peer_noted& m) { hear_noted(m); },
         [this](link_due) { timer_fired(); },
         [this](const credentials_reloaded& m) { reload(m); },
+        [this](const members_committed& m) { adopt(m.members); },
         [this](stop_link) { stop(); },
     };
   }
@@ -92,6 +97,7 @@ private:
   }
 
   void begin_dialing_all() {
+    tell_peer();
     for (const auto& [id, dialer] : dialers_)
       send(dialer, begin_dialing{caf::actor_cast<acceptor_actor>(this), options_.me.cluster_id, witness_});
   }
@@ -104,6 +110,61 @@ private:
     noted_ = known_;
     founding_.reset();
     begin_dialing_all();
+  }
+
+  // --- Members -------------------------------------------------------------------------------------------------------
+
+  /// The listener hears of it before it is asked to note any new member.
+  void adopt(const membership& members) {
+    if (members.version <= options_.me.members.version)
+      return;
+    const auto* before = options_.me.members.find(options_.me.self);
+    if (const auto* own = members.find(options_.me.self); own && before && own->address != before->address)
+      listen_also_at(own->address);
+    adopt_members(options_.me, known_, members);
+    adopt_members(options_.me, noted_, members);
+    send(caf::actor_cast<members_listener>(listener_), members_committed{members});
+    for (auto& [id, link] : connections_)
+      if (link.peer != nobody && !link.removed_at
+          && (!members.has(link.peer, link.disk) || link.version < members_protocol_version))
+        link.removed_at = clock().now();
+    for (const auto& [id, dialer] : dialers_)
+      send(dialer, members_committed{members});
+    for (const auto& [id, met] : known_)
+      if (const auto where = parse_endpoint(members.find(id)->address); where && !dialers_.contains(id)) {
+        dialers_.merge(spawn_dialers(system(), options_, {{id, *where}}, listener_));
+        send(dialers_.at(id), begin_dialing{caf::actor_cast<acceptor_actor>(this), options_.me.cluster_id, witness_});
+      }
+    tell_peer();
+  }
+
+  /// This node was moved. It cannot listen there if that is another machine, or a name, which the loop does not look up.
+  void listen_also_at(const std::string& address) {
+    const auto where = parse_endpoint(address);
+    if (!where || numeric_addresses(*where).empty() || check_exposure(*where, options_.insecure || options_.tls == tls_mode::require))
+      return;
+    if (const auto opened = listen_on(*where); const auto* listening = std::get_if<listening_sockets>(&opened))
+      for (const int socket : listening->sockets)
+        listen_at(socket);
+  }
+
+  /// The peer hears who is who before it hears any message of theirs.
+  void tell_peer() {
+    links_changed news{{options_.me.members}, {dialers_.begin(), dialers_.end()}, caf::actor_cast<members_listener>(this)};
+    auto& members = news.linked.members;
+    if (members.members.empty())
+      return; // Its members never change.
+    if (members.version == 0) {
+      members.cluster_id = options_.me.cluster_id;
+      members.members.at(options_.me.self).disk = options_.me.disk;
+      for (const auto& [id, met] : known_) {
+        members.members.at(id).disk = met ? met->disk : uuid{};
+        // The first release refuses the directories of a cluster that has an id.
+        if (versions_.contains(id) ? versions_.at(id) < members_protocol_version : members.cluster_id == 0)
+          news.linked.too_old.insert(id);
+      }
+    }
+    send(caf::actor_cast<member_changer>(local_), std::move(news));
   }
 
   // --- Certificates --------------------------------------------------------------------------------------------------
@@ -199,7 +260,7 @@ private:
   /// peer hears that there is some, with nothing in it.
   void say_alive(inward& link) {
     const auto coming = link.parser.begun_unchecked();
-    if (!coming)
+    if (!coming || link.removed_at)
       return;
     const auto type = static_cast<message_type>(coming->type);
     // Answers to clients stand in the head, and that is checked when it is whole. Only their sender counts here.
@@ -308,7 +369,9 @@ private:
     const auto standing = standing_of_cluster();
     if (!standing)
       return dismiss(link, not_founded());
-    append_frame(link.socket->output(), link_frame::hello_ack, encode(introduce(options_.me, words.from, *standing)));
+    auto answer = introduce(options_.me, words.from, *standing);
+    answer.version = words.version;
+    append_frame(link.socket->output(), link_frame::hello_ack, encode(answer));
     auto as_peer = words;
     as_peer.role = link_role::peer;
     const auto refused = options_.is_founded ? judge(options_.me, known_, as_peer) : std::nullopt;
@@ -348,8 +411,17 @@ private:
 
   void admit(inward& link, const hello& words) {
     if (const auto notice = judged(words)) {
-      if (condemns(notice->reason)) // Whoever is to end for this must know who says so. It leaves with what follows.
-        append_frame(link.socket->output(), link_frame::hello_ack, encode(introduce(options_.me, words.from, words.version)));
+      if (notice->reason == link_refusal::joining)
+        send(caf::actor_cast<member_changer>(local_),
+             ticket_shown{{change_request::kind::join, words.from, {}, false, tls::hash_of(words.ticket), words.disk}});
+      // Whoever is to end for this must know who says so. Whoever joins learns whom else to dial.
+      auto answer = introduce(options_.me, words.from, words.version);
+      if (condemns(notice->reason))
+        answer.members = {};
+      if (condemns(notice->reason) || notice->reason == link_refusal::removed || notice->reason == link_refusal::joining)
+        append_frame(link.socket->output(), link_frame::hello_ack, encode(answer));
+      if (const auto lost = judge_own_disk(options_.me, words))
+        send(listener_, link_refused{words.from, lost->reason, lost->words});
       return dismiss(link, *notice);
     }
     if (!is_noted(words.from)) {
@@ -360,6 +432,9 @@ private:
     replace_older(words.from);
     link.peer = words.from;
     link.boot = words.boot;
+    link.disk = words.disk;
+    versions_[words.from] = link.version = words.version;
+    tell_peer();
     link.parser.limit(frame_limit_bytes);
     put(link, link_frame::hello_ack, encode(introduce(options_.me, words.from, words.version)));
     logs().debug("event=inward_up peer={} boot={}", words.from.value(), words.boot);
@@ -405,6 +480,9 @@ private:
     if (const auto& envelope = about(*message); envelope.from != link.peer || envelope.to != options_.me.self)
       return dismiss(link, {link_refusal::malformed, "a message whose ends are not those of its link"});
     link.quiet_since = link.heard;
+    const bool is_for_clients = std::holds_alternative<forward>(*message) || std::holds_alternative<forward_reply>(*message);
+    if (link.removed_at && !is_for_clients && !std::holds_alternative<timeout_now>(*message))
+      return;
     std::visit([this](auto& m) { send(local_, std::move(m)); }, *message);
   }
 
@@ -420,6 +498,8 @@ private:
 
   /// Judges, and has the listener remember what there is to be remembered.
   std::optional<refusal_notice> judged(const hello& words) {
+    if (brings_newer_members(options_.me, words))
+      adopt(words.members);
     auto notice = judge(options_.me, known_, words);
     const auto place = known_.find(words.from);
     if (place == known_.end())
@@ -455,6 +535,8 @@ private:
 
   /// Who was let wait for this is judged anew: what is known may be another life's by now.
   void hear_noted(const peer_noted& m) {
+    if (!noted_.contains(m.peer))
+      return; // It was removed meanwhile.
     noted_.at(m.peer) = m.met;
     if (!is_noted(m.peer))
       return;
@@ -478,7 +560,8 @@ private:
   }
 
   static spdlog::level::level_enum level_of(const inward& link, const refusal_notice& notice) {
-    if (notice.reason == link_refusal::replaced || notice.reason == link_refusal::unfounded)
+    if (notice.reason == link_refusal::replaced || notice.reason == link_refusal::unfounded
+        || notice.reason == link_refusal::joining)
       return spdlog::level::debug;
     // That a member falls silent is what networks do.
     return notice.reason == link_refusal::silent && link.peer != nobody ? spdlog::level::info : spdlog::level::warn;
@@ -492,12 +575,14 @@ private:
   [[nodiscard]] instant ends_at(const inward& link) const {
     if (link.leaving)
       return link.left + options_.hello_deadline;
+    if (link.removed_at)
+      return *link.removed_at + options_.removal_grace;
     return link.peer == nobody ? link.begun + options_.hello_deadline : link.heard + options_.dead_after;
   }
 
   static std::string why_overdue(const inward& link) {
     if (link.peer != nobody)
-      return "no sign of life";
+      return link.removed_at ? "it is no member any more" : "no sign of life";
     return link.introduction != 0 ? "it could not be noted here in time" : "no introduction in time";
   }
 
@@ -519,6 +604,7 @@ private:
   }
 
   void stop() {
+    stop_links(dialers_, {}); // Also those of members that came later.
     connections_.clear(); // Their sockets are closed with this actor.
     quit();
   }
@@ -532,6 +618,7 @@ private:
   std::vector<int> sockets_;
   acquaintances noted_ = known_; ///< Durably; `known_` may be ahead of it.
   std::map<peer_id, waiting_for_note> waiting_;
+  std::map<peer_id, std::uint16_t> versions_; ///< Of the protocol, as each member spoke it last.
   std::uint64_t introductions_ = 0;
   std::optional<founding_door> founding_; ///< Until the cluster is founded.
   std::unordered_map<std::uint64_t, inward> connections_; ///< By the id of the stream.

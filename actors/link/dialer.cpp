@@ -41,6 +41,7 @@ struct outward {
   std::optional<hello> said;                ///< By whom we asked about the founding.
   uuid disk;
   std::uint64_t boot = 0;
+  instant ends_at = instant::max(); ///< Its member was removed.
 };
 
 /// What the other end has said instead of going on, until it is known whether that is who it says.
@@ -52,7 +53,7 @@ struct refused_us {
 class dialer : public on_loop_with_sockets<dialer_actor::base> {
 public:
   dialer(caf::actor_config& config, link_options options, peer_id remote, endpoint where, link_listener listener)
-      : on_loop_with_sockets<dialer_actor::base>{config}, options_{std::move(options)}, remote_{remote}, where_{std::move(where)},
+      : on_loop_with_sockets<dialer_actor::base>{config}, options_{std::move(options)}, remote_{remote}, given_{where}, where_{std::move(where)},
         listener_{std::move(listener)}, backoff_{options_.retry_least, options_.retry_most,
                                                  options_.seed ^ (remote.value() * 0x9e3779b97f4a7c15)},
         addresses_{numeric_addresses(where_)}, numeric_{!addresses_.empty()} {}
@@ -78,6 +79,7 @@ private:
         [this](const addresses_resolved& m) { hear_resolver(m); },
         [this](link_due m) { timer_fired(m.epoch); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
+        [this](const members_committed& m) { follow(m.members); },
         [this](stop_link) { stop(); },
     };
   }
@@ -175,8 +177,45 @@ private:
     begin_round();
   }
 
+  void follow(const membership& members) {
+    acquaintances unused;
+    adopt_members(options_.me, unused, members);
+    const bool is_over = progress_ == progress::up
+        && (!members.has(remote_, link_->disk) || link_->version < members_protocol_version);
+    if (is_over)
+      link_->ends_at = std::min(link_->ends_at, clock().now() + options_.removal_grace);
+    if (is_over && is_member())
+      lose("another disk, or a newer program, is this member now");
+    if (progress_ == progress::waiting) {
+      backoff_.reset();
+      begin_round();
+    }
+  }
+
+  [[nodiscard]] bool is_member() const {
+    const auto* record = options_.me.members.find(remote_);
+    return options_.me.members.version == 0 || (record != nullptr && !record->is_invited());
+  }
+
+  /// The given address and the configuration's take turns until one of them leads to a link.
+  void choose_place() {
+    const auto* record = options_.me.members.find(remote_);
+    const auto configured = parse_endpoint(record != nullptr ? record->address : "").value_or(given_);
+    const auto& next = (where_ == given_) == std::exchange(tries_other_place_, true) ? configured : given_;
+    if (next == where_)
+      return;
+    where_ = next;
+    addresses_ = numeric_addresses(where_);
+    numeric_ = !addresses_.empty();
+  }
+
   /// Tries all addresses of the remote node, looked up anew if it has a name.
   void begin_round() {
+    if (!is_member()) {
+      progress_ = progress::waiting; // Until `follow`.
+      return;
+    }
+    choose_place();
     next_address_ = unanswered_ = 0;
     if (numeric_)
       return dial_next();
@@ -218,9 +257,11 @@ private:
     progress_ = progress::introducing;
     link_->version = std::exchange(next_version_, protocol_version);
     const bool says_standing = asking_ && link_->version >= 2;
-    put(link_frame::hello,
-        encode(says_standing ? introduce(options_.me, remote_, asking_->standing)
-                             : introduce(options_.me, remote_, link_->version)));
+    auto words = says_standing ? introduce(options_.me, remote_, asking_->standing)
+                               : introduce(options_.me, remote_, link_->version);
+    words.version = link_->version;
+    words.ticket = options_.me.ticket;
+    put(link_frame::hello, encode(words));
     arm_timer(now + options_.connect_deadline);
   }
 
@@ -322,7 +363,10 @@ private:
       return refusal_notice{link_refusal::not_for_us,
                             "node " + std::to_string(words.from.value()) + " answers where node "
                                 + std::to_string(remote_.value()) + " was expected"};
-    return judge(options_.me, {{remote_, std::nullopt}}, words);
+    auto me = options_.me;
+    auto theirs = words;
+    me.members = theirs.members = {};
+    return judge(me, {{remote_, std::nullopt}}, theirs);
   }
 
   void hear_voucher(const vouched& m) {
@@ -338,7 +382,7 @@ private:
     logs().info("event=link_up peer={} boot={} disk={} tls={}", remote_.value(), link_->boot, to_string(link_->disk),
                 link_->socket->tls_session() != nullptr);
     send(listener_, link_up{remote_, link_->disk, link_->boot, link_->version});
-    dials_again_ = false;
+    dials_again_ = tries_other_place_ = false;
     tell_witness(link_sight::outward_open, link_->boot);
     arm_timer(clock().now() + options_.ping_every);
   }
@@ -349,7 +393,7 @@ private:
       return lose("malformed closing");
     if (notice->reason == link_refusal::wrong_version && progress_ == progress::introducing
         && link_->version != oldest_protocol_version)
-      return ask_in_oldest_version();
+      return ask_in_older_version();
     if (asking_ && (link_->said || is_about_identity(notice->reason)))
       return end_call(*notice);
     if (progress_ == progress::vouching)
@@ -360,8 +404,8 @@ private:
   }
 
   /// An older program is at that address, until it is replaced: the next call is in today's version again.
-  void ask_in_oldest_version() {
-    next_version_ = oldest_protocol_version;
+  void ask_in_older_version() {
+    next_version_ = link_->version - 1;
     dial_same_address(link_->socket->tls_session() == nullptr);
   }
 
@@ -487,6 +531,8 @@ private:
   }
 
   void check_life(instant now) {
+    if (now >= link_->ends_at)
+      return lose("it is no member any more");
     if (now - link_->heard > options_.dead_after)
       return lose("no sign of life");
     if (now - link_->pinged >= options_.ping_every) {
@@ -548,7 +594,9 @@ private:
 
   link_options options_;
   peer_id remote_;
-  endpoint where_;
+  endpoint given_; ///< Where to look first.
+  endpoint where_; ///< Of this round.
+  bool tries_other_place_ = false;
   link_listener listener_;
   acceptor_actor voucher_;
   link_witness witness_;

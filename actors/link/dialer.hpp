@@ -10,6 +10,7 @@
 #include "actors/link/options.hpp"
 #include "actors/link/sighting.hpp"
 #include "actors/link/socket.hpp"
+#include "actors/members/messages.hpp"
 #include "messages/protocol.hpp"
 
 #include <caf/all.hpp>
@@ -39,7 +40,8 @@ struct open_to_peers;
 using acceptor_actor =
     caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_door>,
                      caf::reacts_to<open_to_peers>, caf::reacts_to<link_due>,
-                     caf::reacts_to<credentials_reloaded>, caf::reacts_to<stop_link>>;
+                     caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
+                     caf::reacts_to<stop_link>>;
 
 /// What is known of `peer` has changed: it was met for the first time or in a later life, or an older copy of it was
 /// refused. Whoever hears this makes it durable and says so to `to`, with `peer_noted`; until then the peer is not
@@ -117,7 +119,8 @@ struct link_flush_due {};
 using dialer_actor =
     raft_actor::extend<caf::reacts_to<ask_standing>, caf::reacts_to<begin_dialing>, caf::reacts_to<seen_at_door>, caf::reacts_to<vouched>,
                        caf::reacts_to<addresses_resolved>, caf::reacts_to<link_flush_due>, caf::reacts_to<link_due>,
-                       caf::reacts_to<credentials_reloaded>, caf::reacts_to<stop_link>>;
+                       caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
+                       caf::reacts_to<stop_link>>;
 
 /// Asks whether the node that answered a dialer is who it says, on the disk it is known by.
 struct vouch_for {
@@ -126,7 +129,8 @@ struct vouch_for {
   hello words;
 };
 
-/// Makes a link to each remote node. They are silent, and drop what they are sent, until `spawn_acceptor` starts them.
+/// Makes a link to each remote node. It looks at the given address first, and then at the configuration's.
+/// They are silent, and drop what they are sent, until `spawn_acceptor` starts them.
 [[nodiscard]] std::map<peer_id, dialer_actor> spawn_dialers(caf::actor_system& system, const link_options& options,
                                                             const std::map<peer_id, endpoint>& remotes,
                                                             const link_listener& listener);

@@ -1,5 +1,6 @@
 #include "actors/link/hello.hpp"
 
+#include "actors/tls/secrets.hpp"
 #include "messages/mutant.hpp"
 #include "messages/wire.hpp"
 #include "troupe/assert.hpp"
@@ -24,8 +25,8 @@ refusal_notice changed_disk(const link_identity& me, const hello& theirs, const 
       node(theirs.from) + " has disk uuid " + to_string(theirs.disk) + ", but " + node(me.self) + " knows it by "
           + to_string(remembered)
           + ": its data directory was wiped or replaced, so it has forgotten its votes and its log and could vote"
-            " twice in one term; restore the old data directory. If that is lost, this member cannot come back (members"
-            " cannot be replaced yet): the others go on without it. (If it was meant to be another node, give it an id of"
+            " twice in one term; restore the old data directory. If that is lost, run troupe member replace, and start"
+            " it with the ticket on an empty directory. (If it was meant to be another node, give it an id of"
             " its own.)"};
 }
 
@@ -34,8 +35,8 @@ refusal_notice old_disk(const link_identity& me, const hello& theirs, std::uint6
           node(theirs.from) + " starts its disk for the " + std::to_string(theirs.boot) + ". time, but " + node(me.self)
               + " has seen it in its " + std::to_string(seen)
               + ". already: its data directory is an older copy, so it has forgotten votes and entries it has promised"
-                " and could vote twice in one term; put back the newest one. If that is lost, this member cannot come"
-                " back (members cannot be replaced yet): the others go on without it. (If it said this before its last"
+                " and could vote twice in one term; put back the newest one. If that is lost, run troupe member"
+                " replace. (If it said this before its last"
                 " start, and is heard late, nothing is wrong.)"};
 }
 
@@ -45,7 +46,7 @@ refusal_notice another_copy(const link_identity& me, const hello& theirs) {
           node(theirs.from) + " was started on another copy of its data directory, which " + node(me.self)
               + " has met: this one lacks what the other has promised since they were one, and could vote twice in one"
                 " term. Only the one that its peers know may go on: put it back, and do not start any other. If it is"
-                " lost, this member cannot come back (members cannot be replaced yet): the others go on without it"};
+                " lost, run troupe member replace"};
 }
 
 refusal_notice copied_disk(const hello& theirs, peer_id owner) {
@@ -79,6 +80,30 @@ bool take(wire_reader& in, founding_standing& standing) {
     standing.disks.emplace_hint(standing.disks.end(), id, disk);
   }
   return in.sound() && step <= static_cast<std::uint8_t>(founding_step::founded);
+}
+
+/// What configuration entries say of the node.
+std::optional<refusal_notice> judge_membership(const link_identity& me, const hello& theirs) {
+  if (theirs.members.version > me.members.version)
+    return refusal_notice{link_refusal::unknown_node, node(theirs.from) + " knows newer members, and the disk of "
+                                                          + node(me.self) + " is not among them"};
+  if (me.members.version == 0)
+    return std::nullopt;
+  if (theirs.version < members_protocol_version)
+    return refusal_notice{link_refusal::wrong_version,
+                          "the cluster's members have changed, and " + node(theirs.from) + " is too old for that"};
+  if (me.members.has_removed(theirs.disk))
+    return refusal_notice{link_refusal::removed, node(theirs.from) + " was removed from the cluster"};
+  const auto* record = me.members.find(theirs.from);
+  const bool is_invited = record != nullptr && record->is_invited();
+  if (is_invited && tls::is_same_hash(tls::hash_of(theirs.ticket), record->ticket_hash))
+    return refusal_notice{link_refusal::joining, "the ticket is good; the leader is adding the disk"};
+  if (!theirs.ticket.empty() && !me.members.has(theirs.from, theirs.disk))
+    return refusal_notice{link_refusal::changed_disk, "the ticket of " + node(theirs.from)
+                                                          + " is used or withdrawn; get a new one with troupe member add or replace"};
+  if (is_invited)
+    return refusal_notice{link_refusal::unknown_node, node(theirs.from) + " joins only with its ticket: give --ticket"};
+  return std::nullopt;
 }
 
 /// What the disk says of the node, once all else fits.
@@ -135,6 +160,8 @@ std::string encode(const hello& words) {
     out.put(words.cluster_id);
   if (words.version >= 2 && words.role == link_role::founder)
     put(out, words.standing);
+  if (words.version >= members_protocol_version && words.role == link_role::peer)
+    out.text(words.members.version > 0 ? encode(words.members) : "").text(words.ticket);
   return head;
 }
 
@@ -161,6 +188,13 @@ std::optional<hello> decode_hello(std::string_view head) {
     words.cluster_id = in.take<std::uint64_t>();
   if (words.version >= 2 && words.role == link_role::founder && !take(in, words.standing))
     return std::nullopt;
+  if (words.version >= members_protocol_version && words.role == link_role::peer) {
+    const auto members = in.text();
+    words.members = decode_membership(members).value_or(membership{});
+    words.ticket = in.text();
+    if (!members.empty() && words.members.version == 0)
+      return std::nullopt;
+  }
   if (!in.complete() || words.cluster.size() > longest_cluster_name || !are_sound(words.boot, words.lives))
     return std::nullopt;
   return words;
@@ -168,9 +202,9 @@ std::optional<hello> decode_hello(std::string_view head) {
 
 link_refusal to_link_refusal(std::uint16_t code) {
   const bool known = (code >= static_cast<std::uint16_t>(link_refusal::not_a_peer)
-                      && code <= static_cast<std::uint16_t>(link_refusal::old_disk))
+                      && code <= static_cast<std::uint16_t>(link_refusal::removed))
       || (code >= static_cast<std::uint16_t>(link_refusal::replaced)
-          && code <= static_cast<std::uint16_t>(link_refusal::unfounded));
+          && code <= static_cast<std::uint16_t>(link_refusal::joining));
   return known ? static_cast<link_refusal>(code) : link_refusal::other;
 }
 
@@ -210,6 +244,8 @@ hello introduce(const link_identity& me, peer_id to, std::uint16_t version) {
   words.cluster = me.cluster;
   if (version >= 2)
     words.cluster_id = me.cluster_id;
+  if (version >= members_protocol_version)
+    words.members = me.members;
   return words;
 }
 
@@ -232,6 +268,30 @@ std::optional<acquaintance> refused(const std::optional<acquaintance>& before, c
   if (after && why == link_refusal::old_disk && (theirs.boot >= after->boot || TROUPE_MUTANT(O3_late)))
     after->refused = theirs.lives.front();
   return after;
+}
+
+bool brings_newer_members(const link_identity& me, const hello& theirs) {
+  const auto& members = theirs.members;
+  return members.version > me.members.version && theirs.cluster == me.cluster && members.cluster_id == me.cluster_id
+      && (members.has(me.self, me.disk) || members.has_removed(me.disk) || (!me.ticket.empty() && me.members.has(theirs.from, theirs.disk)));
+}
+
+std::optional<refusal_notice> judge_own_disk(const link_identity& me, const hello& theirs) {
+  const auto* record = theirs.members.find(me.self);
+  if (me.boot != 1 || me.members.version != 0 || me.members.members.size() != 1 || theirs.cluster != me.cluster
+      || theirs.to != me.self || record == nullptr || record->since != 0 || record->disk == me.disk)
+    return std::nullopt;
+  return changed_disk({theirs.cluster, theirs.from, theirs.disk}, introduce(me, theirs.from), record->disk);
+}
+
+void adopt_members(link_identity& me, acquaintances& known, const membership& members) {
+  me.members = members;
+  if (members.has(me.self, me.disk))
+    me.ticket.clear();
+  std::erase_if(known, [&](const auto& each) { return !each.second || !members.has(each.first, each.second->disk); });
+  for (const auto& [id, one] : members.members)
+    if (id != me.self && one.disk != uuid{})
+      known.try_emplace(id, acquaintance{one.disk});
 }
 
 std::optional<refusal_notice> judge(const link_identity& me, const acquaintances& known, const hello& theirs) {
@@ -263,6 +323,8 @@ std::optional<refusal_notice> judge(const link_identity& me, const acquaintances
                               + ": the address belongs to another node"};
   if (theirs.from == me.self)
     return refusal_notice{link_refusal::own_id, "two nodes claim to be " + node(me.self)};
+  if (auto notice = judge_membership(me, theirs))
+    return notice;
   if (!known.contains(theirs.from))
     return refusal_notice{link_refusal::unknown_node,
                           node(theirs.from) + " is not a member of the cluster that " + node(me.self) + " knows"};

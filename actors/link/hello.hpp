@@ -4,6 +4,7 @@
 
 #include "messages/founding.hpp"
 #include "messages/lives.hpp"
+#include "messages/membership.hpp"
 #include "troupe/types.hpp"
 #include "troupe/uuid.hpp"
 
@@ -25,8 +26,10 @@ enum class link_role : std::uint8_t {
 
 inline constexpr std::uint32_t hello_magic = 0x4c505254; // "TRPL" on the wire
 /// What this program speaks, newest and oldest. A node introduces itself in the newest, and answers in the version it is
-/// spoken to. Of an end that refuses that version it asks again in the oldest: version 1 knows no other.
-inline constexpr std::uint16_t protocol_version = 2;
+/// spoken to. Of an end that refuses that version it asks again in the one before.
+inline constexpr std::uint16_t protocol_version = 3;
+/// From this version on a node understands configuration entries.
+inline constexpr std::uint16_t members_protocol_version = 3;
 inline constexpr std::uint16_t oldest_protocol_version = 1;
 
 [[nodiscard]] constexpr bool is_spoken(std::uint16_t version) {
@@ -39,7 +42,8 @@ inline constexpr std::size_t longest_cluster_name = 255;
 /// First words of either end: the dialing end's `hello`, the other's `hello_ack`. In order, little-endian: magic u32,
 /// version u16, role u8, from u64, to u64, the 16 bytes of the uuid, boot u64, lives (u8 how many, and u64 each),
 /// cluster (u16 length and text). From version 2 on: cluster_id u64; and of a `founder`, and in answer to one: step u8,
-/// how many disks u16, and for each member its id u64 and the 16 bytes of the uuid, in order of id.
+/// how many disks u16, and for each member its id u64 and the 16 bytes of the uuid, in order of id. From version 3
+/// on, of a `peer`: the members (text: membership.hpp; empty at version 0), and the ticket's secret (text).
 struct hello {
   std::uint32_t magic = hello_magic;
   std::uint16_t version = protocol_version;
@@ -52,6 +56,8 @@ struct hello {
   std::string cluster;
   std::uint64_t cluster_id = 0; ///< See `link_identity`; not said in version 1.
   founding_standing standing;   ///< Of a `founder` only.
+  membership members = {};      ///< The newest committed configuration that it knows.
+  std::string ticket = {};      ///< Until it knows that it has joined.
 };
 
 /// In the words' own version.
@@ -76,12 +82,14 @@ enum class link_refusal : std::uint16_t {
   /// A known disk in a boot before the last one seen, or one that has not lived the life it was seen in: an older copy,
   /// which lacks what was promised since.
   old_disk = 10,
+  removed = 11,   ///< The disk was a member. The `hello_ack` before it has the configuration that says so.
   replaced = 32,  ///< A newer link of the same node has come.
   silent = 33,    ///< Not a word for too long.
   malformed = 34, ///< Sent what no end of this version sends.
   crowded = 35,   ///< Too many connections that have not introduced themselves.
   stopping = 36,  ///< The node stops.
   unfounded = 37, ///< Its cluster is not founded yet: no peer is listened to. To a `founder`: all is said.
+  joining = 38,   ///< Its ticket is good, and no committed entry names its disk yet.
 };
 
 /// Text from elsewhere without what a log or a terminal would obey.
@@ -119,6 +127,8 @@ struct link_identity {
   /// Tells clusters of one name apart: made of the name and the disks of all members when the cluster was founded. 0 if
   /// it was founded before there were such numbers.
   std::uint64_t cluster_id = 0;
+  membership members = {}; ///< The newest committed configuration that it knows.
+  std::string ticket = {}; ///< The secret, until `members` names its disk.
 };
 
 /// What is known of a member that has been met.
@@ -148,6 +158,17 @@ using acquaintances = std::map<peer_id, std::optional<acquaintance>>;
 /// the node itself, heard late.
 [[nodiscard]] std::optional<acquaintance> refused(const std::optional<acquaintance>& before, const hello& theirs,
                                                   link_refusal why);
+
+/// Whether the configuration in a hello is to replace that of `me`, before the hello is judged. It must be newer and
+/// name this very disk: clusters of the first release have no id that tells them apart.
+[[nodiscard]] bool brings_newer_members(const link_identity& me, const hello& theirs);
+
+/// A cluster that grew from one node: if that one loses its disk, its old settings found a second cluster. Says so if
+/// `me` has just founded one alone, and is called by a member of the first.
+[[nodiscard]] std::optional<refusal_notice> judge_own_disk(const link_identity& me, const hello& theirs);
+
+/// Makes `members` the configuration of `me`, and their disks the ones that are `known`.
+void adopt_members(link_identity& me, acquaintances& known, const membership& members);
 
 /// Judges what another node says of itself. Nothing means: believed. The caller remembers, durably, whom it has
 /// `met` before it listens to him, and whom it has `refused`.

@@ -41,6 +41,9 @@ struct link_options {
   /// more than any handler takes.
   duration dead_after = std::chrono::milliseconds{1500};
 
+  /// How long the links of a removed member stay, for the answers that are still on their way.
+  duration removal_grace = std::chrono::milliseconds{500};
+
   /// Bytes waiting in one link. What exceeds them is dropped and counted; messages without payload (heartbeats, votes,
   /// replies) have another eighth to themselves.
   std::size_t queue_bytes = std::size_t{8} << 20;

@@ -12,6 +12,7 @@
 #include "actors/peer/unapplied.hpp"
 #include "actors/peer/waiting_line.hpp"
 #include "messages/mutant.hpp"
+#include "messages/wire.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -23,6 +24,20 @@
 #include <vector>
 
 namespace troupe {
+
+[[nodiscard]] inline entry_view first_entry(const entry_block& block) {
+  return *entry_iterator{block.payload.view(), {}};
+}
+
+[[nodiscard]] inline forward_reply single_answer(const envelope& about, std::uint64_t number, std::string answer) {
+  forward_reply reply;
+  reply.about = about;
+  reply.number = number;
+  reply.count = 1;
+  reply.ends = {static_cast<std::uint32_t>(answer.size())};
+  reply.answers = std::move(answer);
+  return reply;
+}
 
 /// The part of a peer's shell that knows who awaits what. `Self` is the shell. Whatever is proposed or asked here waits
 /// in the mind for its next flush, which the shell arms.
@@ -49,7 +64,13 @@ public:
 
   /// What a leader cannot take now waits behind what waits already.
   void accept(submit& m) {
-    kept next{std::move(m.from), m.number, m.what, std::move(m.block), now() + parts_.options.client_deadline};
+    kept next{std::move(m.from), m.number, m.what, std::move(m.block), now() + parts_.options.client_deadline,
+              m.what == operation::query && m.reads.what != read_policy::kind::leader};
+    if (next.reads_locally && m.reads.what == read_policy::kind::stale) {
+      self_->send(next.client, submission_accepted{next.number}); // If it has to wait, the next one may not have to.
+      if (const auto heard = mind_.leader_heard_at(now()); heard && now() - *heard <= m.reads.max_age)
+        return answer_here(next, mind_.commit());
+    }
     if (kept_.empty() && !awaits_earlier())
       offer(std::move(next));
     else
@@ -58,7 +79,9 @@ public:
 
   /// `via` is the peer that passes it on. One hop at most: who is no leader does not pass it on again.
   void accept_forward(forward& m, const raft_actor& via) {
-    if (!is_of_clients(m.block))
+    if (m.what == operation::query && asks_for_index(m.block))
+      mind_.note_reader(m.about.from, now());
+    else if (!is_of_clients(m.block))
       return;
     awaiting who;
     who.via = via;
@@ -68,17 +91,32 @@ public:
       refuse_to(self_, who, *why);
   }
 
-  void pass_on_answers(forward_reply& m) {
-    take_answers(m);
+  /// Returns the entry that the answer names as committed, if any.
+  std::optional<log_position> pass_on_answers(forward_reply& m) {
+    std::optional<log_position> committed;
+    if (auto* asked = forwarded_.find(m.number ^ index_question, 0); asked && asked->index_asked_at) {
+      m.number ^= index_question;
+      if (wire_reader in{m.answers}; m.refused == 0) {
+        committed = {term_number{in.take<std::uint64_t>()}, log_index{in.take<std::uint64_t>()}};
+        asked->index = in.complete() ? std::optional{committed->index} : std::nullopt;
+      }
+    }
+    committed ? answer_applied_reads() : take_answers(m);
     keep_refused();
     offer_kept();
+    return committed;
   }
 
   // -- what becomes of it --------------------------------------------------------------------------------------------
 
   void answer(const confirmed_read& read) {
     auto found = take_read(read.ticket);
-    self_->send(parts_.applier, answer_queries{read.at, std::move(found.who), std::move(found.block)});
+    if (!found.who.via || !asks_for_index(found.block))
+      return self_->send(parts_.applier, answer_queries{read.at, std::move(found.who), std::move(found.block)});
+    answer_list position;
+    wire_writer{position.bytes}.put(mind_.current_term().value()).put(read.at.value());
+    position.end_answer();
+    answer_to(self_, found.who, 0, std::move(position));
   }
 
   /// The next leader can answer them as well. They stay in front of what was kept since they were taken in.
@@ -89,7 +127,7 @@ public:
     for (const auto& read : reads) {
       auto found = take_read(read.ticket);
       if (keeps_ && read.why == refusal::no_leader && found.who.client)
-        keep({found.who.client, found.who.number, operation::query, std::move(found.block), found.who.deadline});
+        keep({found.who.client, found.who.number, operation::query, std::move(found.block), found.who.deadline, found.reads_locally});
       else
         refuse_to(self_, found.who, read.why);
     }
@@ -112,7 +150,10 @@ public:
     unapplied_.applied_up_to(index);
   }
 
-  void applied_up_to(log_index index) { unapplied_.applied_up_to(index); }
+  void applied_up_to(log_index index) {
+    unapplied_.applied_up_to(applied_ = index);
+    answer_applied_reads();
+  }
 
   /// Leadership has ended with that commit index: what is behind it may never be committed.
   void lose_behind(log_index commit) {
@@ -160,6 +201,7 @@ public:
   void expire_forwards() {
     is_forwards_armed_ = false;
     lose_forwards([&](const auto& lot) { return lot.is_overdue(now()); });
+    pass_on_slow_reads();
     for (const auto& lot : kept_.take_overdue(now()))
       self_->send(lot.client, submission_refused{lot.number, 0, refusal::no_leader});
     offer_kept();
@@ -187,6 +229,9 @@ public:
     kept_ = {};
   }
 
+  /// From here on others may number their forwards: these never get so far.
+  [[nodiscard]] std::uint64_t numbers_for_others() const { return forward_number_ ^ std::uint64_t{1} << 63; }
+
   /// Answers to lots that are not, or no more, on their way.
   [[nodiscard]] std::uint64_t stale_replies() const { return stale_replies_; }
 
@@ -196,7 +241,72 @@ private:
   struct pending_read {
     awaiting who;
     entry_block block;
+    bool reads_locally = false;
   };
+
+  // -- reads at a follower (thesis 6.4) --------------------------------------------------------------------------------
+
+  /// The question for the index is a query of one empty entry. This bit of its number tells its answer from theirs.
+  static constexpr std::uint64_t index_question = std::uint64_t{1} << 62;
+
+  [[nodiscard]] static bool asks_for_index(const entry_block& block) { return first_entry(block).kind == entry_kind::no_op; }
+
+  [[nodiscard]] std::vector<std::uint64_t> index_reads() const {
+    return forwarded_.numbers_if([](const auto& lot) { return lot.index_asked_at.has_value(); });
+  }
+
+  void answer_here(const kept& lot, log_index at) {
+    awaiting who;
+    who.client = lot.client;
+    who.number = lot.number;
+    who.count = lot.block.count;
+    who.deadline = lot.deadline;
+    self_->send(parts_.applier, answer_queries{at, std::move(who), lot.block});
+  }
+
+  /// In their order, so that no client sees time go back.
+  void answer_applied_reads() {
+    for (const auto number : index_reads()) {
+      const auto& lot = *forwarded_.find(number, 0);
+      if (lot.is_refused || !lot.index || (*lot.index > applied_ && !TROUPE_MUTANT(Q5)))
+        return;
+      answer_here({lot.client, lot.client_number, lot.what, lot.block, lot.deadline}, *lot.index);
+      forwarded_.erase(number);
+    }
+  }
+
+  /// This node lags, or the leader is too old to name an index: for a while the leader answers.
+  void pass_on_slow_reads() {
+    const auto& times = parts_.options.times;
+    const auto numbers = index_reads();
+    if (numbers.empty() || now() - *forwarded_.find(numbers.front(), 0)->index_asked_at < times.heartbeat)
+      return;
+    leader_reads_until_ = now() + times.election_timeout_max;
+    for (const auto number : numbers) {
+      auto& lot = *forwarded_.find(number, 0);
+      lot.index_asked_at.reset();
+      if (!lot.is_refused)
+        send_forward(number, lot);
+    }
+  }
+
+  /// Reads that are under way together go one way: the leader's state may be ahead of this node's, or behind it.
+  [[nodiscard]] bool reads_by_index() const {
+    return now() >= leader_reads_until_
+        && !forwarded_.any([](const auto& lot) { return lot.reads_locally && !lot.index_asked_at; });
+  }
+
+  void send_forward(std::uint64_t number, const forwarded_lot<client_actor>& lot) {
+    forward message{{parts_.group, parts_.self, lot.leader, {}}, number, lot.what, lot.block};
+    if (lot.index_asked_at) {
+      entry_block_builder question;
+      question.add(entry_kind::no_op, {});
+      message.block = question.take();
+      message.number ^= index_question;
+    }
+    log_said(message);
+    self_->send(parts_.others.at(lot.leader), std::move(message));
+  }
 
   /// Clients propose commands; the other kinds of entries are Raft's own.
   [[nodiscard]] static bool is_of_clients(const entry_block& block) {
@@ -220,7 +330,7 @@ private:
   }
 
   /// Takes operations in as leader; says why not, if not.
-  std::optional<refusal> take_in(awaiting& who, operation what, entry_block block) {
+  std::optional<refusal> take_in(awaiting& who, operation what, entry_block block, bool reads_locally = false) {
     who.count = block.count;
     who.deadline = now() + parts_.options.client_deadline;
     const auto bytes = block.payload.size();
@@ -233,7 +343,7 @@ private:
       const auto why = mind_.begin_read(ticket, now());
       if (!why) {
         read_bytes_ += bytes;
-        reads_.emplace(ticket, pending_read{who, std::move(block)});
+        reads_.emplace(ticket, pending_read{who, std::move(block), reads_locally});
       }
       return why;
     }
@@ -291,8 +401,8 @@ private:
     who.number = lot.number;
     who.deadline = lot.deadline;
     if (!mind_.is_leader() && mind_.leader() != nobody)
-      return pass_on(std::move(who), lot.what, std::move(lot.block));
-    const auto why = take_in(who, lot.what, lot.block);
+      return pass_on(std::move(who), lot.what, std::move(lot.block), lot.reads_locally);
+    const auto why = take_in(who, lot.what, lot.block, lot.reads_locally);
     if (!why)
       self_->send(who.client, submission_accepted{lot.number});
     else if (*why == refusal::no_leader)
@@ -322,7 +432,7 @@ private:
   void keep_refused() {
     std::vector<kept> earlier;
     for (auto& lot : forwarded_.take_refused())
-      earlier.push_back({lot.client, lot.client_number, lot.what, std::move(lot.block), lot.deadline});
+      earlier.push_back({lot.client, lot.client_number, lot.what, std::move(lot.block), lot.deadline, lot.reads_locally});
     if (earlier.empty())
       return;
     kept_.push_front(std::move(earlier));
@@ -337,7 +447,7 @@ private:
       kept_.empty() ? offer(std::move(lot)) : kept_.push_back(std::move(lot));
   }
 
-  void pass_on(awaiting who, operation what, entry_block block) {
+  void pass_on(awaiting who, operation what, entry_block block, bool reads_locally) {
     const auto& limits = parts_.options.limits;
     if (block.payload.size() > limits.proposal_bytes)
       return refuse_to(self_, who, refusal::too_large);
@@ -354,15 +464,11 @@ private:
     lot.leader = mind_.leader();
     lot.term = mind_.current_term();
     lot.deadline = who.deadline;
+    lot.reads_locally = reads_locally;
+    if (reads_locally && reads_by_index())
+      lot.index_asked_at = now();
+    send_forward(number, lot);
     forwarded_.add(number, std::move(lot));
-
-    forward message;
-    message.about = {parts_.group, parts_.self, mind_.leader(), term_number{}};
-    message.number = number;
-    message.what = what;
-    message.block = std::move(block);
-    log_said(message);
-    self_->send(parts_.others.at(mind_.leader()), std::move(message));
     self_->send(who.client, submission_accepted{who.number});
     arm_forwards();
   }
@@ -406,10 +512,10 @@ private:
   void arm_forwards() {
     const auto& times = parts_.options.times;
     if ((!forwarded_.empty() || !kept_.empty()) && !std::exchange(is_forwards_armed_, true))
-      self_->delayed_send(self_, kept_.empty() ? times.election_timeout_min : times.heartbeat, forwards_due{});
+      self_->delayed_send(self_, times.heartbeat, forwards_due{});
   }
 
-  [[nodiscard]] instant now() { return self_->clock().now(); }
+  [[nodiscard]] instant now() const { return self_->clock().now(); }
 
   Self* self_;
   consensus& mind_;
@@ -428,6 +534,8 @@ private:
   kept_lots<client_actor> kept_; ///< They came while nobody led.
   instant led_until_{};          ///< When a leader was last known, or this peer began.
   instant retry_at_{};           ///< The present leader has refused something: it is offered nothing before.
+  instant leader_reads_until_{};
+  log_index applied_;
   std::uint64_t forward_number_;
   bool is_forwards_armed_ = false;
   std::uint64_t stale_replies_ = 0;

@@ -16,12 +16,12 @@ constexpr unsigned full_disk_patience = 3;
 
 } // namespace
 
-consensus::consensus(peer_id self, group_id group, configuration members, const recovered_group& recovered,
+consensus::consensus(peer_id self, group_id group, const recovered_members& members, const recovered_group& recovered,
                      peer_options options)
-    : self_{self}, group_{group}, members_{std::move(members)}, options_{options}, vote_{recovered.vote},
+    : self_{self}, group_{group}, history_{members}, options_{options}, vote_{recovered.vote},
       issued_vote_{recovered.vote}, log_{recovered}, timer_{options.times, options.seed},
       watch_{options.times.heartbeat}, round_{timer_.draw()}, writes_{recovered.vote, recovered.last} {
-  TROUPE_ASSERT(members_.is_member(self), "a peer belongs to its own group");
+  TROUPE_ASSERT(members.known.find(self) != nullptr, "a peer belongs to its own group");
   if (!recovered.snapshots.empty())
     believe_recovered(recovered.snapshots.back());
   TROUPE_ASSERT(commit_ >= log_.base().index, "a snapshot stands for what the log has forgotten");
@@ -66,7 +66,7 @@ void consensus::tick(instant due, instant now, peer_output& out) {
     // A peer whose disk hangs cannot keep a promise: it waits for it instead of running. One whose disk is full lets
     // the others go first: as leader it could take no commands.
     const bool defers = is_disk_full_ && ++deferred_elections_ % full_disk_patience != 0;
-    if (!members_.is_voter(self_) || !has_say() || is_disk_stalled(now) || defers) {
+    if (!history_.may_run(self_) || !has_say() || is_disk_stalled(now) || defers) {
       timer_.restart(now);
       set_leader(nobody, out); // Nobody is waited for, and clients are told so, until some leader is heard again.
     } else {
@@ -120,6 +120,7 @@ void consensus::become_follower(peer_id leader, instant now, peer_output& out) {
   if (auto* leading = std::get_if<leader_role>(&role_)) {
     if (!TROUPE_MUTANT(R12))
       settle(now, out); // What it has accepted is in its log: the disk hears of it before of anything that replaces it.
+    up_to_date_at_ = leader_heard_at(now);
     abandon_reads(*leading, refusal::no_leader, out);
     out.leadership_ended = commit_;
     out.news.reset();
@@ -240,6 +241,7 @@ void consensus::handle(const persisted& report, instant now, peer_output& out) {
       tell_replicators(now, out);
     }
     go_on_handing_over(now, out);
+    go_on_changing_members(now, out);
   }
   settle(now, out);
 }
@@ -263,6 +265,7 @@ void consensus::set_commit(log_index commit, peer_output& out) {
                 "entry " + std::to_string(commit.value()) + " is to be, and the log ends at "
                     + std::to_string(log_.last_index().value()));
   commit_ = commit;
+  history_.commit(commit);
   out.commit_advanced = true;
   if (reception_ && reception_->what().at.index <= commit_)
     give_up_reception(out);

@@ -6,10 +6,12 @@
 /// any order. What must not be said yet is not in it: the mind withholds a message until the write it rests on is
 /// durable (law 1).
 ///
-/// The implementation is in five parts: consensus.cpp (events, terms, roles, promises), consensus_election.cpp,
-/// consensus_following.cpp, consensus_leading.cpp and consensus_snapshots.cpp.
+/// The implementation is in six parts: consensus.cpp (events, terms, roles, promises), consensus_election.cpp,
+/// consensus_following.cpp, consensus_leading.cpp, consensus_members.cpp and consensus_snapshots.cpp.
 #pragma once
 
+#include "actors/members/change.hpp"
+#include "actors/members/history.hpp"
 #include "actors/peer/append.hpp"
 #include "actors/peer/election_timer.hpp"
 #include "actors/peer/leader_watch.hpp"
@@ -54,6 +56,8 @@ struct peer_output {
   std::optional<log_index> leadership_ended;
   /// This follower's replicator is to be started anew: what it knows is of a log that is lost.
   std::optional<peer_id> renew;
+  /// The leader has other followers than before: replicators are wanted for exactly those.
+  bool followers_changed = false;
   /// For every replicator.
   std::optional<leader_news> news;
   bool commit_advanced = false;
@@ -86,9 +90,13 @@ struct proposal_result {
 
 class consensus {
 public:
-  /// A peer that remembers `recovered` and is not yet active (law 7). `members` must name `self`.
-  consensus(peer_id self, group_id group, configuration members, const recovered_group& recovered,
+  /// A peer that remembers `recovered` and is not yet active.
+  consensus(peer_id self, group_id group, const recovered_members& members, const recovered_group& recovered,
             peer_options options);
+  /// The same with members that have never changed.
+  consensus(peer_id self, group_id group, const configuration& members, const recovered_group& recovered,
+            peer_options options)
+      : consensus{self, group, recovered_members{membership::of(members)}, recovered, std::move(options)} {}
 
   /// Starts the peer's life as a follower.
   void begin(instant now, peer_output& out);
@@ -115,6 +123,7 @@ public:
   void handle(const follower_heard& report, instant now, peer_output& out);
   /// A link has seen something of another member's process.
   void handle(const link_sighting& seen, instant now, peer_output& out);
+  void handle(const linked_members& linked, instant now, peer_output& out);
   /// A snapshot of the peer's own is durable.
   void note_snapshot(const snapshot_mark& durable);
   /// Lets go of the log up to `index`, which the newest snapshot stands for, and of snapshots below `oldest_snapshot`;
@@ -135,7 +144,14 @@ public:
   /// Hands leadership over to `wanted`, or to whoever can take it if that is `nobody`. Says why not, if not.
   [[nodiscard]] std::string hand_over(peer_id wanted, instant now, peer_output& out);
   /// Whether it is on its way out: then nothing new is taken.
-  [[nodiscard]] bool is_handing_over() const { return is_leader() && leadership()->leaving; }
+  [[nodiscard]] bool is_handing_over() const { return is_leader() && (leadership()->leaving || !members().is_voter(self_)); }
+  /// Writes the next configuration entry on the way to the request's goal, if this peer leads and may.
+  [[nodiscard]] change_step change_members(const change_request& request, instant now, peer_output& out);
+
+  /// A leader has named this entry as committed, in answer to a read.
+  void learn_commit(log_position committed, peer_output& out);
+  /// That follower answers reads itself, so it gets entries at once.
+  void note_reader(peer_id follower, instant now);
 
   // What clients say.
   /// Appends the block to the log at once, if this peer leads. It leaves for disk and followers at the next `flush`.
@@ -167,7 +183,10 @@ public:
   [[nodiscard]] const std::optional<snapshot_mark>& snapshot() const { return snapshot_; }
   [[nodiscard]] bool is_disk_full() const { return is_disk_full_; }
   [[nodiscard]] log_index durable_last() const { return writes_.durable_last(); }
-  [[nodiscard]] const configuration& members() const { return members_; }
+  [[nodiscard]] const configuration& members() const { return history_.ids(); }
+  [[nodiscard]] const member_history& history() const { return history_; }
+  /// When it last heard a leader, and had all that this one had committed; as leader, when a quorum last heard it.
+  [[nodiscard]] std::optional<instant> leader_heard_at(instant now) const;
   [[nodiscard]] const peer_counters& counters() const { return counters_; }
   [[nodiscard]] const leader_role* leadership() const { return std::get_if<leader_role>(&role_); }
   [[nodiscard]] bool is_stopped() const { return life_ == life::stopped; }
@@ -227,6 +246,14 @@ private:
   [[nodiscard]] bool is_disk_stalled(instant now) const;
   void abandon_reads(leader_role& leading, refusal why, peer_output& out);
 
+  // Members.
+  [[nodiscard]] bool is_caught_up(peer_id id, instant now) const;
+  [[nodiscard]] std::string_view why_no_change() const;
+  [[nodiscard]] std::string who_lags(log_index index, instant now) const;
+  void append_configuration(const membership& next, instant now, peer_output& out);
+  void go_on_changing_members(instant now, peer_output& out);
+  void leave_cluster(instant now, peer_output& out);
+
   // Promises.
   void settle(instant now, peer_output& out);
   void say(peer_message message, peer_output& out, write_id until = {});
@@ -238,9 +265,10 @@ private:
 
   peer_id self_;
   group_id group_;
-  configuration members_;
+  member_history history_;
   peer_options options_;
 
+  std::optional<instant> up_to_date_at_;
   hard_state vote_;
   hard_state issued_vote_; ///< The newest hard state handed to the disk.
   raft_log log_;

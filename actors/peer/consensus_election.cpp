@@ -46,8 +46,8 @@ void consensus::ask_for_votes(instant now, peer_output& out) {
   // Its own vote first: nobody is asked before it is durable (N10, E3).
   if (!running.pre_vote && !running.votes.has_answered(self_))
     return;
-  for (auto member : members_.members()) {
-    if (member == self_ || !members_.is_voter(member) || running.votes.has_answered(member))
+  for (auto member : members().members()) {
+    if (member == self_ || !members().is_voter(member) || running.votes.has_answered(member))
       continue;
     request_vote request;
     request.about = to(member);
@@ -63,7 +63,7 @@ void consensus::ask_for_votes(instant now, peer_output& out) {
 
 void consensus::count_votes(instant now, peer_output& out) {
   const auto& running = std::get<candidate_role>(role_);
-  if (!running.votes.is_won(members_))
+  if (!running.votes.is_won(members()))
     return;
   if (running.pre_vote)
     become_candidate(false, running.cause, now, out);
@@ -73,7 +73,7 @@ void consensus::count_votes(instant now, peer_output& out) {
 
 void consensus::handle(const timeout_now& request, instant now, peer_output& out) {
   const bool is_of_leader = request.about.term == vote_.current_term && request.about.from == leader_;
-  if (life_ != life::active || !is_of_leader || !members_.is_voter(self_) || !has_say() || is_disk_stalled(now))
+  if (life_ != life::active || !is_of_leader || !history_.may_run(self_) || !has_say() || is_disk_stalled(now))
     return;
   become_candidate(false, election_cause::handover, now, out);
 }
@@ -82,6 +82,9 @@ void consensus::handle(const timeout_now& request, instant now, peer_output& out
 
 void consensus::handle(const link_sighting& seen, instant now, peer_output& out) {
   watch_.note(seen, now); // Links may be there before this peer begins.
+  if (auto* leading = std::get_if<leader_role>(&role_);
+      leading && seen.what == link_sight::inward_closed && leading->members.contains(seen.peer))
+    leading->members.at(seen.peer).has_hung_up = true;
   if (life_ == life::active && now >= replaces_leader_at())
     replace_dead_leader(now, out);
 }
@@ -91,7 +94,7 @@ instant consensus::replaces_leader_at() const {
 }
 
 void consensus::replace_dead_leader(instant now, peer_output& out) {
-  if (!members_.is_voter(self_) || !has_say() || is_disk_full_ || is_disk_stalled(now))
+  if (!history_.may_run(self_) || !has_say() || is_disk_full_ || is_disk_stalled(now))
     return watch_.stand_aside();
   become_candidate(true, election_cause::death, now, out);
 }
@@ -123,7 +126,9 @@ void consensus::handle(const request_vote& request, instant now, peer_output& ou
     watch_.let_run(now);
   // A peer that hears its leader, or leads, gives no vote away, and adopts no term from one who asks for it: a member
   // that was cut off must not depose a healthy leader (E6). Nor from one who is no member (E13).
-  if (members_.is_voter(request.about.from) && !is_sticky(request, now)) {
+  // Once members change, the candidate's log may make it a voter before this one does.
+  const bool may_be_voter = history_.committed().version > 0 || members().is_voter(request.about.from);
+  if (history_.hears(request.about.from) && may_be_voter && !is_sticky(request, now)) {
     if (request.pre_vote) {
       reply.granted = has_say() && would_grant_vote(vote_, log_.last_position(), request);
     } else {
@@ -144,7 +149,7 @@ void consensus::handle(const request_vote& request, instant now, peer_output& ou
 void consensus::handle(const vote_reply& reply, instant now, peer_output& out) {
   if (life_ != life::active)
     return;
-  if (reply.about.term > vote_.current_term && members_.is_member(reply.about.from)
+  if (reply.about.term > vote_.current_term && history_.hears(reply.about.from)
       && !(TROUPE_MUTANT(E5) && reply.pre_vote)) {
     adopt_term(reply.about.term, now, out);
     settle(now, out);
@@ -153,7 +158,8 @@ void consensus::handle(const vote_reply& reply, instant now, peer_output& out) {
   auto* running = std::get_if<candidate_role>(&role_);
   // A real vote is cast in the candidate's term; a pre-vote is answered in whatever term the voter is in.
   const bool is_current = running && reply.pre_vote == running->pre_vote && reply.round == running->round
-      && (running->pre_vote || reply.about.term == vote_.current_term) && members_.is_voter(reply.about.from);
+      && (running->pre_vote || reply.about.term == vote_.current_term) && members().is_voter(reply.about.from)
+      && history_.hears(reply.about.from);
   if (!is_current && !(TROUPE_MUTANT(E10) && running)) {
     ++counters_.stale_replies_dropped;
     return;

@@ -34,9 +34,9 @@ bool consensus::follow(const envelope& leader, instant now, peer_output& out) {
     return false;
   }
   if (leader_ != leader.from) {
-    const auto all = members_.members();
+    const auto all = members().members();
     watch_.follow(leader.from, static_cast<unsigned>(std::count_if(all.begin(), all.end(), [&](peer_id id) {
-      return id < self_ && id != leader.from && members_.is_voter(id);
+      return id < self_ && id != leader.from && members().is_voter(id);
     })));
   }
   if (leader_ != leader.from || !std::holds_alternative<follower_role>(role_))
@@ -65,10 +65,15 @@ void consensus::take_repair(const repair& said, log_index proven, instant now, p
   settle(now, out);
 }
 
+void consensus::learn_commit(log_position committed, peer_output& out) {
+  if (life_ == life::active && !is_leader() && committed.index > commit_ && log_.has(committed))
+    set_commit(committed.index, out);
+}
+
 void consensus::handle(const append_entries& request, instant now, peer_output& out) {
   if (life_ != life::active)
     return;
-  if (!is_well_formed(request) || !members_.is_member(request.about.from)) {
+  if (!is_well_formed(request) || !history_.hears(request.about.from)) {
     ++counters_.malformed_dropped;
     return;
   }
@@ -116,10 +121,12 @@ void consensus::handle(const append_entries& request, instant now, peer_output& 
                              + " leader=" + std::to_string(request.about.from.value())
                              + " term=" + std::to_string(vote_.current_term.value())});
     log_.truncate_from(*plan.truncate_from);
+    history_.truncate_from(*plan.truncate_from);
     truncation_ = plan.truncate_from;
   }
   for (const auto& batch : plan.fresh) {
     log_.append(batch);
+    history_.append(batch);
     unflushed_.push_back(batch);
   }
   settle(now, out);
@@ -133,6 +140,8 @@ void consensus::handle(const append_entries& request, instant now, peer_output& 
   }
   // Commit no further than this request has proven (N22, R4).
   set_commit(std::min(request.commit, TROUPE_MUTANT(R4) ? log_.last_index() : plan.proven), out);
+  if (request.commit == commit_ && log_.term_at(commit_) == vote_.current_term)
+    up_to_date_at_ = now;
   take_repair(request.repair, plan.proven, now, out);
   reply.success = true;
   if (request.batches.empty()) {

@@ -13,12 +13,13 @@ void consensus::become_leader(instant now, peer_output& out) {
   give_up_reception(out);
   leader_role leading;
   leading.before_term = log_.last_index();
-  leading.stamped_at = now;
+  leading.recent_commit = leading.before_term;
+  leading.stamped_at = leading.recent_commit_at = now;
   leading.log_time = log_.last_time();
   leading.look_at = now + options_.times.heartbeat;
-  for (auto member : members_.members())
+  for (auto member : members().members())
     if (member != self_)
-      leading.members.emplace(member, member_progress{.incarnation = 1, .sent_at = now});
+      leading.members.emplace(member, member_progress{.incarnation = 1, .sent_at = now, .has_hung_up = true});
   out.lead_from = log_.last_position();
   role_ = std::move(leading);
   set_leader(self_, out);
@@ -58,7 +59,7 @@ bool consensus::has_room_at_quorum(instant now) const {
   if (std::none_of(known.begin(), known.end(), [](const auto& each) { return each.second.is_disk_full; }))
     return true;
   const auto oldest_contact = now - options_.times.election_timeout_max;
-  return is_quorum(members_, [&](peer_id id) {
+  return is_quorum(members(), [&](peer_id id) {
     return id == self_ || (!known.at(id).is_disk_full && known.at(id).sent_at > oldest_contact);
   });
 }
@@ -87,7 +88,7 @@ std::optional<refusal> consensus::begin_read(std::uint64_t ticket, instant now) 
   auto* leading = std::get_if<leader_role>(&role_);
   if (life_ == life::stopped)
     return refusal::stopped;
-  if (!leading || leading->leaving)
+  if (!leading || is_handing_over())
     return refusal::no_leader;
   if (leading->reads.size() >= options_.limits.waiting_reads)
     return refusal::busy;
@@ -137,13 +138,14 @@ bool consensus::admit_reply(const envelope& about, std::uint32_t incarnation, st
                             peer_output& out) {
   if (life_ != life::active)
     return false;
-  if (about.term > vote_.current_term && members_.is_member(about.from)) {
+  if (about.term > vote_.current_term && history_.hears(about.from)) {
     adopt_term(about.term, now, out);
     settle(now, out);
     return false;
   }
-  if (is_current(about.from, about.term, incarnation)) {
+  if (is_current(about.from, about.term, incarnation) && history_.hears(about.from)) {
     auto& member = std::get<leader_role>(role_).members.at(about.from);
+    member.has_hung_up = false;
     if (lost == 0 || lost == member.repair.lost) {
       // Answers may overtake each other: what names this loss after it was said to be repaired is of before.
       member.has_say = member.has_say || lost == 0;
@@ -203,7 +205,7 @@ void consensus::handle(const follower_heard& report, instant now, peer_output& o
                     + std::to_string(log_.last_index().value()));
   // Those who made up the newest quorum stay needed until a newer one forms: so a quorum is always served at once.
   if (report.match > known.match)
-    known.spare.writes = report.match <= commit_;
+    known.spare.writes = report.match <= commit_ && now >= known.reads_until;
   if (report.read_round > known.read_round)
     known.spare.reads = report.read_round <= leading.acknowledged_round;
   known.match = std::max(known.match, report.match);
@@ -215,16 +217,18 @@ void consensus::handle(const follower_heard& report, instant now, peer_output& o
   if (out.commit_advanced)
     tell_replicators(now, out);
   go_on_handing_over(now, out);
+  go_on_changing_members(now, out);
 }
 
 // Commits what a quorum holds durably, by counting entries of the leader's own term only (§5.4.2, Figure 8, R1). The
 // leader's own share is what its own disk has confirmed (R11).
 void consensus::advance_commit(peer_output& out) {
   const auto& leading = std::get<leader_role>(role_);
-  const auto held = quorum_value(members_, [&](peer_id id) {
+  const auto match_of = [&](peer_id id) {
     return id == self_ ? (TROUPE_MUTANT(R11) ? log_.last_index() : writes_.durable_last())
                        : leading.members.at(id).match;
-  });
+  };
+  const auto held = TROUPE_MUTANT(M11) ? majority_value(members().incoming, match_of) : quorum_value(members(), match_of);
   if (held <= commit_ || (log_.term_at(held) != vote_.current_term && !TROUPE_MUTANT(R1)))
     return;
   set_commit(held, out);
@@ -242,7 +246,7 @@ std::optional<log_index> consensus::own_term_commit() const {
 void consensus::confirm_reads(peer_output& out) {
   auto& leading = std::get<leader_role>(role_);
   const auto acknowledged = quorum_value(
-      members_, [&](peer_id id) { return id == self_ ? leading.reads.round() : leading.members.at(id).read_round; });
+      members(), [&](peer_id id) { return id == self_ ? leading.reads.round() : leading.members.at(id).read_round; });
   leading.acknowledged_round = acknowledged;
   for (auto& read : leading.reads.confirm(TROUPE_MUTANT(Q1) ? leading.reads.round() : acknowledged, own_term_commit()))
     out.confirmed_reads.push_back(read);
@@ -260,6 +264,19 @@ instant consensus::lease_until(instant now) const {
   return silent_since ? std::min(usual, *silent_since + options_.times.election_timeout_min * writes_.patience()) : usual;
 }
 
+std::optional<instant> consensus::leader_heard_at(instant now) const {
+  if (const auto* leading = leadership(); leading && own_term_commit())
+    return quorum_value(members(), [&](peer_id id) { return id == self_ ? now : leading->members.at(id).sent_at; });
+  return up_to_date_at_;
+}
+
+void consensus::note_reader(peer_id follower, instant now) {
+  if (auto* leading = std::get_if<leader_role>(&role_); leading && leading->members.contains(follower)) {
+    leading->members.at(follower).reads_until = now + options_.times.heartbeat;
+    leading->members.at(follower).spare.writes = false;
+  }
+}
+
 void consensus::look_after_leadership(instant now, bool was_paused, peer_output& out) {
   auto& leading = std::get<leader_role>(role_);
   if (now < leading.look_at)
@@ -274,7 +291,7 @@ void consensus::look_after_leadership(instant now, bool was_paused, peer_output&
   }
   const auto oldest_contact = now - options_.times.election_timeout_max;
   const bool in_touch =
-      is_quorum(members_, [&](peer_id id) { return id == self_ || leading.members.at(id).sent_at > oldest_contact; });
+      is_quorum(members(), [&](peer_id id) { return id == self_ || leading.members.at(id).sent_at > oldest_contact; });
   if (!in_touch && !TROUPE_MUTANT(E8)) {
     out.facts.push_back(
         {fact::weight::warn, std::string{"event=step_down reason="} + (was_paused ? "paused" : "no_quorum")});
@@ -285,6 +302,10 @@ void consensus::look_after_leadership(instant now, bool was_paused, peer_output&
     return;
   for (auto ticket : leading.reads.expire(now - options_.client_deadline))
     out.failed_reads.push_back({ticket, refusal::not_ready});
+  if (now - leading.recent_commit_at >= options_.times.election_timeout_min) {
+    leading.recent_commit = std::max(leading.recent_commit, commit_);
+    leading.recent_commit_at = now;
+  }
   tell_replicators(now, out);
   go_on_handing_over(now, out);
 }
@@ -307,7 +328,7 @@ bool consensus::yield_when_full(instant now, peer_output& out) {
 }
 
 bool consensus::can_take_over(peer_id id, const member_progress& member, instant now) const {
-  return members_.is_voter(id) && !member.is_disk_full && member.has_say && member.match == log_.last_index()
+  return members().is_voter(id) && !member.is_disk_full && member.has_say && member.match == log_.last_index()
       && member.sent_at > now - options_.times.election_timeout_max;
 }
 
@@ -318,11 +339,11 @@ std::string consensus::hand_over(peer_id wanted, instant now, peer_output& out) 
   if (wanted == self_)
     return "this node leads already";
   const auto& known = leading->members;
-  if (wanted != nobody && !members_.is_voter(wanted))
+  if (wanted != nobody && !members().is_voter(wanted))
     return "node " + std::to_string(wanted.value()) + " is no voting member";
   const auto is_fit = [&](const auto& each) {
     const auto& [id, member] = each;
-    return members_.is_voter(id) && (wanted == nobody || id == wanted) && !member.is_disk_full && member.has_say
+    return members().is_voter(id) && (wanted == nobody || id == wanted) && !member.is_disk_full && member.has_say
         && member.sent_at > now - options_.times.election_timeout_max;
   };
   if (std::none_of(known.begin(), known.end(), is_fit))

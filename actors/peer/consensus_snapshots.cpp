@@ -21,6 +21,7 @@ void consensus::believe_recovered(const snapshot_mark& newest) {
   }
   snapshot_ = newest;
   commit_ = newest.at.index;
+  history_.commit(commit_);
   if (log_.has(newest.at) && !TROUPE_MUTANT(S2_start))
     return;
   log_.begin_behind(newest.at, newest.time);
@@ -39,6 +40,7 @@ void consensus::forget_up_to(log_index index, log_index oldest_snapshot, instant
                 "a snapshot stands for what is forgotten");
   const log_position base{log_.term_at(index), index};
   log_.forget_up_to(base);
+  history_.forget_up_to(index);
   start_ = log_start{base, log_.last_time(), oldest_snapshot};
   settle(now, out);
 }
@@ -50,7 +52,7 @@ void consensus::handle(const install_snapshot& piece, instant now, peer_output& 
     return;
   const bool is_well_formed = piece.at.index > log_index{} && piece.at.term <= piece.about.term
       && piece.offset + piece.bytes.size() <= piece.size_bytes && piece.size_bytes > 0;
-  if (!is_well_formed || !members_.is_member(piece.about.from)) {
+  if (!is_well_formed || !history_.hears(piece.about.from)) {
     ++counters_.malformed_dropped;
     return;
   }
@@ -130,6 +132,7 @@ void consensus::finish_reception(peer_output& out) {
 // snapshot, else all goes (S2, S3).
 void consensus::install(instant now, peer_output& out) {
   const auto mark = reception_->what();
+  const auto its_members = reception_->members();
   const auto piece = reception_->take_unanswered();
   reception_.reset();
   note_snapshot(mark);
@@ -140,7 +143,9 @@ void consensus::install(instant now, peer_output& out) {
     } else {
       void_from_ = log_.base().index.next();
       log_.begin_behind(mark.at, mark.time);
+      history_.truncate_from(mark.at.index.next());
     }
+    history_.install(mark.at.index, its_members);
     start_ = log_start{mark.at, mark.time, mark.at.index};
     set_commit(mark.at.index, out);
     out.install = mark;

@@ -32,6 +32,9 @@ struct forwarded_lot {
   term_number term;
   instant deadline{};                   ///< Its submitter waits no longer.
   instant heard_until = instant::max(); ///< Of a leader that leads no more: its word is not waited for any longer.
+  bool reads_locally = false;           ///< This node's own state machine may answer these queries.
+  std::optional<instant> index_asked_at; ///< The leader was asked only for the index,
+  std::optional<log_index> index;        ///< and has named this one.
 
   /// Whether nobody will say any more what became of it.
   [[nodiscard]] bool is_overdue(instant now) const { return now >= deadline || now >= heard_until; }

@@ -23,6 +23,7 @@ struct kept_lot {
   operation what = operation::command;
   entry_block block;
   instant deadline{};
+  bool reads_locally = false;
 };
 
 /// The lots of one peer in the order of their arrival, which is the order in which they are carried out.

@@ -2,6 +2,7 @@
 
 #include "actors/link/dialer.hpp"
 #include "actors/logging.hpp"
+#include "actors/members/messages.hpp"
 #include "actors/message_log.hpp"
 #include "actors/peer/client_desk.hpp"
 #include "actors/peer/consensus.hpp"
@@ -75,8 +76,11 @@ public:
           log_heard(parts_.self, m);
           if (is_mine(m.about) && m.count == 0 && m.refused == 0)
             note_leader(m.about.from);
+          else if (is_mine(m.about) && changes_.has(m.number))
+            hear_change(m);
           else if (is_mine(m.about)) {
-            desk_.pass_on_answers(m);
+            if (const auto committed = desk_.pass_on_answers(m))
+              act([&](peer_output& out) { mind_.learn_commit(*committed, out); });
             arm_flush();
           }
         },
@@ -118,6 +122,14 @@ public:
           return trouble;
         },
         [this](const keep_operations&) { desk_.keep_operations(); },
+        [this](change_request& m) { return begin_change(m); },
+        [this](const links_changed& m) { hear_links(m); },
+        [this](const watch_members& m) { this->send(watcher_ = m.listener, members_committed{mind_.history().committed()}); },
+        [this](const ticket_shown& m) { (void)change_members(m.request); },
+        [this](changes_due) {
+          are_changes_armed_ = false;
+          ask_for_changes();
+        },
     };
   }
 
@@ -135,6 +147,8 @@ public:
     owned_.clear();
     replicators_.clear();
     desk_.clear();
+    links_ = watcher_ = nullptr;
+    askers_.clear();
     parts_ = {};
   }
 
@@ -208,6 +222,8 @@ private:
       end_leadership(*out.leadership_ended);
     if (out.lead_from)
       begin_leadership(*out.lead_from);
+    if (out.followers_changed)
+      end_removed_replicators();
     if (out.renew)
       renew_replicator(*out.renew);
     if (out.news)
@@ -222,6 +238,9 @@ private:
       install(*out.install);
     if (out.commit_advanced)
       supply_.feed_applier();
+    if (out.followers_changed)
+      begin_missing_replicators();
+    tell_links();
     desk_.notice_leader();
     arm_flush();
     arm_deadline();
@@ -311,7 +330,9 @@ private:
     log_heard(parts_.self, m);
     if (is_mine(m.about) && m.block.count == 0)
       return note_contact(m.about.from);
-    if (is_mine(m.about) && !is_stopping_)
+    if (is_mine(m.about) && first_entry(m.block).kind == entry_kind::configuration)
+      answer_change(m);
+    else if (is_mine(m.about) && !is_stopping_)
       desk_.accept_forward(m, parts_.others.at(m.about.from));
     arm_flush();
   }
@@ -325,7 +346,7 @@ private:
   /// Whoever passes operations on takes this peer for its leader: a link says so while a large one comes in.
   void note_contact(peer_id follower) {
     const auto* leading = mind_.leadership();
-    if (!leading || !leading->members.contains(follower))
+    if (!leading || !leading->members.contains(follower) || !mind_.history().hears(follower))
       return;
     const auto& known = leading->members.at(follower);
     step(follower_heard{follower, mind_.current_term(), known.incarnation, known.match, 0, now(), known.is_disk_full});
@@ -338,6 +359,91 @@ private:
     append_entries heartbeat;
     heartbeat.about = {parts_.group, from, parts_.self, mind_.current_term()};
     step(heartbeat);
+  }
+
+  // -- members -------------------------------------------------------------------------------------------------------
+
+  void hear_links(const links_changed& m) {
+    links_ = m.links;
+    told_version_.reset(); // The founders' disks become known without a new version.
+    for (const auto& [id, handle] : m.handles)
+      introduce(id, handle);
+    step(m.linked);
+  }
+
+  void tell_links() {
+    const auto& committed = mind_.history().committed();
+    if (!links_ || std::exchange(told_version_, committed.version) == committed.version)
+      return;
+    this->send(links_, members_committed{committed});
+    if (watcher_)
+      this->send(watcher_, members_committed{committed});
+  }
+
+  change_step change_members(const change_request& request) {
+    change_step taken;
+    act([&](peer_output& out) { taken = mind_.change_members(request, now(), out); });
+    return taken;
+  }
+
+  caf::typed_response_promise<change_outcome> begin_change(change_request& request) {
+    auto asker = this->template make_response_promise<change_outcome>();
+    request.index = mind_.commit();
+    if (const auto at_once = answer_without_leader(request, parts_.self, mind_.leader(), mind_.history())) {
+      asker.deliver(*at_once);
+    } else {
+      // Who waits for members wants to hear soon which one lags.
+      const auto patience = request.what == change_request::kind::catch_up ? parts_.options.times.election_timeout_min : parts_.options.client_deadline;
+      askers_.emplace(changes_.add(std::move(request), now() + patience), asker);
+      ask_for_changes();
+    }
+    return asker;
+  }
+
+  void ask_for_changes() {
+    carry_out(changes_.step(mind_.leader(), mind_.history().committed(), is_stopping_ ? instant::max() : now()));
+    if (!changes_.is_empty() && !std::exchange(are_changes_armed_, true))
+      this->delayed_send(this, parts_.options.times.heartbeat / 4, changes_due{});
+  }
+
+  /// A request travels to the leader as the one entry of a `forward`, of the kind `configuration`.
+  void carry_out(const pending_changes::output& out) {
+    for (const auto& [number, outcome] : out.ended)
+      askers_.extract(number).mapped().deliver(outcome);
+    for (const auto& [number, request] : out.ask) {
+      if (mind_.is_leader()) {
+        carry_out(changes_.step(number, change_members(request)));
+        continue;
+      }
+      entry_block_builder block;
+      block.add(entry_kind::configuration, encode(request));
+      tell(forward{{parts_.group, parts_.self, mind_.leader(), {}}, number, operation::command, block.take()});
+    }
+  }
+
+  void answer_change(const forward& m) {
+    if (const auto request = decode_change_request(first_entry(m.block).content))
+      tell(single_answer({parts_.group, parts_.self, m.about.from, {}}, m.number, encode(change_members(*request))));
+  }
+
+  void hear_change(const forward_reply& m) {
+    const change_step unreached{change_step::kind::later, "the leader cannot be reached"};
+    carry_out(changes_.step(m.number, m.refused != 0 ? unreached : decode_change_step(m.answers)));
+  }
+
+  void end_removed_replicators() {
+    std::erase_if(replicators_, [this](const auto& each) {
+      const bool is_gone = !mind_.members().is_member(each.first);
+      if (is_gone)
+        this->send_exit(each.second, caf::exit_reason::user_shutdown);
+      return is_gone;
+    });
+  }
+
+  void begin_missing_replicators() {
+    for (const auto& [id, handle] : parts_.others)
+      if (mind_.is_leader() && mind_.members().is_member(id) && !replicators_.contains(id))
+        restart_replicator(id);
   }
 
   // -- leadership ----------------------------------------------------------------------------------------------------
@@ -444,6 +550,7 @@ private:
       return;
     act([&](peer_output& out) { mind_.stop(out); });
     desk_.close();
+    ask_for_changes();
     for (const auto& part : owned_)
       this->send_exit(part, caf::exit_reason::user_shutdown);
     end_if_last();
@@ -475,6 +582,12 @@ private:
       state.snapshot_bytes = newest->size_bytes;
     }
     state.is_disk_full = mind_.is_disk_full();
+    const auto& history = mind_.history();
+    const auto& members = history.is_behind() ? history.committed() : history.newest();
+    state.members = members.listed();
+    state.members_version = members.version;
+    if (const auto heard = mind_.leader_heard_at(now()))
+      state.leader_heard_ago = now() - *heard;
     state.waits_for = waits_for_;
     state.has_say = mind_.has_say();
     state.stale_replies_dropped = mind_.counters().stale_replies_dropped + desk_.stale_replies();
@@ -501,6 +614,13 @@ private:
   log_index hash_due_;  ///< and when the leader asks for the next.
   std::map<peer_id, replicator_actor> replicators_;
 
+  members_listener links_;
+  members_listener watcher_;
+  std::optional<std::uint64_t> told_version_;
+  pending_changes changes_{desk_.numbers_for_others()};
+  std::map<std::uint64_t, caf::typed_response_promise<change_outcome>> askers_; ///< By the change's number.
+  bool are_changes_armed_ = false;
+
   bool is_flush_armed_ = false;
   std::optional<instant> armed_for_;
   std::uint64_t deadline_epoch_ = 0;
@@ -514,7 +634,7 @@ private:
 /// Its node's links and program speak with it, too.
 using linked_peer =
     peer_actor::extend<caf::reacts_to<link_sighting>, caf::replies_to<hand_over>::with<std::string>,
-                       caf::reacts_to<keep_operations>>;
+                       caf::reacts_to<keep_operations>>::extend_with<member_changer>;
 
 } // namespace
 

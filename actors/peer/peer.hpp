@@ -5,8 +5,8 @@
 
 #include "actors/persister/persister.hpp"
 #include "actors/placement.hpp"
+#include "messages/membership.hpp"
 #include "messages/protocol.hpp"
-#include "troupe/configuration.hpp"
 #include "troupe/peer.hpp"
 #include "troupe/peer_options.hpp"
 
@@ -18,7 +18,7 @@ namespace troupe {
 struct peer_actor_parts {
   peer_id self;
   group_id group;
-  configuration members;
+  recovered_members members;
   peer_options options;
   recovered_group recovered;
   std::map<peer_id, raft_actor> others; ///< Handles of all other members.

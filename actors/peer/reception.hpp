@@ -5,6 +5,7 @@
 /// snapshot from one sender: another leader's may differ in its bytes, so pieces of two are never mixed (S9).
 #pragma once
 
+#include "messages/snapshot_content.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/storage.hpp"
 
@@ -44,7 +45,11 @@ public:
     unanswered_ = piece;
     unanswered_->bytes = {};
     handed_bytes_ = piece.offset + piece.bytes.size();
+    head_ += piece.bytes.view().substr(0, most_head_bytes - head_.size());
   }
+
+  /// The members as of the snapshot, once it is whole.
+  [[nodiscard]] std::optional<membership> members() const { return membership_in(head_); }
 
   /// What was handed over is stored; for the last piece, the whole is durable.
   void stored() { stored_bytes_ = handed_bytes_; }
@@ -76,6 +81,7 @@ private:
   snapshot_mark what_;
   std::uint64_t stored_bytes_ = 0;
   std::uint64_t handed_bytes_ = 0;
+  std::string head_;
   bool is_finishing_ = false;
   /// Without its bytes.
   std::optional<install_snapshot> unanswered_;

@@ -53,6 +53,10 @@ struct member_progress {
   /// Its disk takes no commands.
   bool is_disk_full = false;
   spare_for spare = {};
+  /// It has not answered this leader yet, or its link has closed since.
+  bool has_hung_up = false;
+  /// It has reads that wait for its own log, so it is not spare until then.
+  instant reads_until = {};
 };
 
 /// A leader's way out of its office (thesis 3.10): it takes nothing new, finishes what it took, and asks a follower that
@@ -77,6 +81,9 @@ struct leader_role {
   instant stamped_at;
   /// When lease, quorum and deadlines are looked at next.
   instant look_at;
+  /// The commit index, taken anew each election timeout. A follower that has this much has caught up.
+  log_index recent_commit;
+  instant recent_commit_at;
   std::optional<handover> leaving = {};
 };
 

@@ -185,7 +185,9 @@ private:
     is_busy_ = true;
     pictured_bytes_ = since_.bytes;
     const snapshot_mark what{{mind_.entries().term_at(index), index}, mind_.entries().last_time(), 0};
-    ask(write_snapshot{parts_.group, what, encode(snapshot_head{mind_.members(), {}, 1}), std::move(view)});
+    const auto& members = mind_.history().at(index);
+    const snapshot_head head{members.ids(), {}, 1, members.version > 0 ? std::optional{members} : std::nullopt};
+    ask(write_snapshot{parts_.group, what, encode(head), std::move(view)});
   }
 
   void forget_after_check() {
@@ -222,6 +224,8 @@ private:
     const auto patience = 10 * parts_.options.times.election_timeout_max;
     std::erase_if(sending_, [&](const auto& each) {
       const auto& [follower, what] = each;
+      if (!leading->members.contains(follower))
+        return true;
       const auto match = leading->members.at(follower).match;
       return what.term != mind_.current_term() || now() - what.asked_at > patience || match > what.index
           || match == mind_.entries().last_index();

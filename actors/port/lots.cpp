@@ -2,15 +2,16 @@
 
 namespace troupe {
 
-std::string& lot_book::begin(operation what, std::size_t bytes, std::size_t answer_bytes) {
-  auto& waiting = of(what).waiting;
+std::string& lot_book::begin(operation what, std::size_t bytes, std::size_t answer_bytes, const read_policy& reads) {
+  adds_stale_read_ = reads.what == read_policy::kind::stale;
+  auto& waiting = (adds_stale_read_ ? kinds_.back() : of(what)).waiting;
   const auto is_full = [&](const lot& last) {
     return last.block.count() > 0
         && (last.block.size_bytes() + bytes > limits_.lot_bytes
             || last.answer_bytes + answer_bytes > limits_.lot_answer_bytes);
   };
-  if (waiting.empty() || is_full(waiting.back()))
-    waiting.emplace_back();
+  if (waiting.empty() || is_full(waiting.back()) || waiting.back().reads != reads)
+    waiting.emplace_back().reads = reads;
   waiting.back().answer_bytes += answer_bytes;
   auto& block = waiting.back().block;
   size_before_ = block.size_bytes();
@@ -19,7 +20,7 @@ std::string& lot_book::begin(operation what, std::size_t bytes, std::size_t answ
 }
 
 void lot_book::end(operation what, std::uint64_t client, std::uint64_t sequence) {
-  auto& lot = of(what).waiting.back();
+  auto& lot = (adds_stale_read_ ? kinds_.back() : of(what)).waiting.back();
   lot.block.end_entry();
   const auto bytes = lot.block.size_bytes() - size_before_;
   waiting_bytes_ += bytes;
@@ -35,8 +36,7 @@ void lot_book::end(operation what, std::uint64_t client, std::uint64_t sequence)
   lot.runs.push_back({client, sequence, 1});
 }
 
-std::optional<lot_book::submission> lot_book::next(operation what) {
-  auto& kind = of(what);
+std::optional<lot_book::submission> lot_book::next(kind& kind, operation what) {
   if (kind.unaccepted || kind.waiting.empty())
     return std::nullopt;
   const auto answer_bytes = kind.waiting.front().answer_bytes;
@@ -46,7 +46,7 @@ std::optional<lot_book::submission> lot_book::next(operation what) {
   auto lot = std::move(kind.waiting.front());
   kind.waiting.pop_front();
   waiting_bytes_ -= lot.block.size_bytes();
-  auto next = submission{++last_number_, what, lot.block.take()};
+  auto next = submission{++last_number_, what, lot.block.take(), lot.reads};
   TROUPE_ASSERT(next.block.count > 0, "a lot holds at least one operation");
   kind.unaccepted = kind.last_submitted = next.number;
   submitted_.emplace(next.number, std::move(lot));

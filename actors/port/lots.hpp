@@ -36,6 +36,7 @@ public:
     std::uint64_t number = 0;
     operation what = operation::command;
     entry_block block;
+    read_policy reads = {};
   };
 
   /// Part of an answer: `run` got `answers` from `first` on.
@@ -58,13 +59,15 @@ public:
 
   /// Begins an operation of at most `bytes`, whose answer is expected to bring values of `answer_bytes`: its content is
   /// to be appended to the string returned. Then `end`.
-  [[nodiscard]] std::string& begin(operation what, std::size_t bytes, std::size_t answer_bytes = 0);
+  [[nodiscard]] std::string& begin(operation what, std::size_t bytes, std::size_t answer_bytes = 0, const read_policy& reads = {});
 
   /// Ends it, as number `sequence` of `client`.
   void end(operation what, std::uint64_t client, std::uint64_t sequence);
 
   /// The next lot to submit, if one waits, none of its kind is unaccepted, and its answers have room.
-  [[nodiscard]] std::optional<submission> next(operation what);
+  [[nodiscard]] std::optional<submission> next(operation what) { return next(of(what), what); }
+  /// Stale reads gather apart: they must not wait behind reads that wait for a leader.
+  [[nodiscard]] std::optional<submission> next_stale() { return next(kinds_.back(), operation::query); }
 
   /// Whether only a few operations of this kind wait, while the batch before them is unanswered.
   [[nodiscard]] bool has_few_behind_unanswered(operation what) const;
@@ -121,7 +124,7 @@ public:
 
   /// Whether any operation waits or is under way.
   [[nodiscard]] bool holds_any() const {
-    return !submitted_.empty() || !kinds_[0].waiting.empty() || !kinds_[1].waiting.empty();
+    return !submitted_.empty() || std::any_of(kinds_.begin(), kinds_.end(), [](const kind& each) { return !each.waiting.empty(); });
   }
 
 private:
@@ -129,6 +132,7 @@ private:
 
   struct lot {
     entry_block_builder block;
+    read_policy reads;
     std::vector<operation_run> runs;
     std::size_t cost_bytes = 0;   ///< What it takes until it is answered.
     std::size_t answer_bytes = 0; ///< What its answers are expected to bring.
@@ -180,11 +184,13 @@ private:
     }
   }
 
+  [[nodiscard]] std::optional<submission> next(kind& from, operation what);
   [[nodiscard]] kind& of(operation what) { return kinds_.at(what == operation::command ? 0 : 1); }
   [[nodiscard]] const kind& of(operation what) const { return kinds_.at(what == operation::command ? 0 : 1); }
 
   gather_limits limits_;
-  std::array<kind, 2> kinds_;
+  std::array<kind, 3> kinds_;
+  bool adds_stale_read_ = false; ///< Between `begin` and `end`.
   std::map<std::uint64_t, lot> submitted_;
   std::uint64_t last_number_ = 0;
   std::size_t waiting_bytes_ = 0;

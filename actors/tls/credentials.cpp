@@ -28,6 +28,14 @@ owned<SSL_CTX> new_context() {
   return context;
 }
 
+bool is_signed_by_one_of(X509_CRL& list, const std::vector<owned<X509>>& signers) {
+  const bool is_signed = std::any_of(signers.begin(), signers.end(), [&](const auto& each) {
+    return X509_CRL_verify(&list, X509_get0_pubkey(each.get())) == 1;
+  });
+  ERR_clear_error();
+  return is_signed;
+}
+
 } // namespace
 
 struct credentials::parts {
@@ -91,6 +99,11 @@ credentials::credentials(const pem_file& certificate, const pem_file& key, const
     parts_->lists = revocation_lists_in(crl);
   if (!certificate.path.empty())
     parts_->use(certificate, key);
+  // The wrong file would silently let in whom the right one revokes.
+  for (const auto& list : parts_->lists)
+    if (!is_signed_by_one_of(*list, parts_->authorities) && !is_signed_by_one_of(*list, parts_->chain))
+      throw tls_error{crl.path + " has a list of a CA that is not in " + (ca.path.empty() ? "--tls-ca" : ca.path)
+                      + "; give the lists of the trusted CAs"};
 }
 
 credentials::credentials(const tls_files& files)
@@ -105,6 +118,8 @@ void credentials::require_valid_for(const std::string& uri) const {
   const auto& path = parts_->certificate_path;
   if (const auto wrong = unless_named(uris_of(*parts_->chain.front()), uri); !wrong.empty())
     throw tls_error{path + ": " + wrong + "; give this node's own, or make one with troupe cert node"};
+  if (parts_->authorities.size() == 1 && X509_check_ca(parts_->authorities.front().get()) == 0)
+    throw tls_error{parts_->ca_path + " is no CA's certificate; give the ca.crt that troupe cert init has made"};
   if (is_revoked(*parts_->chain.front()))
     throw tls_error{path + " is revoked; make a new one with troupe cert node"};
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
@@ -132,8 +147,7 @@ std::string credentials::expiry_warning(std::int64_t now) const {
       + ", and new connections fail from then on; replace it and send SIGHUP";
 }
 
-/// The lists come from the operator, as the CAs do. So neither their signatures nor their ages count: a list that is
-/// overdue still revokes, and stops no cluster.
+/// The age of a list does not count: one that is overdue still revokes, and stops no cluster.
 bool credentials::is_revoked(X509& certificate) const {
   return std::any_of(parts_->lists.begin(), parts_->lists.end(),
                      [&](const auto& list) { return X509_CRL_get0_by_cert(list.get(), nullptr, &certificate) == 1; });

@@ -72,16 +72,21 @@ pem_file read_pem_file(const std::string& path) {
   return {path, {std::istreambuf_iterator<char>{in}, {}}};
 }
 
+static bool is_open_to_others(const std::string& path) {
+  struct stat found {};
+  if (::stat(path.c_str(), &found) != 0 || !S_ISREG(found.st_mode))
+    return false;
+  // Root may hand a secret to a service through a group.
+  const mode_t allowed = found.st_uid == 0 && ::geteuid() != 0 ? S_IRGRP : 0;
+  return (found.st_mode & (S_IRWXG | S_IRWXO) & ~allowed) != 0;
+}
+
 pem_file read_key_file(const std::string& path) {
   auto file = read_pem_file(path);
-  struct stat found {};
-  if (path.empty() || ::stat(path.c_str(), &found) != 0)
+  if (!is_open_to_others(path))
     return file;
-  // Root may hand a key to a service through a group.
-  const mode_t allowed = found.st_uid == 0 && ::geteuid() != 0 ? S_IRGRP : 0;
-  if ((found.st_mode & (S_IRWXG | S_IRWXO) & ~allowed) != 0)
-    throw tls_error{path + " is given as a private key, and others can read or write it; run: chmod 600 " + path};
-  return file;
+  static_cast<void>(key_in(file)); // If it is the wrong file, that is the thing to say.
+  throw tls_error{path + " is given as a private key, and others can read or write it; run: chmod 600 " + path};
 }
 
 std::vector<owned<X509>> certificates_in(const pem_file& file) {

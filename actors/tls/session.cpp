@@ -3,6 +3,7 @@
 #include "actors/tls/pem.hpp"
 #include "troupe/assert.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -17,6 +18,10 @@ constexpr std::size_t record_bytes = std::size_t{16} << 10;
 
 /// Bounds what a stranger can make a node hold. A chain of four large certificates takes a quarter of it.
 constexpr std::size_t most_handshake_bytes = std::size_t{32} << 10;
+
+/// Alerts and key updates cost the node work and output that no limit of a client counts. So only a few may come at
+/// once, and one more for each record's worth of data.
+constexpr std::size_t most_control_steps = 64;
 
 bool is_record_type(char first) {
   return first == handshake_record || first == alert_record;
@@ -44,6 +49,8 @@ struct session::callbacks {
   }
 
   static int write(BIO* bio, const char* bytes, std::size_t size, std::size_t* count) {
+    if (of(bio).phase_ == phase::failed)
+      return 0;
     auto& wire = *of(bio).wire_;
     wire.insert(wire.end(), bytes, bytes + size);
     *count = size;
@@ -59,6 +66,19 @@ struct session::callbacks {
       return table;
     }();
     return made;
+  }
+
+  /// One call of OpenSSL reads control messages for as long as there is input. So it is stopped from here.
+  static void count_control(const SSL* ssl, int where, int) {
+    auto& self = of(SSL_get_rbio(ssl));
+    if (self.phase_ != phase::open || (where & (SSL_CB_ALERT | SSL_CB_LOOP)) == 0)
+      return;
+    self.control_steps_ -= std::min(self.control_steps_, self.data_bytes_ / record_bytes);
+    self.data_bytes_ %= record_bytes;
+    if (++self.control_steps_ > most_control_steps) {
+      self.input_ = {};
+      self.fail("the other end sends too many alerts, key updates or renegotiations");
+    }
   }
 
   /// Called for each certificate of the other end's chain, its own last.
@@ -115,6 +135,7 @@ void session::begin() {
   BIO_set_data(bio, this);
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl_, bio, bio);
+  SSL_set_info_callback(ssl_, callbacks::count_control);
   SSL_set_min_proto_version(ssl_, rule_.is_between_nodes ? TLS1_3_VERSION : TLS1_2_VERSION);
   if (rule_.needs_certificate)
     SSL_set_verify(ssl_, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, callbacks::verify);
@@ -178,6 +199,7 @@ void session::decrypt(std::string_view bytes, std::string& plain) {
     if (const int result = SSL_read_ex(ssl_, record.data(), record.size(), &count); result != 1)
       note_result(result);
     plain.append(record.data(), count);
+    data_bytes_ += count;
   }
   input_ = {};
 }
@@ -185,6 +207,7 @@ void session::decrypt(std::string_view bytes, std::string& plain) {
 void session::send(std::string_view plain, std::vector<char>& wire) {
   TROUPE_ASSERT(can_send(), "nothing is sent before the other end is known");
   wire_ = &wire;
+  data_bytes_ += plain.size();
   std::size_t count = 0;
   if (!plain.empty() && SSL_write_ex(ssl_, plain.data(), plain.size(), &count) != 1)
     fail(take_error());
@@ -229,7 +252,7 @@ void session::note_result(int result) {
   const int alert = ERR_GET_REASON(ERR_peek_error()) - SSL_AD_REASON_OFFSET;
   auto why = take_error();
   if (alert == SSL_AD_CERTIFICATE_REQUIRED)
-    why = "the other end wants a certificate; give --tls-cert and --tls-key";
+    why = "the other end wants a certificate; if this is its port for clients, give --tls-cert and --tls-key";
   else if (alert > 0 && alert < 256)
     why = std::string{"the other end refuses ("} + SSL_alert_desc_string_long(alert) + "); its log says more";
   fail(trouble_.empty() ? why : trouble_);

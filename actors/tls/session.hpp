@@ -72,6 +72,8 @@ private:
   phase phase_ = phase::undecided;
   std::string first_bytes_;
   std::size_t handshake_bytes_ = 0;
+  std::size_t control_steps_ = 0;     ///< Since the handshake: for alerts, key updates and attempts to renegotiate.
+  std::size_t data_bytes_ = 0;        ///< In both directions, since a control step was last forgiven.
   std::string_view input_;            ///< During a call: what OpenSSL reads,
   std::vector<char>* wire_ = nullptr; ///< and where it writes.
   uri_list peer_uris_;

@@ -64,6 +64,8 @@ public:
     if (users_)
       std::cout << "; users: " << user_commands_.size() << " restored, " << users_->all().size() - user_commands_.size()
                 << " kept as the cluster had them";
+    if (users_ && users_->find(users::default_user)->needs_no_password)
+      std::cout << "\nthe backup has no password for default: each node has its own (--password-file)";
     std::cout << std::endl;
     return exit_code::ok;
   }
@@ -128,7 +130,8 @@ private:
             exit_code::failed,
             to_string(settings_.at) + ": database " + std::to_string(database) + " has "
                 + keys_in_words(static_cast<std::uint64_t>(size.number))
-                + " already; --replace writes all the same: keys of the same names are replaced, and others stay"};
+                + " already; --replace writes all the same: keys of the same names are replaced, and others stay"
+                + (users_ ? ". It replaces users and their passwords, too, unless --keys-only is given" : "")};
     }
   }
 

@@ -12,8 +12,8 @@
 
 namespace troupe::backup {
 
-/// ACL SETUSER for each user of `saved`. `listed` is the server's ACL LIST: those users stay, unless `replaces`. A
-/// `default` that is on and may do everything, as in a new cluster, does not. The user who restores comes last: its
+/// ACL SETUSER for each user of `saved`. `listed` is the server's ACL LIST: those users stay, unless `replaces`. Only a
+/// `default` without a password or any limit, as in a new cluster, does not. The user who restores comes last: its
 /// saved rules may forbid the rest.
 [[nodiscard]] inline std::vector<std::vector<std::string>>
 user_commands(const users::user_table& saved, const resp_reply& listed, const std::string& own_user, bool replaces) {
@@ -21,7 +21,7 @@ user_commands(const users::user_table& saved, const resp_reply& listed, const st
   std::set<std::string> kept;
   for (const auto& each : listed.elements)
     if (const auto& line = each.text;
-        !replaces && line.size() > name_at && !(line.starts_with("user default on ") && line.ends_with(" ~* &* +@all")))
+        !replaces && line.size() > name_at && line != "user default on nopass ~* &* +@all")
       kept.insert(line.substr(name_at, line.find(' ', name_at) - name_at));
   std::vector<std::vector<std::string>> commands;
   for (const auto& [name, rules] : saved.all()) {

@@ -109,13 +109,13 @@ void make_certificate(const cert_settings& settings) {
   in.add({made.key, made.certificate}, "--name");
   std::cout << "made " << whom.uri << ", valid until " << tls::date_of(valid.until) << "\n  --tls-cert "
             << in / made.certificate.path << " --tls-key " << in / made.key.path << " --tls-ca " << in / "ca.crt"
-            << '\n';
+            << (in.has("ca.crl") ? " --tls-crl " + in / "ca.crl" : "") << '\n';
 }
 
 void revoke_certificate(const cert_settings& settings) {
   const cert_directory in{settings.directory};
   const auto authority = in.authority();
-  const auto revoked = tls::read_pem_file(in / (settings.name + ".crt"));
+  const auto revoked = tls::read_pem_file(in / (settings.name + (settings.name.ends_with(".crt") ? "" : ".crt")));
   const auto earlier = tls::read_pem_file(in.has("ca.crl") ? in / "ca.crl" : "");
   in.replace(cert::revoke(authority, earlier, revoked, std::time(nullptr)));
   std::cout << "revoked " << revoked.path << "; now copy " << in / "ca.crl"

@@ -51,6 +51,20 @@ std::vector<setting> restore_table() {
   table.push_back(
       a_toggle(named("keys-only", "Settings", "Leave out the users that the backup has."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).keys_only; }));
+  table.front().required = false; // See `choose_target`.
+  const std::string section = "A new cluster, instead of --at";
+  table.push_back(a_directory(named("data", section, "The data directory of its only node: empty, or not there yet."),
+                              [](program_options& options, std::string_view path) {
+                                std::get<restore_settings>(options).data_directory = path;
+                              }));
+  table.push_back(
+      a_count(named("id", section, "That node's id."), 1, 1, ~std::uint64_t{0},
+              [](program_options& options) -> std::uint64_t& { return std::get<restore_settings>(options).id; }));
+  table.push_back(
+      a_plain_name(named("cluster", section, "The cluster's name."), [](program_options& options) -> std::string& {
+        return std::get<restore_settings>(options).cluster;
+      }));
+  table.back().fallback = "troupe";
   add_server_access(table);
   return table;
 }

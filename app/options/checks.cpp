@@ -100,6 +100,7 @@ void derive(node_settings& node, std::vector<resolved_value>& values) {
   if (listen->from != source::none || own == nullptr)
     return;
   node.listen = own->address;
+  node.listens_as_configured = find_value(values, "peers")->from == source::fallback;
   listen->from = source::fallback;
   listen->text = to_string(own->address);
 }

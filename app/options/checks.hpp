@@ -19,4 +19,11 @@ void derive(bench_settings& bench, std::vector<resolved_value>& values);
 /// What its action lacks, or does not take.
 [[nodiscard]] std::vector<std::string> misfits(const cert_settings& cert, const std::vector<resolved_value>& values);
 
+[[nodiscard]] std::vector<std::string> misfits(const member_settings& member, const std::vector<resolved_value>& values);
+/// Decides between `--at` and `--data`.
+[[nodiscard]] std::vector<std::string> choose_target(restore_settings& restore, const std::vector<resolved_value>& values);
+
+/// Reads `--ticket`, and takes id, cluster and peers from it where they are not given.
+[[nodiscard]] problem complete_by_ticket(node_settings& node, std::vector<resolved_value>& values, const surroundings& world);
+
 } // namespace troupe

@@ -11,6 +11,7 @@ enum class exit_code : int {
   no_leader = 3,   ///< The node answers, but knows no leader.
   unreachable = 4, ///< Nobody answers at that address, or there is no quorum.
   bad_data = 5,    ///< The data directory is damaged, in use, or belongs to another node or cluster.
+  unknown = 6,     ///< A change of members may or may not have been made. It may be asked for again.
 };
 
 } // namespace troupe

@@ -19,13 +19,14 @@ verbs
   node      run one node of a cluster, until SIGTERM or SIGINT
   demo      run a whole cluster on this machine, or prove that it survives kill -9 (--once)
   status    ask a node who leads and how far everybody is
+  member    list, add, remove, promote, replace or move members
   transfer  have another node lead
   cert      make and revoke certificates for TLS
   log       look at a node's data directory: verify it, or dump what lies there
   sim       play whole clusters on a virtual clock, with everything going wrong, and judge them
   bench     load a Redis-compatible server and tell how fast it is
   backup    copy all keys of a serving cluster into a file
-  restore   write the keys of such a file, or of Redis's dump.rdb, into a running cluster
+  restore   write the keys of such a file, or of Redis's dump.rdb, into a running cluster or a new one
   recover   after a disaster: tell which disk, or copy of one, has the most, and whether that is all
 
   troupe VERB --help shows the settings of a verb; troupe --version the version.
@@ -56,7 +57,8 @@ exit codes
   2  usage: a flag, a variable or a file is wrong; nothing was started
   3  the node answers, but there is no leader
   4  unreachable, or no quorum
-  5  the data directory is damaged, in use, or belongs to another node or cluster
+  5  the data directory is damaged, in use, or belongs to another node or cluster; or the node was removed
+  6  unknown whether a change of members was made; give the command again
 )";
 
 constexpr std::string_view node_about = R"(troupe node - run one node of a cluster
@@ -70,6 +72,7 @@ A new cluster serves once all its members have met; until then each says whom it
 examples
   troupe node --id 1 --peers 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \
               --client 127.0.0.1:7001 --data /var/lib/troupe
+  troupe node --join 127.0.0.1:7001 --ticket node-4.ticket --client 127.0.0.1:7004 --data /var/lib/troupe
   troupe node --config /etc/troupe.toml --log-level debug
   TROUPE_DATA=/mnt/fast troupe node --config /etc/troupe.toml --print-config
 )";
@@ -94,9 +97,10 @@ Prints what the node knows of itself, entries by their index; the same numbers a
   last       the last one in the node's log
   log_start  the last one that the log has forgotten, which begins behind it; 0: it goes back to the first ever
   snapshot   the last one whose effect is in the newest snapshot, and how many bytes of content that has
+  age        how long ago it was last up to date with a leader; TROUPE READS STALE goes by this
 A leader says of each follower: match, the last entry it is known to have, and lag, how many it lacks.
 
-Exit code 3 if the node knows no leader, 4 if it does not answer.
+Exit code 3 if the node knows no leader, 4 if it does not answer, 1 if --wait has waited in vain.
 
 examples
   troupe status --at 127.0.0.1:7001
@@ -113,6 +117,28 @@ Exit code 1 if it was refused or nobody took over, 3 if there is no leader, 4 if
 examples
   troupe transfer --at 127.0.0.1:7001
   troupe transfer --at 127.0.0.1:7001 --to 3
+)";
+
+constexpr std::string_view member_about = R"(troupe member - change who belongs to a cluster, while it serves
+
+usage: troupe member list
+       troupe member add ID HOST:PORT [--learner]   gives a ticket, with which one new node joins
+       troupe member remove ID                      its node ends, and its disk never returns
+       troupe member promote ID                     gives a learner a vote
+       troupe member replace ID [HOST:PORT]         removes a lost disk, and gives a ticket for the same id
+       troupe member move ID HOST:PORT              notes its new address
+
+Each needs --at. HOST:PORT is where the other nodes reach the member. A change needs a majority of the voters; without
+one, see troupe recover. A new node catches up first, and then becomes a voter by itself.
+
+The answer is done (exit code 0), not done (1; 4 if nothing listens), or unknown (6). After unknown, give the same command
+again. A new ticket for an id replaces an unused one.
+
+examples
+  troupe member add 4 127.0.0.1:7104 --at 127.0.0.1:7001 --ticket node-4.ticket
+  troupe node --join 127.0.0.1:7001 --ticket node-4.ticket --client 127.0.0.1:7004 --data data-4
+  troupe status --at 127.0.0.1:7001 --wait
+  troupe member remove 1 --at 127.0.0.1:7004
 )";
 
 constexpr std::string_view cert_about = R"(troupe cert - make and revoke certificates for TLS
@@ -168,13 +194,14 @@ examples
   troupe backup --at 127.0.0.1:7001 - | gzip > monday.rdb.gz
 )";
 
-constexpr std::string_view restore_about = R"(troupe restore - write the keys of a file into a running cluster
+constexpr std::string_view restore_about = R"(troupe restore - write the keys of a file into a running cluster, or a new one
 
-usage: troupe restore --at HOST:PORT FILE
+usage: troupe restore FILE --at HOST:PORT
+       troupe restore FILE --data DIR     founds a cluster of one node; others join it (troupe member add)
 
 FILE is one of `troupe backup`, or the dump.rdb of Redis or Valkey. All of it is read and checked before anything is written.
 Keys keep their deadlines: those whose time is over by now are left out. Clients see keys as they come, so let yours wait. Functions, which Troupe does not have, are left out, and said so.
-The users of a backup are written last. Those that the cluster has already stay, but for a `default` that may do everything.
+The users of a backup are written last. Those that the cluster has already stay, but for a `default` without password or limit.
 
 Exit code 3 if there is no leader, 4 if nothing answers.
 
@@ -220,6 +247,7 @@ std::string_view about_verb(verb which) {
   case verb::restore: return restore_about;
   case verb::transfer: return transfer_about;
   case verb::cert: return cert_about;
+  case verb::member: return member_about;
   }
   return "";
 }

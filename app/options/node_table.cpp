@@ -120,13 +120,23 @@ void add_identity(std::vector<setting>& table) {
   table.push_back(std::move(id));
 
   auto peers =
-      named("peers", section, "All members, this one included, each with the address at which the others reach it.");
+      named("peers", section, "The founders, this one included, each with the address at which the others reach it. Once members have"
+            " changed, it only says where to look first.");
   peers.value_name = "ID=HOST:PORT,...";
   peers.accepted = "ID=HOST:PORT for each member, separated by commas, such as "
                    "1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103";
   peers.required = true;
   peers.take = take_peers;
   table.push_back(std::move(peers));
+
+  table.push_back(a_file(named("ticket", section,
+                               "Join a running cluster with this file of troupe member add. It stands for --id, --peers "
+                               "and --cluster, also at later starts."),
+                         "/etc/troupe/ticket", [](program_options&, std::string_view) {})); // See `complete_by_ticket`.
+  table.push_back(an_endpoint(named("join", section,
+                                    "The client address of any member. At the first start it checks the ticket, and says "
+                                    "where the members are today."),
+                              1, [](program_options& options) -> endpoint& { return node_of(options).join; }));
 
   table.push_back(an_endpoint(named("listen", section,
                                     "Where to accept the other members, if that is not this node's own entry of "

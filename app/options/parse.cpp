@@ -72,6 +72,10 @@ std::vector<std::string> fit_together(program_options& options, std::vector<reso
   }
   if (auto cert = std::get_if<cert_settings>(&options))
     return misfits(*cert, values);
+  if (auto status = std::get_if<status_settings>(&options); status && status->waits)
+    for (auto& each : values)
+      if (each.of->name == "timeout" && each.from == source::fallback)
+        static_cast<void>(each.of->take(options, each.text = "600s"));
   if (auto bench = std::get_if<bench_settings>(&options))
     derive(*bench, values);
   if (auto demo = std::get_if<demo_settings>(&options); demo && demo->once && demo->peers < 3)
@@ -114,12 +118,19 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   if (wrong.empty())
     for (const auto& each : complete_security(options, values, world)) // Who only looks need not be able to read secrets.
       flags.print_config ? world.warn(program + ": " + each) : wrong.push_back(each);
+  if (auto* node = std::get_if<node_settings>(&options); node != nullptr && wrong.empty())
+    if (const auto fault = complete_by_ticket(*node, values, world))
+      flags.print_config ? world.warn(program + ": " + *fault) : wrong.push_back(*fault);
   if (wrong.empty())
     wrong = fit_together(options, values);
   if (wrong.empty() && flags.print_config)
     return early_end{exit_code::ok, printed_config(which, values)};
   if (wrong.empty())
     wrong = missing(values);
+  if (auto* member = std::get_if<member_settings>(&options); member != nullptr && wrong.empty())
+    wrong = misfits(*member, values);
+  if (auto* restore = std::get_if<restore_settings>(&options); restore != nullptr && wrong.empty())
+    wrong = choose_target(*restore, values);
   if (!wrong.empty())
     return usage_error(program, wrong);
   if (auto* node = std::get_if<node_settings>(&options))
@@ -149,12 +160,12 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
   if (first == "sim")
     return parse_sim({arguments.begin() + 1, arguments.end()}, world);
   const std::vector<std::string> known{"node",    "demo",     "status",  "log",    "sim",       "bench",
-                                       "backup",  "restore",  "transfer", "recover", "cert", "--help",   "--version"};
+                                       "backup",  "restore",  "transfer", "recover", "cert", "member", "--help",   "--version"};
   const auto near = nearest(first, known);
   return usage_error("troupe",
                      {shown(first) + " is neither a verb nor a flag known here"
                       + (near->is_close ? "; did you mean " + near->name + "?" : "")
-                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, --help, --version"});
+                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, --help, --version"});
 }
 
 } // namespace troupe

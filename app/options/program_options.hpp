@@ -5,6 +5,7 @@
 #include "actors/link/endpoint.hpp"
 #include "app/resp/limits.hpp"
 #include "app/server_access.hpp"
+#include "messages/membership.hpp"
 #include "troupe/peer_options.hpp"
 
 #include <cstdint>
@@ -29,6 +30,9 @@ struct node_settings {
   endpoint client;                 ///< Where Redis clients are accepted.
   std::string data_directory;
   std::string cluster;
+  std::optional<join_ticket> ticket;
+  bool listens_as_configured = false; ///< `listen` is only the ticket's: the member may have been moved since.
+  endpoint join; ///< A member's client address, where the ticket is checked first. May have no host.
   bool insecure = false; ///< Addresses other than loopback are wanted, though nothing keeps strangers out.
   tls_mode tls = tls_mode::off;
   tls_mode tls_clients = tls_mode::off;
@@ -65,6 +69,20 @@ enum class output_format { table, json };
 
 /// `troupe status`.
 struct status_settings {
+  endpoint at;
+  output_format output = output_format::table;
+  duration timeout{};
+  server_access access;
+  bool waits = false; ///< Until all members have caught up.
+};
+
+/// `troupe member`. What is empty or 0 was not given.
+struct member_settings {
+  std::string action;
+  std::uint64_t id = 0;
+  endpoint address;
+  bool stays_learner = false;
+  std::string ticket_file;
   endpoint at;
   output_format output = output_format::table;
   duration timeout{};
@@ -148,6 +166,9 @@ struct backup_settings {
 struct restore_settings {
   endpoint at;
   std::string file;
+  std::string data_directory; ///< Instead of `at`: of a new cluster's only node,
+  std::uint64_t id = 1;       ///< which has this id.
+  std::string cluster;
   bool replace = false; ///< Also where there are keys already.
   bool keys_only = false; ///< The users are left out.
   duration timeout{};
@@ -168,6 +189,6 @@ struct cert_settings {
 /// What to run: one alternative per verb.
 using program_options =
     std::variant<node_settings, demo_settings, status_settings, log_settings, recover_settings, sim_settings,
-                 bench_settings, backup_settings, restore_settings, transfer_settings, cert_settings>;
+                 bench_settings, backup_settings, restore_settings, transfer_settings, cert_settings, member_settings>;
 
 } // namespace troupe

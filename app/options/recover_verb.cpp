@@ -42,7 +42,7 @@ Times are in seconds since 1970; what is not known is null.
 
 --to NEW
 Makes a new cluster of the best copy. Each NEW is a directory that is empty or not there yet, and becomes the data directory
-of one member. Name as many as the cluster is to have members, in one command: members cannot be added later yet. They keep
+of one member. One is enough, because others can join it (troupe member add). They keep
 the ids of the old members, lowest first, and the cluster its name, so that the old settings fit; all have the same data.
 Move each to its machine, and start all.
 

@@ -68,11 +68,15 @@ problem read_password(program_options& options, std::vector<resolved_value>& val
   auto contents = as_plain_text(world.read_file(file.text));
   if (contents.wrong)
     return place + "cannot be read: " + *contents.wrong;
-  contents.text.erase(contents.text.find_last_not_of('\n') + 1);
-  if (contents.text.empty() || contents.text.find('\n') != std::string::npos)
-    return place + (contents.text.empty() ? "is empty" : "has several lines")
-        + "; write the password alone in one line";
-  password_of(options) = contents.text;
+  const auto last = contents.text.find_last_not_of(" \t\n");
+  const auto line = contents.text.substr(0, contents.text.find('\n'));
+  const std::string wrong = last == std::string::npos            ? "is empty"
+      : last > line.size()                                       ? "has several lines"
+      : last + 1 < line.size() || line.find_first_of(" \t") == 0 ? "begins or ends with a blank"
+                                                                 : "";
+  if (!wrong.empty())
+    return place + wrong + "; write the password alone in one line";
+  password_of(options) = line;
   return std::nullopt;
 }
 

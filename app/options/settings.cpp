@@ -14,6 +14,7 @@ std::string_view name_of(verb which) {
   case verb::restore: return "restore";
   case verb::transfer: return "transfer";
   case verb::cert: return "cert";
+  case verb::member: return "member";
   }
   return "";
 }
@@ -34,6 +35,7 @@ std::span<const setting> settings_of(verb which) {
   static const auto restore = restore_table();
   static const auto transfer = transfer_table();
   static const auto cert = cert_table();
+  static const auto member = member_table();
   switch (which) {
   case verb::node: return node;
   case verb::demo: return demo;
@@ -43,6 +45,7 @@ std::span<const setting> settings_of(verb which) {
   case verb::restore: return restore;
   case verb::transfer: return transfer;
   case verb::cert: return cert;
+  case verb::member: return member;
   }
   return {};
 }
@@ -57,6 +60,7 @@ program_options blank_options(verb which) {
   case verb::restore: return restore_settings{};
   case verb::transfer: return transfer_settings{};
   case verb::cert: return cert_settings{};
+  case verb::member: return member_settings{};
   }
   return node_settings{};
 }

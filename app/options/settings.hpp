@@ -18,10 +18,10 @@ namespace troupe {
 /// What is wrong, in words; nothing if all is well.
 using problem = std::optional<std::string>;
 
-enum class verb { node, demo, status, bench, backup, restore, transfer, cert };
+enum class verb { node, demo, status, bench, backup, restore, transfer, cert, member };
 
 inline constexpr std::array all_verbs{verb::node,   verb::demo,    verb::status,  verb::bench,
-                                      verb::backup, verb::restore, verb::transfer, verb::cert};
+                                      verb::backup, verb::restore, verb::transfer, verb::cert, verb::member};
 
 [[nodiscard]] std::string_view name_of(verb which);
 
@@ -70,5 +70,6 @@ struct setting {
 [[nodiscard]] std::vector<setting> restore_table();
 [[nodiscard]] std::vector<setting> transfer_table();
 [[nodiscard]] std::vector<setting> cert_table();
+[[nodiscard]] std::vector<setting> member_table();
 
 } // namespace troupe

@@ -69,11 +69,11 @@ bool is_known_to_any_verb(std::string_view name) {
 }
 
 /// Names are compared without what all of them begin with, or any two would be near.
-/// Those of `bench` and `cert` are everyday words (TROUPE_KEYS, TROUPE_RATE): what is near to them is no slip elsewhere.
+/// Those of `bench`, `cert` and `member` are everyday words (TROUPE_KEYS, TROUPE_RATE): what is near to them is no slip elsewhere.
 void judge_unknown(verb asked, std::string_view name, collected_variables& into) {
   std::vector<std::string> known{"CONFIG"};
   for (const auto which : all_verbs)
-    if ((which != verb::bench && which != verb::cert) || asked == which)
+    if ((which != verb::bench && which != verb::cert && which != verb::member) || asked == which)
       for (const auto& each : settings_of(which))
         known.push_back(each.variable().substr(prefix.size()));
   const auto near = nearest(name.substr(prefix.size()), known);

@@ -61,6 +61,8 @@ std::vector<setting> status_table() {
                            }));
   table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 2s, 1ms, 600s,
                              [](program_options& options) -> duration& { return status_of(options).timeout; }));
+  table.push_back(a_toggle(named("wait", section, "First wait until all members are connected and have caught up. --timeout is 600s then, unless it is given."),
+                           [](program_options& options) -> bool& { return status_of(options).waits; }));
   add_server_access(table);
   return table;
 }

@@ -22,6 +22,7 @@ struct disk_copy {
   std::string cluster;   ///< Its name.
   std::uint64_t cluster_id = 0;
   std::vector<peer_id> members; ///< Of the cluster, in order.
+  membership changed_members;   ///< The newest committed configuration that it has noted; version 0: none.
   std::uint64_t boot = 0;
   last_lives lives;
   std::map<peer_id, data_directory::known_disk> peers; ///< Whom the node has met.

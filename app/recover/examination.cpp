@@ -38,6 +38,8 @@ disk_identity owner_of_log(file_system& files, const std::string& log) {
 
 /// The founded cluster's id; 0 if the node does not know all its disks.
 std::uint64_t cluster_id_in(const data_directory::content& identity) {
+  if (identity.changed_members.version > 0)
+    return identity.changed_members.cluster_id;
   member_disks disks{{identity.node, identity.disk}};
   for (const auto& [id, disk] : identity.peers)
     disks[id] = disk.uuid;
@@ -51,6 +53,7 @@ void take(disk_copy& copy, const data_directory::content& identity) {
   copy.cluster = identity.cluster;
   copy.cluster_id = cluster_id_in(identity);
   copy.members = identity.members;
+  copy.changed_members = identity.changed_members;
   copy.boot = identity.boot;
   copy.lives = identity.lives;
   copy.peers = identity.peers;
@@ -60,7 +63,8 @@ void take(disk_copy& copy, const data_directory::content& identity) {
 bool is_fresh(file_system& files, const std::string& log, const data_directory::content& identity,
               const disk_identity& owner) {
   const auto may_have_votes = identity.has_log || files.exists(log + "/votes");
-  return identity.founding == founding_step::fresh && !(may_have_votes && has_promised(files, log, owner));
+  return (identity.founding == founding_step::fresh || !identity.ticket.empty())
+      && !(may_have_votes && has_promised(files, log, owner));
 }
 
 } // namespace

@@ -17,6 +17,13 @@ bool knows_another(const disk_copy& one, peer_id node, const uuid& disk) {
 }
 
 bool may_be_of_one_cluster(const disk_copy& a, const disk_copy& b) {
+  if (const auto& newer = (a.changed_members.version > b.changed_members.version ? a : b).changed_members;
+      newer.version > 0) {
+    const auto is_named = [&](const disk_copy& one) {
+      return newer.has(one.owner.node, one.owner.disk) || newer.has_removed(one.owner.disk);
+    };
+    return a.cluster_id != 0 && b.cluster_id != 0 ? a.cluster_id == b.cluster_id : is_named(a) && is_named(b);
+  }
   if (a.owner.cluster != b.owner.cluster || (a.owner.node == b.owner.node && a.owner.disk != b.owner.disk))
     return false;
   if (a.cluster_id != 0 && b.cluster_id != 0 && a.cluster_id != b.cluster_id)
@@ -35,7 +42,7 @@ bool is_outdated_for(const disk_copy& copy, const disk_copy& witness) {
   if (witness.owner.disk == copy.owner.disk)
     return witness.boot > copy.boot;
   const auto met = witness.peers.find(copy.owner.node);
-  return met != witness.peers.end() && met->second.boot != 0
+  return met != witness.peers.end() && met->second.uuid == copy.owner.disk && met->second.boot != 0
       && !may_have_lived(copy.boot, copy.lives, met->second.boot, met->second.life);
 }
 
@@ -64,12 +71,22 @@ public:
   }
 
 private:
+  [[nodiscard]] bool is_voter(place at) const {
+    const auto& owner = copies_[at].owner;
+    return changed_.version == 0 || (changed_.has(owner.node, owner.disk) && changed_.ids().is_voter(owner.node));
+  }
+
   void find_members() {
     for (const auto at : places_)
       if (result_.members.empty())
         result_.members = copies_[at].members;
+    for (const auto at : places_)
+      if (copies_[at].changed_members.version > changed_.version)
+        changed_ = copies_[at].changed_members;
+    if (const auto ids = changed_.ids(); changed_.version > 0) // One half of a joint configuration contains the other.
+      result_.members = ids.outgoing.size() > ids.incoming.size() ? ids.outgoing : ids.incoming;
     for (const auto id : result_.members)
-      if (std::ranges::none_of(places_, [&](place at) { return copies_[at].owner.node == id; }))
+      if (std::ranges::none_of(places_, [&](place at) { return copies_[at].owner.node == id && is_voter(at); }))
         result_.missing.push_back(id);
   }
 
@@ -105,7 +122,7 @@ private:
   void find_vouching() {
     std::map<peer_id, place> latest;
     for (const auto at : places_) {
-      if (!copies_[at].is_sound)
+      if (!copies_[at].is_sound || !is_voter(at))
         continue;
       const auto [of_member, is_first] = latest.emplace(copies_[at].owner.node, at);
       if (!is_first && copies_[of_member->second].last_time < copies_[at].last_time)
@@ -114,6 +131,10 @@ private:
     const auto members = result_.members.size();
     const auto quorum = members / 2 + 1;
     result_.needed = members + 1 - quorum;
+    // A change may have been under way. A majority, of both halves if it is joint, also meets every quorum of the next
+    // one.
+    if (changed_.version > 0)
+      result_.needed = changed_.is_joint() ? (members - 1) / 2 + 2 : quorum;
     result_.sound = latest.size();
     if (members == 0 || latest.size() < result_.needed || result_.has_two_histories)
       return;
@@ -129,6 +150,7 @@ private:
   const std::vector<disk_copy>& copies_;
   const std::vector<place>& places_;
   judgement& result_;
+  membership changed_; ///< The newest that any copy has noted.
 };
 
 } // namespace

@@ -3,6 +3,7 @@
 #include "app/recover/data_copy.hpp"
 #include "messages/founding.hpp"
 #include "persistence/given_up.hpp"
+#include "persistence/log_storage.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -120,6 +121,38 @@ std::optional<std::string> why_not_new(file_system& files, const std::string& di
   if (std::ranges::all_of(names, [](const std::string& name) { return name == "lost+found"; }))
     return std::nullopt;
   return "is not empty: name a directory that is empty or not there yet";
+}
+
+void found_on_snapshot(file_system& files, const std::string& directory, const std::string& cluster, peer_id node,
+                       const snapshot_mark& mark, chunk_source& content) {
+  std::random_device dice;
+  const member_disks disks{{node, draw_uuid(dice)}};
+  {
+    data_directory draft{files,  draft_in(directory), cluster, node,
+                         {node}, disks.at(node)}; // Locks out a second restore.
+    try {
+      log_storage log{files, directory + "/log", {std::size_t{16} << 20, false, draft.identity()}};
+      const auto sink = log.plan_snapshot(group_id{}, mark)();
+      for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
+        sink->append(chunk);
+      sink->finish();
+      log_write first{group_id{}, hard_state{mark.at.term, nobody}, std::nullopt, {}};
+      first.start = {mark.at, mark.time, mark.at.index};
+      bool is_done = false;
+      log.submit({first}, [&is_done] { is_done = true; });
+      if (!is_done)
+        throw io_error{"write all data to", directory, ENOSPC};
+      draft.remember_log();
+      draft.remember_standing({founding_step::agreed, disks});
+      draft.remember_standing({founding_step::founded, disks});
+    } catch (...) {
+      remove_drafts({{{node, directory}}, {}, {}, {}});
+      throw;
+    }
+  }
+  for (const auto& part : {draft_in(directory), directory + "/log"})
+    give_to_owner_of(directory, part);
+  finish(files, directory);
 }
 
 std::vector<std::string> found_anew(file_system& files, const new_cluster& what) {

@@ -11,6 +11,8 @@
 
 #include "app/recover/disk_copy.hpp"
 #include "persistence/file_system.hpp"
+#include "troupe/state_machine.hpp"
+#include "troupe/storage.hpp"
 #include "troupe/types.hpp"
 
 #include <map>
@@ -39,5 +41,9 @@ struct new_cluster {
 /// as they were and nothing is left of what was written; and `std::runtime_error` with words for the user if it failed
 /// later.
 [[nodiscard]] std::vector<std::string> found_anew(file_system& files, const new_cluster& what);
+
+/// Founds a cluster of one node, whose state is that snapshot. No node starts on `directory` until all is durable.
+void found_on_snapshot(file_system& files, const std::string& directory, const std::string& cluster, peer_id node,
+                       const snapshot_mark& mark, chunk_source& content);
 
 } // namespace troupe

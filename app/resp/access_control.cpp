@@ -53,6 +53,7 @@ std::optional<login> access_control::admit(std::string_view name, const std::str
   login made{std::string{name}};
   made.may = permissions_of(made.user);
   made.generation = generation_;
+  made.made_at = table_->all().at(made.user).made_at;
   if (!knows_users_)
     made.provisional = who->needs_no_password ? "" : hash;
   return made;
@@ -75,7 +76,9 @@ access_control::change access_control::follow(login& one, const client_origin& f
     one.may = nullptr;
     return change::logged_out;
   }
-  const auto before = std::exchange(one.may, permissions_of(one.user));
+  const auto found = table_->all().find(one.user);
+  const bool is_there = found != table_->all().end() && found->second.made_at == one.made_at;
+  const auto before = std::exchange(one.may, is_there ? permissions_of(one.user) : nullptr);
   return !one.may ? change::deleted : one.may->rules() == before->rules() ? change::none : change::permissions;
 }
 

@@ -25,6 +25,7 @@ struct login {
   std::string user{users::default_user};
   std::shared_ptr<const permissions> may = {}; ///< Null: it has not logged in.
   std::uint64_t generation = 0;                ///< Of the users that `may` goes by.
+  std::uint64_t made_at = 0;                   ///< The user's: a node may skip the version in which it was deleted.
   /// It came before the node knew the users, with this password's hash (empty: none). It is judged again by them.
   std::optional<std::string> provisional = {};
 };

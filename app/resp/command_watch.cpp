@@ -25,7 +25,7 @@ void append_array(std::string& out, const std::vector<std::string>& arguments) {
 }
 
 constexpr std::string_view redacted = "(redacted)";
-constexpr std::size_t most_shown_rules = 32;
+constexpr std::size_t most_shown_rules = users::most_rule_bytes / 2;
 
 bool is_secret_setting(std::string_view name) {
   return is_word(name, "requirepass") || is_word(name, "masterauth") || is_word(name, "tls-key-file-pass")
@@ -124,12 +124,18 @@ std::vector<std::string_view> without_secrets(std::span<const std::string_view> 
   };
   if (is_word(arguments.front(), "auth"))
     hide(1, arguments.size());
+  if (arguments.size() > 2 && is_word(arguments[0], "troupe") && is_word(arguments[1], "join"))
+    hide(2, arguments.size());
   // A password without its > is a mistake, and still a password. So only what is plainly none is shown.
   if (arguments.size() > 3 && is_word(arguments[0], "acl") && is_word(arguments[1], "setuser"))
     for (std::size_t i = 3; i < arguments.size(); ++i)
       if (const std::string rule{arguments[i]}; rule.starts_with('#') || rule.starts_with('!') || i >= most_shown_rules
           || !users::check_rules({&rule, 1}, check_command_rule).empty())
         hide(i, 1);
+  // A forgotten name, or wrong quotes in a shell, put the password where a name belongs.
+  if (arguments.size() > 2 && (is_word(arguments[0], "acl") || is_word(arguments[0], "config"))
+      && arguments[2].find_first_of(" <>=") != std::string_view::npos)
+    hide(2, 1);
   if (arguments.size() > 4 && is_word(arguments[0], "acl") && is_word(arguments[1], "dryrun"))
     hide(4, arguments.size());
   for (std::size_t i = 1; i < arguments.size(); ++i)

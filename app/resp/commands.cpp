@@ -60,7 +60,9 @@ constexpr command_description of_the_node[] = {
      "Have the next transaction fail if a key changes before it"},
     {"unwatch", verb::unwatch, 1, 0, 0, 0, "noscript loading stale fast allow_busy", "transactions",
      "Forget the keys that are watched"},
-    {"troupe", verb::troupe, -2, 0, 0, 0, "loading stale", "server", "TROUPE STATUS: the node's Raft state as JSON"},
+    {"raft.cluster", verb::troupe, -2, 0, 0, 0, "loading stale", "server", "For users of RedisRaft: the cluster's id"},
+    {"raft.node", verb::troupe, -2, 0, 0, 0, "loading stale", "server", "For users of RedisRaft: add or remove a member"},
+    {"troupe", verb::troupe, -2, 0, 0, 0, "loading stale", "server", "Status, members, leadership, backups and stale reads"},
 };
 
 /// The commands that have a short form in the log, and those that the node answers in part.

@@ -1,5 +1,6 @@
 #include "app/resp/conversation.hpp"
 
+#include "app/resp/member_commands.hpp"
 #include "app/commands/machine.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/reply.hpp"
@@ -86,6 +87,7 @@ bool conversation::may_go_on() const {
 void conversation::take_commands(output& out) {
   held_ = false;
   heard_at_ = around_->unix_time();
+  knows_all_commands_ = around_->knows_all_commands();
   if (session_.as.generation != records_->access.generation())
     follow_users(out);
   while (may_go_on()) {
@@ -128,7 +130,7 @@ const command_description* conversation::find(std::string_view name) {
 }
 
 bool conversation::take_command(std::span<const std::string_view> arguments, output& out) {
-  if (finishing_ || waiting_ || timed_ || awaits_users_ || !watching_.empty())
+  if (finishing_ || waiting_ || timed_ || awaits_users_ || awaits_members_ || !watching_.empty())
     return false; // It comes behind a command that decides what becomes of it, or that waits.
   const auto* command = find(arguments.front());
   if (!command) {
@@ -156,7 +158,8 @@ bool conversation::take_command(std::span<const std::string_view> arguments, out
   }
   if (is_paused(*command) || !take_known(*command, arguments, out))
     return false;
-  if (!command->is_operation())
+  // EXEC logs what the node carries out itself. DEBUG may become part of the entry instead.
+  if (!command->is_operation() && (!transaction_.is_open() || command->what == verb::debug))
     note_administration(*command, arguments);
   if (records_->monitors > 0)
     tell_monitors(*command, its, arguments);
@@ -188,6 +191,8 @@ bool conversation::take_local(const command_description& command, std::span<cons
     return ask({true, true, 0, 1}, out, [](std::string& content) { kv::append_opcode(content, kv::opcode::reload); });
   if (changes_users(command, arguments))
     return take_user_change(arguments, out);
+  if (is_member_command(command, arguments))
+    return take_member_command(arguments, out);
   if (is_backup(command, arguments))
     return take_backup(arguments, out);
   if (command.what == verb::wait || is_sleep(command, arguments))

@@ -64,6 +64,8 @@ public:
   /// Hears what it asked for with `wants_status`; `text` of an error if the peer does not say.
   void hear_status(const node_status& status, output& out);
   void hear_no_status(output& out);
+  /// The end of what it asked for with `surroundings::change_members`.
+  void hear_member_reply(std::string_view reply, output& out);
 
   /// The node's replica says that something has changed for a command that waits for elements: for this one, or, if it
   /// is null, for any.
@@ -145,7 +147,7 @@ public:
   [[nodiscard]] const session& about() const { return session_; }
 
 private:
-  enum class awaits : std::uint8_t { nothing, query, logged_read, write, info, json, role, handover, time, users };
+  enum class awaits : std::uint8_t { nothing, query, logged_read, write, info, json, role, handover, time, users, members };
 
   /// One request's place in the queue.
   struct slot {
@@ -181,9 +183,12 @@ private:
     bool is_written = false; ///< The answer comes in the client's protocol.
     std::size_t values = 0;  ///< How many values of the store the reply may bring.
     std::size_t bytes = 0;   ///< What it takes encoded, at most.
+    bool is_for_leader = false; ///< A read that no other node may answer.
   };
   bool take_operation(const command_description& command, std::span<const std::string_view> arguments, output& out);
   void ask_handover(std::span<const std::string_view> arguments, output& out);
+  bool take_member_command(std::span<const std::string_view> arguments, output& out);
+  void choose_reads(std::span<const std::string_view> arguments, output& out);
   /// Whether it can be no part of a transaction.
   [[nodiscard]] static bool is_alone(const command_description& command, std::span<const std::string_view> arguments);
   [[nodiscard]] static bool is_backup(const command_description& command, std::span<const std::string_view> arguments);
@@ -280,6 +285,8 @@ private:
   bool awaits_users_ = false;        ///< The first slot asks for them, or changes them. Commands behind it are not taken.
   bool has_asked_for_users_ = false; ///< For the command that is being taken,
   std::optional<refusal> users_refused_; ///< and why that was not answered.
+  bool knows_all_commands_ = false; ///< As of `heard_at_`.
+  bool awaits_members_ = false; ///< The first slot does. Commands behind it are not taken.
   bool status_wanted_ = false;
   bool held_ = false;   ///< Commands wait in the parser.
   bool ending_ = false; ///< Nothing more is heard.
@@ -313,7 +320,9 @@ bool conversation::ask_plainly(const request& of, output& out, const Encode& enc
     return true;
   }
   const auto way = of.is_read && logged_ == 0 ? operation::query : operation::command;
-  encode(book_->begin(way, of.bytes, of.values * value_bytes_));
+  // The first release does not know the question for the index alone.
+  const bool may_be_local = way == operation::query && !of.is_for_leader && knows_all_commands_;
+  encode(book_->begin(way, of.bytes, of.values * value_bytes_, may_be_local ? session_.reads : read_policy{}));
   book_->end(way, session_.who.id, first_sequence_ + slots_.size());
   const auto* oldest = slots_.empty() ? nullptr : &slots_.front().mark;
   const auto mark = watch_.take(taking_, oldest);

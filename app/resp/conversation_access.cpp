@@ -37,8 +37,8 @@ bool is_harmless(const command_description& command, std::size_t number) {
     if (command.what == each)
       return true;
   const auto name = name_of_number(number);
-  for (const auto* each : {"troupe|status", "acl|whoami", "config|get", "client|id", "client|info", "client|list",
-                           "client|getname", "client|setname", "client|setinfo"})
+  for (const auto* each : {"troupe|status", "troupe|reads", "acl|whoami", "config|get", "client|id", "client|info",
+                           "client|list", "client|getname", "client|setname", "client|setinfo"})
     if (name == each)
       return true;
   return name.ends_with("|help");
@@ -83,9 +83,7 @@ bool conversation::needs_users(const command_description& command, words argumen
   if (access.knows_users())
     return shows_users(command, arguments);
   const bool gave_requirepass = !session_.as.provisional.value_or("").empty();
-  if (gave_requirepass)
-    return !is_harmless(command, taking_.number) && command.what != verb::config;
-  return !is_harmless(command, taking_.number) || access.table().version() > 0;
+  return !is_harmless(command, taking_.number) || (!gave_requirepass && access.table().version() > 0);
 }
 
 /// The command stays in the parser, and is judged again when the answer has come.
@@ -117,6 +115,8 @@ conversation::verdict conversation::judge(const command_description& command, wo
            out);
     return verdict::refused;
   };
+  if (command.what == verb::troupe && name_of_number(taking_.number) == "troupe|join")
+    return verdict::allowed; // The ticket is its permission.
   if ((!command.is_operation() || !access.knows_users()) && needs_users(command, arguments)) {
     if (!has_asked_for_users_) {
       if (slots_.empty())
@@ -143,8 +143,8 @@ conversation::verdict conversation::judge(const command_description& command, wo
     const auto name = name_of_number(taking_.number);
     denied = denial{"command", name,
                     "NOPERM the user default may run '" + name
-                        + "' from loopback only; connect to 127.0.0.1 on the node's machine, or log in as another user "
-                          "who has +@admin"};
+                        + "' from loopback only; log in as another user who has +@admin, or connect to 127.0.0.1 on "
+                          "the node's machine (its --client must be 0.0.0.0)"};
   }
   if (!denied)
     return verdict::allowed;
@@ -170,9 +170,11 @@ void conversation::note_failed_login(const command_description& command, words a
   }
 }
 
+/// A backup is one use, however many pieces it has.
 void conversation::note_administration(const command_description& command, words arguments) {
-  // A backup is one use, however many pieces it has.
-  if (is_administration(taking_.number) && (!is_backup(command, arguments) || is_word(arguments[2], "begin")))
+  const auto* its =
+      command.has_subcommands && arguments.size() > 1 ? find_subcommand(command.name, arguments[1]) : nullptr;
+  if (is_administration(number_of(command, its)) && (!is_backup(command, arguments) || is_word(arguments[2], "begin")))
     around_->audit(session_, without_secrets(arguments), true);
 }
 

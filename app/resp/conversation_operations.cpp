@@ -60,7 +60,8 @@ bool conversation::take_operation(const command_description& command, std::span<
 }
 
 bool conversation::is_alone(const command_description& command, std::span<const std::string_view> arguments) {
-  return command.what == verb::troupe && (is_word(arguments[1], "backup") || is_word(arguments[1], "transfer"));
+  return command.what == verb::troupe
+      && (command.name != "troupe" || (!is_word(arguments[1], "status") && !is_word(arguments[1], "help")));
 }
 
 bool conversation::is_backup(const command_description& command, std::span<const std::string_view> arguments) {
@@ -93,7 +94,7 @@ bool conversation::take_backup(std::span<const std::string_view> arguments, outp
   }
   const auto step = is_begin ? backup_step::begin : is_read ? backup_step::read : backup_step::end;
   const auto query = commands::backup_query(step, name, static_cast<std::uint64_t>(*number), now);
-  return ask({true, true, 1, query.size()}, out, [&](std::string& content) { content += query; });
+  return ask({true, true, 1, query.size(), true}, out, [&](std::string& content) { content += query; });
 }
 
 commands::call_header conversation::header_of(const command_description& command, std::uint8_t database) {

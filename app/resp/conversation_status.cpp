@@ -3,6 +3,7 @@
 #include "app/kv/integer.hpp"
 #include "app/kv/reply.hpp"
 #include "app/resp/conversation.hpp"
+#include "app/resp/member_commands.hpp"
 #include "app/resp/peer_replies.hpp"
 
 #include <algorithm>
@@ -22,11 +23,15 @@ void conversation::hold_place(awaits what) {
 void conversation::ask_status(const command_description& command, std::span<const std::string_view> arguments,
                               output& out) {
   if (command.what == verb::troupe && is_word(arguments[1], "help")) {
-    scratch_ = "*4\r\n+BACKUP BEGIN | READ NAME NUMBER | END NAME\r\n+STATUS\r\n+TRANSFER [ID]\r\n+HELP\r\n";
+    scratch_.clear();
+    commands::reply_writer reply{scratch_, session_.resp3};
+    tell_troupe_help(reply);
     return say(scratch_, out);
   }
   if (command.what == verb::troupe && is_word(arguments[1], "transfer"))
     return ask_handover(arguments, out);
+  if (command.what == verb::troupe && is_word(arguments[1], "reads"))
+    return choose_reads(arguments, out);
   hold_place(command.what == verb::info ? awaits::info : command.what == verb::role ? awaits::role : awaits::json);
   auto& text = slots_.back().text;
   if (command.what == verb::info)
@@ -45,6 +50,47 @@ void conversation::ask_handover(std::span<const std::string_view> arguments, out
   slots_.back().text = std::to_string(*to);
   held_reply_bytes_ += slots_.back().text.size();
   status_wanted_ = true;
+}
+
+void conversation::choose_reads(std::span<const std::string_view> arguments, output& out) {
+  constexpr std::int64_t most_age = 86'400'000;
+  const auto age =
+      arguments.size() == 4 && is_word(arguments[2], "stale") ? strict_integer(arguments[3]) : std::nullopt;
+  if (age && *age >= 0 && *age <= most_age)
+    session_.reads = {read_policy::kind::stale, std::chrono::milliseconds{*age}};
+  else if (arguments.size() == 3 && is_word(arguments[2], "linearizable"))
+    session_.reads = {read_policy::kind::local};
+  else
+    return reject("ERR TROUPE READS takes LINEARIZABLE, or STALE and 0 to 86400000 milliseconds", out);
+  watch_.answered_at_once(taking_, reply::ok, session_, *around_);
+  say(reply::ok, out);
+}
+
+bool conversation::take_member_command(std::span<const std::string_view> arguments, output& out) {
+  if (!slots_.empty())
+    return false;
+  const auto command = read_member_command(arguments, *records_, session_.resp3);
+  if (!command.reply.empty()) {
+    watch_.answered_at_once(taking_, command.reply, session_, *around_);
+    say(command.reply, out);
+  } else if (!around_->change_members(session_.who.id, command)) {
+    reject(refusal_text(refusal::stopped, true), out);
+  } else {
+    const auto shown = without_secrets(arguments);
+    taking_ = {taking_.number, shown, {}}; // For SLOWLOG.
+    hold_place(awaits::members);
+    taking_.arguments = arguments;
+    awaits_members_ = true;
+  }
+  return true;
+}
+
+void conversation::hear_member_reply(std::string_view reply, output& out) {
+  if (std::exchange(awaits_members_, false) && !slots_.empty()) {
+    watch_.answered(slots_.front().mark, reply, session_, *around_);
+    hold(slots_.front(), reply);
+  }
+  go_on(out);
 }
 
 bool conversation::take_timed(const command_description& command, std::span<const std::string_view> arguments,
@@ -70,7 +116,7 @@ bool conversation::take_timed(const command_description& command, std::span<cons
   constexpr auto most = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::hours{24 * 365}).count();
   timed_.emplace(static_cast<std::uint64_t>(std::max<std::int64_t>(*wanted, 0)),
                  *time == 0 ? std::nullopt : std::optional{now + std::chrono::milliseconds{std::min(*time, most)}},
-                 records_->members);
+                 records_->voters());
   hold_place(awaits::time);
   if (timed_->is_over(now))
     end_timed(out);

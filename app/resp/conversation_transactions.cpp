@@ -28,7 +28,7 @@ std::string reply_in_transaction(const local_part& part, const std::optional<nod
     if (!wanted || !time || *time < 0)
       reply.error(wrong_wait(wanted, time));
     else
-      reply.integer(static_cast<std::int64_t>(records.members / 2)); // A majority has what was answered.
+      reply.integer(static_cast<std::int64_t>(records.voters() / 2)); // A majority has what was answered.
   } else if (is_told_by_peer(what)) {
     auto sections = std::string{};
     for (std::size_t i = 1; i < part.arguments.size(); ++i)
@@ -116,7 +116,9 @@ void conversation::queue(const command_description& command, std::span<const std
                         "before MULTI or behind EXEC",
                   out);
   if (is_alone(command, arguments))
-    return refuse("ERR TROUPE " + lower_case(arguments[1]) + " is not supported in a transaction", out);
+    return refuse("ERR " + std::string{arguments[0]} + ' ' + lower_case(arguments[1])
+                      + " is not supported in a transaction",
+                  out);
   if (changes_users(command, arguments))
     return refuse("ERR ACL " + lower_case(arguments[1]) + " is not supported in a transaction; send it by itself", out);
   if (command.flags.find("no_multi") != std::string_view::npos)
@@ -196,6 +198,10 @@ std::string conversation::with_local_parts(std::string_view reply) {
       whole += reply::ok;
     else
       carry_out_locally(session_, *around_, *each.command, arguments, whole);
+    if (each.command->what != verb::debug)
+      note_administration(*each.command, arguments);
+    if (std::string_view{whole}.substr(before).starts_with("-WRONGPASS"))
+      note_failed_login(*each.command, arguments);
     if (whole.size() == before)
       whole += reply::ok; // CLIENT REPLY says nothing; an array has no place for that.
   }

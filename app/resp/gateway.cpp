@@ -6,6 +6,7 @@
 #include "actors/logging.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "actors/peer/handover.hpp"
+#include "app/resp/member_commands.hpp"
 #include "app/resp/process_memory.hpp"
 #include "app/resp/reception.hpp"
 
@@ -50,7 +51,7 @@ public:
     records.settings = server_settings{shown_settings(), options_.most_clients};
     records.access.start(!options_.insecure);
     records.figures = options_.figures;
-    records.members = options_.members;
+    records.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
     records.run_id = options_.run_id;
   }
 
@@ -61,8 +62,10 @@ private:
       listen_at(socket);
     monitor(peer_);
     send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
-    set_down_handler([this](const caf::down_msg&) { lose_peer(); });
+    send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
+    set_down_handler([this](const caf::down_msg& m) { lose_peer(m.reason); });
     reception_.watch_memory();
+    reception_.learn_users();
     return {
         // CAF looks for a message's handler from the first on: the frequent ones stand first.
         [this](const submission_answered& m) { reception_.hear_answers(m); },
@@ -76,6 +79,7 @@ private:
         [this](linger_over m) { end_linger(m.client); },
         [this](handshake_due m) { end_handshake(m.client); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
+        [this](const members_committed& m) { note_members(m.members); },
         [this](parted_due) { look_who_is_left(); },
         [this](part_from_clients) { return begin_parting(); },
     };
@@ -258,9 +262,13 @@ private:
   void audit(const session& of, std::span<const std::string_view> command, bool is_allowed) override {
     if (!is_allowed && refusals_said_.times(std::string{host_of(of.who)}.append(of.as.user).append(command[1].substr(0, 32)), now()) == 0)
       return;
+    constexpr auto most_bytes = 4 * users::most_rule_bytes; // No rule of an ACL SETUSER that is taken is cut off.
+    std::string text;
+    for (std::size_t i = 0; i < command.size() && text.size() < most_bytes; ++i)
+      text.append(i == 0 ? "" : " ").append(command[i].substr(0, most_bytes - text.size()));
     logs().log(is_allowed && logs().should_log(spdlog::level::info) ? spdlog::level::info : spdlog::level::warn,
                "event=admin user={} addr={} allowed={} command={}", in_log_quotes(of.as.user), of.who.address,
-               is_allowed, in_log_quotes(users::joined(shown_arguments(command))));
+               is_allowed, in_log_quotes(text));
   }
 
   /// Without the user's name: people type passwords there.
@@ -342,7 +350,7 @@ private:
   // --- The peer ------------------------------------------------------------------------------------------------------
 
   void hand_in(lot_book::submission lot) override {
-    send(peer_, submit{caf::actor_cast<client_actor>(this), lot.number, lot.what, std::move(lot.block)});
+    send(peer_, submit{caf::actor_cast<client_actor>(this), lot.number, lot.what, std::move(lot.block), lot.reads});
   }
 
   /// Many sockets may be readable in one turn of the loop: what they bring goes as one lot.
@@ -364,6 +372,24 @@ private:
             [](const caf::error&) {});
   }
 
+  bool change_members(std::uint64_t client, const member_command& command) override {
+    const auto& prepared = command.asks;
+    const auto end = [this, client](const change_result& result) { reception_.hear_member_reply(client, member_reply(result)); };
+    request(caf::actor_cast<member_changer>(peer_), caf::infinite, prepared.request)
+        .then(
+            [this, prepared, end](const change_outcome& outcome) {
+              note_members(outcome.members); // The client's next MEMBER LIST shows its change.
+              end(prepared.result_of(outcome, options_.cluster));
+            },
+            [end](const caf::error&) { end({change_result::kind::unknown, "the node has stopped"}); });
+    return true;
+  }
+
+  void note_members(const membership& members) {
+    if (auto& known = reception_.records().members; !members.members.empty() && members.version >= known.version)
+      known = members;
+  }
+
   void tell_status(const peer_state& state) {
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
     reception_.records().io = to_string(loop().its_sockets().interface());
@@ -382,8 +408,9 @@ private:
     return state;
   }
 
-  void lose_peer() {
-    logs().error("event=gateway_lost_peer clients={} lots={}", reception_.size(), reception_.open_lots());
+  void lose_peer(const caf::error& why) {
+    if (why != caf::exit_reason::user_shutdown)
+      logs().error("event=gateway_lost_peer clients={} lots={}", reception_.size(), reception_.open_lots());
     peer_ = nullptr;
     reception_.lose_peer();
   }

@@ -38,8 +38,7 @@ struct gateway_options {
   std::size_t most_clients = 10000;
   /// Has the system make room for so many; may be empty.
   std::function<void(std::size_t)> make_room;
-  /// Members of the cluster.
-  std::size_t members = 1;
+  std::string cluster; ///< Its name, for tickets.
   /// Redis's settings that differ from its defaults: `requirepass`, `dir`, `enable-debug-command`.
   server_settings::pairs settings;
   /// 40 hexadecimal digits, others each time the node starts.
@@ -86,7 +85,8 @@ using gateway_actor =
     client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<submit_due>, caf::reacts_to<look_due>,
                          caf::reacts_to<wake_due>, caf::reacts_to<replica_news>, caf::reacts_to<founding_news>,
                          caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
-                         caf::reacts_to<parted_due>, caf::replies_to<part_from_clients>::with<bool>>;
+                         caf::reacts_to<members_committed>, caf::reacts_to<parted_due>,
+                         caf::replies_to<part_from_clients>::with<bool>>;
 
 /// An open gateway.
 struct gateway_door {

@@ -13,6 +13,7 @@
 #include "app/resp/slow_log.hpp"
 #include "app/resp/subcommands.hpp"
 #include "app/resp/tracking.hpp"
+#include "messages/membership.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -81,8 +82,10 @@ struct node_records {
   std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>(); ///< Which clients cache what.
   instant present; ///< When the node last looked at the clock: once for all that comes together.
   pause paused;
-  std::size_t monitors = 0;      ///< Clients that hear what others ask.
-  std::size_t members = 1;       ///< Of the cluster.
+  std::size_t monitors = 0; ///< Clients that hear what others ask.
+  bool may_have_remote_members = false;
+  membership members; ///< Committed.
+  [[nodiscard]] std::size_t voters() const { return members.ids().incoming.size(); }
   std::string run_id;            ///< 40 hexadecimal digits, others each time the node starts.
   std::string_view io = "epoll"; ///< How the event loop reads and writes sockets.
 };

@@ -13,6 +13,7 @@
 namespace troupe::resp {
 
 struct guest;
+struct member_command;
 struct session;
 
 /// Sockets and actors, or what stands for them. Each call is carried out at once, and nothing of it comes back to the
@@ -74,6 +75,8 @@ public:
   virtual void ask_state() = 0;
   /// The peer leads, and is to hand that over: to this member, or to any if it is `nobody`.
   virtual void hand_over(peer_id /*to*/) {}
+  /// `reception::hear_member_reply` follows, unless this returns false.
+  virtual bool change_members(std::uint64_t /*client*/, const member_command&) { return false; }
 };
 
 } // namespace troupe::resp

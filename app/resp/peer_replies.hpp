@@ -31,4 +31,6 @@ void tell_status(commands::reply_writer& reply, verb what, std::string_view word
 [[nodiscard]] std::string_view wrong_wait(const std::optional<std::int64_t>& followers,
                                           const std::optional<std::int64_t>& time);
 
+void tell_troupe_help(commands::reply_writer& reply);
+
 } // namespace troupe::resp

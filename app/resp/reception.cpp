@@ -226,6 +226,8 @@ void reception::submit_lots() {
     return abandon_lots();
   submit_next(operation::command, commands_wait_until_, commands_alarm);
   submit_next(operation::query, queries_wait_until_, queries_alarm);
+  if (auto stale = book_.next_stale())
+    outside_->hand_in(std::move(*stale));
 }
 
 void reception::submit_next(operation what, instant& waits_until, std::uint64_t alarm) {
@@ -434,6 +436,14 @@ void reception::tell_no_status(const std::vector<std::uint64_t>& whom) {
   for (const auto id : whom)
     if (auto* one = touch(id))
       one->mind.hear_no_status(one->replies.end());
+  tend_touched();
+  submit_lots();
+}
+
+void reception::hear_member_reply(std::uint64_t client, std::string_view reply) {
+  look_at_time();
+  if (auto* one = touch(client))
+    one->mind.hear_member_reply(reply, one->replies.end());
   tend_touched();
   submit_lots();
 }

@@ -119,6 +119,9 @@ public:
   void hear_status(const node_status& status);
   /// It was not told in time.
   void hear_no_status();
+  /// Asks for the users until a leader has answered, so that no later client has to wait for that.
+  void learn_users();
+  void hear_member_reply(std::uint64_t client, std::string_view reply);
   /// What the node's own replica says of clients that wait, and of entries that are wanted.
   void hear_news(const commands::waiting_news& news);
   /// Why the cluster is not founded yet; empty once it is.
@@ -134,6 +137,9 @@ private:
   [[nodiscard]] bool knows_all_commands() const override { return outside_->knows_all_commands(); }
   [[nodiscard]] commands::node_start home() const override { return outside_->home(); }
   [[nodiscard]] std::int64_t unix_microseconds() const override { return outside_->unix_microseconds(); }
+  bool change_members(std::uint64_t client, const member_command& command) override {
+    return has_peer_ && outside_->change_members(client, command);
+  }
   void hand_over(peer_id to) override { outside_->hand_over(to); }
   void log(std::string_view line) override { outside_->log(line); }
   void audit(const session& of, std::span<const std::string_view> command, bool is_allowed) override {

@@ -11,6 +11,12 @@ constexpr auto between_user_queries = std::chrono::seconds{1};
 
 } // namespace
 
+void reception::learn_users() {
+  polls_users_ = true;
+  ask_for_users();
+  submit_soon();
+}
+
 void reception::follow_users() {
   const auto& access = records_.access;
   if (access.table().version() > 0 && !std::exchange(polls_users_, true))
@@ -24,7 +30,7 @@ void reception::follow_users() {
 }
 
 /// A node whose replica lags, or whose disk is full, still passes commands to the leader. It must not do so for a user
-/// who was deleted long ago. A cluster without users is never asked.
+/// who was deleted long ago. A cluster without users is asked only at the start.
 void reception::ask_for_users() {
   if (!has_peer_)
     return;
@@ -34,6 +40,9 @@ void reception::ask_for_users() {
 }
 
 void reception::ask_for_users_later() {
+  polls_users_ = !records_.access.knows_users() || records_.access.table().version() > 0;
+  if (!polls_users_)
+    return;
   alarms_.emplace(now() + between_user_queries, users_alarm);
   ask_for_alarm();
 }

@@ -7,7 +7,7 @@
 #include "app/resp/caching_client.hpp"
 #include "app/resp/client_filter.hpp"
 #include "app/resp/commands.hpp"
-#include "troupe/types.hpp"
+#include "troupe/client_messages.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -18,6 +18,7 @@
 
 namespace troupe::resp {
 
+struct member_command;
 struct node_records;
 struct session;
 
@@ -46,6 +47,8 @@ public:
   [[nodiscard]] virtual commands::node_start home() const { return {}; }
   /// The node leads, and is to hand that over: to this member, or to any if it is `nobody`.
   virtual void hand_over(peer_id /*to*/) {}
+  /// `conversation::hear_member_reply` follows. False if members cannot be changed here.
+  virtual bool change_members(std::uint64_t /*client*/, const member_command&) { return false; }
   /// Why the cluster is not founded yet, and so has no leader; empty once it is.
   [[nodiscard]] virtual std::string_view waits_for() const { return {}; }
 
@@ -89,6 +92,7 @@ struct session {
   bool is_kept = false;     ///< CLIENT NO-EVICT.
   bool is_leaving = false;  ///< Its connection is to end behind the present reply.
   std::unique_ptr<caching_client> caching = {}; ///< CLIENT TRACKING; null: it is off.
+  read_policy reads = {read_policy::kind::local}; ///< TROUPE READS.
 
   /// Whether the command being carried out gets no reply.
   [[nodiscard]] bool gets_no_reply() const { return is_muted || until_heard == 1; }

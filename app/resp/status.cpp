@@ -1,5 +1,7 @@
 #include "app/resp/status.hpp"
 
+#include "messages/membership.hpp"
+
 #include <nlohmann/json.hpp>
 
 namespace troupe::resp {
@@ -41,6 +43,8 @@ void append_raft_lines(std::string& out, const peer_state& peer) {
   line(out, "raft_longest_leader_silence_us", microseconds(peer.longest_leader_silence));
   line(out, "raft_longest_pause_us", microseconds(peer.longest_pause));
   line(out, "raft_stale_replies_dropped", peer.stale_replies_dropped);
+  line(out, "raft_members", peer.members.size());
+  line(out, "raft_members_version", peer.members_version);
   std::size_t n = 0;
   for (const auto& follower : peer.followers)
     line(out, "raft_follower" + std::to_string(n++),
@@ -74,6 +78,10 @@ std::string status_json(const peer_state& peer, const tls_status& tls) {
   json["waits_for"] = nullptr;
   if (!peer.waits_for.empty())
     json["waits_for"] = peer.waits_for;
+  for (const auto& each : peer.members)
+    json["members"].push_back({{"id", each.id.value()}, {"role", name_of(each.role)}, {"address", each.address}});
+  if (peer.leader_heard_ago)
+    json["leader_heard_ago_ms"] = microseconds(*peer.leader_heard_ago) / 1000;
   if (tls.expires_at)
     json["tls"] = {{"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
   if (!tls.warning.empty())

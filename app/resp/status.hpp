@@ -40,6 +40,7 @@ void append_raft_lines(std::string& out, const peer_state& peer);
 /// line; `leader` is null if none is known, `log_start` is the last index the log has forgotten, `lag` counts entries,
 /// `waits_for` says why the cluster is not founded yet, and is null once it is. With a certificate there is also
 /// `"tls":{"nodes","clients","expires_at","warning"}`; `warning` is null until 14 days before that time.
+/// `"members":[{"id","role","address"}]` follow, and `"leader_heard_ago_ms"` once the node has caught up with a leader.
 [[nodiscard]] std::string status_json(const peer_state& peer, const tls_status& tls = {});
 
 } // namespace troupe::resp

@@ -112,7 +112,7 @@ private:
   // -- the peer ------------------------------------------------------------------------------------------------------
 
   void hand_in(lot_book::submission lot) override {
-    self_->send(peer_, submit{caf::actor_cast<client_actor>(self_), lot.number, lot.what, as_submitted(lot)});
+    self_->send(peer_, submit{caf::actor_cast<client_actor>(self_), lot.number, lot.what, as_submitted(lot), lot.reads});
   }
 
   void remind() override { self_->send(self_, door_submit_due{}); }

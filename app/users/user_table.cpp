@@ -50,7 +50,7 @@ std::string set_user(shared_table& table, const word_list& words) {
   if (joined(changed.rules()).size() + sizeof "reset " > most_rule_bytes)
     return "ERR the user's rules would take more than 16 KiB; use patterns and categories";
   auto all = table->all();
-  all[name] = encode_all(changed.rules());
+  all.try_emplace(name, user_table::row{table->version() + 1}).first->second.rules = encode_all(changed.rules());
   auto next = std::make_shared<const user_table>(table->version() + 1, std::move(all));
   if (next->encoded().size() > most_table_bytes)
     return "ERR all users together would take more than 1 MiB; delete some first";
@@ -74,26 +74,27 @@ void delete_users(shared_table& table, const word_list& names, std::string& out)
 
 user_table::user_table(std::uint64_t version, rules_by_name users) : version_{version}, users_{std::move(users)} {
   kv::append_argument(encoded_, encode_version(version));
-  for (const auto& [name, rules] : users_) {
+  for (const auto& [name, each] : users_) {
     kv::append_argument(encoded_, name);
-    kv::append_argument(encoded_, rules);
+    kv::append_argument(encoded_, encode_version(each.made_at));
+    kv::append_argument(encoded_, each.rules);
   }
   hash_ = version == 0 ? 0 : kv::key_hash(encoded_);
 }
 
 shared_table user_table::initial() {
   static const auto table = std::make_shared<const user_table>(
-      0, rules_by_name{{std::string{default_user}, encode_all(word_list{"on", "nopass", "~*", "&*", "+@all"})}});
+      0, rules_by_name{{std::string{default_user}, {0, encode_all(word_list{"on", "nopass", "~*", "&*", "+@all"})}}});
   return table;
 }
 
 shared_table user_table::decode(std::string_view bytes) {
   const auto words = decode_all(bytes);
-  if (words.size() % 2 != 1 || words.front().size() != version_bytes)
+  if (words.size() % 3 != 1 || words.front().size() != version_bytes)
     return nullptr;
   rules_by_name all;
-  for (std::size_t i = 1; i < words.size(); i += 2)
-    all.emplace_hint(all.end(), words[i], words[i + 1]);
+  for (std::size_t i = 1; i < words.size() && words[i + 1].size() == version_bytes; i += 3)
+    all.emplace_hint(all.end(), words[i], row{kv::ordered_at(words[i + 1]), words[i + 2]});
   auto table = std::make_shared<const user_table>(kv::ordered_at(words.front()), std::move(all));
   return table->version() > 0 && table->encoded() == bytes && table->all().contains(default_user) ? table : nullptr;
 }
@@ -103,7 +104,7 @@ std::optional<user> user_table::find(std::string_view name) const {
   if (found == users_.end())
     return std::nullopt;
   user made;
-  return made.apply(decode_all(found->second)).empty() ? made : user{}; // Rules that make no sense allow nothing.
+  return made.apply(decode_all(found->second.rules)).empty() ? made : user{}; // Rules that make no sense allow nothing.
 }
 
 std::string set_user_entry(std::string_view name, std::span<const std::string> rules) {

@@ -3,7 +3,7 @@
 ///
 /// All parts below are arguments as in app/kv/command.hpp.
 ///
-///     table     version (8 bytes, big-endian) | { name | { rule } as one argument } per user, in order of names
+///     table     version (8 bytes, big-endian) | { name | made_at (likewise) | { rule } as one argument }, by name
 ///     entry     opcode::set_user | name | { rule }      or      opcode::delete_users | { name }
 ///     query     opcode::users | the version that the node has
 ///     answer    "?users" | the reply for the client | the table, unless the node has it
@@ -28,7 +28,11 @@ using shared_table = std::shared_ptr<const user_table>;
 /// Never changes: the state machine, its snapshots and the gateway share it across threads.
 class user_table {
 public:
-  using rules_by_name = std::map<std::string, std::string, std::less<>>; ///< The rules are encoded.
+  struct row {
+    std::uint64_t made_at = 0; ///< The version that made the user. It tells a deleted user from a new one of that name.
+    std::string rules = {};    ///< Encoded.
+  };
+  using rules_by_name = std::map<std::string, row, std::less<>>;
 
   /// That of a new cluster: `default` may do everything.
   [[nodiscard]] static shared_table initial();

@@ -33,6 +33,7 @@ struct submit {
   std::uint64_t number = 0;
   operation what = operation::command;
   entry_block block;
+  read_policy reads = {}; ///< Of queries. A node that lags has the leader answer.
 };
 
 /// The bare service: gets each committed command once per life, in order, and, in the same stream, the snapshots that

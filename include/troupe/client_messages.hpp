@@ -2,6 +2,7 @@
 /// What clients, owners and services say to a peer, and what they hear. Plain structs; the handles are in actors.hpp.
 #pragma once
 
+#include "troupe/members.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/state_machine.hpp"
@@ -18,6 +19,18 @@
 #include <vector>
 
 namespace troupe {
+
+/// Whose state machine answers a query.
+struct read_policy {
+  enum class kind : std::uint8_t {
+    leader, ///< The leader's. Linearizable.
+    local,  ///< This node's, once it has applied the index that the leader names. Linearizable.
+    stale,  ///< This node's at once, if `peer_state::leader_heard_ago` is at most `max_age`. Else as `local`.
+  };
+  kind what = kind::leader;
+  duration max_age = {};
+  friend bool operator==(const read_policy&, const read_policy&) = default;
+};
 
 /// Hears of the operations of a lot that was submitted under `number`: first `submission_accepted` or
 /// `submission_refused`; then, if accepted, answers in one or several parts, in order, until every operation of the lot
@@ -116,6 +129,12 @@ struct peer_state {
   term_number last_term = {};
   /// What the newest part of the log takes up in memory; `bounds::log_window_bytes` bounds it.
   std::uint64_t log_window_bytes = 0;
+  /// The newest configuration that it knows, committed or not, and how many configuration entries have led to it.
+  std::vector<member_info> members = {};
+  std::uint64_t members_version = 0;
+  /// How long ago it heard a leader, and had all that this one had committed. A leader: how long ago a quorum heard it.
+  /// Nothing if that has not happened since its start.
+  std::optional<duration> leader_heard_ago = {};
 };
 
 /// Names a request of a peer's own that was lost on its way, or whose reply was. Made of the request itself, and small

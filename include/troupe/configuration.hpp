@@ -11,7 +11,7 @@
 namespace troupe {
 
 /// The membership of a group, as a value. `outgoing` is empty except in joint consensus (paper §6), where a decision
-/// needs a majority of both sets. Membership changes come with a later version; the quorum rules already take them.
+/// needs a majority of both sets.
 /// Each list is sorted and free of duplicates.
 struct configuration {
   std::vector<peer_id> incoming; ///< Voters of the configuration in force, or being moved to.

@@ -25,7 +25,7 @@ namespace troupe {
 enum class entry_kind : std::uint8_t {
   command = 1,
   no_op = 2,         ///< Opens a leader's term (paper §8): what precedes it becomes committable at once.
-  configuration = 3, ///< A change of membership (thesis chapter 4); not yet produced.
+  configuration = 3, ///< A change of membership (paper §6). It is alone in its batch.
   session = 4,       ///< Client sessions (thesis 6.3); not yet produced.
   state_hash = 5,    ///< A checksum of the state to compare by; not yet produced.
 };

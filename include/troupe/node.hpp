@@ -37,6 +37,8 @@ struct node_end {
     bad_data, ///< Its peers refuse it: its disk is not the one they know it by.
   } why = reason::failed;
   std::string words; ///< What happened and what to do; one line.
+  /// With `bad_data`: it was removed from its cluster. Only then may the handler return; have another thread stop the node.
+  bool is_removed = false;
 };
 
 /// Called at most once per reason, from any of the node's threads. Must end the process, and not throw: nothing may be
@@ -58,7 +60,8 @@ enum class applier_mode {
 struct node_config {
   /// Which of `peers` this is; from 1.
   peer_id id;
-  /// Every member of the cluster and where the others reach it, `HOST:PORT` or `[V6]:PORT`; the same everywhere.
+  /// The founders of the cluster and where the others reach each, `HOST:PORT` or `[V6]:PORT`; the same everywhere. Once
+  /// members have changed, it only says where to look first.
   std::map<peer_id, std::string> peers;
   /// Where this node keeps what it must not forget. Made if missing; locked while in use; never shared between nodes.
   std::string data_directory;
@@ -84,6 +87,9 @@ struct node_config {
   /// Whether links to the other nodes are encrypted and authenticated, and by which files. Give both or neither.
   tls_mode tls = tls_mode::off;
   tls_files certificates = {};
+  /// Of `change_members`: this node joins that cluster, and founds none. `id`, `cluster` and `peers` may then be left
+  /// out. Keep it for later starts, or give those three.
+  std::string ticket = {};
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
@@ -126,6 +132,10 @@ public:
 
   /// What this node's peer knows of itself: role, leader, term, indices.
   [[nodiscard]] peer_state state() const;
+
+  /// Changes the members, from any node, while the cluster serves. The result is there within `options.client_deadline`
+  /// or so. `state().members` lists them.
+  [[nodiscard]] change_result change_members(const member_change& change);
 
   /// Where peers are accepted, with the port that was bound.
   [[nodiscard]] std::string listening_at() const;

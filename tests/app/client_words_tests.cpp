@@ -56,7 +56,7 @@ TEST_CASE("CLIENT KILL reads filters, and words Redis's errors") {
   const auto wrong = [](const views& given) { return read_kill_filter(given, 7).wrong; };
   CHECK(wrong({"id", "x"}) == "ERR client-id should be greater than 0");
   CHECK(wrong({"type", "foo"}) == "ERR Unknown client type 'foo'");
-  CHECK(wrong({"user", "foo"}) == "ERR No such user 'foo'");
+  CHECK(read_kill_filter(views{"user", "foo"}, 7).filter.user == "foo");
   CHECK(wrong({"skipme", "foo"}) == "ERR syntax error");
   CHECK(wrong({"id", "1", "type"}) == "ERR syntax error");
   CHECK(read_list_filter(views{"id", "a"}).wrong == "ERR Invalid client ID");

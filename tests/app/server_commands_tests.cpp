@@ -167,7 +167,8 @@ SCENARIO("Clients that wait for a short time leave no timers behind") {
 
 SCENARIO("WAIT counts the followers that have the client's writes") {
   auto house = front_of_house{};
-  house.desk.records().members = 5;
+  house.desk.records().members = troupe::membership::of(troupe::configuration::of(
+      {troupe::peer_id{1}, troupe::peer_id{2}, troupe::peer_id{3}, troupe::peer_id{4}, troupe::peer_id{5}}));
   const auto ann = house.client_comes();
   CHECK(house.asks(ann, "SET a 1\r\nWAIT 2 0\r\n") == "+OK\r\n:2\r\n"); // A majority has it.
   CHECK(house.asks(ann, "WAIT 3 1000\r\nPING\r\n") == "");

@@ -64,7 +64,7 @@ TEST_CASE("INFO tells the sections that were asked for, the usual ones, or all")
         == "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\ndb2:keys=1,expires=0,avg_ttl=0\r\n");
   CHECK(info_text(status, records, "nothing ", 0) == "");
   const auto usual = info_text(status, records, "", 0);
-  CHECK(std::count(usual.begin(), usual.end(), '#') == 12);
+  CHECK(std::count(usual.begin(), usual.end(), '#') == 13);
   for (const auto* line : {"\r\nconnected_clients:0\r\n", "\r\nused_memory:", "\r\nmaxmemory_policy:noeviction\r\n",
                            "\r\nexpired_keys:0\r\n", "\r\nraft_role:", "\r\nrdb_bgsave_in_progress:0\r\n"})
     CHECK_MESSAGE(has(usual, line), line);

@@ -65,7 +65,7 @@ TEST_CASE("bad values get Redis's errors") {
   };
   refuses("port", "70000", "argument must be between 0 and 65535 inclusive");
   refuses("databases", "16", "can't set immutable config");
-  refuses("dir", "/", "can't set protected config");
+  refuses("dir", "/", "can't set protected config: no client command names a file on the server; use troupe backup");
   refuses("appendonly", "maybe", "argument must be 'yes' or 'no'");
   refuses("appendfsync", "maybe", "argument(s) must be one of the following: everysec, always, no");
   refuses("maxmemory", "1x", "argument must be a memory value");

@@ -8,7 +8,8 @@ using std::string;
 
 SCENARIO("INFO, ROLE, WAIT and MONITOR keep their places in a transaction") {
   auto house = front_of_house{};
-  house.desk.records().members = 3;
+  house.desk.records().members =
+      troupe::membership::of(troupe::configuration::of({troupe::peer_id{1}, troupe::peer_id{2}, troupe::peer_id{3}}));
   const auto client = house.client_comes();
   const string queued = "+QUEUED\r\n";
   CHECK(house.asks(client, "MULTI\r\nSET a 1\r\nROLE\r\nWAIT 0 10\r\nWAIT x 1\r\nMONITOR\r\nINFO server\r\nGET a\r\n")

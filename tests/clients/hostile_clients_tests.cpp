@@ -138,10 +138,12 @@ TEST_CASE("clients that hang up in the middle of a pipeline harm nobody") {
 
 TEST_CASE("without a quorum a write on its way is UNCERTAIN, and a read ends with CLUSTERDOWN") {
   auto three = served_cluster{{"--client-deadline", "1s"}};
+  auto writer = raw_connection{three.port(three.leader)};
+  writer.say("SET k 0\r\n"); // A leader that has never had a quorum refuses the write: it does not know the users yet.
+  REQUIRE_EQ(writer.hear(5), "+OK\r\n");
   for (const auto& member : three.cluster.members())
     if (member.id != three.leader)
       three.cluster.kill_hard(member.id);
-  auto writer = raw_connection{three.port(three.leader)};
   auto reader = raw_connection{three.port(three.leader)};
   writer.say("SET k 1\r\n");
   reader.say("GET k\r\n");

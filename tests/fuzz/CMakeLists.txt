@@ -15,6 +15,7 @@ foreach(candidate ${candidates})
 endforeach()
 add_library(troupe_looked_at STATIC ${looked_at} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/lots.cpp
+            ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp
             ${PROJECT_SOURCE_DIR}/app/resp_reply.cpp ${PROJECT_SOURCE_DIR}/stage/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(troupe_looked_at PUBLIC ${coverage})
@@ -49,6 +50,7 @@ troupe_fuzz(conversation -max_len=1024 ${words})
 troupe_fuzz(transcript -max_len=1024 ${words})
 troupe_fuzz(tls -max_len=2048 ${words})
 file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp)
+list(FILTER tls EXCLUDE REGEX "secrets.cpp$")
 target_sources(fuzz_tls PRIVATE ${tls} ${PROJECT_SOURCE_DIR}/app/cert/authority.cpp)
 troupe_fuzz(reply -max_len=2048 ${words})
 # Strings grow up to 16 MiB, and by half as much again where more is expected.

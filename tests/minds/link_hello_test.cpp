@@ -104,7 +104,7 @@ TEST_CASE("O2: a known node with a new uuid is refused: a wiped disk would vote 
   REQUIRE(notice);
   CHECK(notice->reason == link_refusal::changed_disk);
   CHECK(notice->words.find(to_string(disk_two)) != std::string::npos);
-  CHECK(notice->words.find("cannot come back") != std::string::npos);
+  CHECK(notice->words.find("troupe member replace") != std::string::npos);
 }
 
 TEST_CASE("O3: a known disk in an earlier boot than the last one seen is refused: an older copy was put back") {

@@ -5,6 +5,7 @@
 #include "app/sim/clients_of.hpp"
 #include "app/sim/resp_gate.hpp"
 #include "messages/mutant.hpp"
+#include "stage/scenario.hpp"
 #include "stage/simulation.hpp"
 #include "tests/mutants/known_seeds.hpp"
 
@@ -13,6 +14,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <set>
 #include <string>
 #include <string_view>
@@ -65,6 +67,14 @@ run_options run_for(mutant awake, std::uint64_t seed) {
   return run;
 }
 
+run_result play_with(mutant awake, std::uint64_t seed) {
+  if (awake != mutant::M1)
+    return play(seed, run_for(awake, seed), clients_of);
+  const std::string path = "stage/scenarios/change-in-a-new-term.scenario";
+  std::ifstream file{path};
+  return play_scenario(std::get<scenario>(parse_scenario(std::string{std::istreambuf_iterator<char>{file}, {}}, path)), seed);
+}
+
 /// In a process of its own: plays seeds until one breaks a promise (with the canary, all), and says so line by line.
 [[noreturn]] void play_here(mutant awake, const std::vector<std::uint64_t>& seeds) {
   chosen_mutant = awake;
@@ -73,7 +83,7 @@ run_options run_for(mutant awake, std::uint64_t seed) {
     std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
     std::fflush(stdout);
     ::alarm(patience);
-    if (const auto result = play(seed, run_for(awake, seed), clients_of); result.violation) {
+    if (const auto result = play_with(awake, seed); result.violation) {
       std::printf("broken %s\n", result.violation->c_str());
       if (awake != mutant::canary)
         break;

@@ -145,6 +145,7 @@ TEST_CASE(
   three.set(leader, "k", "v");
   REQUIRE(comes_true([&] { return is_at_rest(three); }));
   const auto follower = three.other_than(leader);
+  REQUIRE(three.get(follower, "k") == "v"); // Until the follower knows the users, it reads no further than one command.
   auto& node = three.cluster.at(follower);
   const auto before = memory_of(*node.process, "VmHWM");
   freeze(*three.cluster.at(leader).process);

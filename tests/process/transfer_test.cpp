@@ -1,58 +1,11 @@
 // Leadership that changes hands on purpose, with clients at work.
 #include "tests/process/real_cluster.hpp"
+#include "tests/process/steady_client.hpp"
 
-#include <atomic>
 #include <csignal>
-#include <mutex>
-#include <thread>
 
 using namespace troupe;
 using namespace std::chrono_literals;
-
-namespace {
-
-/// Writes and reads through one node, one command after the other, and keeps what was no answer.
-class steady_client {
-public:
-  explicit steady_client(const endpoint& at)
-      : client_{resp_client::connect(at, 5s)}, thread_{[this, key = to_string(at)] { work(key); }} {}
-
-  /// What failed, each in its own words.
-  std::vector<std::string> stop() {
-    is_over_ = true;
-    thread_.join();
-    return failures_;
-  }
-  [[nodiscard]] int written() const { return written_; }
-
-private:
-  void work(const std::string& key) {
-    for (int i = 1; !is_over_; ++i) {
-      const auto value = std::to_string(i);
-      const auto answers = client_.call_all({{"SET", key, value}, {"GET", key}}, 20s);
-      if (!answers[0].is_ok() || answers[1].text != value)
-        failures_.push_back(answers[0].text + " / " + answers[1].text);
-      if (answers[1].is_lost())
-        return;
-      ++written_;
-    }
-  }
-
-  resp_client client_;
-  std::atomic<bool> is_over_{false};
-  std::atomic<int> written_{0};
-  std::vector<std::string> failures_;
-  std::thread thread_;
-};
-
-std::string listed(const std::vector<std::string>& failures) {
-  std::string all;
-  for (const auto& each : failures)
-    all += each + '\n';
-  return all;
-}
-
-} // namespace
 
 TEST_CASE("Leadership goes round three nodes under load, and no client sees an error") {
   real_cluster three{3};

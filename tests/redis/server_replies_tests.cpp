@@ -459,7 +459,8 @@ TEST_CASE("every category and every kind of key pattern allows the commands that
       add(std::string{each.name}, 1,
           each.name == "pfmerge" ? 3 : each.arity); // Without a source Redis 7.0 checks no key.
   for (const auto& each : resp::all_subcommands())
-    if (each.container != "troupe" && each.name != "setinfo" && each.name != "no-touch") // Not of Redis 7.0.
+    if (each.container != "troupe" && !each.container.starts_with("raft.") && each.name != "setinfo"
+        && each.name != "no-touch") // Not of Redis 7.0.
       add(std::string{each.container} + " " + std::string{each.name}, 2, each.arity);
   std::vector<std::string> rules{"+@all -@scripting", "+@all -@scripting %R~*", "+@all -@scripting %W~*"};
   for (const auto each : resp::all_categories())

@@ -133,6 +133,8 @@ void play(const std::filesystem::path& file, bool resp3) {
       house.says(ours.at(name), bytes);
       house.settles();
     }
+    if (line.ends_with(" 0.0001"))
+      continue; // redis-server's millisecond may be over already, or not: the next line compares.
     for (const auto& [name, id] : ours) {
       const auto wanted = theirs.hears(name);
       const auto heard = house.hears(id);

@@ -65,6 +65,9 @@ TEST_CASE("TLS files that cannot work are refused with the file and the remedy")
   check_says(why_refused(ca.write(in / "x", {own.key, own.certificate})), "x.crt holds no certificate");
   check_says(why_refused({good.certificate, good.key, in / "none"}), "none cannot be read");
   check_says(why_refused({good.certificate, good.key, good.ca, good.ca}), "holds no revocation list");
+  check_says(why_refused({good.certificate, good.key, good.ca, test_authority{}.write(in / "other", own).crl}),
+             "other.crl has a list of a CA that is not in");
+  check_says(why_refused({good.certificate, good.key, good.certificate}), "is no CA's certificate");
   std::ofstream{in / "cut"} << ca.pair.certificate.text << ca.pair.certificate.text.substr(0, 200);
   check_says(why_refused({good.certificate, good.key, in / "cut"}), "certificate 2 is damaged");
   REQUIRE(shell_succeeds(in, "openssl pkey -in good.key -aes128 -passout pass:abcd -out locked"));
@@ -104,7 +107,7 @@ TEST_CASE("TLS files from elsewhere work: RSA, an intermediate CA, and whatever 
 
 TEST_CASE("a password comes from a file or the environment, to the letter, and is never shown") {
   made_up_world world;
-  world.files = {{"/pw", "\xef\xbb\xbf\"hush, a\"\r\n"}, {"/empty", "\n"}, {"/two", "hush\nhush\n"}};
+  world.files = {{"/pw", "\xef\xbb\xbf\"hush, a\"\r\n \r\n"}, {"/empty", "\n"}, {"/two", "hush\nhush\n"}};
   const auto password = [&](const word_list& more) {
     return std::get<node_settings>(std::get<program_options>(world.run(good_node + more))).client_password;
   };
@@ -116,6 +119,8 @@ TEST_CASE("a password comes from a file or the environment, to the letter, and i
   check_says(said({"--requirepass", "hush", "--requirepass=hush"}), "give the password with --password-file");
   check_says(said({"--password-file", "/empty"}), "is empty");
   check_says(said({"--password-file", "/two"}), "has several lines");
+  world.files["/blank"] = "hush \n";
+  check_says(said({"--password-file", "/blank"}), "begins or ends with a blank");
   world.variables["TROUPE_REQUIREPASS"] = "'hush, b'";
   CHECK(password({}) == "'hush, b'");
   CHECK(password({"--password-file", "/pw"}) == "\"hush, a\"");

@@ -1,4 +1,5 @@
 #include "actors/link/frame.hpp"
+#include "actors/tls/openssl.hpp"
 #include "tests/security/certificates.hpp"
 #include "tests/security/checks.hpp"
 
@@ -113,6 +114,35 @@ TEST_CASE("TLS: a reload ends a connection that is revoked or whose CA is gone, 
       exchange_all(link.dialer, link.acceptor);
       CHECK(link.acceptor.session.can_send() == stays);
     }
+}
+
+TEST_CASE("TLS: a flood of control messages ends the connection, and key updates between data do not") {
+  const test_authority ca;
+  const auto none = ca.trusted_by({});
+  tls_end server{ca.trusted_by(ca.node(1)), tls::from_client("troupe", false)};
+  const std::unique_ptr<SSL, decltype(&SSL_free)> client{SSL_new(none->context()), SSL_free};
+  SSL_set_bio(client.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  const auto deliver = [&] {
+    std::string bytes(BIO_ctrl_pending(SSL_get_wbio(client.get())), '\0');
+    BIO_read(SSL_get_wbio(client.get()), bytes.data(), static_cast<int>(bytes.size()));
+    server.hear(bytes);
+    bytes = server.take();
+    BIO_write(SSL_get_rbio(client.get()), bytes.data(), static_cast<int>(bytes.size()));
+  };
+  SSL_connect(client.get());
+  deliver();
+  REQUIRE(SSL_connect(client.get()) == 1);
+  for (const int data_bytes : {100'000, 0}) {
+    const std::string data(static_cast<std::size_t>(data_bytes), 'x');
+    for (int i = 0; i < 100; ++i) {
+      REQUIRE(SSL_key_update(client.get(), SSL_KEY_UPDATE_REQUESTED) == 1);
+      REQUIRE(SSL_do_handshake(client.get()) == 1);
+      SSL_write(client.get(), data.data(), data_bytes);
+    }
+    deliver();
+    CHECK(server.session.can_send() == (data_bytes > 0));
+  }
+  check_says(server.session.trouble(), "too many");
 }
 
 TEST_CASE("TLS: no first frame of a plain link is taken for TLS, whatever its length") {

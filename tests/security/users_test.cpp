@@ -1,3 +1,4 @@
+#include "app/backup/restored_users.hpp"
 #include "app/resp/key_places.hpp"
 #include "app/users/passwords.hpp"
 #include "tests/app/front_of_house.hpp"
@@ -35,7 +36,10 @@ struct gateway_with_users : resp::front_of_house {
 
   /// A change that came through another node. This one has not heard of it.
   void set_elsewhere(const std::string& name, const std::vector<std::string_view>& rules) {
-    const auto entry = users::set_user_entry(name, users::with_hashed_passwords(rules));
+    apply_elsewhere(users::set_user_entry(name, users::with_hashed_passwords(rules)));
+  }
+
+  void apply_elsewhere(const std::string& entry) {
     const command one{log_index{store.last_index() + 1}, term_number{1}, 0, 0, entry};
     answer_list answers;
     REQUIRE(store.apply({&one, 1}, answers) == 1);
@@ -130,6 +134,31 @@ TEST_CASE("users: a node whose replica lags asks the leader, at a login and ever
   check_says(node.ask(client, "PING"), "-NOPERM");
 }
 
+TEST_CASE("users: a connection ends with its user, also if the node only sees a new one of that name") {
+  gateway_with_users node;
+  const auto client = node.client_of_new_user("+ping");
+  node.apply_elsewhere(users::delete_users_entry(std::vector<std::string_view>{"app"}));
+  node.set_elsewhere("app", {"on", ">new", "+@all", "~*"});
+  CHECK(node.ask(node.client_comes(), "AUTH app new") == ok);
+  CHECK(node.connections.at(client).is_shut);
+}
+
+TEST_CASE("users: a transaction hides no failed login, and logs only what is done") {
+  gateway_with_users node;
+  const auto client = node.client_comes();
+  node.ask(client, "MULTI\r\nCONFIG SET timeout 1\r\nDISCARD");
+  node.ask(client, "MULTI\r\nCONFIG SET timeout 2\r\nAUTH guessed x\r\nEXEC");
+  CHECK(node.audited == resp::words{"default did CONFIG SET timeout 2"});
+  check_says(node.ask(client, "ACL LOG"), "guessed");
+}
+
+TEST_CASE("users: a restore leaves default its password, unless it is told to replace") {
+  resp_reply listed;
+  listed.elements.emplace_back().text = "user default on #" + users::hash_of("strong") + " ~* &* +@all";
+  CHECK(backup::user_commands(*users::user_table::initial(), listed, "ops", false).empty());
+  CHECK(backup::user_commands(*users::user_table::initial(), listed, "ops", true).size() == 1);
+}
+
 TEST_CASE("users: until a node has heard them, it admits only its own requirepass") {
   gateway_with_users node;
   node.set_elsewhere("app", {"on", ">secret", "+@all", "~*"});
@@ -141,6 +170,7 @@ TEST_CASE("users: until a node has heard them, it admits only its own requirepas
   check_says(node.ask_without_leader(client, "AUTH app secret"), "-LOADING");
   CHECK(node.ask_without_leader(client, "AUTH own\r\nPING") == ok + "+PONG\r\n");
   check_says(node.ask_without_leader(client, "SET k 1"), "-CLUSTERDOWN");
+  check_says(node.ask_without_leader(client, "CONFIG SET maxclients 7"), "-CLUSTERDOWN");
   check_says(node.ask(client, "SET k 1"), "-NOAUTH");
   CHECK(node.ask(client, "AUTH app secret\r\nEXISTS k") == ok + ":0\r\n");
 }
@@ -204,9 +234,10 @@ TEST_CASE("users: no password stands in an entry, the node's log, SLOWLOG or MON
   const auto monitor = node.client_comes();
   const auto client = node.client_comes();
   CHECK(node.ask(monitor, "CONFIG SET slowlog-log-slower-than 0\r\nMONITOR") == ok + ok);
-  for (const auto* line : {"ACL SETUSER app on >hush +@all", "ACL SETUSER app hush", "AUTH app hush",
-                           "AUTH app no hush", "HELLO 2 AUTH app hush", "ACL SETUSER app <hush",
-                           "CONFIG SET timeout 0 requirepass hush", "ACL DRYRUN app AUTH hush"})
+  for (const auto* line :
+       {"ACL SETUSER app on >hush +@all", "ACL SETUSER app hush", "AUTH app hush", "AUTH app no hush",
+        "HELLO 2 AUTH app hush", "ACL SETUSER app <hush", "CONFIG SET timeout 0 requirepass hush",
+        "ACL DRYRUN app AUTH hush", "CONFIG SET 'requirepass hush' x"})
     node.ask(client, line);
   auto seen = node.ask(client, "SLOWLOG GET -1");
   seen += node.hears(monitor) + users::joined(node.audited);

@@ -36,6 +36,8 @@ TEST_CASE("Every drawn plan is the same when it was written down and is read aga
     dice chance{seed};
     auto plan = draw_plan(chance, 1 + seed % 9, 60s, 3, all_kinds());
     add_clock_faults(plan, chance, 1 + seed % 9, 60s);
+    if (seed % 2 == 0)
+      add_member_faults(plan, chance, 1 + seed % 9, 60s, all_kinds());
     for (const auto& f : plan) {
       const auto line = to_string(f);
       const auto parsed = parse_fault(line);
@@ -92,6 +94,7 @@ TEST_CASE("Lines of every kind are read as docs/simulating-your-state-machine.md
   for (const auto* line :
        {"at 1.25s crash 2 after 17 for 800ms", "at 1.5s kill 2 for 800ms", "at 2s pause 3 for 1s",
         "at 2s cut 1 -> 3 for 2s", "at 2s reset 3",
+        "at 7s remove 2 for 5s", "at 7s replace 2", "at 7s transfer 2", "at 7s restore",
         "at 2s isolate 3 for 2s", "at 2s split 1,2 for 2s",
         "at 3s network loss 10% duplicate 5% delay 1ms..50ms unordered rate 100000 for 5s",
         "at 3s way 1 -> 2 loss 50% for 1s", "at 4s stall 1 for 2s", "at 4s slow-disk 1 20ms for 2s",

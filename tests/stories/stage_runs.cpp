@@ -254,7 +254,7 @@ TEST_CASE("A node that finds a bug in itself, while it plays or while it starts,
 
 TEST_CASE("Who starts says in which term it is, and for whom it has voted") {
   auto run = plan_run(1, short_runs());
-  run.plan = {fault{fault_kind::crash, 4s, 1s, peer_id{1}, {}, 0, {}, {}}};
+  run.plan = {fault{fault_kind::crash, 4s, 1s, peer_id{1}, {}, 0, {}, {}, {}}};
   run.pasts.clear();
   run.world.tells = true;
   const auto told = play(1, run, registers);

@@ -1,4 +1,4 @@
-#include "app/users/passwords.hpp"
+#include "actors/tls/secrets.hpp"
 
 #include "troupe/assert.hpp"
 
@@ -10,7 +10,7 @@
 #include <span>
 #include <vector>
 
-namespace troupe::users {
+namespace troupe::tls {
 
 namespace {
 
@@ -42,4 +42,4 @@ std::string random_digits(std::size_t count) {
   return in_hexadecimal(bytes).substr(0, count);
 }
 
-} // namespace troupe::users
+} // namespace troupe::tls

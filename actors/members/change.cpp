@@ -1,0 +1,197 @@
+#include "actors/members/change.hpp"
+
+#include "actors/peer/quorum.hpp"
+#include "messages/wire.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+namespace {
+
+using goal = change_request::kind;
+
+change_step refused_step(std::string why) {
+  return {change_step::kind::refused, std::move(why)};
+}
+
+change_step done_step(const membership& present) {
+  return {change_step::kind::done, {}, present};
+}
+
+change_step next_step(membership changed) {
+  if (changed.members.size() > most_members)
+    return refused_step("members change only in clusters of up to " + std::to_string(most_members)
+                        + "; remove one first");
+  ++changed.version;
+  while (encode(changed).size() > most_membership_bytes && !changed.removed.empty())
+    changed.removed.erase(changed.removed.begin());
+  return {change_step::kind::next, {}, std::move(changed)};
+}
+
+void take_out(membership& from, peer_id id) {
+  const auto gone = from.members.extract(id);
+  std::erase_if(from.removed, [&](const auto& each) { return each.id == id && each.disk == uuid{}; });
+  from.removed.push_back({id, gone.mapped().disk, gone.mapped().address, gone.mapped().stays_learner});
+}
+
+change_step change_vote(membership changed, peer_id id, bool votes) {
+  for (auto& [each, one] : changed.members)
+    one.voted = one.votes;
+  changed.members.at(id).votes = votes;
+  changed.members.at(id).stays_learner = false;
+  if (changed.ids().incoming.empty())
+    return refused_step(node_name(id) + " is the last voter; add another one first");
+  return next_step(std::move(changed));
+}
+
+change_step plan_removal(membership changed, peer_id id) {
+  if (changed.members.at(id).votes)
+    return change_vote(std::move(changed), id, false);
+  take_out(changed, id);
+  return next_step(std::move(changed));
+}
+
+/// The member, or the last one that had this id.
+std::optional<removed_member> last_with_id(const membership& present, peer_id id) {
+  if (const auto* one = present.find(id))
+    return removed_member{id, one->disk, one->address, one->stays_learner};
+  const auto found =
+      std::find_if(present.removed.rbegin(), present.removed.rend(), [&](const auto& each) { return each.id == id; });
+  return found == present.removed.rend() ? std::nullopt : std::optional{*found};
+}
+
+/// The old disk's removal is committed before the new one is added. In one step the new disk would count for entries
+/// that only the old one had, and an acknowledged write could be lost.
+change_step plan_invitation(membership changed, const change_request& request, const std::string& address) {
+  const auto* one = changed.find(request.id);
+  if (one != nullptr && one->ticket_hash == request.ticket_hash)
+    return done_step(changed);
+  if (one != nullptr && !one->is_invited())
+    return request.what == goal::replace
+        ? plan_removal(std::move(changed), request.id)
+        : refused_step(node_name(request.id)
+                       + " is a member already; take another id, or replace it if its disk is lost");
+  const bool stays_learner =
+      request.stays_learner || (request.what == goal::replace && last_with_id(changed, request.id)->was_learner);
+  changed.members[request.id] = {{}, address, changed.version + 1, request.ticket_hash, false, false, stays_learner};
+  return next_step(std::move(changed));
+}
+
+change_step plan_join(membership changed, const change_request& request) {
+  const auto* one = changed.find(request.id);
+  if (one == nullptr || one->ticket_hash.empty() || one->ticket_hash != request.ticket_hash)
+    return refused_step("this node knows no such ticket: it is another cluster's, or a newer one has replaced it");
+  if (!one->is_invited())
+    return one->disk == request.disk ? done_step(changed)
+                                     : refused_step("the ticket is used: it lets one disk join, once");
+  if (request.what == goal::check_ticket)
+    return done_step(changed);
+  const auto has_disk = [&](const auto& each) { return each.second.disk == request.disk; };
+  if (changed.has_removed(request.disk) || std::any_of(changed.members.begin(), changed.members.end(), has_disk))
+    return refused_step("the disk is or was a member's");
+  changed.members.at(request.id).disk = request.disk;
+  return next_step(std::move(changed));
+}
+
+} // namespace
+
+change_step plan_change(const membership& present, const change_request& request) {
+  if (request.what == goal::catch_up)
+    return done_step(present);
+  if (request.what == goal::join || request.what == goal::check_ticket)
+    return plan_join(present, request);
+  const auto* one = present.find(request.id);
+  const auto before = last_with_id(present, request.id);
+  // Two requests for one id would otherwise undo each other until their deadlines.
+  if (request.begun_with > 0 && one != nullptr && one->since > request.begun_with
+      && one->ticket_hash != request.ticket_hash)
+    return refused_step("another command has invited " + node_name(request.id) + " meanwhile");
+  const bool may_be_gone = request.what == goal::remove || request.what == goal::replace;
+  if (request.what != goal::add && (may_be_gone ? !before : one == nullptr))
+    return refused_step(node_name(request.id) + " is no member");
+  if (request.what == goal::remove)
+    return one == nullptr ? done_step(present) : plan_removal(present, request.id);
+  if (request.what == goal::promote)
+    return one->votes       ? done_step(present)
+        : one->is_invited() ? refused_step(node_name(request.id) + " has not joined yet; start it with its ticket")
+                            : change_vote(present, request.id, true);
+  const auto& address = request.address.empty() && before ? before->address : request.address;
+  for (const auto& [id, other] : present.members)
+    if (id != request.id && other.address == address)
+      return refused_step(address + " is the address of " + node_name(id));
+  if (request.what != goal::move)
+    return plan_invitation(present, request, address);
+  auto moved = present;
+  moved.members.at(request.id).address = address;
+  return moved == present ? done_step(present) : next_step(std::move(moved));
+}
+
+membership leave_joint(membership joint) {
+  for (const auto id : joint.ids().outgoing) {
+    joint.members.at(id).voted = false;
+    if (!joint.members.at(id).votes)
+      take_out(joint, id);
+  }
+  return next_step(std::move(joint)).members;
+}
+
+std::string why_too_old(const membership& present, const std::set<peer_id>& too_old, const change_request& request) {
+  if (present.version > 0)
+    return {};
+  const bool may_leave = (request.what == goal::remove || request.what == goal::replace)
+      && is_quorum(present.ids(), [&](peer_id id) { return !too_old.contains(id); });
+  for (const auto id : too_old)
+    if (!may_leave || id != request.id)
+      return node_name(id)
+          + " is too old to change members, or has not been heard since this node started; upgrade and start it, or "
+            "remove it";
+  return {};
+}
+
+std::string encode(const change_request& request) {
+  std::string bytes;
+  wire_writer{bytes}
+      .put(static_cast<std::uint8_t>(request.what))
+      .put(request.id.value())
+      .text(request.address)
+      .flag(request.stays_learner)
+      .text(request.ticket_hash)
+      .text(to_string(request.disk))
+      .put(request.index.value())
+      .put(request.begun_with);
+  return bytes;
+}
+
+std::optional<change_request> decode_change_request(std::string_view bytes) {
+  constexpr std::size_t most_bytes = 400;
+  wire_reader in{bytes};
+  change_request read{static_cast<goal>(in.take<std::uint8_t>()),
+                      peer_id{in.take<std::uint64_t>()},
+                      std::string{in.text()},
+                      in.flag(),
+                      std::string{in.text()},
+                      parse_uuid(in.text()).value_or(uuid{}),
+                      log_index{in.take<std::uint64_t>()},
+                      in.take<std::uint64_t>()};
+  const bool is_sound = in.complete() && bytes.size() <= most_bytes
+      && (read.what == goal::catch_up || (read.what < goal::catch_up && read.id != nobody));
+  return is_sound ? std::optional{std::move(read)} : std::nullopt;
+}
+
+std::string encode(const change_step& step) {
+  std::string bytes;
+  wire_writer{bytes}.put(static_cast<std::uint8_t>(step.what)).text(step.why).text(encode(step.members));
+  return bytes;
+}
+
+change_step decode_change_step(std::string_view bytes) {
+  wire_reader in{bytes};
+  change_step read{static_cast<change_step::kind>(in.take<std::uint8_t>()), std::string{in.text()},
+                   decode_membership(in.text()).value_or(membership{})};
+  if (!in.complete() || read.what > change_step::kind::next)
+    return {change_step::kind::next, "the leader's answer makes no sense"};
+  return read;
+}
+
+} // namespace troupe

@@ -1,0 +1,68 @@
+/// \file
+/// The steps of a change of members (paper §6). Pure.
+#pragma once
+
+#include "messages/membership.hpp"
+
+namespace troupe {
+
+/// Names a goal, not a step: asking twice does no harm.
+struct change_request {
+  /// The first five are those of `member_change`. Never renumbered.
+  enum class kind : std::uint8_t {
+    add,
+    remove,
+    promote,
+    replace,
+    move,
+    join,         ///< `disk` has shown the ticket of `id`.
+    check_ticket, ///< Changes nothing: whether that ticket is good. Any member answers it.
+    catch_up,     ///< Changes nothing: all members are connected and have the log up to `index`.
+  };
+
+  kind what = kind::catch_up;
+  peer_id id = {};
+  std::string address = {};
+  bool stays_learner = false;
+  std::string ticket_hash = {};
+  uuid disk = {};
+  log_index index = {};
+  std::uint64_t begun_with = 0; ///< The version of the last entry that was written for this request.
+};
+
+struct change_step {
+  /// Never renumbered.
+  enum class kind : std::uint8_t {
+    done,    ///< `members` is the goal.
+    refused, ///< For good.
+    later,   ///< Nothing was written, and it may be possible soon.
+    next,    ///< `members` is the next configuration entry.
+  };
+
+  kind what = kind::later;
+  std::string why = {};
+  membership members = {};
+};
+
+/// What leads from `present`, which is not joint, to the goal. Voters change only by way of a joint configuration.
+[[nodiscard]] change_step plan_change(const membership& present, const change_request& request);
+
+/// The configuration that ends a joint one.
+[[nodiscard]] membership leave_joint(membership joint);
+
+/// Why no configuration entry may be written for this request yet; empty if it may. An older program acknowledges such
+/// an entry and ignores it.
+[[nodiscard]] std::string why_too_old(const membership& present, const std::set<peer_id>& too_old,
+                                      const change_request& request);
+
+/// Between the node that was asked and the leader.
+[[nodiscard]] std::string encode(const change_request& request);
+[[nodiscard]] std::optional<change_request> decode_change_request(std::string_view bytes);
+[[nodiscard]] std::string encode(const change_step& step);
+[[nodiscard]] change_step decode_change_step(std::string_view bytes);
+
+[[nodiscard]] inline std::string node_name(peer_id id) {
+  return "node " + std::to_string(id.value());
+}
+
+} // namespace troupe

@@ -1,0 +1,52 @@
+/// \file
+/// What a peer, its links and its node's program tell each other of members.
+#pragma once
+
+#include "actors/members/pending_changes.hpp"
+#include "troupe/actors.hpp"
+
+#include <map>
+
+namespace troupe {
+
+/// A newer committed configuration is known.
+struct members_committed {
+  membership members;
+};
+
+using members_listener = caf::typed_actor<caf::reacts_to<members_committed>>;
+
+/// From the node's program: it wants to hear the members, now and at each change.
+struct watch_members {
+  members_listener listener;
+};
+
+/// From the links to the peer.
+struct links_changed {
+  linked_members linked;
+  std::map<peer_id, raft_actor> handles;
+  members_listener links; ///< Hears what the peer learns from its log.
+};
+
+/// A disk has come with a good ticket. It dials all members again and again, so only the leader acts on this.
+struct ticket_shown {
+  change_request request;
+};
+
+/// The peer's own timer: pending changes are asked for again.
+struct changes_due {};
+
+/// A `change_request` is answered within `peer_options::client_deadline` or so.
+using member_changer =
+    caf::typed_actor<caf::replies_to<change_request>::with<change_outcome>, caf::reacts_to<links_changed>,
+                     caf::reacts_to<watch_members>, caf::reacts_to<ticket_shown>, caf::reacts_to<changes_due>>;
+
+} // namespace troupe
+
+TROUPE_LOCAL_MESSAGE(members_committed)
+TROUPE_LOCAL_MESSAGE(watch_members)
+TROUPE_LOCAL_MESSAGE(links_changed)
+TROUPE_LOCAL_MESSAGE(ticket_shown)
+TROUPE_LOCAL_MESSAGE(changes_due)
+TROUPE_LOCAL_MESSAGE(change_request)
+TROUPE_LOCAL_MESSAGE(change_outcome)

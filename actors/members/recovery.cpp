@@ -1,0 +1,30 @@
+#include "actors/members/recovery.hpp"
+
+#include "actors/peer/log.hpp"
+#include "messages/snapshot_content.hpp"
+
+namespace troupe {
+
+std::map<log_index, membership> read_configurations(storage& store, group_id group, const recovered_group& log) {
+  constexpr std::size_t read_bytes = std::size_t{4} << 20;
+  std::map<log_index, membership> found;
+  auto next = log.start.before.index.next();
+  if (!log.snapshots.empty()) {
+    const auto at = log.snapshots.back().at;
+    if (auto members = membership_in(store.plan_snapshot_read(group, at.index)()->read(0, most_head_bytes)))
+      found.emplace(at.index, std::move(*members));
+    if (!raft_log{log}.has(at))
+      return found; // The snapshot has made the log void.
+    next = at.index.next();
+  }
+  while (next <= log.last)
+    for (const auto& batch : store.plan_read({group, next, log.last, read_bytes})()) {
+      if (const auto entry = *batch.begin(); entry.kind == entry_kind::configuration)
+        if (auto members = decode_membership(entry.content))
+          found.emplace(entry.index, std::move(*members));
+      next = batch.last().next();
+    }
+  return found;
+}
+
+} // namespace troupe

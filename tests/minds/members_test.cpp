@@ -1,0 +1,82 @@
+// The steps of a change of members, and what its request is answered.
+#include "actors/members/pending_changes.hpp"
+
+#include <doctest/doctest.h>
+
+using namespace troupe;
+
+namespace {
+
+using goal = change_request::kind;
+
+membership three_founders() {
+  membership made{7, 1};
+  for (const std::uint8_t id : {1, 2, 3})
+    made.members[peer_id{id}] = {.disk = uuid{{id}}, .address = "a:" + std::to_string(id), .votes = true};
+  return made;
+}
+
+/// As a leader does, up to the next configuration that is not joint.
+change_step::kind take_step(membership& present, change_request& request) {
+  const auto step = plan_change(present, request);
+  if (step.what == change_step::kind::next) {
+    request.begun_with = step.members.version;
+    present = step.members.is_joint() ? leave_joint(step.members) : step.members;
+    CHECK(decode_membership(encode(present)) == present);
+  }
+  return step.what;
+}
+
+} // namespace
+
+TEST_CASE("members: replace removes the old disk first, and keeps the address and a learner's role") {
+  for (const bool votes : {true, false}) {
+    auto present = three_founders();
+    present.members[peer_id{3}].votes = votes;
+    present.members[peer_id{3}].stays_learner = !votes;
+    change_request request{goal::replace, peer_id{3}, {}, false, "hash"};
+    take_step(present, request);
+    CHECK(present.find(peer_id{3}) == nullptr);
+    take_step(present, request);
+    CHECK(take_step(present, request) == change_step::kind::done);
+    CHECK(present.members.at(peer_id{3}) == member_record{{}, "a:3", present.version, "hash", false, false, !votes});
+    CHECK(plan_change(present, {goal::join, peer_id{3}, {}, false, "hash", uuid{{3}}}).what
+          == change_step::kind::refused);
+  }
+}
+
+TEST_CASE("members: two requests for one id do not undo each other for ever") {
+  for (const auto rival : {goal::add, goal::remove, goal::replace}) {
+    auto present = three_founders();
+    change_request first{goal::add, peer_id{4}, "a:4", false, "first"};
+    change_request second{rival, peer_id{4}, "a:4", false, "second"};
+    for (int turn = 0; turn < 20; ++turn)
+      take_step(present, turn % 2 == 0 ? first : second);
+    CHECK(present.version <= 4);
+  }
+}
+
+TEST_CASE("members: a change is not done only if every question was answered, and none wrote an entry") {
+  using std::chrono::seconds;
+  const auto end_after = [](const std::vector<change_step::kind>& answers) {
+    pending_changes pending{0};
+    const auto number = pending.add({goal::promote, peer_id{3}}, instant{seconds{5}});
+    for (const int second : {0, 2}) // The first question is not answered in time.
+      CHECK(pending.step(peer_id{1}, {}, instant{seconds{second}}).ask.size() == 1);
+    for (const auto each : answers)
+      CHECK(pending.step(number, {each}).ended.empty());
+    return pending.step(peer_id{1}, {}, instant{seconds{5}}).ended.at(0).second.result.what;
+  };
+  CHECK(end_after({change_step::kind::later, change_step::kind::later}) == change_result::kind::not_done);
+  CHECK(end_after({change_step::kind::later}) == change_result::kind::unknown);
+  CHECK(end_after({change_step::kind::next, change_step::kind::later}) == change_result::kind::unknown);
+}
+
+TEST_CASE("members: a ticket with any digit changed, or cut anywhere, is no ticket") {
+  const auto text = to_string(join_ticket{"troupe", peer_id{3}, "secret", three_founders()});
+  CHECK(parse_ticket('"' + text + "\"\r\n").value().members == three_founders());
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    CHECK_FALSE(parse_ticket(text.substr(0, at)));
+    CHECK_FALSE(parse_ticket(std::string{text}.replace(at, 1, text[at] == '0' ? "1" : "0")));
+  }
+}

@@ -1,0 +1,59 @@
+/// \file
+/// A client that must see no error.
+#pragma once
+
+#include "app/resp_client.hpp"
+
+#include <atomic>
+#include <thread>
+
+namespace troupe {
+
+/// Writes and reads through one node, one command after the other, and keeps what was no answer.
+class steady_client {
+public:
+  explicit steady_client(const endpoint& at)
+      : client_{resp_client::connect(at, std::chrono::seconds{5})}, thread_{
+                                                                        [this, key = to_string(at)] { work(key); }} {}
+
+  steady_client(const steady_client&) = delete;
+  steady_client& operator=(const steady_client&) = delete;
+  ~steady_client() { stop(); }
+
+  /// What failed, each in its own words.
+  std::vector<std::string> stop() {
+    is_over_ = true;
+    if (thread_.joinable())
+      thread_.join();
+    return failures_;
+  }
+  [[nodiscard]] int written() const { return written_; }
+
+private:
+  void work(const std::string& key) {
+    for (int i = 1; !is_over_; ++i) {
+      const auto value = std::to_string(i);
+      const auto answers = client_.call_all({{"SET", key, value}, {"GET", key}}, std::chrono::seconds{20});
+      if (!answers[0].is_ok() || answers[1].text != value)
+        failures_.push_back(answers[0].text + " / " + answers[1].text);
+      if (answers[1].is_lost())
+        return;
+      ++written_;
+    }
+  }
+
+  resp_client client_;
+  std::atomic<bool> is_over_{false};
+  std::atomic<int> written_{0};
+  std::vector<std::string> failures_;
+  std::thread thread_;
+};
+
+inline std::string listed(const std::vector<std::string>& failures) {
+  std::string all;
+  for (const auto& each : failures)
+    all += each + '\n';
+  return all;
+}
+
+} // namespace troupe
