@@ -1,6 +1,6 @@
-# Floor 3. Shells are CAF actors; every other file here belongs to a mind and includes no CAF.
+# Floor 3. These are CAF actors; every other file here belongs to a core and includes no CAF.
 # cmake/check_layers.cmake reads this list too.
-set(shells
+set(actors
     logging.cpp
     node.cpp
     running_node.cpp
@@ -8,7 +8,7 @@ set(shells
     peer/peer.cpp
     replicator/replicator.cpp
     persister/persister.cpp
-    persister/archivist.cpp
+    persister/disk_worker.cpp
     applier/applier.cpp
     port/port.cpp
     loop/event_loop.cpp
@@ -17,22 +17,22 @@ set(shells
     link/resolver.cpp
     founding/founder.cpp)
 
-file(GLOB minds CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp *.cpp)
-list(REMOVE_ITEM minds ${shells})
-add_library(troupe_minds STATIC ${minds})
-target_link_libraries(troupe_minds PUBLIC troupe_messages OpenSSL::SSL PRIVATE URING::uring)
+file(GLOB cores CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp *.cpp)
+list(REMOVE_ITEM cores ${actors})
+add_library(troupe_cores STATIC ${cores})
+target_link_libraries(troupe_cores PUBLIC troupe_messages OpenSSL::SSL PRIVATE URING::uring)
 # The kernel's headers that liburing includes define macros with common names.
 set_source_files_properties(loop/socket_calls.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-target_precompile_headers(troupe_minds REUSE_FROM troupe_messages)
+target_precompile_headers(troupe_cores REUSE_FROM troupe_messages)
 
 set(present)
-foreach(shell ${shells})
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${shell})
-    list(APPEND present ${shell})
+foreach(actor ${actors})
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${actor})
+    list(APPEND present ${actor})
   endif()
 endforeach()
 add_library(troupe_actors STATIC ${present})
-target_link_libraries(troupe_actors PUBLIC troupe_minds troupe_persistence CAF::core spdlog::spdlog)
+target_link_libraries(troupe_actors PUBLIC troupe_cores troupe_persistence CAF::core spdlog::spdlog)
 target_compile_definitions(troupe_actors PUBLIC CAF_ENABLE_TYPE_ID_CHECKS SPDLOG_FMT_EXTERNAL)
 target_precompile_headers(troupe_actors PRIVATE <caf/all.hpp> <spdlog/spdlog.h>
                           ${PROJECT_SOURCE_DIR}/messages/protocol.hpp)

@@ -11,7 +11,7 @@
 
 namespace troupe {
 
-/// Answers operations `offset`.. of the lot that `who` belongs to.
+/// Answers operations `offset`.. of the batch that `who` belongs to.
 template <class Self>
 void answer_to(Self* self, const awaiting& who, std::uint32_t offset, answer_list answers) {
   if (who.client) {
@@ -30,7 +30,7 @@ void answer_to(Self* self, const awaiting& who, std::uint32_t offset, answer_lis
   }
 }
 
-/// Refuses all operations of the lot from `who.offset` on.
+/// Refuses all operations of the batch from `who.offset` on.
 template <class Self>
 void refuse_to(Self* self, const awaiting& who, refusal why) {
   if (who.client) {

@@ -1,5 +1,5 @@
 /// \file
-/// The logger of all shells.
+/// The logger of all actors.
 #pragma once
 
 #include "troupe/logging.hpp"

@@ -59,9 +59,9 @@ void require_sound(const node_config& config) {
   constexpr auto most_segment = std::size_t{1} << 30;
   require(config.segment_bytes >= least_segment && config.segment_bytes <= most_segment,
           "segment_bytes (" + std::to_string(config.segment_bytes) + ") must be from 4 KiB to 1 GiB");
-  if (const auto words = misfit(config.options); !words.empty())
+  if (const auto words = validate(config.options); !words.empty())
     throw std::invalid_argument{"node_config: options: " + words};
-  // A frame of a link holds 64 MiB; a request or a lot, and what goes with it, must fit in one.
+  // A frame of a link holds 64 MiB; a request or a batch, and what goes with it, must fit in one.
   constexpr auto largest_message = std::size_t{32} << 20;
   const auto& limits = config.options.limits;
   require(limits.request_bytes <= largest_message && limits.proposal_bytes <= largest_message,

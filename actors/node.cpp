@@ -2,9 +2,9 @@
 
 #include "actors/applier/applier.hpp"
 #include "actors/members/recovery.hpp"
-#include "actors/peer/misfit.hpp"
+#include "actors/peer/validate.hpp"
 #include "actors/peer/peer.hpp"
-#include "actors/persister/archivist.hpp"
+#include "actors/persister/disk_worker.hpp"
 #include "actors/persister/persister.hpp"
 
 #include <algorithm>
@@ -54,7 +54,7 @@ void require_whole(const peer_parts& parts) {
   require(parts.members.is_member(parts.self), "it is not among its own members");
   require(bool{parts.store} != bool{parts.disk}, "it needs a store of its own or a shared disk, one of the two");
   require(bool{parts.machine} != bool{parts.service}, "it needs a state machine or a service, one of the two");
-  if (const auto words = misfit(parts.options); !words.empty())
+  if (const auto words = validate(parts.options); !words.empty())
     throw std::invalid_argument{"a peer cannot be made: " + words};
 }
 
@@ -75,11 +75,11 @@ recovered_group recover(caf::actor_system& system, const persister_actor& persis
 } // namespace
 
 shared_disk open_disk(caf::actor_system& system, std::shared_ptr<storage> store, placement persister,
-                      placement archivist, fatal_handler on_fatal) {
+                      placement disk_worker, fatal_handler on_fatal) {
   if (!store)
     throw std::invalid_argument{"a disk cannot be opened without a store"};
   on_fatal = once(on_fatal ? std::move(on_fatal) : abort_with);
-  auto reader = spawn_archivist(system, archivist, on_fatal);
+  auto reader = spawn_disk_worker(system, disk_worker, on_fatal);
   auto writer = spawn_persister(system, persister, std::move(store), reader, std::move(on_fatal));
   return {caf::actor_cast<caf::actor>(writer), caf::actor_cast<caf::actor>(reader)};
 }
@@ -109,20 +109,20 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   made.options.seed ^= (parts.self.value() * 0x9e3779b97f4a7c15) ^ (std::uint64_t{parts.group.value()} << 32);
   const auto tail_bytes = std::min(parts.options.limits.log_window_bytes, recovered_tail_bytes);
   if (parts.disk) {
-    made.archivist = caf::actor_cast<archivist_actor>(parts.disk.archivist);
+    made.disk_worker = caf::actor_cast<disk_worker_actor>(parts.disk.archivist);
     made.persister = caf::actor_cast<persister_actor>(parts.disk.persister);
     made.recovered = recover(system, made.persister, parts.group, tail_bytes);
   } else {
     made.recovered = parts.store->recover(parts.group, tail_bytes);
     if (known)
       made.members.logged = read_configurations(*parts.store, parts.group, made.recovered);
-    made.archivist = spawn_archivist(system, parts.where.archivist, parts.on_fatal);
+    made.disk_worker = spawn_disk_worker(system, parts.where.archivist, parts.on_fatal);
     made.persister =
-        spawn_persister(system, parts.where.persister, std::move(parts.store), made.archivist, parts.on_fatal,
+        spawn_persister(system, parts.where.persister, std::move(parts.store), made.disk_worker, parts.on_fatal,
                         made.recovered.last > log_index{});
   }
   made.is_state_hashed = parts.machine && parts.machine->state_hash().has_value();
-  made.takes_pictures = bool{parts.machine};
+  made.has_state_views = bool{parts.machine};
   // A service says when, and means it (the course's Snapshot()).
   if (parts.service && made.options.snapshots == snapshot_policy{}) {
     made.options.snapshots.trailing_entries = 0;
@@ -133,7 +133,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
       ? spawn_deliverer(system, parts.where.applier, std::move(parts.service), parts.self, max_held, made.persister,
                         parts.on_fatal)
       : spawn_applier(system, parts.where.applier, std::move(parts.machine), max_held, made.persister, parts.on_fatal);
-  peer_troupe result{{}, made.persister, made.archivist, made.applier};
+  peer_troupe result{{}, made.persister, made.disk_worker, made.applier};
   result.peer = spawn_peer(system, parts.where.peer, std::move(made));
   return result;
 }

@@ -12,7 +12,7 @@ namespace troupe {
 struct peer_troupe {
   peer_actor peer;
   persister_actor persister;
-  archivist_actor archivist;
+  disk_worker_actor disk_worker;
   applier_actor applier;
 };
 

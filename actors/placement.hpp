@@ -1,5 +1,5 @@
 /// \file
-/// Spawns an actor where it is to run. Where that is is decided in node.cpp alone, by measurement; every shell is
+/// Spawns an actor where it is to run. Where that is is decided in node.cpp alone, by measurement; every actor is
 /// written for any place.
 #pragma once
 
@@ -12,18 +12,18 @@
 
 namespace troupe {
 
-/// Spawns `Shell<Base>` with the base that the placement asks for. `Handle` is the typed handle it implements.
-template <template <class> class Shell, class Handle, class... Ts>
+/// Spawns `Actor<Base>` with the base that the placement asks for. `Handle` is the typed handle it implements.
+template <template <class> class Actor, class Handle, class... Ts>
 Handle spawn_at(caf::actor_system& system, placement where, Ts&&... args) {
-  using loop_shell = Shell<on_loop<typename Handle::base>>;
+  using loop_actor = Actor<on_loop<typename Handle::base>>;
   switch (where) {
   case placement::detached:
     return caf::actor_cast<Handle>(
-        spawn_at_place<loop_shell>(event_loop::of_its_own(system), std::forward<Ts>(args)...));
-  case placement::io: return caf::actor_cast<Handle>(spawn_on_loop<loop_shell>(system, std::forward<Ts>(args)...));
+        spawn_at_place<loop_actor>(event_loop::of_its_own(system), std::forward<Ts>(args)...));
+  case placement::io: return caf::actor_cast<Handle>(spawn_on_loop<loop_actor>(system, std::forward<Ts>(args)...));
   case placement::scheduled: break;
   }
-  return caf::actor_cast<Handle>(system.spawn<Shell<typename Handle::base>>(std::forward<Ts>(args)...));
+  return caf::actor_cast<Handle>(system.spawn<Actor<typename Handle::base>>(std::forward<Ts>(args)...));
 }
 
 /// Does `work` within a message handler of `self`. It may take long: other actors in the same place go on meanwhile.

@@ -39,7 +39,7 @@ public:
         [this](const link_up& m) { note_release(m.peer, m.version); },
         [](const link_down&) {},
         [this](const link_refused& m) {
-          if (condemns(m.reason))
+          if (ends_node(m.reason))
             end_refused(m.words);
         },
         [this](const peer_identified& m) { remember(m); },
@@ -122,7 +122,7 @@ private:
   }
 
   void note(const peer_identified& m) {
-    directory_->remember_peer(m.peer, {m.met.disk, m.met.boot, m.met.life, m.met.refused});
+    directory_->remember_peer(m.peer, {m.met.disk, m.met.boot, m.met.start_id, m.met.refused});
     send(m.to, peer_noted{m.peer, m.met}); // Not if it failed.
   }
 
@@ -293,7 +293,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
 
   link_options link;
   link.me = {options.cluster,    options.self,         directory_->uuid(), directory_->boot(),
-             directory_->lives(), directory_->cluster_id(), members, directory_->ticket()};
+             directory_->start_ids(), directory_->cluster_id(), members, directory_->ticket()};
   link.is_founded = directory_->is_founded();
   link.listen = options.listen;
   link.insecure = options.insecure;
@@ -323,11 +323,11 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
 
   std::map<peer_id, acquaintance> known;
   for (const auto& [id, disk] : directory_->known_peers())
-    known[id] = {disk.uuid, disk.boot, disk.life, disk.refused};
+    known[id] = {disk.uuid, disk.boot, disk.start_id, disk.refused};
   auto opened = spawn_acceptor(system_, link, known, dialers_, troupe_.peer, keeper_);
   if (const auto* words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
-  auto& door = std::get<link_door>(opened);
+  auto& door = std::get<open_acceptor>(opened);
   acceptor_ = std::move(door.acceptor);
   bound_ = door.bound;
   if (link.is_founded)

@@ -300,7 +300,7 @@ void reload_certificates(const node_settings& settings, const running_node& node
   auto opened = resp::spawn_gateway(system, node.peer(), at_door);
   if (auto words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
-  auto& door = std::get<resp::gateway_door>(opened);
+  auto& door = std::get<resp::open_gateway>(opened);
   node.tell_founding_to(caf::actor_cast<founding_watcher>(door.gateway));
   caf::anon_send(news, resp::listen_for_news{caf::actor_cast<resp::news_listener>(door.gateway)});
   std::cout << "ready id=" << settings.id.value() << " client=" << to_string(door.bound)

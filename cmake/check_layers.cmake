@@ -1,11 +1,11 @@
-# Holds every include to the floors of the house, and CAF to the shells. Run by ctest, or by hand:
+# Holds every include to the floors of the house, and CAF to the actors. Run by ctest, or by hand:
 #
 #   cmake [-DROOT=DIR] -P cmake/check_layers.cmake        (ROOT: another tree to look at)
 #
 #  1. An include points to the same floor or downward.
-#  2. A mind includes no CAF and not messages/protocol.hpp, directly or through anything else. Minds are all files of
+#  2. A core includes no CAF and not messages/protocol.hpp, directly or through anything else. Cores are all files of
 #     include/, messages/ (protocol.hpp apart), persistence/, actors/ and app/, except those whose name is in the list
-#     `shells` of actors/CMakeLists.txt or app/CMakeLists.txt, and the headers in `shell_headers` below.
+#     `actors` of actors/CMakeLists.txt or app/CMakeLists.txt, and the headers in `actor_headers` below.
 #  3. Each folder has a README.md.
 cmake_minimum_required(VERSION 3.25)
 
@@ -15,8 +15,8 @@ endif()
 
 # Folder and floor.
 set(floors include 0 messages 1 persistence 2 actors 3 stage 4 app 5 tests 6 examples 6)
-# Headers made for shells, and for CAF programs that use the library.
-set(shell_headers actors/placement.hpp actors/answering.hpp actors/members/messages.hpp actors/peer/client_desk.hpp actors/peer/handover.hpp
+# Headers made for actors, and for CAF programs that use the library.
+set(actor_headers actors/placement.hpp actors/answering.hpp actors/members/messages.hpp actors/peer/client_desk.hpp actors/peer/handover.hpp
                   actors/peer/supply.hpp actors/peer/snapshot_desk.hpp include/troupe/actors.hpp include/troupe/peer.hpp include/troupe/node_port.hpp actors/loop/event_loop.hpp actors/loop/loop_actor.hpp)
 
 set(offences 0)
@@ -49,12 +49,12 @@ function(floor_of file result)
   set(${result} "${floor}" PARENT_SCOPE)
 endfunction()
 
-# The shells of a folder, as its CMakeLists.txt lists them, without extension.
-function(read_shells folder result)
+# The actors of a folder, as its CMakeLists.txt lists them, without extension.
+function(read_actors folder result)
   set(found)
   if(EXISTS ${ROOT}/${folder}/CMakeLists.txt)
     file(READ ${ROOT}/${folder}/CMakeLists.txt contents)
-    if(contents MATCHES "set\\(shells([^)]*)\\)")
+    if(contents MATCHES "set\\(actors([^)]*)\\)")
       string(REGEX MATCHALL "[^ \t\n]+\\.cpp" names "${CMAKE_MATCH_1}")
       foreach(name ${names})
         string(REGEX REPLACE "\\.cpp$" "" stem "${name}")
@@ -134,15 +134,15 @@ while(changed)
   endforeach()
 endwhile()
 
-read_shells(actors shells)
-read_shells(app app_shells)
-list(APPEND shells ${app_shells})
+read_actors(actors actors)
+read_actors(app app_actors)
+list(APPEND actors ${app_actors})
 foreach(file ${tainted})
   string(REGEX REPLACE "\\.[ch]pp$" "" stem "${file}")
   if(file MATCHES "^(include|messages|persistence|actors|app)/" AND NOT file STREQUAL messages/protocol.hpp
-     AND NOT stem IN_LIST shells AND NOT file IN_LIST shell_headers)
+     AND NOT stem IN_LIST actors AND NOT file IN_LIST actor_headers)
     line_of(${file} "${why_${file}}" number)
-    offend("${file}:${number}: a mind includes CAF: ${why_${file}}")
+    offend("${file}:${number}: a core includes CAF: ${why_${file}}")
   endif()
 endforeach()
 

@@ -6,7 +6,7 @@ function(build_house)
   file(REMOVE_RECURSE ${house})
   file(WRITE ${house}/include/troupe/types.hpp "#pragma once\n")
   file(WRITE ${house}/messages/protocol.hpp "#include <caf/all.hpp>\n")
-  file(WRITE ${house}/actors/CMakeLists.txt "set(shells\n    peer/peer.cpp)\n")
+  file(WRITE ${house}/actors/CMakeLists.txt "set(actors\n    peer/peer.cpp)\n")
   file(WRITE ${house}/actors/peer/peer.cpp "#include \"messages/protocol.hpp\"\n")
   file(WRITE ${house}/actors/peer/vote.hpp "#include \"troupe/types.hpp\"\n")
   file(WRITE ${house}/actors/peer/vote.cpp "#include \"actors/peer/vote.hpp\"\n")
@@ -36,12 +36,12 @@ expect("messages/persistence.hpp:2: includes upward: actors/peer/vote.hpp")
 
 build_house()
 file(WRITE ${house}/actors/peer/vote.hpp "\n\n#include <caf/actor.hpp>\n")
-expect("actors/peer/vote.hpp:3: a mind includes CAF")
-expect("actors/peer/vote.cpp:1: a mind includes CAF") # And whoever includes it.
+expect("actors/peer/vote.hpp:3: a core includes CAF")
+expect("actors/peer/vote.cpp:1: a core includes CAF") # And whoever includes it.
 
 build_house()
 file(WRITE ${house}/actors/peer/vote.cpp "#include \"messages/protocol.hpp\"\n")
-expect("actors/peer/vote.cpp:1: a mind includes CAF")
+expect("actors/peer/vote.cpp:1: a core includes CAF")
 
 build_house()
 file(WRITE ${house}/app/main.cpp "#include \"app/missing.hpp\"\n")

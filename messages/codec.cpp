@@ -242,7 +242,7 @@ decoded decode_forward_reply(const envelope& about, wire_reader in) {
     return std::nullopt;
   if (in.left() / sizeof(std::uint32_t) < m.count || m.count > std::numeric_limits<std::uint32_t>::max() - m.offset)
     return std::nullopt;
-  if (m.refused != 0 && m.count != 0) // A refusal ends the lot from `offset` on: it answers nothing.
+  if (m.refused != 0 && m.count != 0) // A refusal ends the batch from `offset` on: it answers nothing.
     return std::nullopt;
   m.ends.reserve(m.count);
   std::uint32_t before = 0;

@@ -43,14 +43,14 @@ using snapshot_listener =
 /// Hears of a state that was built for it.
 using state_listener = caf::typed_actor<caf::reacts_to<state_built>>;
 
-/// Something to do with snapshots, which the persister finds the way for and the archivist does.
-struct snapshot_errand {
+/// Something to do with snapshots, which the persister finds the way for and the disk worker does.
+struct snapshot_job {
   snapshot_listener from;
   group_id group;
   std::variant<write_snapshot, check_snapshot, fetch_piece, snapshot_piece> what;
 };
 
-struct build_errand {
+struct build_job {
   state_listener from;
   build_state what;
 };
@@ -98,10 +98,10 @@ using persister_actor =
     caf::typed_actor<caf::replies_to<recover_log>::with<recovered_group>, caf::reacts_to<release_log>,
                      caf::reacts_to<persist_request>, caf::reacts_to<read_log_request>, caf::reacts_to<gather_due>,
                      caf::reacts_to<group_durable>, caf::reacts_to<chore_finished>, caf::reacts_to<room_due>,
-                     caf::reacts_to<idle_due>, caf::reacts_to<snapshot_errand>, caf::reacts_to<build_errand>,
+                     caf::reacts_to<idle_due>, caf::reacts_to<snapshot_job>, caf::reacts_to<build_job>,
                      caf::reacts_to<let_go>>;
 
-/// A read with its plan, for the archivist.
+/// A read with its plan, for the disk worker.
 struct carry_out_read {
   log_reader_actor to;
   group_id group;
@@ -119,20 +119,20 @@ struct carry_out_quietly {
   chore work;
 };
 
-/// An errand with the way to do it: one of the two.
-struct carry_out_errand {
-  snapshot_errand errand;
+/// A job with the way to do it: one of the two.
+struct carry_out_job {
+  snapshot_job job;
   snapshot_write_plan write;
   snapshot_read_plan read;
 };
 
 struct carry_out_build {
-  build_errand errand;
+  build_job job;
   snapshot_read_plan read;
 };
 
-/// An archivist's own: goes on with long work, behind what has arrived meanwhile.
-struct archive_due {};
+/// A disk worker's own: goes on with long work, behind what has arrived meanwhile.
+struct disk_work_due {};
 
 /// A snapshot's sink has finished; null if the snapshot is durable.
 struct sink_finished {
@@ -141,9 +141,9 @@ struct sink_finished {
 };
 
 /// Reads old entries, prepares segments, writes and reads snapshots, so that no group commit waits for bulk I/O.
-using archivist_actor =
+using disk_worker_actor =
     caf::typed_actor<caf::reacts_to<carry_out_read>, caf::reacts_to<carry_out_chore>, caf::reacts_to<carry_out_quietly>,
-                     caf::reacts_to<carry_out_errand>, caf::reacts_to<carry_out_build>, caf::reacts_to<archive_due>,
+                     caf::reacts_to<carry_out_job>, caf::reacts_to<carry_out_build>, caf::reacts_to<disk_work_due>,
                      caf::reacts_to<sink_finished>>;
 
 /// Who awaits the answers to a run of operations: a client of this process, or another peer that passed them on.
@@ -152,7 +152,7 @@ struct awaiting {
   raft_actor via;      ///< The link to the peer that passed them on.
   envelope about;      ///< For `forward_reply`.
   std::uint64_t number = 0;
-  std::uint32_t offset = 0; ///< Of the run's first operation within its lot.
+  std::uint32_t offset = 0; ///< Of the run's first operation within its batch.
   log_index first;          ///< Commands only: the run's place in the log,
   term_number term;         ///< and the term it was accepted in.
   std::uint32_t count = 0;
@@ -160,8 +160,8 @@ struct awaiting {
       deadline{}; ///< A command that is not committed by then is called uncertain, a query is not answered any more.
 };
 
-/// Hears how far a state machine has come, and gets the pictures it asked for.
-using application_listener = caf::typed_actor<caf::reacts_to<applied>, caf::reacts_to<picture_taken>>;
+/// Hears how far a state machine has come, and gets the views it asked for.
+using application_listener = caf::typed_actor<caf::reacts_to<applied>, caf::reacts_to<state_view_taken>>;
 
 /// Applies committed entries, consecutive, following what was handed over before. `from` hears of it.
 struct apply_entries {
@@ -179,8 +179,8 @@ struct load_snapshot {
   snapshot_mark what;
 };
 
-/// Asks for a picture of the state, as it is when this is heard.
-struct take_picture {
+/// Asks for a view of the state, as it is when this is heard.
+struct take_state_view {
   application_listener from;
   group_id group;
 };
@@ -200,7 +200,7 @@ struct held_due {};
 /// The only one who touches the state machine.
 using applier_actor =
     caf::typed_actor<caf::reacts_to<apply_entries>, caf::reacts_to<answer_queries>, caf::reacts_to<load_snapshot>,
-                     caf::reacts_to<take_picture>, caf::reacts_to<state_built>, caf::reacts_to<apply_due>,
+                     caf::reacts_to<take_state_view>, caf::reacts_to<state_built>, caf::reacts_to<apply_due>,
                      caf::reacts_to<held_due>>;
 
 /// Why the cluster of a node is not founded yet, in words for people; empty once it is.
@@ -221,7 +221,7 @@ struct flush_due {};
 /// A peer, as its own actors see it.
 using peer_actor =
     peer_handle::extend<caf::reacts_to<persisted>, caf::reacts_to<disk_room>, caf::reacts_to<log_read>,
-                        caf::reacts_to<applied>, caf::reacts_to<picture_taken>, caf::reacts_to<snapshot_written>,
+                        caf::reacts_to<applied>, caf::reacts_to<state_view_taken>, caf::reacts_to<snapshot_written>,
                         caf::reacts_to<snapshot_checked>, caf::reacts_to<piece_read>, caf::reacts_to<piece_stored>,
                         caf::reacts_to<reception_failed>, caf::reacts_to<follower_heard>, caf::reacts_to<fetch_entries>,
                         caf::reacts_to<fetch_piece>, caf::reacts_to<deadline_due>, caf::reacts_to<forwards_due>,
@@ -239,20 +239,20 @@ TROUPE_LOCAL_MESSAGE(piece_stored)
 TROUPE_LOCAL_MESSAGE(reception_failed)
 TROUPE_LOCAL_MESSAGE(fetch_piece)
 TROUPE_LOCAL_MESSAGE(piece_fetched)
-TROUPE_LOCAL_MESSAGE(picture_taken)
+TROUPE_LOCAL_MESSAGE(state_view_taken)
 TROUPE_LOCAL_MESSAGE(state_built)
-TROUPE_LOCAL_MESSAGE(snapshot_errand)
-TROUPE_LOCAL_MESSAGE(build_errand)
+TROUPE_LOCAL_MESSAGE(snapshot_job)
+TROUPE_LOCAL_MESSAGE(build_job)
 TROUPE_LOCAL_MESSAGE(room_due)
 TROUPE_LOCAL_MESSAGE(let_go)
 TROUPE_LOCAL_MESSAGE(idle_due)
 TROUPE_LOCAL_MESSAGE(carry_out_quietly)
-TROUPE_LOCAL_MESSAGE(carry_out_errand)
+TROUPE_LOCAL_MESSAGE(carry_out_job)
 TROUPE_LOCAL_MESSAGE(carry_out_build)
-TROUPE_LOCAL_MESSAGE(archive_due)
+TROUPE_LOCAL_MESSAGE(disk_work_due)
 TROUPE_LOCAL_MESSAGE(sink_finished)
 TROUPE_LOCAL_MESSAGE(load_snapshot)
-TROUPE_LOCAL_MESSAGE(take_picture)
+TROUPE_LOCAL_MESSAGE(take_state_view)
 TROUPE_LOCAL_MESSAGE(read_log_request)
 TROUPE_LOCAL_MESSAGE(recover_log)
 TROUPE_LOCAL_MESSAGE(release_log)

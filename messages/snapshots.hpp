@@ -76,14 +76,14 @@ struct state_built {
   std::string trouble;
 };
 
-/// The picture. `index` is the last entry in it. None, if a snapshot took the state's place before its turn came.
-struct picture_taken {
+/// The view. `index` is the last entry in it. None, if a snapshot took the state's place before its turn came.
+struct state_view_taken {
   group_id group;
   log_index index;
   std::shared_ptr<state_view> view;
 };
 
-/// A picture is to become a snapshot.
+/// A view is to become a snapshot.
 struct write_snapshot {
   group_id group;
   snapshot_mark what; ///< Its size is not known yet.

@@ -35,23 +35,23 @@ std::string list_of(const std::vector<peer_id>& members) {
   return text;
 }
 
-std::string in_digits(life_number life) {
+std::string in_digits(start_id_type start_id) {
   char digits[17];
-  std::snprintf(digits, sizeof digits, "%016" PRIx64, life);
+  std::snprintf(digits, sizeof digits, "%016" PRIx64, start_id);
   return digits;
 }
 
-std::string list_of(const last_lives& lives) {
+std::string list_of(const recent_start_ids& start_ids) {
   std::string text;
-  for (const auto life : lives)
-    text += (text.empty() ? "" : ",") + in_digits(life);
+  for (const auto start_id : start_ids)
+    text += (text.empty() ? "" : ",") + in_digits(start_id);
   return text;
 }
 
 std::string in_words(const data_directory::known_disk& disk) {
-  const auto parts = disk.refused != 0 ? 3 : disk.life != 0 ? 2 : disk.boot != 0 ? 1 : 0;
+  const auto parts = disk.refused != 0 ? 3 : disk.start_id != 0 ? 2 : disk.boot != 0 ? 1 : 0;
   return to_string(disk.uuid) + (parts < 1 ? "" : ":" + std::to_string(disk.boot))
-      + (parts < 2 ? "" : ":" + in_digits(disk.life)) + (parts < 3 ? "" : ":" + in_digits(disk.refused));
+      + (parts < 2 ? "" : ":" + in_digits(disk.start_id)) + (parts < 3 ? "" : ":" + in_digits(disk.refused));
 }
 
 std::string encode(const data_directory::content& content) {
@@ -60,7 +60,7 @@ std::string encode(const data_directory::content& content) {
   text += has_changed ? members_format : content.founding == founding_step::fresh ? format : founding_format;
   text += "\ncluster=" + content.cluster + "\nnode=" + std::to_string(content.node.value()) + "\nuuid="
       + to_string(content.disk) + "\nmembers=" + list_of(content.members) + "\nboot=" + std::to_string(content.boot)
-      + "\n" + (content.lives.empty() ? "" : "lives=" + list_of(content.lives) + "\n")
+      + "\n" + (content.start_ids.empty() ? "" : "lives=" + list_of(content.start_ids) + "\n")
       + (content.is_refused ? "refused=yes\n" : "") + (content.has_log ? "log=made\n" : "")
       + (content.founding == founding_step::fresh        ? ""
              : content.founding == founding_step::agreed ? "founding=agreed\n"
@@ -97,11 +97,11 @@ bool take_peer(data_directory::content& content, std::string_view text) {
   const auto peer = parse_number(take_part(text, ':'));
   const auto disk = parse_uuid(take_part(text, ':'));
   const auto boot = text.empty() ? 0 : parse_number(take_part(text, ':'));
-  const auto life = text.empty() ? 0 : parse_number(take_part(text, ':'), 16);
+  const auto start_id = text.empty() ? 0 : parse_number(take_part(text, ':'), 16);
   const auto refused = text.empty() ? 0 : parse_number(text, 16);
-  if (!peer || !disk || !boot || !life || !refused)
+  if (!peer || !disk || !boot || !start_id || !refused)
     return false;
-  content.peers.emplace(peer_id{*peer}, data_directory::known_disk{*disk, *boot, *life, *refused});
+  content.peers.emplace(peer_id{*peer}, data_directory::known_disk{*disk, *boot, *start_id, *refused});
   return true;
 }
 
@@ -147,8 +147,8 @@ bool take_line(data_directory::content& content, std::string_view key, std::stri
   }
   if (key == "lives") {
     while (!value.empty())
-      content.lives.push_back(parse_number(take_part(value, ','), 16).value_or(0));
-    return content.lives.size() <= lives_kept;
+      content.start_ids.push_back(parse_number(take_part(value, ','), 16).value_or(0));
+    return content.start_ids.size() <= start_ids_kept;
   }
   if (key == "uuid") {
     const auto disk = parse_uuid(value);
@@ -242,8 +242,8 @@ data_directory::data_directory(file_system& files, std::string path, std::string
   }
   if (!std::exchange(content_.is_refused, false)) {
     ++content_.boot;
-    content_.lives.insert(content_.lives.begin(), life_of(fresh_uuid));
-    content_.lives.resize(std::min(content_.lives.size(), lives_kept));
+    content_.start_ids.insert(content_.start_ids.begin(), start_id_of(fresh_uuid));
+    content_.start_ids.resize(std::min(content_.start_ids.size(), start_ids_kept));
   }
   save();
   take_stock();

@@ -31,7 +31,7 @@
 #pragma once
 
 #include "messages/founding.hpp"
-#include "messages/lives.hpp"
+#include "messages/start_ids.hpp"
 #include "messages/membership.hpp"
 #include "persistence/disk_identity.hpp"
 #include "persistence/file_system.hpp"
@@ -73,7 +73,7 @@ public:
   /// 1 on first use, then one more each time.
   [[nodiscard]] std::uint64_t boot() const { return content_.boot; }
   /// The numbers of its last lives, the present one first.
-  [[nodiscard]] const last_lives& lives() const { return content_.lives; }
+  [[nodiscard]] const recent_start_ids& start_ids() const { return content_.start_ids; }
   /// Was it made just now?
   [[nodiscard]] bool is_new() const { return content_.boot == 1; }
 
@@ -81,8 +81,8 @@ public:
   struct known_disk {
     troupe::uuid uuid;
     std::uint64_t boot = 0;  ///< The latest the peer was seen in; 0 if that was never noted.
-    life_number life = 0;    ///< Which life that was.
-    life_number refused = 0; ///< That of an older copy, when it was refused last; 0 if none was.
+    start_id_type start_id = 0;    ///< Which life that was.
+    start_id_type refused = 0; ///< That of an older copy, when it was refused last; 0 if none was.
     friend bool operator==(const known_disk&, const known_disk&) = default;
   };
 
@@ -135,7 +135,7 @@ public:
     troupe::uuid disk;
     std::vector<peer_id> members;
     std::uint64_t boot = 0;
-    last_lives lives;
+    recent_start_ids start_ids;
     bool is_refused = false;
     bool has_log = false;
     founding_step founding = founding_step::fresh; ///< As noted; `fresh` if it is not.

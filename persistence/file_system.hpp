@@ -1,6 +1,6 @@
 /// \file
 /// What persistence asks of an operating system: the seam below Troupe's log. The real one is in
-/// real_file_system.cpp; the stage has one in memory that loses power.
+/// real_file_system.cpp; the simulator has one in memory that loses power.
 ///
 /// What is durable when: bytes after `sync_data` of their file; names (created, renamed, removed) after
 /// `sync_directory` of the directory they are in. Nothing else is, whatever a file system happens to do.

@@ -1,5 +1,5 @@
 /// \file
-/// What clients of the stage live among, and how their operations end: told to the ledger, the workload and the story.
+/// What clients of the simulator live among, and how their operations end: told to the ledger, the workload and the story.
 #pragma once
 
 #include "stage/coverage.hpp"

@@ -26,7 +26,7 @@ client_actor::behavior_type play_client(client_actor::pointer, client_ears ears)
 stage_clients::stage_clients(client_surroundings around, const gate_maker& gate, dice gate_chance)
     : around_{std::move(around)} {
   if (gate && around_.knobs.gate_clients > 0)
-    desk_ = std::make_unique<gate_desk>(around_, gate, gate_chance);
+    gate_checker_ = std::make_unique<gate_checker>(around_, gate, gate_chance);
   around_.ledger.on_applied = [this](operation_id id, std::string_view content, std::string_view answer) {
     around_.asked.applied(id, content, answer);
     around_.look_at_workload();
@@ -48,7 +48,7 @@ void stage_clients::let_ask(bool asking) {
 }
 
 void stage_clients::take_turn(unsigned client, std::uint64_t epoch) {
-  const auto together = (1.0 + around_.knobs.most_in_a_lot) / 2;
+  const auto together = (1.0 + around_.knobs.most_in_a_batch) / 2;
   const auto mean = 1e9 * together * static_cast<double>(clients_.size()) / around_.knobs.operations_per_second;
   const auto pause =
       duration{static_cast<std::int64_t>(around_.chance.below(static_cast<std::uint64_t>(2 * mean) + 1))};
@@ -70,7 +70,7 @@ std::optional<operation_id> stage_clients::ask_once(peer_id id, const workload::
   if (around_.peer_of(id) == nullptr)
     return std::nullopt;
   const auto client = any_client();
-  lot_draft draft;
+  batch_draft draft;
   const auto operation = add(draft, client, id, request);
   submit(std::move(draft), client, id);
   return operation;
@@ -79,10 +79,10 @@ std::optional<operation_id> stage_clients::ask_once(peer_id id, const workload::
 void stage_clients::ask(unsigned client, peer_id id) {
   if (around_.peer_of(id) == nullptr)
     return;
-  const auto count = 1 + around_.chance.below(around_.knobs.most_in_a_lot);
-  if (desk_ && client < around_.knobs.gate_clients)
-    return desk_->ask(client, id, count);
-  lot_draft draft;
+  const auto count = 1 + around_.chance.below(around_.knobs.most_in_a_batch);
+  if (gate_checker_ && client < around_.knobs.gate_clients)
+    return gate_checker_->ask(client, id, count);
+  batch_draft draft;
   for (auto left = count; left > 0; --left) {
     const auto request = around_.next(client, id);
     if (!draft.operations.empty() && draft.what != request.what)
@@ -92,7 +92,7 @@ void stage_clients::ask(unsigned client, peer_id id) {
   submit(std::move(draft), client, id);
 }
 
-operation_id stage_clients::add(lot_draft& draft, unsigned client, peer_id id, const workload::request& request) {
+operation_id stage_clients::add(batch_draft& draft, unsigned client, peer_id id, const workload::request& request) {
   const auto [operation, content] = around_.ledger.asks(request.what, request.content, around_.runtime.now(), id);
   around_.asked.asked(operation, client, request);
   around_.look_at_workload();
@@ -110,63 +110,63 @@ operation_id stage_clients::add(lot_draft& draft, unsigned client, peer_id id, c
   return operation;
 }
 
-void stage_clients::submit(lot_draft draft, unsigned client, peer_id id) {
-  const auto number = ++lot_number_;
-  lots_[number] = {id, std::move(draft.operations), 0};
+void stage_clients::submit(batch_draft draft, unsigned client, peer_id id) {
+  const auto number = ++batch_number_;
+  batches_[number] = {id, std::move(draft.operations), 0};
   const read_policy reads{client % 2 == 0 ? read_policy::kind::local : read_policy::kind::leader};
   around_.runtime.tell(*around_.peer_of(id),
                        troupe::submit{clients_[client], number, draft.what, draft.block.take(), reads});
 }
 
 void stage_clients::hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers) {
-  const auto found = lots_.find(number);
-  if (found == lots_.end())
+  const auto found = batches_.find(number);
+  if (found == batches_.end())
     return;
-  auto& lot = found->second;
-  for (std::size_t i = 0; i < answers.count() && offset + i < lot.operations.size(); ++i) {
-    const auto id = lot.operations[offset + i];
+  auto& batch = found->second;
+  for (std::size_t i = 0; i < answers.count() && offset + i < batch.operations.size(); ++i) {
+    const auto id = batch.operations[offset + i];
     const auto answer = around_.ledger.is_answered(id, answers.at(i), around_.runtime.now());
     around_.note(
-        trace_event::kind::tells, lot.at,
+        trace_event::kind::tells, batch.at,
         [&] { return "answers " + std::to_string(id.value()) + ": " + one_line(around_.asked.in_words(answer)); }, id);
     around_.spread_answer(id, answer);
-    ++lot.ended;
+    ++batch.ended;
   }
-  if (lot.ended == lot.operations.size())
-    lots_.erase(found);
+  if (batch.ended == batch.operations.size())
+    batches_.erase(found);
 }
 
 void stage_clients::hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why) {
-  const auto found = lots_.find(number);
-  if (found == lots_.end())
+  const auto found = batches_.find(number);
+  if (found == batches_.end())
     return;
-  const auto lot = std::move(found->second);
-  lots_.erase(found);
-  around_.count_refusal(lot.at, why);
+  const auto batch = std::move(found->second);
+  batches_.erase(found);
+  around_.count_refusal(batch.at, why);
   // All that are not answered yet: what comes of those before `offset` will not be told any more.
-  for (auto i = std::min<std::size_t>(offset, lot.ended); i < lot.operations.size(); ++i) {
-    const auto id = lot.operations[i];
+  for (auto i = std::min<std::size_t>(offset, batch.ended); i < batch.operations.size(); ++i) {
+    const auto id = batch.operations[i];
     around_.note(
-        trace_event::kind::tells, lot.at,
+        trace_event::kind::tells, batch.at,
         [&] { return "refuses " + std::to_string(id.value()) + ": " + std::string{words_for(why)}; }, id);
     around_.refuse(id, why);
   }
 }
 
 void stage_clients::welcome(peer_id id) {
-  if (desk_)
-    desk_->gate().open(id, *around_.peer_of(id));
+  if (gate_checker_)
+    gate_checker_->gate().open(id, *around_.peer_of(id));
 }
 
 void stage_clients::cut_off(peer_id id) {
-  if (desk_)
-    desk_->gate().close(id);
-  std::erase_if(lots_, [&](const auto& entry) {
-    const auto& lot = entry.second;
-    if (lot.at != id)
+  if (gate_checker_)
+    gate_checker_->gate().close(id);
+  std::erase_if(batches_, [&](const auto& entry) {
+    const auto& batch = entry.second;
+    if (batch.at != id)
       return false;
-    for (auto i = lot.ended; i < lot.operations.size(); ++i)
-      around_.lose(lot.operations[i]);
+    for (auto i = batch.ended; i < batch.operations.size(); ++i)
+      around_.lose(batch.operations[i]);
     return true;
   });
   around_.look_at_workload();

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "stage/client_surroundings.hpp"
-#include "stage/gate_desk.hpp"
+#include "stage/gate_checker.hpp"
 
 #include <map>
 #include <memory>
@@ -34,17 +34,17 @@ public:
   void cut_off(peer_id id);
 
   /// Whether some come through gates: there operations wait for each other.
-  [[nodiscard]] bool have_gates() const { return desk_ != nullptr; }
+  [[nodiscard]] bool have_gates() const { return gate_checker_ != nullptr; }
 
 private:
   /// What a client is about to submit.
-  struct lot_draft {
+  struct batch_draft {
     operation what = operation::command;
     std::vector<operation_id> operations;
     entry_block_builder block;
   };
 
-  struct lot {
+  struct batch {
     peer_id at;
     std::vector<operation_id> operations;
     std::size_t ended = 0;
@@ -53,16 +53,16 @@ private:
   void take_turn(unsigned client, std::uint64_t epoch);
   [[nodiscard]] unsigned any_client() { return static_cast<unsigned>(around_.chance.below(clients_.size())); }
   void ask(unsigned client, peer_id id);
-  operation_id add(lot_draft& draft, unsigned client, peer_id id, const workload::request& request);
-  void submit(lot_draft draft, unsigned client, peer_id id);
+  operation_id add(batch_draft& draft, unsigned client, peer_id id, const workload::request& request);
+  void submit(batch_draft draft, unsigned client, peer_id id);
   void hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers);
   void hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why);
 
   client_surroundings around_;
-  std::unique_ptr<gate_desk> desk_; ///< Of the first clients; null if all submit to peers themselves.
+  std::unique_ptr<gate_checker> gate_checker_; ///< Of the first clients; null if all submit to peers themselves.
   std::vector<client_actor> clients_;
-  std::map<std::uint64_t, lot> lots_;
-  std::uint64_t lot_number_ = 0;
+  std::map<std::uint64_t, batch> batches_;
+  std::uint64_t batch_number_ = 0;
   std::set<peer_id> asked_nodes_;
   std::uint64_t asking_epoch_ = 0;
 };

@@ -42,7 +42,7 @@ std::unique_ptr<two_step_storage> directory_disk::open() {
   directory_ = std::make_unique<data_directory>(*files_, place, cluster, node_, members_, random_uuid(chance_));
   disk_ = directory_->uuid();
   boot_ = directory_->boot();
-  lives_ = directory_->lives();
+  start_ids_ = directory_->start_ids();
   auto log = std::make_unique<two_step_log>(*files_, directory_->log_path(), options_of(*directory_));
   directory_->remember_log();
   was_torn_ = log->report().cut.has_value();
@@ -118,7 +118,7 @@ directory_disk::introduction directory_disk::after_refusals(std::size_t starts) 
   introduction last;
   for (std::size_t start = 1; start <= starts; ++start) {
     data_directory directory{*copy, place, cluster, node_, members_, uuid_of_name("start " + std::to_string(start))};
-    last = {directory.boot(), directory.lives()};
+    last = {directory.boot(), directory.start_ids()};
     directory.remember_refusal();
   }
   return last;

@@ -27,7 +27,7 @@ public:
   /// Who the directory says it is, as peers hear it. Once it was opened.
   [[nodiscard]] const uuid& disk() const { return disk_; }
   [[nodiscard]] std::uint64_t boot() const { return boot_; }
-  [[nodiscard]] const last_lives& lives() const { return lives_; }
+  [[nodiscard]] const recent_start_ids& start_ids() const { return start_ids_; }
 
   /// Whether the last start found a torn write, and undid it.
   [[nodiscard]] bool was_torn() const { return was_torn_; }
@@ -61,7 +61,7 @@ public:
   /// of that, on a copy, which has room. Throws `storage_error` if a bit of them has flipped since its last start.
   struct introduction {
     std::uint64_t boot = 0;
-    last_lives lives;
+    recent_start_ids start_ids;
   };
   [[nodiscard]] introduction after_refusals(std::size_t starts) const;
 
@@ -77,7 +77,7 @@ private:
   std::unique_ptr<data_directory> directory_;
   uuid disk_;
   std::uint64_t boot_ = 0;
-  last_lives lives_;
+  recent_start_ids start_ids_;
   bool was_torn_ = false;
 };
 

@@ -12,12 +12,12 @@ std::uint32_t checksum_of(const entry_view& entry) {
   return crc32c(entry.content, static_cast<std::uint32_t>(entry.kind));
 }
 
-const logged_entry* durable_model::picture::at(log_index index) const {
+const logged_entry* durable_model::view::at(log_index index) const {
   return index == log_index{} || index > last() ? nullptr : &log[index.value() - 1];
 }
 
 // Where a snapshot takes the place of a log that lacks its entries, these are what was committed there.
-void durable_model::picture::begin_behind(log_position before, const durable_model& model) {
+void durable_model::view::begin_behind(log_position before, const durable_model& model) {
   start = std::max(start, before.index);
   const auto* mine = at(before.index);
   if (before.index == log_index{} || (mine != nullptr && mine->term == before.term))
@@ -29,7 +29,7 @@ void durable_model::picture::begin_behind(log_position before, const durable_mod
   }
 }
 
-void durable_model::picture::apply(const log_write& write, const durable_model& model) {
+void durable_model::view::apply(const log_write& write, const durable_model& model) {
   if (write.vote)
     vote = *write.vote;
   if (write.start)
@@ -74,7 +74,7 @@ bool durable_model::may_find_loss(std::uint64_t lost) const {
 }
 
 // A snapshot stands for what it covers; and where it is not of the log that was there, that log is void.
-std::optional<std::string> durable_model::lost_since(const picture& found, log_index covered) const {
+std::optional<std::string> durable_model::lost_since(const view& found, log_index covered) const {
   if (found.vote.current_term < durable_.vote.current_term)
     return "it was in " + in_words(durable_.vote) + ", and would be in " + in_words(found.vote);
   if (found.vote.current_term == durable_.vote.current_term && durable_.vote.voted_for != nobody
@@ -98,7 +98,7 @@ std::optional<std::string> durable_model::lost_since(const picture& found, log_i
 }
 
 std::optional<std::string> durable_model::recovered(const recovered_group& group) {
-  picture found;
+  view found;
   found.vote = group.vote;
   found.log.assign(
       written_.log.begin(),

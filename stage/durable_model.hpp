@@ -18,7 +18,7 @@ struct logged_entry {
   std::size_t bytes = 0; ///< As encoded; 0 if it was not seen.
 };
 
-/// Two pictures of a node's storage, kept from what passes the storage seam: as written, and as durable. Survives the
+/// Two views of a node's storage, kept from what passes the storage seam: as written, and as durable. Survives the
 /// node's crashes; one group.
 class durable_model {
 public:
@@ -65,7 +65,7 @@ public:
   [[nodiscard]] std::size_t size_bytes() const;
 
 private:
-  struct picture {
+  struct view {
     hard_state vote;
     log_index start;
     std::vector<logged_entry> log; ///< From index 1 on: what is forgotten was something, too.
@@ -77,11 +77,11 @@ private:
   };
 
   [[nodiscard]] bool may_find_loss(std::uint64_t lost) const;
-  [[nodiscard]] std::optional<std::string> lost_since(const picture& found, log_index covered) const;
+  [[nodiscard]] std::optional<std::string> lost_since(const view& found, log_index covered) const;
 
-  picture durable_;
-  picture taken_;
-  picture written_;
+  view durable_;
+  view taken_;
+  view written_;
   std::vector<log_write> unsynced_;
   std::optional<std::string> gone_unnoticed_;
   /// Of its losses, the last that was declared: each has a higher number than those before.

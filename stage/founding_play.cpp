@@ -160,7 +160,7 @@ private:
       return;
     }
     const auto& directory = *one.directory;
-    one.me = {cluster_name, one.id, directory.uuid(), directory.boot(), directory.lives(), directory.cluster_id()};
+    one.me = {cluster_name, one.id, directory.uuid(), directory.boot(), directory.start_ids(), directory.cluster_id()};
     one.call_at = now_;
     if (directory.is_founded())
       return;

@@ -1,6 +1,6 @@
 /// \file
 /// Clients that do not submit to a peer themselves: what stands between them and the peer is somebody else's. It plays
-/// on the stage like the actors of the node, lives and dies with it, and is watched on both of its sides.
+/// in the simulator like the actors of the node, lives and dies with it, and is watched on both of its sides.
 #pragma once
 
 #include "messages/protocol.hpp"
@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-/// What the stage wants to know of operations that go through a gate, and judges.
+/// What the simulator wants to know of operations that go through a gate, and judges.
 class gate_watch {
 public:
   virtual ~gate_watch() = default;

@@ -27,7 +27,7 @@ struct stage_knobs {
   /// Operations of all clients together, per second.
   double operations_per_second = 50;
   /// Operations that a client submits together, at most.
-  unsigned most_in_a_lot = 1;
+  unsigned most_in_a_batch = 1;
   unsigned read_percent = 30;
   std::size_t value_bytes = 16;
   /// Nodes know what time it is, and faults set their clocks wrong. Without it log time begins at 0.

@@ -48,7 +48,7 @@ struct linearization {
   /// search gave up: the beginning of one with the most answered calls that was found.
   std::vector<std::size_t> order;
   /// Where that beginning ends: the answered calls that might be next, of which none fits (or none was tried).
-  std::vector<std::size_t> misfits;
+  std::vector<std::size_t> validate;
   /// The same for a person to read, if there is no order or none was found.
   std::string explanation;
 };
@@ -182,10 +182,10 @@ private:
       --size;
     longest_state_ = size < placed_.size() ? placed_[size].before : state_;
     found_.order = order(size);
-    found_.misfits.clear();
+    found_.validate.clear();
     auto where = calls_.first();
     for (auto next = calls_.candidate(where); next && !calls_.is_open(*next); next = calls_.candidate(where)) {
-      found_.misfits.push_back(*next);
+      found_.validate.push_back(*next);
       calls_.pass(where);
     }
   }
@@ -217,7 +217,7 @@ private:
       text += line(found_.order[i]);
     text += "\nto " + std::string{model_.words(*longest_state_)};
     text += found_.verdict == linearizable::no ? ", where none of these can be next:" : ", where one of these is next:";
-    for (const auto call : found_.misfits)
+    for (const auto call : found_.validate)
       text += line(call);
     return text;
   }

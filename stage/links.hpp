@@ -1,5 +1,5 @@
 /// \file
-/// What nodes on the stage see of each other's processes, as production's links report it.
+/// What nodes in the simulator see of each other's processes, as production's links report it.
 ///
 /// The network of packets knows no connections. Here there are two between any two nodes that have spoken, one dialed
 /// by each: the machine of a process that is killed closes them, and refuses new ones; a machine that vanishes does
@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-/// What links of the stage need to know of nodes, and whom they tell.
+/// What links of the simulator need to know of nodes, and whom they tell.
 struct link_surroundings {
   stage_runtime& runtime;
   packet_network& network;

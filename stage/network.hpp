@@ -1,5 +1,5 @@
 /// \file
-/// The simulated network: what lies between peers on the stage. Its probabilities and delays are those of the course's
+/// The simulated network: what lies between peers in the simulator. Its probabilities and delays are those of the course's
 /// simulated network, so that the course's limits mean here what they mean there.
 ///
 /// The messages of a pair of peers belong together as *calls*: a request and the one reply that echoes its

@@ -101,7 +101,7 @@ void stage_node::make(const std::optional<membership>& known) {
   const auto adopt = [&](const auto& actor) { runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(actor), self); };
   adopt(life_->actors.peer);
   adopt(life_->actors.persister);
-  adopt(life_->actors.archivist);
+  adopt(life_->actors.disk_worker);
   adopt(life_->actors.applier);
   adopt(service);
 }
@@ -119,7 +119,7 @@ void stage_node::crash() {
   kill(life_->service); // First: a service deaf to its death throes.
   kill(life_->actors.peer);
   kill(life_->actors.persister);
-  kill(life_->actors.archivist);
+  kill(life_->actors.disk_worker);
   kill(life_->actors.applier);
   life_.reset();
   parts_.disk->lose_power(parts_.chance);
@@ -129,8 +129,8 @@ bool stage_node::is_over() const {
   const auto gone = [](const auto& actor) {
     return stage_runtime::is_gone(caf::actor_cast<caf::strong_actor_ptr>(actor));
   };
-  const auto& [peer, persister, archivist, applier] = life_->actors;
-  return gone(peer) && gone(persister) && gone(archivist) && gone(applier) && life_->storage.use_count() == 1;
+  const auto& [peer, persister, disk_worker, applier] = life_->actors;
+  return gone(peer) && gone(persister) && gone(disk_worker) && gone(applier) && life_->storage.use_count() == 1;
 }
 
 std::optional<start_reply> stage_node::begin_agreement(shared_bytes command) {

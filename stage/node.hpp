@@ -1,5 +1,5 @@
 /// \file
-/// A node on the stage: the production actors of one peer, over a simulated network and a slow disk, through all its
+/// A node in the simulator: the production actors of one peer, over a simulated network and a slow disk, through all its
 /// lives.
 #pragma once
 
@@ -14,7 +14,7 @@
 
 namespace troupe {
 
-/// What a node of the stage is made of. Runtime, network and checker must outlive it.
+/// What a node of the simulator is made of. Runtime, network and checker must outlive it.
 struct stage_node_parts {
   stage_runtime& runtime;
   switchboard& network;

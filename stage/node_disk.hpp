@@ -1,5 +1,5 @@
 /// \file
-/// Where a node of the stage keeps what must survive its crashes.
+/// Where a node of the simulator keeps what must survive its crashes.
 #pragma once
 
 #include "stage/delayed_storage.hpp"

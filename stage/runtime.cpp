@@ -40,11 +40,11 @@ private:
 };
 
 /// Where failed assertions are written down.
-struct assertion_desk {
+struct assertion_state {
   verdict* judge = nullptr;
   const peer_id* playing = nullptr;
 };
-assertion_desk desk;
+assertion_state desk;
 
 /// CAF tells std::cout of an exception that ends an actor. Here it is the verdict, which whoever plays tells in his own
 /// words, and of every run that a plan is shrunk by. While an actor plays, what comes behind its failed assertion is

@@ -1,5 +1,5 @@
 /// \file
-/// The stage's engine: CAF's own actors on one thread, under a virtual clock, with chance deciding who plays next.
+/// The simulator's engine: CAF's own actors on one thread, under a virtual clock, with chance deciding who plays next.
 ///
 /// Conditions for what runs here: no detached actors, no blocking calls, no clock and no randomness but what comes from
 /// this runtime. Then one seed gives one run, message by message.
@@ -27,7 +27,7 @@ public:
 
   ~stage_runtime();
 
-  /// Strikes the stage: ends every actor it was told of and drains what is left, so that the actor system can end too.
+  /// Strikes the simulator: ends every actor it was told of and drains what is left, so that the actor system can end too.
   /// To be called while everything that the actors talk to is still there. Nothing plays afterwards.
   void strike();
 
@@ -112,7 +112,7 @@ public:
   }
   void tell_raw(const caf::strong_actor_ptr& whom, caf::message message);
 
-  /// An actor to end at the latest when the stage is struck. What the actors of an owner spawn is the owner's, too.
+  /// An actor to end at the latest when the simulator is struck. What the actors of an owner spawn is the owner's, too.
   void adopt(const caf::strong_actor_ptr& actor, peer_id owner = nobody);
   /// Ends an actor at once, as a crash would, and waits until it is gone. It may handle one more message before: mute
   /// it first.

@@ -100,13 +100,13 @@ void safety_checker::check(const envelope& about, std::string_view kind) {
 }
 
 // I14: whose log may lack what it has acknowledged has no say in elections.
-void safety_checker::check_say(peer_id id, const std::string& what) {
+void safety_checker::check_can_vote(peer_id id, const std::string& what) {
   if (disks_.at(id)->vote().lost != 0)
     fail("I14: peer " + text(id) + " " + what + ", and its log may lack what it has acknowledged");
 }
 
 void safety_checker::check(const request_vote& message) {
-  check_say(message.about.from, "runs for leader");
+  check_can_vote(message.about.from, "runs for leader");
   check_candidate(message.about.from);
   if (message.pre_vote)
     return;
@@ -121,7 +121,7 @@ void safety_checker::check(const request_vote& message) {
 void safety_checker::check(const vote_reply& message) {
   check(message.about, "vote");
   if (message.granted)
-    check_say(message.about.from, "grants a vote");
+    check_can_vote(message.about.from, "grants a vote");
   if (message.pre_vote || !message.granted)
     return;
   const auto vote = votes_.find({message.about.from, message.about.term});

@@ -42,7 +42,7 @@ public:
   /// Takes every commit for justified: for peers that play opposite puppets, who have no disks.
   void trust_commits() { trusts_commits_ = true; }
 
-  /// Holds leaders to that bound of what they accept and have not committed. A lot by itself may be larger than their
+  /// Holds leaders to that bound of what they accept and have not committed. A batch by itself may be larger than their
   /// own bound: then this one must be as large.
   void bound_uncommitted(std::size_t bytes) { most_uncommitted_bytes_ = bytes; }
 
@@ -99,7 +99,7 @@ private:
   void becomes_durable(peer_id id, const log_write& write);
   void is_written(peer_id id, const log_write& write);
   void check_uncommitted(peer_id id, term_number term, const log_write& write);
-  void check_say(peer_id id, const std::string& what);
+  void check_can_vote(peer_id id, const std::string& what);
   void remember_vote(peer_id id, const hard_state& vote);
   void remember_entries(peer_id id, const log_write& write);
   [[nodiscard]] log_index committed_while_leading(peer_id id) const;

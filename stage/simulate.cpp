@@ -1,4 +1,4 @@
-// The stage's front door: troupe/stage.hpp.
+// The simulator's front door: troupe/stage.hpp.
 #include "troupe/stage.hpp"
 
 #include "actors/logging.hpp"

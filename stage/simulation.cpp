@@ -17,7 +17,7 @@ void send_through_gates(std::uint64_t seed, const gate_maker& gate, world_option
   auto& knobs = world.knobs;
   knobs.gate_clients = chance.chance(50) ? knobs.clients : 1 + static_cast<unsigned>(chance.below(knobs.clients));
   if (chance.chance(75))
-    knobs.most_in_a_lot = 1 + static_cast<unsigned>(chance.below(12));
+    knobs.most_in_a_batch = 1 + static_cast<unsigned>(chance.below(12));
 }
 
 /// Rolled apart, too.

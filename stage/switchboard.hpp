@@ -1,5 +1,5 @@
 /// \file
-/// What every network of the stage is: lives of peers, handles by which they speak to each other, and the production
+/// What every network of the simulator is: lives of peers, handles by which they speak to each other, and the production
 /// codec between. What becomes of a message on its way is for those who derive from this.
 ///
 /// To a peer the network is a raft_actor handle per other peer, as in production.

@@ -1,5 +1,5 @@
 /// \file
-/// What happened on the stage, in order: for hashes of runs, and for telling the story of one.
+/// What happened in the simulator, in order: for hashes of runs, and for telling the story of one.
 #pragma once
 
 #include "troupe/types.hpp"

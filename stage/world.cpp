@@ -46,7 +46,7 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
                dice{~seed * 0x9e3779b97f4a7c15ull}} {
   const auto& knobs = options_.knobs;
   checker_.bound_uncommitted(
-      std::max(knobs.peers.limits.uncommitted_bytes, knobs.most_in_a_lot * (knobs.value_bytes + 100)));
+      std::max(knobs.peers.limits.uncommitted_bytes, knobs.most_in_a_batch * (knobs.value_bytes + 100)));
   network_.watch([this](const peer_message& message) { checker_.leaves(message); });
   // Without both there is no link.
   network_.believes = [this](peer_id from, peer_id to) {
@@ -246,7 +246,7 @@ void stage_world::start(peer_id id) {
         start(id);
     });
   }
-  node.identity = link_identity{"stage", id, node.disk->disk(), node.disk->boot(), node.disk->lives(), node.members.cluster_id, node.members, node.ticket};
+  node.identity = link_identity{"stage", id, node.disk->disk(), node.disk->boot(), node.disk->start_ids(), node.members.cluster_id, node.members, node.ticket};
   node.links = nullptr;
   if (node.lied && !survives_lie(id))
     return;

@@ -50,7 +50,7 @@ bool stage_world::survives_lie(peer_id id) {
   for (const auto other : ids()) {
     const auto met = at(other).book.find(id);
     if (met == at(other).book.end() || !met->second
-        || may_have_lived(node.identity->boot, node.identity->lives, met->second->boot, met->second->life))
+        || may_have_started(node.identity->boot, node.identity->start_ids, met->second->boot, met->second->start_id))
       continue;
     retire(id, sometimes::lie_refused,
            "its disk has lied, and node " + std::to_string(other.value()) + " has met a life it has forgotten");

@@ -59,12 +59,12 @@ bool stage_world::believes(peer_id from, peer_id to) {
 // Whatever looks after a node starts it again, however often it is refused: that must not make it another one for those
 // who have not met it meanwhile.
 void stage_world::wear_out(peer_id impostor) {
-  constexpr std::size_t starts = lives_kept + 10;
+  constexpr std::size_t starts = start_ids_kept + 10;
   auto words = introduce(*at(impostor).identity, nobody);
   try {
     const auto last = at(impostor).disk->after_refusals(starts);
     words.boot = last.boot;
-    words.lives = last.lives;
+    words.start_ids = last.start_ids;
   } catch (const storage_error&) {
     return; // It would not start.
   }

@@ -4,10 +4,10 @@ include(doctest)
 set_source_files_properties(
   app/kv_replicas_tests.cpp app/kv_snapshot_tests.cpp app/kv_tests.cpp app/kv_trie_tests.cpp app/register_model_tests.cpp
   options/values_test.cpp stories/scenarios.cpp clients/hostile_requests_tests.cpp links/refused_forwards_test.cpp links/silence_test.cpp
-  links/strangers_test.cpp minds/disputed_test.cpp minds/story_test.cpp minds/workload_test.cpp
+  links/strangers_test.cpp cores/disputed_test.cpp cores/story_test.cpp cores/workload_test.cpp
   stories/client_slow_parts.cpp stories/overload_in_flight.cpp stories/slow_parts.cpp stories/stage_ledger.cpp
-  app/prefetch_tests.cpp clients/event_loop_tests.cpp minds/spare_followers_test.cpp hosts/tls_test.cpp embedding/tls_test.cpp
-  minds/members_test.cpp embedding/members_test.cpp stories/partitions.cpp stories/swarm.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  app/prefetch_tests.cpp clients/event_loop_tests.cpp cores/spare_followers_test.cpp hosts/tls_test.cpp embedding/tls_test.cpp
+  cores/members_test.cpp embedding/members_test.cpp stories/partitions.cpp stories/swarm.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The start of every test program, and what nearly every test includes, parsed once.
 add_library(troupe_tests_main OBJECT support/main.cpp)
@@ -50,12 +50,12 @@ function(troupe_tests name)
                          SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 endfunction()
 
-troupe_tests(minds LINK troupe_minds nlohmann_json::nlohmann_json)
-if(TARGET minds_tests)
-  # What tells and judges runs is the stage's, and as plain as a mind.
-  target_sources(minds_tests PRIVATE support/seeds.cpp)
+troupe_tests(cores LINK troupe_cores nlohmann_json::nlohmann_json)
+if(TARGET cores_tests)
+  # What tells and judges runs is the stage's, and as plain as a core.
+  target_sources(cores_tests PRIVATE support/seeds.cpp)
   foreach(part reading story teller story_lines disputed standing diagram call_order key_history key_oracle register_model)
-    target_sources(minds_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/${part}.cpp)
+    target_sources(cores_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/${part}.cpp)
   endforeach()
 endif()
 troupe_tests(persistence LINK troupe_persistence)
@@ -65,11 +65,11 @@ if(TARGET persistence_tests)
   target_compile_definitions(persistence_tests PRIVATE TROUPE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/persistence/golden")
   target_link_libraries(persistence_tests PRIVATE ${CMAKE_DL_LIBS}) # failing_calls.cpp passes system calls on.
 endif()
-if(TARGET troupe_app_minds)
-  troupe_tests(app LINK troupe_app_minds troupe_persistence)
+if(TARGET troupe_app_cores)
+  troupe_tests(app LINK troupe_app_cores troupe_persistence)
   target_compile_definitions(app_tests PRIVATE TROUPE_DOCS="${PROJECT_SOURCE_DIR}/docs")
-  troupe_tests(options LINK troupe_app_minds)
-  troupe_tests(redis LINK troupe_app_minds)
+  troupe_tests(options LINK troupe_app_cores)
+  troupe_tests(redis LINK troupe_app_cores)
   target_compile_definitions(redis_tests PRIVATE TROUPE_REDIS_COMMANDS="${CMAKE_CURRENT_SOURCE_DIR}/redis")
   # The others share names with these.
   set_source_files_properties(redis/backup_files_tests.cpp redis/server_replies_tests.cpp redis/three_nodes.cpp
@@ -78,17 +78,17 @@ if(TARGET troupe_app_minds)
   target_sources(app_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/register_model.cpp
                                    ${PROJECT_SOURCE_DIR}/stage/simulated_disk.cpp)
 endif()
-if(TARGET troupe_app_minds)
+if(TARGET troupe_app_cores)
   # By hand: ninja -C build/release store_bench && build/release/bin/store_bench
   add_executable(store_bench EXCLUDE_FROM_ALL bench/store_bench.cpp)
-  target_link_libraries(store_bench PRIVATE troupe_app_minds)
+  target_link_libraries(store_bench PRIVATE troupe_app_cores)
   add_executable(memory_bench EXCLUDE_FROM_ALL bench/memory_bench.cpp)
-  target_link_libraries(memory_bench PRIVATE troupe_app_minds)
+  target_link_libraries(memory_bench PRIVATE troupe_app_cores)
 endif()
 troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer CAF LINK troupe_actors)
-troupe_tests(embedding CAF LINK troupe_actors troupe_app_minds CAF::io) # The program's parts make certificates.
+troupe_tests(embedding CAF LINK troupe_actors troupe_app_cores CAF::io) # The program's parts make certificates.
 # By hand, too: ninja -C build/dev idle_peers && build/dev/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)
@@ -120,7 +120,7 @@ endif()
 if(TARGET troupe)
   # These start the program itself.
   foreach(name process clients programs hosts sim security)
-    troupe_tests(${name} LINK troupe_app_minds nlohmann_json::nlohmann_json)
+    troupe_tests(${name} LINK troupe_app_cores nlohmann_json::nlohmann_json)
     if(TARGET ${name}_tests)
       target_compile_definitions(${name}_tests PRIVATE TROUPE_PROGRAM="$<TARGET_FILE:troupe>")
       add_dependencies(${name}_tests troupe)
@@ -169,7 +169,7 @@ endif()
 add_subdirectory(installed)
 add_subdirectory(released)
 
-add_test(NAME "Includes point downward, and no mind includes CAF"
+add_test(NAME "Includes point downward, and no core includes CAF"
          COMMAND ${CMAKE_COMMAND} -P ${PROJECT_SOURCE_DIR}/cmake/check_layers.cmake)
 add_test(NAME "The guard of the floors finds each kind of offence"
          COMMAND ${CMAKE_COMMAND} -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}

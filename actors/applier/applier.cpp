@@ -63,9 +63,9 @@ struct bare_service {
 };
 
 template <class Base>
-class applier_shell : public Base {
+class applier_impl : public Base {
 public:
-  applier_shell(caf::actor_config& config, std::shared_ptr<state_machine> machine, std::optional<bare_service> service,
+  applier_impl(caf::actor_config& config, std::shared_ptr<state_machine> machine, std::optional<bare_service> service,
                 std::size_t max_held, persister_actor persister, fatal_handler on_fatal)
       : Base{config}, machine_{std::move(machine)}, service_{std::move(service)}, max_held_{max_held},
         persister_{std::move(persister)}, on_fatal_{std::move(on_fatal)} {
@@ -86,7 +86,7 @@ public:
         [this](apply_entries& m) { take_in(m); },
         [this](answer_queries& m) { take_in(m); },
         [this](load_snapshot& m) { take_in(m); },
-        [this](take_picture& m) { take_in(m); },
+        [this](take_state_view& m) { take_in(m); },
         [this](state_built& m) { take_place(m); },
         [this](const apply_due&) {
           is_due_ = false;
@@ -120,7 +120,7 @@ private:
     application_listener from;
     group_id group;
   };
-  using work = std::variant<entries_work, query_workload<awaiting>, load_snapshot, take_picture>;
+  using work = std::variant<entries_work, query_workload<awaiting>, load_snapshot, take_state_view>;
 
   void take_in(apply_entries& m) {
     work_.push_back(entries_work{{std::move(m.batches), std::move(m.waiting)}, std::move(m.from), m.group});
@@ -253,9 +253,9 @@ private:
   // -- snapshots
   // -------------------------------------------------------------------------------------------------------
 
-  std::size_t advance(take_picture& m) {
+  std::size_t advance(take_state_view& m) {
     std::shared_ptr<state_view> saved = compute(*this, [&] { return machine_->save(); });
-    this->send(m.from, picture_taken{m.group, TROUPE_MUTANT(P9) ? applied_.before() : applied_, std::move(saved)});
+    this->send(m.from, state_view_taken{m.group, TROUPE_MUTANT(P9) ? applied_.before() : applied_, std::move(saved)});
     work_.pop_front();
     return 0;
   }
@@ -265,7 +265,7 @@ private:
     if (skip_to_newest())
       return 0;
     is_elsewhere_ = true;
-    this->send(persister_, build_errand{state_listener{applier_actor{this}}, build_state{m.group, m.what, machine_}});
+    this->send(persister_, build_job{state_listener{applier_actor{this}}, build_state{m.group, m.what, machine_}});
     return 0;
   }
 
@@ -288,8 +288,8 @@ private:
       this->send(entries->from, applied{entries->group, applied_, entries->load.bytes(), std::nullopt});
     } else if (auto* queries = std::get_if<query_workload<awaiting>>(&skipped)) {
       refuse_to(this, queries->unanswered(), refusal::not_ready);
-    } else if (auto* picture = std::get_if<take_picture>(&skipped)) {
-      this->send(picture->from, picture_taken{picture->group, log_index{}, nullptr});
+    } else if (auto* view = std::get_if<take_state_view>(&skipped)) {
+      this->send(view->from, state_view_taken{view->group, log_index{}, nullptr});
     }
   }
 
@@ -384,7 +384,7 @@ private:
 
 applier_actor spawn_applier(caf::actor_system& system, placement where, std::shared_ptr<state_machine> machine,
                             std::size_t max_held, persister_actor persister, fatal_handler on_fatal) {
-  return spawn_at<applier_shell, applier_actor>(system, where, std::move(machine), std::optional<bare_service>{},
+  return spawn_at<applier_impl, applier_actor>(system, where, std::move(machine), std::optional<bare_service>{},
                                                 max_held, std::move(persister), std::move(on_fatal));
 }
 
@@ -392,7 +392,7 @@ applier_actor spawn_deliverer(caf::actor_system& system, placement where, servic
                               std::size_t max_held, persister_actor persister, fatal_handler on_fatal) {
   auto gathered = std::make_shared<gathering_machine>(self);
   std::shared_ptr<state_machine> machine = gathered;
-  return spawn_at<applier_shell, applier_actor>(
+  return spawn_at<applier_impl, applier_actor>(
       system, where, std::move(machine), std::optional{bare_service{std::move(service), self, std::move(gathered)}},
       max_held, std::move(persister), std::move(on_fatal));
 }

@@ -1,5 +1,5 @@
 /// \file
-/// The mind of an applier: what is to be applied and answered, cut into portions.
+/// The core of an applier: what is to be applied and answered, cut into portions.
 ///
 /// A portion is what the state machine answers at a time, about `answer_list::full_bytes` and at most `most_at_once`
 /// commands: a thousand reads of large values must neither be built in memory all at once nor keep others from the
@@ -33,7 +33,7 @@ struct hash_place {
 template <class Who>
 struct answered_portion {
   const Who* who = nullptr; ///< Nobody of this node, if null.
-  std::uint32_t offset = 0; ///< Of the first answer within the lot.
+  std::uint32_t offset = 0; ///< Of the first answer within the batch.
   answer_list answers;
   /// Instead of answers: the state is to be hashed now.
   std::optional<hash_place> place = {};

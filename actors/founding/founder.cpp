@@ -100,7 +100,7 @@ private:
   /// The others hear where this node stands.
   void tell() {
     const auto me = caf::actor_cast<founding_listener>(this);
-    send(parts_.acceptor, founding_door{me, founding_.standing()});
+    send(parts_.acceptor, founding_answer{me, founding_.standing()});
     for (const auto& [id, dialer] : parts_.dialers)
       send(dialer, ask_standing{me, founding_.standing()});
   }
@@ -119,7 +119,7 @@ private:
     open_to_peers door;
     door.cluster_id = parts_.directory->cluster_id();
     for (const auto& [id, disk] : parts_.directory->known_peers())
-      door.known[id] = {disk.uuid, disk.boot, disk.life, disk.refused};
+      door.known[id] = {disk.uuid, disk.boot, disk.start_id, disk.refused};
     send(parts_.acceptor, std::move(door));
     send(parts_.peer, founding_news{}); // It may not be among the watchers yet.
     send(parts_.peer, troupe::begin{});

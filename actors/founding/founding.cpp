@@ -80,7 +80,7 @@ void founding::hear(const founding_answer& answer, instant now, founding_output&
       && (words.version < 2 || same_ids(words.standing.disks, members_));
   if (!is_member)
     return;
-  if (answer.refused && condemns(answer.refused->reason)) {
+  if (answer.refused && ends_node(answer.refused->reason)) {
     out.end = answer.refused->words;
     is_over_ = true;
   } else if (is_founded_on_mine(words) && !noting_) {

@@ -57,7 +57,7 @@ struct arrival {
 /// The last of each way who waits until what he said is durably known.
 struct waiting_for_note {
   std::optional<vouch_for> dialer;
-  std::optional<arrival> at_the_door;
+  std::optional<arrival> inbound;
 };
 
 class acceptor : public on_loop_with_sockets<acceptor_actor::base> {
@@ -77,7 +77,7 @@ private:
       begin_dialing_all();
     arm_timer();
     return {
-        [this](const founding_door& m) { founding_ = m; },
+        [this](const founding_answer& m) { founding_ = m; },
         [this](const open_to_peers& m) { open(m); },
         [this](const vouch_for& m) { vouch(m); },
         [this](const peer_noted& m) { hear_noted(m); },
@@ -392,7 +392,7 @@ private:
       return;
     send(founding_->listener, founding_call{link.address, words});
     if (const auto dialer = dialers_.find(words.from); dialer != dialers_.end())
-      send(dialer->second, seen_at_door{words.boot});
+      send(dialer->second, dialed_by_peer{words.boot});
   }
 
   /// Nothing while this node does not know yet.
@@ -416,9 +416,9 @@ private:
              ticket_shown{{change_request::kind::join, words.from, {}, false, tls::hash_of(words.ticket), words.disk}});
       // Whoever is to end for this must know who says so. Whoever joins learns whom else to dial.
       auto answer = introduce(options_.me, words.from, words.version);
-      if (condemns(notice->reason))
+      if (ends_node(notice->reason))
         answer.members = {};
-      if (condemns(notice->reason) || notice->reason == link_refusal::removed || notice->reason == link_refusal::joining)
+      if (ends_node(notice->reason) || notice->reason == link_refusal::removed || notice->reason == link_refusal::joining)
         append_frame(link.socket->output(), link_frame::hello_ack, encode(answer));
       if (const auto lost = judge_own_disk(options_.me, words))
         send(listener_, link_refused{words.from, lost->reason, lost->words});
@@ -426,7 +426,7 @@ private:
     }
     if (!is_noted(words.from)) {
       link.introduction = ++introductions_;
-      waiting_[words.from].at_the_door = arrival{link.socket->id(), link.introduction, words};
+      waiting_[words.from].inbound = arrival{link.socket->id(), link.introduction, words};
       return;
     }
     replace_older(words.from);
@@ -440,7 +440,7 @@ private:
     logs().debug("event=inward_up peer={} boot={}", words.from.value(), words.boot);
     send(witness_, link_sighting{words.from, link_sight::inward_open, words.boot});
     if (const auto dialer = dialers_.find(words.from); dialer != dialers_.end())
-      send(dialer->second, seen_at_door{words.boot});
+      send(dialer->second, dialed_by_peer{words.boot});
   }
 
   void replace_older(peer_id peer) {
@@ -514,12 +514,12 @@ private:
     known = after;
     send(listener_, peer_identified{words.from, *after, caf::actor_cast<acceptor_actor>(this)});
     if (!notice)
-      dismiss_earlier_life(words);
+      dismiss_earlier_start(words);
     return notice;
   }
 
   /// Whom one met by a call of one's own need not call: what he said in an earlier life is over all the same.
-  void dismiss_earlier_life(const hello& words) {
+  void dismiss_earlier_start(const hello& words) {
     for (auto& [id, link] : connections_)
       if (link.peer == words.from && link.boot < words.boot && !link.leaving)
         return dismiss(link, {link_refusal::replaced, "a later life of this node has come"});
@@ -530,7 +530,7 @@ private:
   [[nodiscard]] bool is_noted(peer_id peer) const {
     const auto& noted = noted_.at(peer);
     const auto& known = known_.at(peer);
-    return noted && known && noted->disk == known->disk && noted->boot == known->boot && noted->life == known->life;
+    return noted && known && noted->disk == known->disk && noted->boot == known->boot && noted->start_id == known->start_id;
   }
 
   /// Who was let wait for this is judged anew: what is known may be another life's by now.
@@ -543,9 +543,9 @@ private:
     const auto waiting = std::exchange(waiting_[m.peer], {});
     if (waiting.dialer)
       vouch(*waiting.dialer);
-    if (!waiting.at_the_door)
+    if (!waiting.inbound)
       return;
-    auto& who = *waiting.at_the_door;
+    auto& who = *waiting.inbound;
     if (auto* link = find(who.connection); link && !link->leaving && link->introduction == who.introduction)
       admit(*link, who.words);
   }
@@ -620,7 +620,7 @@ private:
   std::map<peer_id, waiting_for_note> waiting_;
   std::map<peer_id, std::uint16_t> versions_; ///< Of the protocol, as each member spoke it last.
   std::uint64_t introductions_ = 0;
-  std::optional<founding_door> founding_; ///< Until the cluster is founded.
+  std::optional<founding_answer> founding_; ///< Until the cluster is founded.
   std::unordered_map<std::uint64_t, inward> connections_; ///< By the id of the stream.
   log_throttle said_;
   log_throttle expiry_said_{std::chrono::hours{24}};
@@ -629,7 +629,7 @@ private:
 
 } // namespace
 
-std::variant<link_door, std::string> spawn_acceptor(caf::actor_system& system, const link_options& options,
+std::variant<open_acceptor, std::string> spawn_acceptor(caf::actor_system& system, const link_options& options,
                                                     const std::map<peer_id, acquaintance>& known,
                                                     const std::map<peer_id, dialer_actor>& dialers,
                                                     const raft_actor& local, const link_listener& listener) {
@@ -645,7 +645,7 @@ std::variant<link_door, std::string> spawn_acceptor(caf::actor_system& system, c
   for (const auto& [id, dialer] : dialers)
     book.try_emplace(id);
   auto handle = spawn_on_loop<acceptor>(system, options, std::move(book), dialers, local, listener, door.sockets);
-  return link_door{std::move(handle), {options.listen.host, door.port}};
+  return open_acceptor{std::move(handle), {options.listen.host, door.port}};
 }
 
 void stop_links(const std::map<peer_id, dialer_actor>& dialers, const acceptor_actor& acceptor) {

@@ -11,7 +11,7 @@
 namespace troupe {
 
 /// An open door.
-struct link_door {
+struct open_acceptor {
   acceptor_actor acceptor;
   endpoint bound; ///< As asked for, with the port that was bound.
 };
@@ -21,7 +21,7 @@ struct link_door {
 /// links: of the inward one in order with what came on it. `known` holds the uuids remembered of earlier runs;
 /// members are `known` and whoever has a dialer. Says in words why it cannot listen: the address is taken, foreign, or
 /// reachable by others without TLS or `options.insecure`.
-[[nodiscard]] std::variant<link_door, std::string>
+[[nodiscard]] std::variant<open_acceptor, std::string>
 spawn_acceptor(caf::actor_system& system, const link_options& options, const std::map<peer_id, acquaintance>& known,
                const std::map<peer_id, dialer_actor>& dialers, const raft_actor& local, const link_listener& listener);
 

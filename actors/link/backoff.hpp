@@ -1,5 +1,5 @@
 /// \file
-/// How long to wait before the next attempt. A mind.
+/// How long to wait before the next attempt. A core.
 #pragma once
 
 #include "troupe/types.hpp"

@@ -74,7 +74,7 @@ private:
         [this](const forward_reply& m) { pass_on(m); },
         [this](const ask_standing& m) { ask(m); },
         [this](const begin_dialing& m) { start(m); },
-        [this](const seen_at_door& m) { remote_lives(m.boot); },
+        [this](const dialed_by_peer& m) { remote_start_ids(m.boot); },
         [this](const vouched& m) { hear_voucher(m); },
         [this](const addresses_resolved& m) { hear_resolver(m); },
         [this](link_due m) { timer_fired(m.epoch); },
@@ -272,7 +272,7 @@ private:
   }
 
   /// The remote node dials us: it lives, so waiting is over; and what a former boot of it held is gone.
-  void remote_lives(std::uint64_t boot) {
+  void remote_start_ids(std::uint64_t boot) {
     if (progress_ == progress::up && link_->boot != boot)
       lose("the node has restarted");
     if (progress_ != progress::waiting)
@@ -398,7 +398,7 @@ private:
       return end_call(*notice);
     if (progress_ == progress::vouching)
       told_ = refused_us{attempt_, *notice};
-    else if (progress_ == progress::up || !condemns(notice->reason))
+    else if (progress_ == progress::up || !ends_node(notice->reason))
       report(*notice);
     lose("closed by the other end: " + notice->words);
   }
@@ -429,7 +429,7 @@ private:
   /// of the same name, has no say in whether we go on.
   void judge_refusal(const std::optional<refusal_notice>& of_them) {
     const auto told = *std::exchange(told_, std::nullopt);
-    if (!of_them || !condemns(told.notice.reason))
+    if (!of_them || !ends_node(told.notice.reason))
       return report(told.notice);
     if (const auto times = reported_.times(of_them->words, clock().now()); times > 0)
       logs().warn("event=link_doubted peer={} times={} words={} why={}", remote_.value(), times,

@@ -33,12 +33,12 @@ struct stop_link {};
 
 struct vouch_for;
 struct peer_noted;
-struct founding_door;
+struct founding_answer;
 struct open_to_peers;
 
 /// Owns what the node knows of the others, and the connections they dialed.
 using acceptor_actor =
-    caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_door>,
+    caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_answer>,
                      caf::reacts_to<open_to_peers>, caf::reacts_to<link_due>,
                      caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
                      caf::reacts_to<stop_link>>;
@@ -69,7 +69,7 @@ using founding_listener = caf::typed_actor<caf::reacts_to<founding_answer>, caf:
 using link_witness = caf::typed_actor<caf::reacts_to<link_sighting>>;
 
 /// To an acceptor of a node whose cluster is not founded yet: what callers are told, and who hears what they say.
-struct founding_door {
+struct founding_answer {
   founding_listener listener;
   founding_standing standing;
 };
@@ -95,7 +95,7 @@ struct begin_dialing {
 };
 
 /// The remote node has introduced itself at our door: it lives, in this boot.
-struct seen_at_door {
+struct dialed_by_peer {
   std::uint64_t boot = 0;
 };
 
@@ -117,7 +117,7 @@ struct link_flush_due {};
 
 /// A link to one remote node; as a `raft_actor` it is what a peer sends to. Never use `request` with it.
 using dialer_actor =
-    raft_actor::extend<caf::reacts_to<ask_standing>, caf::reacts_to<begin_dialing>, caf::reacts_to<seen_at_door>, caf::reacts_to<vouched>,
+    raft_actor::extend<caf::reacts_to<ask_standing>, caf::reacts_to<begin_dialing>, caf::reacts_to<dialed_by_peer>, caf::reacts_to<vouched>,
                        caf::reacts_to<addresses_resolved>, caf::reacts_to<link_flush_due>, caf::reacts_to<link_due>,
                        caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
                        caf::reacts_to<stop_link>>;
@@ -150,10 +150,10 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::stop_link)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::founding_answer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::founding_call)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::founding_door)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::founding_answer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::open_to_peers)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::ask_standing)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::begin_dialing)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::seen_at_door)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::dialed_by_peer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::addresses_resolved)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_flush_due)

@@ -1,5 +1,5 @@
 /// \file
-/// Where a node listens or is reached. A mind: parses words, touches no network.
+/// Where a node listens or is reached. A core: parses words, touches no network.
 #pragma once
 
 #include <compare>

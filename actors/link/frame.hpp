@@ -1,5 +1,5 @@
 /// \file
-/// The frames of a link: what lies between two TCP ends. A mind: no CAF, no sockets.
+/// The frames of a link: what lies between two TCP ends. A core: no CAF, no sockets.
 ///
 /// A frame, little-endian, and then its body of `length` bytes:
 ///

@@ -124,11 +124,11 @@ std::optional<refusal_notice> judge_disk(const link_identity& me, const acquaint
     return old_disk(me, theirs, remembered->boot);
   // Boots alone would not do: an older copy is started as often one day. Nor would the last lives, if it is refused
   // again and again, and has forgotten at last which life it should know: it is known by the one it was refused in.
-  const auto life = TROUPE_MUTANT(O3) ? 0 : remembered->life;
-  const auto& lives = theirs.lives;
+  const auto start_id = TROUPE_MUTANT(O3) ? 0 : remembered->start_id;
+  const auto& start_ids = theirs.start_ids;
   const auto was_refused =
-      remembered->refused != 0 && std::find(lives.begin(), lives.end(), remembered->refused) != lives.end();
-  if (!may_have_lived(theirs.boot, lives, remembered->boot, life) || (was_refused && !TROUPE_MUTANT(O3)))
+      remembered->refused != 0 && std::find(start_ids.begin(), start_ids.end(), remembered->refused) != start_ids.end();
+  if (!may_have_started(theirs.boot, start_ids, remembered->boot, start_id) || (was_refused && !TROUPE_MUTANT(O3)))
     return another_copy(me, theirs);
   return std::nullopt;
 }
@@ -144,7 +144,7 @@ std::string without_controls(std::string_view text) {
 
 std::string encode(const hello& words) {
   TROUPE_ASSERT(words.cluster.size() <= longest_cluster_name, "a cluster's name is short");
-  TROUPE_ASSERT(are_sound(words.boot, words.lives), "who speaks lives");
+  TROUPE_ASSERT(are_sound(words.boot, words.start_ids), "who speaks lives");
   std::string head;
   wire_writer out{head};
   out.put(words.magic).put(words.version).put(static_cast<std::uint8_t>(words.role));
@@ -152,9 +152,9 @@ std::string encode(const hello& words) {
   for (const auto byte : words.disk.bytes)
     out.put(byte);
   out.put(words.boot);
-  out.put(static_cast<std::uint8_t>(words.lives.size()));
-  for (const auto life : words.lives)
-    out.put(life);
+  out.put(static_cast<std::uint8_t>(words.start_ids.size()));
+  for (const auto start_id : words.start_ids)
+    out.put(start_id);
   out.text(words.cluster);
   if (words.version >= 2)
     out.put(words.cluster_id);
@@ -180,9 +180,9 @@ std::optional<hello> decode_hello(std::string_view head) {
   for (auto& byte : words.disk.bytes)
     byte = in.take<std::uint8_t>();
   words.boot = in.take<std::uint64_t>();
-  const auto lives = in.take<std::uint8_t>();
-  for (unsigned i = 0; i < lives; ++i)
-    words.lives.push_back(in.take<std::uint64_t>());
+  const auto start_ids = in.take<std::uint8_t>();
+  for (unsigned i = 0; i < start_ids; ++i)
+    words.start_ids.push_back(in.take<std::uint64_t>());
   words.cluster = in.text();
   if (words.version >= 2)
     words.cluster_id = in.take<std::uint64_t>();
@@ -195,7 +195,7 @@ std::optional<hello> decode_hello(std::string_view head) {
     if (!members.empty() && words.members.version == 0)
       return std::nullopt;
   }
-  if (!in.complete() || words.cluster.size() > longest_cluster_name || !are_sound(words.boot, words.lives))
+  if (!in.complete() || words.cluster.size() > longest_cluster_name || !are_sound(words.boot, words.start_ids))
     return std::nullopt;
   return words;
 }
@@ -212,7 +212,7 @@ bool is_about_identity(link_refusal reason) {
   return reason != link_refusal::other && reason < link_refusal::replaced;
 }
 
-bool condemns(link_refusal reason) {
+bool ends_node(link_refusal reason) {
   return reason == link_refusal::changed_disk || reason == link_refusal::old_disk;
 }
 
@@ -240,7 +240,7 @@ hello introduce(const link_identity& me, peer_id to, std::uint16_t version) {
   words.to = to;
   words.disk = me.disk;
   words.boot = me.boot;
-  words.lives = me.lives;
+  words.start_ids = me.start_ids;
   words.cluster = me.cluster;
   if (version >= 2)
     words.cluster_id = me.cluster_id;
@@ -257,7 +257,7 @@ hello introduce(const link_identity& me, peer_id to, const founding_standing& st
 }
 
 acquaintance met(const std::optional<acquaintance>& before, const hello& theirs) {
-  return {theirs.disk, theirs.boot, theirs.lives.front(), before ? before->refused : 0};
+  return {theirs.disk, theirs.boot, theirs.start_ids.front(), before ? before->refused : 0};
 }
 
 std::optional<acquaintance> refused(const std::optional<acquaintance>& before, const hello& theirs, link_refusal why) {
@@ -266,7 +266,7 @@ std::optional<acquaintance> refused(const std::optional<acquaintance>& before, c
   // stood still, and both lives called it). The latter must not be held against it; the former is told from the disk
   // when it has been started as often, and by then it lacks the life that was met.
   if (after && why == link_refusal::old_disk && (theirs.boot >= after->boot || TROUPE_MUTANT(O3_late)))
-    after->refused = theirs.lives.front();
+    after->refused = theirs.start_ids.front();
   return after;
 }
 

@@ -1,9 +1,9 @@
 /// \file
-/// How two ends of a link introduce themselves, and whether they believe each other. A mind.
+/// How two ends of a link introduce themselves, and whether they believe each other. A core.
 #pragma once
 
 #include "messages/founding.hpp"
-#include "messages/lives.hpp"
+#include "messages/start_ids.hpp"
 #include "messages/membership.hpp"
 #include "troupe/types.hpp"
 #include "troupe/uuid.hpp"
@@ -52,7 +52,7 @@ struct hello {
   peer_id to; ///< Catches a wrong address: who is meant must be who answers.
   uuid disk;
   std::uint64_t boot = 0; ///< Counts the starts on this disk.
-  last_lives lives;       ///< One or more, as many as boots or `lives_kept`; the present one, the first, is not 0.
+  recent_start_ids start_ids;       ///< One or more, as many as boots or `start_ids_kept`; the present one, the first, is not 0.
   std::string cluster;
   std::uint64_t cluster_id = 0; ///< See `link_identity`; not said in version 1.
   founding_standing standing;   ///< Of a `founder` only.
@@ -103,7 +103,7 @@ enum class link_refusal : std::uint16_t {
 
 /// The refused node has forgotten what it promised, and must end. Said behind the introduction of who says it: one who
 /// is not believed himself, say a node of another cluster at a member's address, has no say in that.
-[[nodiscard]] bool condemns(link_refusal reason);
+[[nodiscard]] bool ends_node(link_refusal reason);
 
 /// A refusal as it is told and logged.
 struct refusal_notice {
@@ -123,7 +123,7 @@ struct link_identity {
   peer_id self;
   uuid disk;
   std::uint64_t boot = 0;
-  last_lives lives{};
+  recent_start_ids start_ids{};
   /// Tells clusters of one name apart: made of the name and the disks of all members when the cluster was founded. 0 if
   /// it was founded before there were such numbers.
   std::uint64_t cluster_id = 0;
@@ -135,10 +135,10 @@ struct link_identity {
 struct acquaintance {
   uuid disk;
   std::uint64_t boot = 0; ///< The latest it was seen in; 0 if that was not noted.
-  life_number life = 0;   ///< Which life that was.
+  start_id_type start_id = 0;   ///< Which life that was.
   /// The life in which a copy of this disk was refused last that had been started at least as often: the copy is known
   /// by it, however often it is started again. 0 if none was.
-  life_number refused = 0;
+  start_id_type refused = 0;
   friend bool operator==(const acquaintance&, const acquaintance&) = default;
 };
 

@@ -1,5 +1,5 @@
 /// \file
-/// What is worth a line in the log, when strangers decide how often it happens. A mind.
+/// What is worth a line in the log, when strangers decide how often it happens. A core.
 #pragma once
 
 #include "troupe/types.hpp"

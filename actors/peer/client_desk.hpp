@@ -6,8 +6,8 @@
 #include "actors/link/sighting.hpp"
 #include "actors/message_log.hpp"
 #include "actors/peer/consensus.hpp"
-#include "actors/peer/forwarded_lots.hpp"
-#include "actors/peer/kept_lots.hpp"
+#include "actors/peer/forwarded_batches.hpp"
+#include "actors/peer/kept_batches.hpp"
 #include "actors/peer/peer.hpp"
 #include "actors/peer/unapplied.hpp"
 #include "actors/peer/waiting_line.hpp"
@@ -39,13 +39,13 @@ namespace troupe {
   return reply;
 }
 
-/// The part of a peer's shell that knows who awaits what. `Self` is the shell. Whatever is proposed or asked here waits
-/// in the mind for its next flush, which the shell arms.
+/// The part of a peer's actor that knows who awaits what. `Self` is the actor. Whatever is proposed or asked here waits
+/// in the core for its next flush, which the actor arms.
 template <class Self>
 class client_desk {
 public:
-  client_desk(Self* self, consensus& mind, const peer_actor_parts& parts)
-      : self_{self}, mind_{mind}, parts_{parts},
+  client_desk(Self* self, consensus& core, const peer_actor_parts& parts)
+      : self_{self}, core_{core}, parts_{parts},
         // Numbers of an earlier life must not be taken for ours, whose seed may be the same.
         forward_number_{
             std::mt19937_64{parts.options.seed ^ static_cast<std::uint64_t>(now().time_since_epoch().count())}()
@@ -58,7 +58,7 @@ public:
     builder.add(entry_kind::command, m.command.view());
     const auto result = propose(builder.take());
     if (!result.first)
-      return {log_index{}, mind_.current_term(), false, result.why};
+      return {log_index{}, core_.current_term(), false, result.why};
     return {result.first->index, result.first->term, true, std::nullopt};
   }
 
@@ -68,8 +68,8 @@ public:
               m.what == operation::query && m.reads.what != read_policy::kind::leader};
     if (next.reads_locally && m.reads.what == read_policy::kind::stale) {
       self_->send(next.client, submission_accepted{next.number}); // If it has to wait, the next one may not have to.
-      if (const auto heard = mind_.leader_heard_at(now()); heard && now() - *heard <= m.reads.max_age)
-        return answer_here(next, mind_.commit());
+      if (const auto heard = core_.leader_heard_at(now()); heard && now() - *heard <= m.reads.max_age)
+        return answer_here(next, core_.commit());
     }
     if (kept_.empty() && !awaits_earlier())
       offer(std::move(next));
@@ -80,7 +80,7 @@ public:
   /// `via` is the peer that passes it on. One hop at most: who is no leader does not pass it on again.
   void accept_forward(forward& m, const raft_actor& via) {
     if (m.what == operation::query && asks_for_index(m.block))
-      mind_.note_reader(m.about.from, now());
+      core_.note_reader(m.about.from, now());
     else if (!is_of_clients(m.block))
       return;
     awaiting who;
@@ -114,7 +114,7 @@ public:
     if (!found.who.via || !asks_for_index(found.block))
       return self_->send(parts_.applier, answer_queries{read.at, std::move(found.who), std::move(found.block)});
     answer_list position;
-    wire_writer{position.bytes}.put(mind_.current_term().value()).put(read.at.value());
+    wire_writer{position.bytes}.put(core_.current_term().value()).put(read.at.value());
     position.end_answer();
     answer_to(self_, found.who, 0, std::move(position));
   }
@@ -131,15 +131,15 @@ public:
       else
         refuse_to(self_, found.who, read.why);
     }
-    for (auto& lot : later)
-      kept_.push_back(std::move(lot));
+    for (auto& batch : later)
+      kept_.push_back(std::move(batch));
   }
 
   /// Who awaits commands up to `index`, which are on their way to the applier.
   [[nodiscard]] std::vector<awaiting> take_up_to(log_index index) {
     auto waiting = line_.take_up_to(index);
     for (const auto& run : waiting)
-      TROUPE_ASSERT(mind_.entries().has({run.term, run.first}), "an answer belongs to the command it is given for");
+      TROUPE_ASSERT(core_.entries().has({run.term, run.first}), "an answer belongs to the command it is given for");
     return waiting;
   }
 
@@ -164,7 +164,7 @@ public:
 
   /// What is overdue stays in the log, and may yet be committed.
   void refuse_overdue() {
-    for (const auto& overdue : line_.take_overdue(mind_.commit(), now()))
+    for (const auto& overdue : line_.take_overdue(core_.commit(), now()))
       refuse_to(self_, overdue, refusal::uncertain);
   }
 
@@ -177,13 +177,13 @@ public:
   /// A leader that leads no more still answers what it took, if it can. What it does not answer may or may not have
   /// been carried out. What waits for a leader goes to the next one.
   void notice_leader() {
-    const std::pair now_led_by{mind_.leader(), mind_.current_term()};
+    const std::pair now_led_by{core_.leader(), core_.current_term()};
     if (std::exchange(led_by_, now_led_by) != now_led_by) {
       retry_at_ = {};
       forwarded_.note_leader(now_led_by, now() + parts_.options.times.election_timeout_max);
-      lose_forwards([&](const auto& lot) { return is_past(lot) && (!keeps_ || silent_.contains(lot.leader)); });
+      lose_forwards([&](const auto& batch) { return is_past(batch) && (!keeps_ || silent_.contains(batch.leader)); });
     }
-    if (mind_.leader() != nobody)
+    if (core_.leader() != nobody)
       led_until_ = now();
     offer_kept();
   }
@@ -195,27 +195,27 @@ public:
     if (seen.what != link_sight::inward_closed)
       return;
     silent_.insert(seen.peer);
-    lose_forwards([&](const auto& lot) { return is_past(lot) && lot.leader == seen.peer; });
+    lose_forwards([&](const auto& batch) { return is_past(batch) && batch.leader == seen.peer; });
   }
 
   void expire_forwards() {
     is_forwards_armed_ = false;
-    lose_forwards([&](const auto& lot) { return lot.is_overdue(now()); });
+    lose_forwards([&](const auto& batch) { return batch.is_overdue(now()); });
     pass_on_slow_reads();
-    for (const auto& lot : kept_.take_overdue(now()))
-      self_->send(lot.client, submission_refused{lot.number, 0, refusal::no_leader});
+    for (const auto& batch : kept_.take_overdue(now()))
+      self_->send(batch.client, submission_refused{batch.number, 0, refusal::no_leader});
     offer_kept();
     arm_forwards();
   }
 
-  /// The peer stops: committed or not, nobody will say so any more. Reads have been failed by the mind.
+  /// The peer stops: committed or not, nobody will say so any more. Reads have been failed by the core.
   void close() {
-    for (const auto& lot : forwarded_.take_if([](const auto&) { return true; }))
+    for (const auto& batch : forwarded_.take_if([](const auto&) { return true; }))
       self_->send(
-          lot.client,
-          submission_refused{lot.client_number, lot.answered, lot.is_refused ? refusal::stopped : lot.when_lost()});
-    for (const auto& lot : kept_.take_all())
-      self_->send(lot.client, submission_refused{lot.number, 0, refusal::stopped});
+          batch.client,
+          submission_refused{batch.client_number, batch.answered, batch.is_refused ? refusal::stopped : batch.when_lost()});
+    for (const auto& batch : kept_.take_all())
+      self_->send(batch.client, submission_refused{batch.number, 0, refusal::stopped});
     for (const auto& run : line_.take_behind(log_index{}))
       refuse_to(self_, run, refusal::uncertain);
   }
@@ -232,11 +232,11 @@ public:
   /// From here on others may number their forwards: these never get so far.
   [[nodiscard]] std::uint64_t numbers_for_others() const { return forward_number_ ^ std::uint64_t{1} << 63; }
 
-  /// Answers to lots that are not, or no more, on their way.
+  /// Answers to batches that are not, or no more, on their way.
   [[nodiscard]] std::uint64_t stale_replies() const { return stale_replies_; }
 
 private:
-  using kept = kept_lot<client_actor>;
+  using kept = kept_batch<client_actor>;
 
   struct pending_read {
     awaiting who;
@@ -252,25 +252,25 @@ private:
   [[nodiscard]] static bool asks_for_index(const entry_block& block) { return first_entry(block).kind == entry_kind::no_op; }
 
   [[nodiscard]] std::vector<std::uint64_t> index_reads() const {
-    return forwarded_.numbers_if([](const auto& lot) { return lot.index_asked_at.has_value(); });
+    return forwarded_.numbers_if([](const auto& batch) { return batch.index_asked_at.has_value(); });
   }
 
-  void answer_here(const kept& lot, log_index at) {
+  void answer_here(const kept& batch, log_index at) {
     awaiting who;
-    who.client = lot.client;
-    who.number = lot.number;
-    who.count = lot.block.count;
-    who.deadline = lot.deadline;
-    self_->send(parts_.applier, answer_queries{at, std::move(who), lot.block});
+    who.client = batch.client;
+    who.number = batch.number;
+    who.count = batch.block.count;
+    who.deadline = batch.deadline;
+    self_->send(parts_.applier, answer_queries{at, std::move(who), batch.block});
   }
 
   /// In their order, so that no client sees time go back.
   void answer_applied_reads() {
     for (const auto number : index_reads()) {
-      const auto& lot = *forwarded_.find(number, 0);
-      if (lot.is_refused || !lot.index || (*lot.index > applied_ && !TROUPE_MUTANT(Q5)))
+      const auto& batch = *forwarded_.find(number, 0);
+      if (batch.is_refused || !batch.index || (*batch.index > applied_ && !TROUPE_MUTANT(Q5)))
         return;
-      answer_here({lot.client, lot.client_number, lot.what, lot.block, lot.deadline}, *lot.index);
+      answer_here({batch.client, batch.client_number, batch.what, batch.block, batch.deadline}, *batch.index);
       forwarded_.erase(number);
     }
   }
@@ -283,29 +283,29 @@ private:
       return;
     leader_reads_until_ = now() + times.election_timeout_max;
     for (const auto number : numbers) {
-      auto& lot = *forwarded_.find(number, 0);
-      lot.index_asked_at.reset();
-      if (!lot.is_refused)
-        send_forward(number, lot);
+      auto& batch = *forwarded_.find(number, 0);
+      batch.index_asked_at.reset();
+      if (!batch.is_refused)
+        send_forward(number, batch);
     }
   }
 
   /// Reads that are under way together go one way: the leader's state may be ahead of this node's, or behind it.
   [[nodiscard]] bool reads_by_index() const {
     return now() >= leader_reads_until_
-        && !forwarded_.any([](const auto& lot) { return lot.reads_locally && !lot.index_asked_at; });
+        && !forwarded_.any([](const auto& batch) { return batch.reads_locally && !batch.index_asked_at; });
   }
 
-  void send_forward(std::uint64_t number, const forwarded_lot<client_actor>& lot) {
-    forward message{{parts_.group, parts_.self, lot.leader, {}}, number, lot.what, lot.block};
-    if (lot.index_asked_at) {
+  void send_forward(std::uint64_t number, const forwarded_batch<client_actor>& batch) {
+    forward message{{parts_.group, parts_.self, batch.leader, {}}, number, batch.what, batch.block};
+    if (batch.index_asked_at) {
       entry_block_builder question;
       question.add(entry_kind::no_op, {});
       message.block = question.take();
       message.number ^= index_question;
     }
     log_said(message);
-    self_->send(parts_.others.at(lot.leader), std::move(message));
+    self_->send(parts_.others.at(batch.leader), std::move(message));
   }
 
   /// Clients propose commands; the other kinds of entries are Raft's own.
@@ -320,12 +320,12 @@ private:
   [[nodiscard]] proposal_result propose(entry_block block) {
     const auto& limits = parts_.options.limits;
     const auto bytes = block.payload.size();
-    const bool is_admissible = mind_.is_leader() && bytes <= limits.proposal_bytes;
+    const bool is_admissible = core_.is_leader() && bytes <= limits.proposal_bytes;
     if (is_admissible && !unapplied_.has_room(bytes, limits.uncommitted_bytes + limits.apply_backlog_bytes))
       return {std::nullopt, refusal::busy};
-    auto result = mind_.propose(std::move(block), now());
+    auto result = core_.propose(std::move(block), now());
     if (result.first)
-      unapplied_.accept(mind_.entries().last_index(), bytes);
+      unapplied_.accept(core_.entries().last_index(), bytes);
     return result;
   }
 
@@ -340,7 +340,7 @@ private:
       if (!reads_.empty() && read_bytes_ + bytes > parts_.options.limits.waiting_read_bytes)
         return refusal::busy;
       const auto ticket = ++ticket_;
-      const auto why = mind_.begin_read(ticket, now());
+      const auto why = core_.begin_read(ticket, now());
       if (!why) {
         read_bytes_ += bytes;
         reads_.emplace(ticket, pending_read{who, std::move(block), reads_locally});
@@ -357,13 +357,13 @@ private:
   }
 
   void take_answers(forward_reply& m) {
-    auto* lot = forwarded_.find(m.number, m.offset);
-    if (!lot || lot->leader != m.about.from || lot->is_refused) {
+    auto* batch = forwarded_.find(m.number, m.offset);
+    if (!batch || batch->leader != m.about.from || batch->is_refused) {
       ++stale_replies_;
       return;
     }
-    if (static_cast<refusal>(m.refused) == refusal::no_leader && lot->answered == 0 && !lot->is_overtaken && keeps_) {
-      if (std::pair{lot->leader, lot->term} == led_by_) // It may take them yet, if it stays.
+    if (static_cast<refusal>(m.refused) == refusal::no_leader && batch->answered == 0 && !batch->is_overtaken && keeps_) {
+      if (std::pair{batch->leader, batch->term} == led_by_) // It may take them yet, if it stays.
         retry_at_ = now() + parts_.options.times.heartbeat;
       forwarded_.note_refused(m.number);
       return;
@@ -371,7 +371,7 @@ private:
     if (m.refused != 0) {
       if (static_cast<refusal>(m.refused) == refusal::uncertain)
         refuse_commands_before(m.number);
-      self_->send(lot->client, submission_refused{lot->client_number, m.offset, static_cast<refusal>(m.refused)});
+      self_->send(batch->client, submission_refused{batch->client_number, m.offset, static_cast<refusal>(m.refused)});
       forwarded_.erase(m.number);
       return;
     }
@@ -379,11 +379,11 @@ private:
       self_->send(overtaken.client, submission_refused{overtaken.client_number, 0, refusal::no_leader});
     forwarded_.note_answered(m.number);
     answer_list answers{std::move(m.answers), std::move(m.ends)};
-    lot->answered += static_cast<std::uint32_t>(answers.count());
+    batch->answered += static_cast<std::uint32_t>(answers.count());
     self_->send(
-        lot->client,
-        submission_answered{lot->client_number, m.offset, std::make_shared<const answer_list>(std::move(answers))});
-    if (lot->answered >= lot->count)
+        batch->client,
+        submission_answered{batch->client_number, m.offset, std::make_shared<const answer_list>(std::move(answers))});
+    if (batch->answered >= batch->count)
       forwarded_.erase(m.number);
   }
 
@@ -394,36 +394,36 @@ private:
     return std::move(node.mapped());
   }
 
-  /// Takes a lot in, or passes it on to the leader; keeps it if there is none.
-  void offer(kept lot) {
+  /// Takes a batch in, or passes it on to the leader; keeps it if there is none.
+  void offer(kept batch) {
     awaiting who;
-    who.client = lot.client;
-    who.number = lot.number;
-    who.deadline = lot.deadline;
-    if (!mind_.is_leader() && mind_.leader() != nobody)
-      return pass_on(std::move(who), lot.what, std::move(lot.block), lot.reads_locally);
-    const auto why = take_in(who, lot.what, lot.block, lot.reads_locally);
+    who.client = batch.client;
+    who.number = batch.number;
+    who.deadline = batch.deadline;
+    if (!core_.is_leader() && core_.leader() != nobody)
+      return pass_on(std::move(who), batch.what, std::move(batch.block), batch.reads_locally);
+    const auto why = take_in(who, batch.what, batch.block, batch.reads_locally);
     if (!why)
-      self_->send(who.client, submission_accepted{lot.number});
+      self_->send(who.client, submission_accepted{batch.number});
     else if (*why == refusal::no_leader)
-      keep(std::move(lot));
+      keep(std::move(batch));
     else
       refuse_to(self_, who, *why);
   }
 
   /// For as long as a client waits for an answer. One that comes when there has been no leader for so long already
   /// hears that at once.
-  void keep(kept lot) {
-    lot.deadline = std::min(lot.deadline, led_until_ + parts_.options.client_deadline);
+  void keep(kept batch) {
+    batch.deadline = std::min(batch.deadline, led_until_ + parts_.options.client_deadline);
     const bool has_room =
-        kept_.empty() || kept_.bytes() + lot.block.payload.size() <= parts_.options.limits.forwarded_bytes;
-    if (!keeps_ || lot.deadline <= now() || mind_.is_stopped()) {
-      self_->send(lot.client,
-                  submission_refused{lot.number, 0, mind_.is_stopped() ? refusal::stopped : refusal::no_leader});
+        kept_.empty() || kept_.bytes() + batch.block.payload.size() <= parts_.options.limits.forwarded_bytes;
+    if (!keeps_ || batch.deadline <= now() || core_.is_stopped()) {
+      self_->send(batch.client,
+                  submission_refused{batch.number, 0, core_.is_stopped() ? refusal::stopped : refusal::no_leader});
     } else if (!has_room) {
-      self_->send(lot.client, submission_refused{lot.number, 0, refusal::busy});
+      self_->send(batch.client, submission_refused{batch.number, 0, refusal::busy});
     } else {
-      kept_.push_back(std::move(lot));
+      kept_.push_back(std::move(batch));
       arm_forwards();
     }
   }
@@ -431,8 +431,8 @@ private:
   /// What a leader has sent back is kept, in front of what came later.
   void keep_refused() {
     std::vector<kept> earlier;
-    for (auto& lot : forwarded_.take_refused())
-      earlier.push_back({lot.client, lot.client_number, lot.what, std::move(lot.block), lot.deadline, lot.reads_locally});
+    for (auto& batch : forwarded_.take_refused())
+      earlier.push_back({batch.client, batch.client_number, batch.what, std::move(batch.block), batch.deadline, batch.reads_locally});
     if (earlier.empty())
       return;
     kept_.push_front(std::move(earlier));
@@ -440,11 +440,11 @@ private:
   }
 
   void offer_kept() {
-    const bool is_led = mind_.leader() != nobody && !mind_.is_handing_over();
+    const bool is_led = core_.leader() != nobody && !core_.is_handing_over();
     if (kept_.empty() || !is_led || awaits_earlier() || now() < retry_at_)
       return;
-    for (auto& lot : kept_.take_all())
-      kept_.empty() ? offer(std::move(lot)) : kept_.push_back(std::move(lot));
+    for (auto& batch : kept_.take_all())
+      kept_.empty() ? offer(std::move(batch)) : kept_.push_back(std::move(batch));
   }
 
   void pass_on(awaiting who, operation what, entry_block block, bool reads_locally) {
@@ -454,52 +454,52 @@ private:
     if (!forwarded_.empty() && forwarded_.bytes() + block.payload.size() > limits.forwarded_bytes)
       return refuse_to(self_, who, refusal::busy);
     const auto number = ++forward_number_;
-    forwarded_lot<client_actor> lot;
-    lot.client = who.client;
-    lot.client_number = who.number;
-    lot.what = what;
-    lot.count = block.count;
-    lot.bytes = block.payload.size();
-    lot.block = block;
-    lot.leader = mind_.leader();
-    lot.term = mind_.current_term();
-    lot.deadline = who.deadline;
-    lot.reads_locally = reads_locally;
+    forwarded_batch<client_actor> batch;
+    batch.client = who.client;
+    batch.client_number = who.number;
+    batch.what = what;
+    batch.count = block.count;
+    batch.bytes = block.payload.size();
+    batch.block = block;
+    batch.leader = core_.leader();
+    batch.term = core_.current_term();
+    batch.deadline = who.deadline;
+    batch.reads_locally = reads_locally;
     if (reads_locally && reads_by_index())
-      lot.index_asked_at = now();
-    send_forward(number, lot);
-    forwarded_.add(number, std::move(lot));
+      batch.index_asked_at = now();
+    send_forward(number, batch);
+    forwarded_.add(number, std::move(batch));
     self_->send(who.client, submission_accepted{who.number});
     arm_forwards();
   }
 
   /// Something that came before may yet be sent back: nothing later may overtake it.
   [[nodiscard]] bool awaits_earlier() const {
-    return keeps_ && forwarded_.any([&](const auto& lot) { return lot.is_refused || is_past(lot); });
+    return keeps_ && forwarded_.any([&](const auto& batch) { return batch.is_refused || is_past(batch); });
   }
 
   /// It was passed to a leader that leads no more.
-  [[nodiscard]] bool is_past(const forwarded_lot<client_actor>& lot) const {
-    return std::pair{lot.leader, lot.term} != led_by_;
+  [[nodiscard]] bool is_past(const forwarded_batch<client_actor>& batch) const {
+    return std::pair{batch.leader, batch.term} != led_by_;
   }
 
   /// Commands that are lost may have been carried out. Queries have no effect: the next leader can answer them as well.
   template <class F>
   void lose_forwards(F&& is_lost) {
-    for (const auto number : forwarded_.numbers_if([&](const auto& lot) {
-           return keeps_ && lot.what == operation::query && lot.answered == 0 && !lot.is_overtaken
-               && now() < lot.deadline && is_lost(lot);
+    for (const auto number : forwarded_.numbers_if([&](const auto& batch) {
+           return keeps_ && batch.what == operation::query && batch.answered == 0 && !batch.is_overtaken
+               && now() < batch.deadline && is_lost(batch);
          }))
       forwarded_.note_refused(number);
     const auto uncertain = forwarded_.numbers_if(
-        [&](const auto& lot) { return lot.what == operation::command && !lot.is_refused && is_lost(lot); });
+        [&](const auto& batch) { return batch.what == operation::command && !batch.is_refused && is_lost(batch); });
     if (!uncertain.empty())
       refuse_commands_before(uncertain.back());
-    for (const auto& lot : forwarded_.take_if(
-             [&](const auto& lot) { return is_lost(lot) && (!lot.is_refused || now() >= lot.deadline); }))
+    for (const auto& batch : forwarded_.take_if(
+             [&](const auto& batch) { return is_lost(batch) && (!batch.is_refused || now() >= batch.deadline); }))
       self_->send(
-          lot.client,
-          submission_refused{lot.client_number, lot.answered, lot.is_refused ? refusal::no_leader : lot.when_lost()});
+          batch.client,
+          submission_refused{batch.client_number, batch.answered, batch.is_refused ? refusal::no_leader : batch.when_lost()});
     keep_refused();
   }
 
@@ -518,7 +518,7 @@ private:
   [[nodiscard]] instant now() const { return self_->clock().now(); }
 
   Self* self_;
-  consensus& mind_;
+  consensus& core_;
   const peer_actor_parts& parts_;
 
   std::uint64_t ticket_ = 0;
@@ -528,10 +528,10 @@ private:
   unapplied unapplied_;
 
   std::pair<peer_id, term_number> led_by_; ///< As last looked at.
-  forwarded_lots<client_actor> forwarded_;
+  forwarded_batches<client_actor> forwarded_;
   bool keeps_ = false;
   std::set<peer_id> silent_;     ///< Members whose links to this node are closed.
-  kept_lots<client_actor> kept_; ///< They came while nobody led.
+  kept_batches<client_actor> kept_; ///< They came while nobody led.
   instant led_until_{};          ///< When a leader was last known, or this peer began.
   instant retry_at_{};           ///< The present leader has refused something: it is offered nothing before.
   instant leader_reads_until_{};

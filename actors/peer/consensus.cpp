@@ -66,7 +66,7 @@ void consensus::tick(instant due, instant now, peer_output& out) {
     // A peer whose disk hangs cannot keep a promise: it waits for it instead of running. One whose disk is full lets
     // the others go first: as leader it could take no commands.
     const bool defers = is_disk_full_ && ++deferred_elections_ % full_disk_patience != 0;
-    if (!history_.may_run(self_) || !has_say() || is_disk_stalled(now) || defers) {
+    if (!history_.may_run(self_) || !can_vote() || is_disk_stalled(now) || defers) {
       timer_.restart(now);
       set_leader(nobody, out); // Nobody is waited for, and clients are told so, until some leader is heard again.
     } else {

@@ -1,9 +1,9 @@
 /// \file
-/// The mind of a peer: Raft (paper Figure 2) as a function from events to what is to be done.
+/// The core of a peer: Raft (paper Figure 2) as a function from events to what is to be done.
 ///
 /// The one place that changes a peer's state. No clock, no randomness of its own, no I/O, no CAF: events come in with
 /// the instant they happen at, and what shall be done comes out in a `peer_output`, whose parts may be carried out in
-/// any order. What must not be said yet is not in it: the mind withholds a message until the write it rests on is
+/// any order. What must not be said yet is not in it: the core withholds a message until the write it rests on is
 /// durable (law 1).
 ///
 /// The implementation is in six parts: consensus.cpp (events, terms, roles, promises), consensus_election.cpp,
@@ -33,7 +33,7 @@
 
 namespace troupe {
 
-/// Something worth a line in the log. Minds never log: they return facts.
+/// Something worth a line in the log. Cores never log: they return facts.
 struct fact {
   enum class weight { debug, info, warn } how;
   std::string what; ///< `key=value` pairs.
@@ -172,7 +172,7 @@ public:
   [[nodiscard]] peer_id self() const { return self_; }
   [[nodiscard]] term_number current_term() const { return vote_.current_term; }
   /// Whether it votes and runs for leader: not while its log may lack what it has acknowledged (`hard_state::lost`).
-  [[nodiscard]] bool has_say() const;
+  [[nodiscard]] bool can_vote() const;
   [[nodiscard]] const hard_state& vote() const { return vote_; }
   [[nodiscard]] bool is_leader() const { return std::holds_alternative<leader_role>(role_); }
   [[nodiscard]] bool is_candidate() const { return std::holds_alternative<candidate_role>(role_); }

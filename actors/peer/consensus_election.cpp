@@ -73,7 +73,7 @@ void consensus::count_votes(instant now, peer_output& out) {
 
 void consensus::handle(const timeout_now& request, instant now, peer_output& out) {
   const bool is_of_leader = request.about.term == vote_.current_term && request.about.from == leader_;
-  if (life_ != life::active || !is_of_leader || !history_.may_run(self_) || !has_say() || is_disk_stalled(now))
+  if (life_ != life::active || !is_of_leader || !history_.may_run(self_) || !can_vote() || is_disk_stalled(now))
     return;
   become_candidate(false, election_cause::handover, now, out);
 }
@@ -94,12 +94,12 @@ instant consensus::replaces_leader_at() const {
 }
 
 void consensus::replace_dead_leader(instant now, peer_output& out) {
-  if (!history_.may_run(self_) || !has_say() || is_disk_full_ || is_disk_stalled(now))
+  if (!history_.may_run(self_) || !can_vote() || is_disk_full_ || is_disk_stalled(now))
     return watch_.stand_aside();
   become_candidate(true, election_cause::death, now, out);
 }
 
-bool consensus::has_say() const {
+bool consensus::can_vote() const {
   return vote_.lost == 0 || TROUPE_MUTANT(L1);
 }
 
@@ -122,7 +122,7 @@ void consensus::handle(const request_vote& request, instant now, peer_output& ou
   vote_reply reply;
   reply.round = request.round;
   reply.pre_vote = request.pre_vote;
-  if (request.pre_vote && has_say() && would_grant_vote(vote_, log_.last_position(), request))
+  if (request.pre_vote && can_vote() && would_grant_vote(vote_, log_.last_position(), request))
     watch_.let_run(now);
   // A peer that hears its leader, or leads, gives no vote away, and adopts no term from one who asks for it: a member
   // that was cut off must not depose a healthy leader (E6). Nor from one who is no member (E13).
@@ -130,11 +130,11 @@ void consensus::handle(const request_vote& request, instant now, peer_output& ou
   const bool may_be_voter = history_.committed().version > 0 || members().is_voter(request.about.from);
   if (history_.hears(request.about.from) && may_be_voter && !is_sticky(request, now)) {
     if (request.pre_vote) {
-      reply.granted = has_say() && would_grant_vote(vote_, log_.last_position(), request);
+      reply.granted = can_vote() && would_grant_vote(vote_, log_.last_position(), request);
     } else {
       if (request.about.term > vote_.current_term)
         adopt_term(request.about.term, now, out);
-      reply.granted = has_say() && may_grant_vote(vote_, log_.last_position(), request);
+      reply.granted = can_vote() && may_grant_vote(vote_, log_.last_position(), request);
       if (reply.granted) {
         vote_.voted_for = request.about.from;
         timer_.restart(now); // Only a granted vote, or a valid leader, refreshes the clock (N11).

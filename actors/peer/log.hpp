@@ -1,5 +1,5 @@
 /// \file
-/// A peer's log as the mind sees it: where it begins, every entry's term, and the newest entries themselves.
+/// A peer's log as the core sees it: where it begins, every entry's term, and the newest entries themselves.
 #pragma once
 
 #include "troupe/entry.hpp"

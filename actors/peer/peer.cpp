@@ -29,12 +29,12 @@ spdlog::level::level_enum level_of(fact::weight how) {
 }
 
 template <class Base>
-class peer_shell : public Base {
+class peer_impl : public Base {
 public:
-  peer_shell(caf::actor_config& config, peer_actor_parts parts)
-      : Base{config}, parts_{std::move(parts)}, mind_{parts_.self, parts_.group, parts_.members, parts_.recovered,
+  peer_impl(caf::actor_config& config, peer_actor_parts parts)
+      : Base{config}, parts_{std::move(parts)}, core_{parts_.self, parts_.group, parts_.members, parts_.recovered,
                                                       parts_.options},
-        desk_{this, mind_, parts_}, supply_{this, mind_, parts_, desk_}, snapshots_{this, mind_, parts_} {
+        desk_{this, core_, parts_}, supply_{this, core_, parts_, desk_}, snapshots_{this, core_, parts_} {
     parts_.recovered = {};
     this->set_down_handler([this](caf::down_msg& m) { someone_ended(m); });
     for (const auto& part : parts_it_needs())
@@ -52,7 +52,7 @@ public:
         [this](submit& m) { accept(m); },
         [this](const flush_due&) {
           is_flush_armed_ = false;
-          act([&](peer_output& out) { mind_.flush(now(), out); });
+          act([&](peer_output& out) { core_.flush(now(), out); });
         },
         [this](append_reply& m) {
           if (is_sign_of_life(m))
@@ -80,7 +80,7 @@ public:
             hear_change(m);
           else if (is_mine(m.about)) {
             if (const auto committed = desk_.pass_on_answers(m))
-              act([&](peer_output& out) { mind_.learn_commit(*committed, out); });
+              act([&](peer_output& out) { core_.learn_commit(*committed, out); });
             arm_flush();
           }
         },
@@ -98,7 +98,7 @@ public:
         // From its own actors.
         [this](const disk_room& m) { step(m); },
         [this](const log_read& m) { supply_.take(m, hands_over()); },
-        [this](const picture_taken& m) { snapshots_.take(m); },
+        [this](const state_view_taken& m) { snapshots_.take(m); },
         [this](const snapshot_written& m) { snapshots_.take(m); },
         [this](const snapshot_checked& m) { snapshots_.take(m); },
         [this](const piece_read& m) { snapshots_.take(m, hands_over()); },
@@ -118,13 +118,13 @@ public:
         },
         [this](const hand_over& m) {
           std::string trouble;
-          act([&](peer_output& out) { trouble = mind_.hand_over(m.to, now(), out); });
+          act([&](peer_output& out) { trouble = core_.hand_over(m.to, now(), out); });
           return trouble;
         },
         [this](const keep_operations&) { desk_.keep_operations(); },
         [this](change_request& m) { return begin_change(m); },
         [this](const links_changed& m) { hear_links(m); },
-        [this](const watch_members& m) { this->send(watcher_ = m.listener, members_committed{mind_.history().committed()}); },
+        [this](const watch_members& m) { this->send(watcher_ = m.listener, members_committed{core_.history().committed()}); },
         [this](const ticket_shown& m) { (void)change_members(m.request); },
         [this](changes_due) {
           are_changes_armed_ = false;
@@ -154,11 +154,11 @@ public:
 
   /// What a snapshot stands for goes, from memory and disk.
   void forget_log(log_index up_to, log_index oldest_snapshot) {
-    act([&](peer_output& out) { mind_.forget_up_to(up_to, oldest_snapshot, now(), out); });
+    act([&](peer_output& out) { core_.forget_up_to(up_to, oldest_snapshot, now(), out); });
   }
 
 private:
-  // -- the mind ------------------------------------------------------------------------------------------------------
+  // -- the core ------------------------------------------------------------------------------------------------------
 
   template <class F>
   void act(F&& event) {
@@ -169,7 +169,7 @@ private:
 
   template <class Event>
   void step(const Event& event) {
-    act([&](peer_output& out) { mind_.handle(event, now(), out); });
+    act([&](peer_output& out) { core_.handle(event, now(), out); });
   }
 
   /// Whether a peer's message is for this peer at all, and of somebody who can be answered. Links carry the messages of
@@ -194,7 +194,7 @@ private:
     if (std::exchange(has_begun_, true))
       return;
     desk_.begin();
-    act([&](peer_output& out) { mind_.begin(now(), out); });
+    act([&](peer_output& out) { core_.begin(now(), out); });
   }
 
   void introduce(peer_id id, const raft_actor& other) {
@@ -205,7 +205,7 @@ private:
     // Whoever is new here, or has been made anew, is to be replicated to under this handle.
     if (auto old = replicators_.extract(id))
       this->send_exit(old.mapped(), caf::exit_reason::user_shutdown);
-    if (mind_.is_leader() && mind_.members().is_member(id))
+    if (core_.is_leader() && core_.members().is_member(id))
       restart_replicator(id);
   }
 
@@ -228,7 +228,7 @@ private:
       renew_replicator(*out.renew);
     if (out.news)
       for (const auto& [id, replicator] : replicators_)
-        this->send(replicator, mind_.news_for(id, *out.news));
+        this->send(replicator, core_.news_for(id, *out.news));
     for (const auto& read : out.confirmed_reads)
       desk_.answer(read);
     desk_.fail(out.failed_reads);
@@ -270,12 +270,12 @@ private:
     if (m.hashed && m.hashed->index > hashed_.index)
       hashed_ = *m.hashed;
     const auto every = parts_.options.state_hash_entries;
-    if (!parts_.is_state_hashed || every == 0 || !mind_.is_leader() || m.up_to < hash_due_)
+    if (!parts_.is_state_hashed || every == 0 || !core_.is_leader() || m.up_to < hash_due_)
       return;
     hash_due_ = m.up_to + every;
     entry_block_builder place;
     place.add(entry_kind::state_hash, encode(hashed_));
-    (void)mind_.propose(place.take(), now());
+    (void)core_.propose(place.take(), now());
     arm_flush();
   }
 
@@ -294,12 +294,12 @@ private:
 
   // Runs behind everything that is in the mailbox by now: what arrives together leaves together.
   void arm_flush() {
-    if (mind_.wants_flush() && !std::exchange(is_flush_armed_, true))
+    if (core_.wants_flush() && !std::exchange(is_flush_armed_, true))
       this->send(this, flush_due{});
   }
 
   void arm_deadline() {
-    const auto due = mind_.next_deadline();
+    const auto due = core_.next_deadline();
     if (due == instant::max() || (armed_for_ && *armed_for_ <= due))
       return; // The timer that is armed looks again when it fires.
     armed_for_ = due;
@@ -310,7 +310,7 @@ private:
     if (m.epoch != deadline_epoch_)
       return; // A sooner one was armed since.
     const auto due = *std::exchange(armed_for_, std::nullopt);
-    act([&](peer_output& out) { mind_.tick(due, now(), out); });
+    act([&](peer_output& out) { core_.tick(due, now(), out); });
     desk_.refuse_overdue();
     snapshots_.look();
   }
@@ -340,24 +340,24 @@ private:
   /// An answer to a heartbeat that a link made up while something large came in. It says that the follower hears this
   /// leader, and no more.
   [[nodiscard]] bool is_sign_of_life(const append_reply& m) const {
-    return is_mine(m.about) && m.number == 0 && m.about.term == mind_.current_term();
+    return is_mine(m.about) && m.number == 0 && m.about.term == core_.current_term();
   }
 
   /// Whoever passes operations on takes this peer for its leader: a link says so while a large one comes in.
   void note_contact(peer_id follower) {
-    const auto* leading = mind_.leadership();
-    if (!leading || !leading->members.contains(follower) || !mind_.history().hears(follower))
+    const auto* leading = core_.leadership();
+    if (!leading || !leading->members.contains(follower) || !core_.history().hears(follower))
       return;
     const auto& known = leading->members.at(follower);
-    step(follower_heard{follower, mind_.current_term(), known.incarnation, known.match, 0, now(), known.is_disk_full});
+    step(follower_heard{follower, core_.current_term(), known.incarnation, known.match, 0, now(), known.is_disk_full});
   }
 
   /// A large answer of the leader is coming in, and its heartbeats wait behind it. This one claims nothing.
   void note_leader(peer_id from) {
-    if (from != mind_.leader())
+    if (from != core_.leader())
       return;
     append_entries heartbeat;
-    heartbeat.about = {parts_.group, from, parts_.self, mind_.current_term()};
+    heartbeat.about = {parts_.group, from, parts_.self, core_.current_term()};
     step(heartbeat);
   }
 
@@ -372,7 +372,7 @@ private:
   }
 
   void tell_links() {
-    const auto& committed = mind_.history().committed();
+    const auto& committed = core_.history().committed();
     if (!links_ || std::exchange(told_version_, committed.version) == committed.version)
       return;
     this->send(links_, members_committed{committed});
@@ -382,14 +382,14 @@ private:
 
   change_step change_members(const change_request& request) {
     change_step taken;
-    act([&](peer_output& out) { taken = mind_.change_members(request, now(), out); });
+    act([&](peer_output& out) { taken = core_.change_members(request, now(), out); });
     return taken;
   }
 
   caf::typed_response_promise<change_outcome> begin_change(change_request& request) {
     auto asker = this->template make_response_promise<change_outcome>();
-    request.index = mind_.commit();
-    if (const auto at_once = answer_without_leader(request, parts_.self, mind_.leader(), mind_.history())) {
+    request.index = core_.commit();
+    if (const auto at_once = answer_without_leader(request, parts_.self, core_.leader(), core_.history())) {
       asker.deliver(*at_once);
     } else {
       // Who waits for members wants to hear soon which one lags.
@@ -401,7 +401,7 @@ private:
   }
 
   void ask_for_changes() {
-    carry_out(changes_.step(mind_.leader(), mind_.history().committed(), is_stopping_ ? instant::max() : now()));
+    carry_out(changes_.step(core_.leader(), core_.history().committed(), is_stopping_ ? instant::max() : now()));
     if (!changes_.is_empty() && !std::exchange(are_changes_armed_, true))
       this->delayed_send(this, parts_.options.times.heartbeat / 4, changes_due{});
   }
@@ -411,13 +411,13 @@ private:
     for (const auto& [number, outcome] : out.ended)
       askers_.extract(number).mapped().deliver(outcome);
     for (const auto& [number, request] : out.ask) {
-      if (mind_.is_leader()) {
+      if (core_.is_leader()) {
         carry_out(changes_.step(number, change_members(request)));
         continue;
       }
       entry_block_builder block;
       block.add(entry_kind::configuration, encode(request));
-      tell(forward{{parts_.group, parts_.self, mind_.leader(), {}}, number, operation::command, block.take()});
+      tell(forward{{parts_.group, parts_.self, core_.leader(), {}}, number, operation::command, block.take()});
     }
   }
 
@@ -433,7 +433,7 @@ private:
 
   void end_removed_replicators() {
     std::erase_if(replicators_, [this](const auto& each) {
-      const bool is_gone = !mind_.members().is_member(each.first);
+      const bool is_gone = !core_.members().is_member(each.first);
       if (is_gone)
         this->send_exit(each.second, caf::exit_reason::user_shutdown);
       return is_gone;
@@ -442,7 +442,7 @@ private:
 
   void begin_missing_replicators() {
     for (const auto& [id, handle] : parts_.others)
-      if (mind_.is_leader() && mind_.members().is_member(id) && !replicators_.contains(id))
+      if (core_.is_leader() && core_.members().is_member(id) && !replicators_.contains(id))
         restart_replicator(id);
   }
 
@@ -450,16 +450,16 @@ private:
 
   void begin_leadership(log_position probe_from) {
     for (const auto& [id, handle] : parts_.others)
-      if (mind_.members().is_member(id))
+      if (core_.members().is_member(id))
         begin_replicator(id, 1, probe_from);
   }
 
   void begin_replicator(peer_id follower, std::uint32_t incarnation, log_position probe_from) {
     replicator_parts parts;
-    parts.about = {parts_.group, parts_.self, follower, mind_.current_term()};
+    parts.about = {parts_.group, parts_.self, follower, core_.current_term()};
     parts.incarnation = incarnation;
     parts.probe_from = probe_from;
-    parts.repair = mind_.repair_of(follower);
+    parts.repair = core_.repair_of(follower);
     parts.options = parts_.options;
     parts.leader = peer_actor{this};
     parts.follower = parts_.others.at(follower);
@@ -477,8 +477,8 @@ private:
   void restart_replicator(peer_id follower) {
     logs().info("peer={} group={} event=replicator_restarted follower={}", parts_.self.value(), parts_.group.value(),
                 follower.value());
-    begin_replicator(follower, mind_.renew_incarnation(follower), mind_.entries().last_position());
-    act([&](peer_output& out) { mind_.renew_lease(now(), out); });
+    begin_replicator(follower, core_.renew_incarnation(follower), core_.entries().last_position());
+    act([&](peer_output& out) { core_.renew_lease(now(), out); });
   }
 
   void renew_replicator(peer_id follower) {
@@ -493,7 +493,7 @@ private:
     if (!is_mine(m.about))
       return;
     bool is_admitted = false;
-    act([&](peer_output& out) { is_admitted = mind_.admit(m, now(), out); });
+    act([&](peer_output& out) { is_admitted = core_.admit(m, now(), out); });
     if (const auto to = replicators_.find(m.about.from); is_admitted && to != replicators_.end())
       this->send(to->second, std::move(m));
   }
@@ -501,7 +501,7 @@ private:
   // Of the present leadership only: what was lost before is of no interest.
   void route_lost(const lost_request& m) {
     const bool is_mine = m.about.group == parts_.group && m.about.from == parts_.self;
-    if (!is_mine || m.number == 0 || !mind_.is_current(m.about.to, m.about.term, m.incarnation))
+    if (!is_mine || m.number == 0 || !core_.is_current(m.about.to, m.about.term, m.incarnation))
       return;
     if (const auto to = replicators_.find(m.about.to); to != replicators_.end())
       this->send(to->second, m);
@@ -518,7 +518,7 @@ private:
 
   [[nodiscard]] std::vector<caf::actor> parts_it_needs() const {
     return {caf::actor_cast<caf::actor>(parts_.applier), caf::actor_cast<caf::actor>(parts_.persister),
-            caf::actor_cast<caf::actor>(parts_.archivist)};
+            caf::actor_cast<caf::actor>(parts_.disk_worker)};
   }
 
   void someone_ended(const caf::down_msg& m) {
@@ -548,7 +548,7 @@ private:
   void stop() {
     if (std::exchange(is_stopping_, true))
       return;
-    act([&](peer_output& out) { mind_.stop(out); });
+    act([&](peer_output& out) { core_.stop(out); });
     desk_.close();
     ask_for_changes();
     for (const auto& part : owned_)
@@ -564,39 +564,39 @@ private:
   [[nodiscard]] peer_state describe() {
     peer_state state;
     state.id = parts_.self;
-    state.role = mind_.is_stopped() ? "stopped"
-        : mind_.is_leader()         ? "leader"
-        : mind_.is_candidate()      ? "candidate"
+    state.role = core_.is_stopped() ? "stopped"
+        : core_.is_leader()         ? "leader"
+        : core_.is_candidate()      ? "candidate"
                                     : "follower";
-    state.term = mind_.current_term();
-    state.is_leader = mind_.is_leader();
-    state.leader = mind_.leader();
-    state.commit = mind_.commit();
+    state.term = core_.current_term();
+    state.is_leader = core_.is_leader();
+    state.leader = core_.leader();
+    state.commit = core_.commit();
     state.applied = supply_.applied_index();
-    state.last = mind_.entries().last_index();
-    state.last_term = mind_.entries().last_position().term;
-    state.log_window_bytes = mind_.entries().window_bytes();
-    state.log_start = mind_.entries().base().index;
-    if (const auto& newest = mind_.snapshot()) {
+    state.last = core_.entries().last_index();
+    state.last_term = core_.entries().last_position().term;
+    state.log_window_bytes = core_.entries().window_bytes();
+    state.log_start = core_.entries().base().index;
+    if (const auto& newest = core_.snapshot()) {
       state.snapshot = newest->at.index;
       state.snapshot_bytes = newest->size_bytes;
     }
-    state.is_disk_full = mind_.is_disk_full();
-    const auto& history = mind_.history();
+    state.is_disk_full = core_.is_disk_full();
+    const auto& history = core_.history();
     const auto& members = history.is_behind() ? history.committed() : history.newest();
     state.members = members.listed();
     state.members_version = members.version;
-    if (const auto heard = mind_.leader_heard_at(now()))
+    if (const auto heard = core_.leader_heard_at(now()))
       state.leader_heard_ago = now() - *heard;
     state.waits_for = waits_for_;
-    state.has_say = mind_.has_say();
-    state.stale_replies_dropped = mind_.counters().stale_replies_dropped + desk_.stale_replies();
-    state.elections_started = mind_.counters().elections_started;
-    state.leader_changes = mind_.counters().leader_changes;
-    if (!mind_.is_leader())
-      state.longest_leader_silence = mind_.counters().longest_leader_silence;
-    state.longest_pause = mind_.counters().longest_pause;
-    if (const auto* leading = mind_.leadership())
+    state.has_say = core_.can_vote();
+    state.stale_replies_dropped = core_.counters().stale_replies_dropped + desk_.stale_replies();
+    state.elections_started = core_.counters().elections_started;
+    state.leader_changes = core_.counters().leader_changes;
+    if (!core_.is_leader())
+      state.longest_leader_silence = core_.counters().longest_leader_silence;
+    state.longest_pause = core_.counters().longest_pause;
+    if (const auto* leading = core_.leadership())
       for (const auto& [id, member] : leading->members)
         state.followers.push_back(
             {id, member.match, now() - member.sent_at < parts_.options.times.election_timeout_max, member.has_say});
@@ -606,10 +606,10 @@ private:
   [[nodiscard]] instant now() { return this->clock().now(); }
 
   peer_actor_parts parts_;
-  consensus mind_;
-  client_desk<peer_shell> desk_;
-  log_supply<peer_shell> supply_;
-  snapshot_desk<peer_shell> snapshots_;
+  consensus core_;
+  client_desk<peer_impl> desk_;
+  log_supply<peer_impl> supply_;
+  snapshot_desk<peer_impl> snapshots_;
   hashed_place hashed_; ///< The newest this peer knows of its own state,
   log_index hash_due_;  ///< and when the leader asks for the next.
   std::map<peer_id, replicator_actor> replicators_;
@@ -639,7 +639,7 @@ using linked_peer =
 } // namespace
 
 peer_actor spawn_peer(caf::actor_system& system, placement where, peer_actor_parts parts) {
-  return spawn_at<peer_shell, linked_peer>(system, where, std::move(parts));
+  return spawn_at<peer_impl, linked_peer>(system, where, std::move(parts));
 }
 
 } // namespace troupe

@@ -18,13 +18,13 @@
 
 namespace troupe {
 
-/// The part of a peer's shell that looks after snapshots. `Self` is the shell. One of its own is under way at a time:
+/// The part of a peer's actor that looks after snapshots. `Self` is the actor. One of its own is under way at a time:
 /// asked for, written, and, where an older one is kept, that one read back before the log goes.
 template <class Self>
 class snapshot_desk {
 public:
-  snapshot_desk(Self* self, consensus& mind, const peer_actor_parts& parts)
-      : self_{self}, mind_{mind}, parts_{parts}, known_{parts.recovered.snapshots},
+  snapshot_desk(Self* self, consensus& core, const peer_actor_parts& parts)
+      : self_{self}, core_{core}, parts_{parts}, known_{parts.recovered.snapshots},
         oldest_needed_{parts.recovered.start.oldest_snapshot} {}
 
   // -- taking them
@@ -46,10 +46,10 @@ public:
     take_offered();
   }
 
-  void take(const picture_taken& m) {
+  void take(const state_view_taken& m) {
     is_busy_ = false;
     // Another snapshot may have taken the log's place meanwhile.
-    if (m.view && m.index >= mind_.entries().base().index && !mind_.is_stopped())
+    if (m.view && m.index >= core_.entries().base().index && !core_.is_stopped())
       write(m.index, m.view);
   }
 
@@ -81,7 +81,7 @@ public:
   void store(snapshot_piece& piece) { ask(std::move(piece)); }
 
   void fetch(const fetch_piece& m) {
-    if (!mind_.is_current(m.follower, m.term, m.incarnation))
+    if (!core_.is_current(m.follower, m.term, m.incarnation))
       return;
     sending_[m.follower] = {m.index, m.term, now()};
     ask(m);
@@ -107,7 +107,7 @@ public:
                   parts_.group.value(), who.index.value(), who.follower.value(), in_log_quotes(m.trouble));
       replace_soon(who.index);
     }
-    if (mind_.is_current(who.follower, who.term, who.incarnation))
+    if (core_.is_current(who.follower, who.term, who.incarnation))
       hand_over(who.follower, piece_fetched{who.index, who.offset, m.bytes});
   }
 
@@ -123,14 +123,14 @@ private:
     }
     logs().info("peer={} group={} event=snapshot index={} bytes={}", parts_.self.value(), parts_.group.value(),
                 m.what.at.index.value(), m.what.size_bytes);
-    mind_.note_snapshot(m.what);
+    core_.note_snapshot(m.what);
     if (!known_.empty() && known_.back().at.index > m.what.at.index)
       return; // One that was received meanwhile reaches further.
     if (!known_.empty() && known_.back().at.index == m.what.at.index)
       known_.pop_back(); // Written anew, for it could not be read.
     known_.push_back(m.what);
-    since_.bytes -= std::min(since_.bytes, pictured_bytes_);
-    bytes_before_newest_ = pictured_bytes_;
+    since_.bytes -= std::min(since_.bytes, viewed_bytes_);
+    bytes_before_newest_ = viewed_bytes_;
     forget_after_check();
   }
 
@@ -145,8 +145,8 @@ private:
 
   /// Is it behind the newest, and of an entry whose term is known?
   [[nodiscard]] bool is_of_use(log_index index) const {
-    const auto newest = mind_.snapshot() ? mind_.snapshot()->at.index : log_index{};
-    return index > newest && index >= mind_.entries().base().index && !mind_.is_stopped();
+    const auto newest = core_.snapshot() ? core_.snapshot()->at.index : log_index{};
+    return index > newest && index >= core_.entries().base().index && !core_.is_stopped();
   }
 
   void take_offered() {
@@ -158,34 +158,34 @@ private:
   }
 
   void take_if_due() {
-    if (is_busy_ || !parts_.takes_pictures || now() < retry_at_)
+    if (is_busy_ || !parts_.has_state_views || now() < retry_at_)
       return;
-    const auto newest = mind_.snapshot() ? mind_.snapshot()->at.index : log_index{};
-    const auto newest_bytes = mind_.snapshot() ? mind_.snapshot()->size_bytes : 0;
+    const auto newest = core_.snapshot() ? core_.snapshot()->at.index : log_index{};
+    const auto newest_bytes = core_.snapshot() ? core_.snapshot()->size_bytes : 0;
     since_.entries = applied_ > newest ? applied_ - newest : 0;
     if (is_snapshot_due(parts_.options.snapshots, since_, newest_bytes))
-      ask_for_picture();
+      ask_for_view();
   }
 
-  void ask_for_picture() {
+  void ask_for_view() {
     is_busy_ = true;
-    self_->send(parts_.applier, take_picture{application_listener{peer_actor{self_}}, parts_.group});
+    self_->send(parts_.applier, take_state_view{application_listener{peer_actor{self_}}, parts_.group});
   }
 
   /// A newest snapshot that cannot be read is of no use to anyone: the state is still there.
   void replace_soon(log_index index) {
-    if (!is_busy_ && parts_.takes_pictures && mind_.snapshot() && mind_.snapshot()->at.index == index
+    if (!is_busy_ && parts_.has_state_views && core_.snapshot() && core_.snapshot()->at.index == index
         && now() >= retry_at_) {
       retry_at_ = now() + retry_after;
-      ask_for_picture();
+      ask_for_view();
     }
   }
 
   void write(log_index index, std::shared_ptr<state_view> view) {
     is_busy_ = true;
-    pictured_bytes_ = since_.bytes;
-    const snapshot_mark what{{mind_.entries().term_at(index), index}, mind_.entries().last_time(), 0};
-    const auto& members = mind_.history().at(index);
+    viewed_bytes_ = since_.bytes;
+    const snapshot_mark what{{core_.entries().term_at(index), index}, core_.entries().last_time(), 0};
+    const auto& members = core_.history().at(index);
     const snapshot_head head{members.ids(), {}, 1, members.version > 0 ? std::optional{members} : std::nullopt};
     ask(write_snapshot{parts_.group, what, encode(head), std::move(view)});
   }
@@ -195,8 +195,8 @@ private:
     if (!plan)
       return;
     // Snapshots go, too, where the log stays; the first of its entries must, to say so.
-    plan->up_to = std::max({plan->up_to, mind_.entries().base().index, log_index{1}});
-    if (plan->up_to == mind_.entries().base().index && oldest_needed_ >= plan->oldest_snapshot)
+    plan->up_to = std::max({plan->up_to, core_.entries().base().index, log_index{1}});
+    if (plan->up_to == core_.entries().base().index && oldest_needed_ >= plan->oldest_snapshot)
       return;
     // What stands for the log alone from now on must read back; the newest was just written.
     if (plan->oldest_snapshot < known_.back().at.index) {
@@ -209,7 +209,7 @@ private:
   }
 
   void forget(const forgetting& plan) {
-    if (mind_.is_stopped())
+    if (core_.is_stopped())
       return;
     std::erase_if(known_, [&](const snapshot_mark& each) { return each.at.index < plan.oldest_snapshot; });
     oldest_needed_ = plan.oldest_snapshot;
@@ -218,7 +218,7 @@ private:
 
   /// The oldest snapshot that a follower is being sent and still asks for, or has, and has nothing behind it yet.
   [[nodiscard]] std::optional<log_index> pinned() {
-    const auto* leading = mind_.leadership();
+    const auto* leading = core_.leadership();
     if (!leading)
       sending_.clear();
     const auto patience = 10 * parts_.options.times.election_timeout_max;
@@ -227,8 +227,8 @@ private:
       if (!leading->members.contains(follower))
         return true;
       const auto match = leading->members.at(follower).match;
-      return what.term != mind_.current_term() || now() - what.asked_at > patience || match > what.index
-          || match == mind_.entries().last_index();
+      return what.term != core_.current_term() || now() - what.asked_at > patience || match > what.index
+          || match == core_.entries().last_index();
     });
     std::optional<log_index> oldest;
     for (const auto& [follower, what] : sending_)
@@ -239,7 +239,7 @@ private:
 
   template <class What>
   void ask(What what) {
-    self_->send(parts_.persister, snapshot_errand{snapshot_listener{peer_actor{self_}}, parts_.group, std::move(what)});
+    self_->send(parts_.persister, snapshot_job{snapshot_listener{peer_actor{self_}}, parts_.group, std::move(what)});
   }
 
   [[nodiscard]] instant now() { return self_->clock().now(); }
@@ -251,13 +251,13 @@ private:
   };
 
   Self* self_;
-  consensus& mind_;
+  consensus& core_;
   const peer_actor_parts& parts_;
   std::vector<snapshot_mark> known_; ///< Durable, oldest first. Since a start not all: the one it began with, and on.
   log_index oldest_needed_;          ///< As the log's start says: what is below lies on the disk no longer than that.
   log_growth since_;                 ///< The newest of them.
   log_index applied_;                ///< By the state machine.
-  std::size_t pictured_bytes_ = 0;   ///< Of it, what the snapshot that is being written stands for, or a little more.
+  std::size_t viewed_bytes_ = 0;   ///< Of it, what the snapshot that is being written stands for, or a little more.
   std::size_t bytes_before_newest_ = 0; ///< Of the log, between the newest snapshot and the one before.
   bool is_busy_ = false;
   forgetting planned_;                   ///< Once what it rests on is read back.

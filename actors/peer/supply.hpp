@@ -16,28 +16,28 @@
 
 namespace troupe {
 
-/// The part of a peer's shell that hands entries out. `Self` is the shell.
+/// The part of a peer's actor that hands entries out. `Self` is the actor.
 template <class Self>
 class log_supply {
 public:
-  log_supply(Self* self, consensus& mind, const peer_actor_parts& parts, client_desk<Self>& desk)
-      : self_{self}, mind_{mind}, parts_{parts}, desk_{desk} {}
+  log_supply(Self* self, consensus& core, const peer_actor_parts& parts, client_desk<Self>& desk)
+      : self_{self}, core_{core}, parts_{parts}, desk_{desk} {}
 
   /// Committed entries go to the applier in order, as far as its backlog allows (law 6).
   void feed_applier() {
-    const auto& log = mind_.entries();
-    while (fed_ < mind_.commit() && backlog_bytes_ < parts_.options.limits.apply_backlog_bytes && !is_feed_reading_) {
+    const auto& log = core_.entries();
+    while (fed_ < core_.commit() && backlog_bytes_ < parts_.options.limits.apply_backlog_bytes && !is_feed_reading_) {
       if (log.in_window(fed_.next())) {
-        feed(log.entries(fed_.next(), mind_.commit(), feed_bytes));
+        feed(log.entries(fed_.next(), core_.commit(), feed_bytes));
       } else {
         is_feed_reading_ = true;
         // A commit index may be ahead of this peer's own disk.
-        const auto upto = std::min(mind_.commit(), mind_.durable_last());
+        const auto upto = std::min(core_.commit(), core_.durable_last());
         read_back({parts_.group, fed_.next(), upto, feed_bytes}, std::nullopt);
       }
     }
     // What is durable can be read back, by a slow applier, too.
-    mind_.trim_log(mind_.durable_last().next());
+    core_.trim_log(core_.durable_last().next());
   }
 
   void credit(const applied& m) {
@@ -52,17 +52,17 @@ public:
   /// A replicator wants entries: `hand_over(follower, entries_fetched)` once they are there.
   template <class F>
   void fetch(const fetch_entries& m, F&& hand_over) {
-    const auto& log = mind_.entries();
-    if (!mind_.is_current(m.follower, m.term, m.incarnation) || m.from > log.last_index().next())
+    const auto& log = core_.entries();
+    if (!core_.is_current(m.follower, m.term, m.incarnation) || m.from > log.last_index().next())
       return;
     if (m.from <= log.base().index)
-      hand_over(m.follower, entries_fetched{{}, {}, mind_.snapshot()});
+      hand_over(m.follower, entries_fetched{{}, {}, core_.snapshot()});
     else if (m.from > log.last_index())
       hand_over(m.follower, entries_from(m.from, {}));
     else if (log.in_window(m.from))
       hand_over(m.follower, entries_from(m.from, log.entries(m.from, log.last_index(), m.max_bytes)));
     else
-      read_back({parts_.group, m.from, mind_.durable_last(), m.max_bytes}, m);
+      read_back({parts_.group, m.from, core_.durable_last(), m.max_bytes}, m);
   }
 
   template <class F>
@@ -73,7 +73,7 @@ public:
     const auto fetched_for = found->second;
     fetches_.erase(found);
     // The log may have changed while the disk was read.
-    const auto& log = mind_.entries();
+    const auto& log = core_.entries();
     const bool is_present = !m.batches.empty()
         && std::all_of(m.batches.begin(), m.batches.end(), [&](const auto& b) { return log.has(b.last_position()); });
     if (!fetched_for) {
@@ -83,7 +83,7 @@ public:
       feed_applier();
     } else if (!is_present || fetched_for->from <= log.base().index) {
       fetch(*fetched_for, hand_over); // What was read is forgotten, or replaced: what is there now?
-    } else if (mind_.is_current(fetched_for->follower, fetched_for->term, fetched_for->incarnation)) {
+    } else if (core_.is_current(fetched_for->follower, fetched_for->term, fetched_for->incarnation)) {
       hand_over(fetched_for->follower, entries_from(fetched_for->from, m.batches));
     }
   }
@@ -116,7 +116,7 @@ private:
 
   [[nodiscard]] entries_fetched entries_from(log_index from, std::vector<entry_batch> batches) const {
     const auto previous = from.before();
-    return {{mind_.entries().term_at(previous), previous}, std::move(batches)};
+    return {{core_.entries().term_at(previous), previous}, std::move(batches)};
   }
 
   void read_back(log_range range, std::optional<fetch_entries> for_whom) {
@@ -126,7 +126,7 @@ private:
   }
 
   Self* self_;
-  consensus& mind_;
+  consensus& core_;
   const peer_actor_parts& parts_;
   client_desk<Self>& desk_;
 

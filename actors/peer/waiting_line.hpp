@@ -11,7 +11,7 @@
 namespace troupe {
 
 /// Runs of accepted operations in order of their place in the log, each with the one who awaits the answers. `Who` has
-/// `log_index first`, `std::uint32_t count`, `std::uint32_t offset` (of the run's first operation in its lot) and
+/// `log_index first`, `std::uint32_t count`, `std::uint32_t offset` (of the run's first operation in its batch) and
 /// `instant deadline`, which never falls from run to run.
 template <class Who>
 class waiting_line {

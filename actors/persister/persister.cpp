@@ -30,11 +30,11 @@ std::vector<T> take_front(std::vector<T>& all, std::size_t count) {
 }
 
 template <class Base>
-class persister_shell : public Base {
+class persister_impl : public Base {
 public:
-  persister_shell(caf::actor_config& config, std::shared_ptr<storage> store, archivist_actor archivist,
+  persister_impl(caf::actor_config& config, std::shared_ptr<storage> store, disk_worker_actor disk_worker,
                   fatal_handler on_fatal, bool has_log)
-      : Base{config}, store_{std::move(store)}, archivist_{std::move(archivist)}, on_fatal_{std::move(on_fatal)},
+      : Base{config}, store_{std::move(store)}, disk_worker_{std::move(disk_worker)}, on_fatal_{std::move(on_fatal)},
         is_starting_{has_log} {}
 
   typename Base::behavior_type make_behavior() override {
@@ -59,14 +59,14 @@ public:
           guarded([&] { look_for_room(); });
         },
         [this](const idle_due& m) { guarded([&] { use_pause(m.epoch); }); },
-        [this](snapshot_errand& m) { guarded([&] { find_way(m); }); },
-        [this](build_errand& m) { guarded([&] { find_way(m); }); },
-        [this](let_go& m) { this->send(archivist_, carry_out_quietly{[what = std::move(m.what)] {}}); },
+        [this](snapshot_job& m) { guarded([&] { find_way(m); }); },
+        [this](build_job& m) { guarded([&] { find_way(m); }); },
+        [this](let_go& m) { this->send(disk_worker_, carry_out_quietly{[what = std::move(m.what)] {}}); },
     };
   }
 
   void on_exit() override {
-    archivist_ = nullptr;
+    disk_worker_ = nullptr;
     waiting_.clear();
     submitted_.clear();
     recoveries_.clear();
@@ -173,7 +173,7 @@ private:
         postponed_ = std::move(*work);
       }
     if (postponed_ && !waits_for_start())
-      this->send(archivist_, carry_out_chore{persister_actor{this}, std::exchange(postponed_, nullptr)});
+      this->send(disk_worker_, carry_out_chore{persister_actor{this}, std::exchange(postponed_, nullptr)});
   }
 
   /// A chore may read or write hundreds of MiB. Behind a start that would delay the first votes, and the log's way back
@@ -221,22 +221,22 @@ private:
     if (epoch != epoch_)
       return await_pause();
     if (auto work = store_->when_idle())
-      this->send(archivist_, carry_out_quietly{std::move(*work)});
+      this->send(disk_worker_, carry_out_quietly{std::move(*work)});
   }
 
   // -- snapshots
   // -------------------------------------------------------------------------------------------------------
 
-  void find_way(snapshot_errand& m) {
+  void find_way(snapshot_job& m) {
     if (!store_->keeps_snapshots())
       return std::visit([&](const auto& what) { decline(m.from, what); }, m.what);
     auto [write, read] = std::visit([&](const auto& what) { return way_to(m.group, what); }, m.what);
-    this->send(archivist_, carry_out_errand{std::move(m), std::move(write), std::move(read)});
+    this->send(disk_worker_, carry_out_job{std::move(m), std::move(write), std::move(read)});
   }
 
-  void find_way(build_errand& m) {
+  void find_way(build_job& m) {
     auto read = store_->plan_snapshot_read(m.what.group, m.what.what.at.index);
-    this->send(archivist_, carry_out_build{std::move(m), std::move(read)});
+    this->send(disk_worker_, carry_out_build{std::move(m), std::move(read)});
   }
 
   using way = std::pair<snapshot_write_plan, snapshot_read_plan>;
@@ -263,7 +263,7 @@ private:
   }
 
   void plan_read(const read_log_request& m) {
-    this->send(archivist_, carry_out_read{m.from, m.what.range.group, m.what.ticket, store_->plan_read(m.what.range)});
+    this->send(disk_worker_, carry_out_read{m.from, m.what.range.group, m.what.ticket, store_->plan_read(m.what.range)});
   }
 
   // A disk that failed once is not asked again (fsyncgate): the node ends.
@@ -280,7 +280,7 @@ private:
   }
 
   std::shared_ptr<storage> store_;
-  archivist_actor archivist_;
+  disk_worker_actor disk_worker_;
   fatal_handler on_fatal_;
   std::vector<promise> waiting_;
   std::vector<log_write> writes_;
@@ -308,8 +308,8 @@ private:
 } // namespace
 
 persister_actor spawn_persister(caf::actor_system& system, placement where, std::shared_ptr<storage> store,
-                                archivist_actor archivist, fatal_handler on_fatal, bool has_log) {
-  return spawn_at<persister_shell, persister_actor>(system, where, std::move(store), std::move(archivist),
+                                disk_worker_actor disk_worker, fatal_handler on_fatal, bool has_log) {
+  return spawn_at<persister_impl, persister_actor>(system, where, std::move(store), std::move(disk_worker),
                                                     std::move(on_fatal), has_log);
 }
 

@@ -3,7 +3,7 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/placement.hpp"
-#include "actors/port/lots.hpp"
+#include "actors/port/request_batcher.hpp"
 
 #include <exception>
 #include <unordered_map>
@@ -15,10 +15,10 @@ namespace troupe {
 namespace {
 
 template <class Base>
-class port_shell : public Base {
+class port_impl : public Base {
 public:
-  port_shell(caf::actor_config& config, peer_handle peer, const port_options& options)
-      : Base{config}, peer_{std::move(peer)}, book_{options.limits} {
+  port_impl(caf::actor_config& config, peer_handle peer, const port_options& options)
+      : Base{config}, peer_{std::move(peer)}, batcher_{options.limits} {
     this->monitor(peer_);
     this->set_down_handler([this](const caf::down_msg&) { lose_peer(); });
   }
@@ -33,12 +33,12 @@ public:
           submit_gathered();
         },
         [this](const submission_accepted& m) {
-          book_.accepted(m.number);
+          batcher_.accepted(m.number);
           submit_gathered();
         },
         [this](const submission_answered& m) { hear(m); },
         [this](const submission_refused& m) {
-          book_.refused(m, [&](const operation_run& run) { refuse(run, m.why); });
+          batcher_.refused(m, [&](const operation_run& run) { refuse(run, m.why); });
           submit_gathered();
         },
     };
@@ -73,13 +73,13 @@ private:
     const auto bytes = content.size() + entry_overhead_bytes;
     if (is_lost_)
       return tell(who, {refusal::stopped, {}});
-    if (!book_.could_hold(bytes))
+    if (!batcher_.could_hold(bytes))
       return tell(who, {refusal::too_large, {}});
-    if (!book_.has_room(bytes))
+    if (!batcher_.has_room(bytes))
       return tell(who, {refusal::busy, {}});
-    const auto answer_bytes = what == operation::query ? book_.value_bytes() : 0;
-    book_.begin(what, bytes, answer_bytes) += content;
-    book_.end(what, everyone, ++last_operation_);
+    const auto answer_bytes = what == operation::query ? batcher_.value_bytes() : 0;
+    batcher_.begin(what, bytes, answer_bytes) += content;
+    batcher_.end(what, everyone, ++last_operation_);
     waiting_.emplace(last_operation_, operation_waiting{what, std::move(who)});
     if (++gathered_ == enough_operations)
       submit_gathered();
@@ -93,15 +93,15 @@ private:
       return;
     gathered_ = 0;
     for (const auto what : {operation::command, operation::query})
-      if (auto next = book_.next(what))
+      if (auto next = batcher_.next(what))
         this->send(peer_, submit{client_actor{node_port_actor{this}}, next->number, what, std::move(next->block)});
   }
 
   void hear(const submission_answered& m) {
-    book_.answered(m, [this](const lot_book::delivery& part) {
+    batcher_.answered(m, [this](const request_batcher::delivery& part) {
       for (std::uint32_t i = 0; i < part.run.count; ++i) {
         const auto answer = part.answers.at(part.first + i);
-        book_.learn_value_bytes(answer.size());
+        batcher_.learn_value_bytes(answer.size());
         end(part.run.first_sequence + i, {std::nullopt, std::string{answer}});
       }
     });
@@ -138,13 +138,13 @@ private:
   /// What was submitted may have been carried out; what was not certainly was not.
   void lose_all() {
     is_lost_ = true;
-    book_.abandon([this](const operation_run& run, bool is_submitted) {
+    batcher_.abandon([this](const operation_run& run, bool is_submitted) {
       refuse(run, is_submitted ? refusal::uncertain : refusal::stopped);
     });
   }
 
   peer_handle peer_;
-  lot_book book_;
+  request_batcher batcher_;
   std::unordered_map<std::uint64_t, operation_waiting> waiting_;
   std::uint64_t last_operation_ = 0;
   std::size_t gathered_ = 0; ///< Operations taken in since the last try to submit.
@@ -169,7 +169,7 @@ void awaited_outcome::tell(outcome how) {
 
 node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,
                            const port_options& options) {
-  return spawn_at<port_shell, node_port_actor>(system, where, peer, options);
+  return spawn_at<port_impl, node_port_actor>(system, where, peer, options);
 }
 
 port_actor open_port(caf::actor_system& system, const peer_handle& peer, placement where, port_options options) {

@@ -1,5 +1,5 @@
 /// \file
-/// The port: the actor between those who have one operation at a time and a peer that takes lots.
+/// The port: the actor between those who have one operation at a time and a peer that takes batches.
 #pragma once
 
 #include "messages/protocol.hpp"

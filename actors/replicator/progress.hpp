@@ -1,5 +1,5 @@
 /// \file
-/// The mind of a replicator: what one follower has, what is on its way to it, what to send next.
+/// The core of a replicator: what one follower has, what is on its way to it, what to send next.
 ///
 /// Probe: where the logs agree is not known; one request at a time feels for it (paper §5.3). Stream: it is known;
 /// requests follow each other without waiting for answers, within a window (thesis 10.2.1). Snapshot: the follower

@@ -8,10 +8,10 @@ namespace troupe {
 namespace {
 
 template <class Base>
-class replicator_shell : public Base {
+class replicator_impl : public Base {
 public:
-  replicator_shell(caf::actor_config& config, replicator_parts parts)
-      : Base{config}, mind_{parts.about, parts.incarnation, parts.probe_from, parts.options, parts.repair},
+  replicator_impl(caf::actor_config& config, replicator_parts parts)
+      : Base{config}, core_{parts.about, parts.incarnation, parts.probe_from, parts.options, parts.repair},
         leader_{std::move(parts.leader)}, follower_{std::move(parts.follower)} {}
 
   typename Base::behavior_type make_behavior() override {
@@ -42,13 +42,13 @@ private:
   template <class Event>
   void step(const Event& event) {
     progress_output out;
-    mind_.handle(event, now(), out);
+    core_.handle(event, now(), out);
     carry_out(out);
   }
 
   void let_time_pass() {
     progress_output out;
-    mind_.tick(now(), out);
+    core_.tick(now(), out);
     carry_out(out);
   }
 
@@ -75,9 +75,9 @@ private:
   void arm_timers() {
     if (!is_beat_armed_) {
       is_beat_armed_ = true;
-      this->delayed_send(this, std::max(mind_.next_beat() - now(), duration::zero()), beat_due{});
+      this->delayed_send(this, std::max(core_.next_beat() - now(), duration::zero()), beat_due{});
     }
-    for (const auto& due : {mind_.batch_due(), mind_.notice_due()})
+    for (const auto& due : {core_.batch_due(), core_.notice_due()})
       if (due && (armed_for_.empty() || *due < armed_for_.back())) {
         armed_for_.push_back(*due);
         this->delayed_send(this, std::max(*due - now(), duration::zero()), notice_due{});
@@ -86,7 +86,7 @@ private:
 
   [[nodiscard]] instant now() { return this->clock().now(); }
 
-  progress mind_;
+  progress core_;
   peer_actor leader_;
   raft_actor follower_;
   bool is_beat_armed_ = false;
@@ -96,7 +96,7 @@ private:
 } // namespace
 
 replicator_actor spawn_replicator(caf::actor_system& system, placement where, replicator_parts parts) {
-  return spawn_at<replicator_shell, replicator_actor>(system, where, std::move(parts));
+  return spawn_at<replicator_impl, replicator_actor>(system, where, std::move(parts));
 }
 
 } // namespace troupe

@@ -1,5 +1,5 @@
 /// \file
-/// The replicator: one actor per follower and term, around the mind in progress.hpp.
+/// The replicator: one actor per follower and term, around the core in progress.hpp.
 #pragma once
 
 #include "actors/placement.hpp"

@@ -62,8 +62,8 @@ void append_remark(std::string& out, std::string_view name, std::string_view tex
 
 rdb_writer::rdb_writer(kv::databases& all, const users::user_table& users) : index_{all.clock().index} {
   for (unsigned number = 0; number < kv::databases::count; ++number) {
-    pictures_.push_back(all.at(number).picture());
-    keys_ += pictures_.back().count;
+    views_.push_back(all.at(number).view());
+    keys_ += views_.back().count;
   }
   write_head(all.clock());
   if (users.version() > 0)
@@ -101,9 +101,9 @@ bool rdb_writer::write_more() {
     walk_.reset();
     ++database_;
   }
-  while (database_ < pictures_.size() && pictures_[database_].count == 0)
+  while (database_ < views_.size() && views_[database_].count == 0)
     ++database_;
-  if (database_ == pictures_.size()) {
+  if (database_ == views_.size()) {
     if (!std::exchange(has_ended_, true))
       write_end();
     return false;
@@ -111,9 +111,9 @@ bool rdb_writer::write_more() {
   append_mark(out(), rdb_mark::database);
   append_length(out(), database_);
   append_mark(out(), rdb_mark::sizes);
-  append_length(out(), pictures_[database_].count);
+  append_length(out(), views_[database_].count);
   append_length(out(), 0); // How many have a deadline: a hint that nobody needs.
-  walk_.emplace(*pictures_[database_].root);
+  walk_.emplace(*views_[database_].root);
   return true;
 }
 
@@ -126,7 +126,7 @@ void rdb_writer::write_key(const kv::record& entry) {
     out() += static_cast<char>(plain_form_of(entry));
     append_string(out(), entry.key());
     append_length(out(), entry.size());
-    large_ = &entry; // It stays as long as the picture.
+    large_ = &entry; // It stays as long as the view.
     written_ = cursor_ = 0;
     return;
   }

@@ -20,7 +20,7 @@ namespace troupe::commands {
 /// However large a value is, a piece takes about as long as any other; only a stream is written as a whole.
 class rdb_writer {
 public:
-  /// Takes a picture of the databases, in constant time. They may change from then on.
+  /// Takes a view of the databases, in constant time. They may change from then on.
   explicit rdb_writer(kv::databases& all, const users::user_table& users = *users::user_table::initial());
 
   /// The next piece; an empty one is the end. The last one ends with the checksum of all.
@@ -43,7 +43,7 @@ private:
   void write_items();
   void write_end();
 
-  std::vector<kv::trie_picture> pictures_; ///< Of each database.
+  std::vector<kv::trie_view> views_; ///< Of each database.
   std::uint64_t keys_ = 0;
   std::uint64_t index_;
   std::size_t database_ = 0;

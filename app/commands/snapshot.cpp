@@ -111,28 +111,28 @@ auto with_value(const record& of, F does) {
 // -- writing
 // -----------------------------------------------------------------------------------------------------------
 
-/// Writes a picture out, as much at a time as a chunk takes, however large a value is.
-class written_picture final : public state_view {
+/// Writes a view out, as much at a time as a chunk takes, however large a value is.
+class store_view final : public state_view {
 public:
-  explicit written_picture(store_state& state) : is_old_{!state.all.has_new_forms()}, users_{state.users} {
+  explicit store_view(store_state& state) : is_old_{!state.all.has_new_forms()}, users_{state.users} {
     auto& all = state.all;
     if (is_old_) {
-      pictures_.push_back(all.at(0).picture());
+      views_.push_back(all.at(0).view());
       out() = old_magic;
-      append_number(out(), pictures_.front().count);
-      append_number(out(), pictures_.front().state_hash);
+      append_number(out(), views_.front().count);
+      append_number(out(), views_.front().state_hash);
       for (unsigned number = 1; number < databases::count; ++number)
-        static_cast<void>(all.at(number).picture()); // All are always of one generation, so that values can move.
+        static_cast<void>(all.at(number).view()); // All are always of one generation, so that values can move.
     } else {
       out() = magic;
       const auto clock = clock_words(all.clock());
       append_number(out(), checksum_of(state.state_hash(), clock));
       append_argument(out(), clock);
       for (unsigned number = 0; number < databases::count; ++number)
-        pictures_.push_back(all.at(number).picture());
+        views_.push_back(all.at(number).view());
       waiting_ = state.waiting.rows();
     }
-    walk_.emplace(*pictures_.front().root);
+    walk_.emplace(*views_.front().root);
   }
 
   std::string next_chunk() override {
@@ -156,8 +156,8 @@ private:
     }
     if (!walk_)
       return write_waiting();
-    if (++database_ < pictures_.size()) {
-      walk_.emplace(*pictures_[database_].root);
+    if (++database_ < views_.size()) {
+      walk_.emplace(*views_[database_].root);
       return true;
     }
     walk_.reset();
@@ -213,7 +213,7 @@ private:
 
   bool is_old_;
   users::shared_table users_;
-  std::vector<trie_picture> pictures_; ///< Of each database.
+  std::vector<trie_view> views_; ///< Of each database.
   std::size_t database_ = 0;
   std::optional<trie_walk> walk_;
   std::vector<sequence> rows_; ///< Of the entry that is being written.
@@ -407,7 +407,7 @@ private:
 } // namespace
 
 std::unique_ptr<state_view> store::save() {
-  return std::make_unique<written_picture>(state_);
+  return std::make_unique<store_view>(state_);
 }
 
 void store::load(chunk_source& chunks) {

@@ -57,7 +57,7 @@ public:
   void query(std::string_view content, answer_list& answers) override;
   void prefetch_queries(std::span<const std::string_view> contents) const override;
 
-  /// In constant time, and shares the entries with the picture; each part of the store is copied when it is next
+  /// In constant time, and shares the entries with the view; each part of the store is copied when it is next
   /// written to. Equal states make equal bytes, whatever their histories and wherever chunks end.
   [[nodiscard]] std::unique_ptr<state_view> save() override;
 

@@ -1,5 +1,5 @@
 /// \file
-/// Parts of the store that it shares with the pictures taken of it: who owns them, and who may write to them.
+/// Parts of the store that it shares with the views taken of it: who owns them, and who may write to them.
 #pragma once
 
 #include <atomic>
@@ -8,14 +8,14 @@
 
 namespace troupe::kv {
 
-/// Which writes may change a thing in place: those of the generation that made it. A picture of the store ends a
-/// generation, so what the picture shows is of an older one, and stays. One picture a second would take 136 years to
+/// Which writes may change a thing in place: those of the generation that made it. A view of the store ends a
+/// generation, so what the view shows is of an older one, and stays. One view a second would take 136 years to
 /// use them up.
 using generation = std::uint32_t;
 
 /// What many may hold at once.
 ///
-/// The count is the one thing here that several threads write: the store's own, and those that drop a picture. It is
+/// The count is the one thing here that several threads write: the store's own, and those that drop a view. It is
 /// used as std::shared_ptr uses its own. An owner who adds one needs no order, because he holds one already. Who gives
 /// one up releases what he did with the part; who gives up the last acquires all of that, and frees it.
 struct counted {

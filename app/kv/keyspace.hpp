@@ -144,7 +144,7 @@ public:
   }
 
   [[nodiscard]] generation now() const { return keys_.now(); }
-  [[nodiscard]] trie_picture picture() { return keys_.picture(); }
+  [[nodiscard]] trie_view view() { return keys_.view(); }
   [[nodiscard]] const trie& keys() const { return keys_; }
 
 private:

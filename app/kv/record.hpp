@@ -1,5 +1,5 @@
 /// \file
-/// A key and what it stands for in one piece of memory, shared between a store and the pictures taken of it.
+/// A key and what it stands for in one piece of memory, shared between a store and the views taken of it.
 #pragma once
 
 #include "app/kv/counted.hpp"
@@ -79,7 +79,7 @@ public:
   /// How many items a value has that is no string.
   [[nodiscard]] std::uint64_t size() const;
 
-  /// Makes it one of generation `now`, if it is not: a picture may show it as it was.
+  /// Makes it one of generation `now`, if it is not: a view may show it as it was.
   void make_writable(generation now);
   /// The first deadline moves the record: nobody may have opened its value.
   void set_deadline(generation now, std::int64_t deadline);

@@ -50,7 +50,7 @@ private:
 /// time in proportion to the logarithm of the size.
 ///
 /// Copies cost nothing and share everything. Written by one thread; `now` is the store's present generation, and what
-/// was made in an older one is copied before it is written to, since a picture may show it (see counted.hpp). So two
+/// was made in an older one is copied before it is written to, since a view may show it (see counted.hpp). So two
 /// sequences that are written to in one generation must not share nodes: `copied` makes one that does not.
 class sequence {
 public:

@@ -95,7 +95,7 @@ const inner_node& as_inner(const trie_node& node) {
   return static_cast<const inner_node&>(node);
 }
 
-/// The node, to be written to in generation `now`: itself or, if a picture shows it, a copy in its place.
+/// The node, to be written to in generation `now`: itself or, if a view shows it, a copy in its place.
 trie_node& writable(std::shared_ptr<trie_node>& link, generation now) {
   if (link->made != now) {
     if (link->is_leaf) {
@@ -299,7 +299,7 @@ bool trie::erase(std::string_view key, std::uint64_t hash) {
   return true;
 }
 
-trie_picture trie::picture() {
+trie_view trie::view() {
   TROUPE_ASSERT(now_ < std::numeric_limits<generation>::max(), "generations last longer than nodes");
   ++now_;
   return {root_, size(), state_hash_};

@@ -1,5 +1,5 @@
 /// \file
-/// The map under the store: pictures of it cost nothing to take and stay as they were.
+/// The map under the store: views of it cost nothing to take and stay as they were.
 #pragma once
 
 #include "app/kv/hash.hpp"
@@ -19,8 +19,8 @@ namespace troupe::kv {
 struct trie_node;
 
 /// A trie as it was at one moment. Any thread may hold, read and drop it, while the trie goes on on its own; parts that
-/// have changed since are freed with the last picture that shows them, by whoever drops that.
-struct trie_picture {
+/// have changed since are freed with the last view that shows them, by whoever drops that.
+struct trie_view {
   std::shared_ptr<const trie_node> root;
   std::size_t count;
   std::uint64_t state_hash;
@@ -29,9 +29,9 @@ struct trie_picture {
 /// Strings by keys, in a trie over the bits of their `key_hash`, from the highest down. Its order, by hash and then by
 /// key, and its shape follow from what it holds, not from how that came about.
 ///
-/// Written by one thread. What a picture shows is never written again: a node or record that is older than the last
-/// picture is copied, and the copy written to (path copying). Which are older, their generation says, so no reference
-/// count is looked at, and nothing is copied twice between two pictures.
+/// Written by one thread. What a view shows is never written again: a node or record that is older than the last
+/// view is copied, and the copy written to (path copying). Which are older, their generation says, so no reference
+/// count is looked at, and nothing is copied twice between two views.
 class trie {
 public:
   trie();
@@ -87,7 +87,7 @@ public:
   [[nodiscard]] generation now() const { return now_; }
 
   /// In constant time. The next write to each part of the trie copies that part, once.
-  [[nodiscard]] trie_picture picture();
+  [[nodiscard]] trie_view view();
 
 private:
   friend class trie_prefetch;
@@ -121,7 +121,7 @@ private:
   std::size_t count_ = 0;
 };
 
-/// Walks a picture in the trie's order.
+/// Walks a view in the trie's order.
 class trie_walk {
 public:
   /// `root` must outlive the walk.

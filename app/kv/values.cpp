@@ -311,7 +311,7 @@ std::optional<std::uint64_t> sorted_set_value::rank(std::string_view member) con
   return its ? std::optional{place_of(*its, member)} : std::nullopt;
 }
 
-/// To be written to; a picture may show those of an older generation.
+/// To be written to; a view may show those of an older generation.
 field_map& sorted_set_value::scores(generation now) {
   if (scores_->made != now)
     scores_ = held{new score_map{now, scores_->all}};

@@ -68,7 +68,7 @@ std::vector<setting> cert_table() {
   return table;
 }
 
-std::vector<std::string> misfits(const cert_settings& cert, const std::vector<resolved_value>& values) {
+std::vector<std::string> validate(const cert_settings& cert, const std::vector<resolved_value>& values) {
   const auto& action = cert.action;
   const std::string_view taken = action == "init" ? "action dir cluster days"
       : action == "client"                        ? "action dir cluster days name"

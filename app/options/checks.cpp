@@ -105,7 +105,7 @@ void derive(node_settings& node, std::vector<resolved_value>& values) {
   listen->text = to_string(own->address);
 }
 
-std::vector<std::string> misfits(const node_settings& node, const std::vector<resolved_value>& values) {
+std::vector<std::string> validate(const node_settings& node, const std::vector<resolved_value>& values) {
   std::vector<std::string> wrong;
   auto complain = [&](std::string_view first, std::string_view relation, std::string_view second,
                       std::string_view because) {

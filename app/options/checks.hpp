@@ -14,12 +14,12 @@ void derive(node_settings& node, std::vector<resolved_value>& values);
 void derive(bench_settings& bench, std::vector<resolved_value>& values);
 
 /// What does not fit together, each in a line that names the settings and where they came from.
-[[nodiscard]] std::vector<std::string> misfits(const node_settings& node, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const node_settings& node, const std::vector<resolved_value>& values);
 
 /// What its action lacks, or does not take.
-[[nodiscard]] std::vector<std::string> misfits(const cert_settings& cert, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const cert_settings& cert, const std::vector<resolved_value>& values);
 
-[[nodiscard]] std::vector<std::string> misfits(const member_settings& member, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const member_settings& member, const std::vector<resolved_value>& values);
 /// Decides between `--at` and `--data`.
 [[nodiscard]] std::vector<std::string> choose_target(restore_settings& restore, const std::vector<resolved_value>& values);
 

@@ -61,7 +61,7 @@ std::vector<setting> member_table() {
   return table;
 }
 
-std::vector<std::string> misfits(const member_settings& member, const std::vector<resolved_value>& values) {
+std::vector<std::string> validate(const member_settings& member, const std::vector<resolved_value>& values) {
   const auto& action = member.action;
   const bool invites = action == "add" || action == "replace";
   std::vector<std::string> wrong;

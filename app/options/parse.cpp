@@ -68,10 +68,10 @@ std::vector<std::string> missing(const std::vector<resolved_value>& values) {
 std::vector<std::string> fit_together(program_options& options, std::vector<resolved_value>& values) {
   if (auto node = std::get_if<node_settings>(&options)) {
     derive(*node, values);
-    return misfits(*node, values);
+    return validate(*node, values);
   }
   if (auto cert = std::get_if<cert_settings>(&options))
-    return misfits(*cert, values);
+    return validate(*cert, values);
   if (auto status = std::get_if<status_settings>(&options); status && status->waits)
     for (auto& each : values)
       if (each.of->name == "timeout" && each.from == source::fallback)
@@ -128,7 +128,7 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   if (wrong.empty())
     wrong = missing(values);
   if (auto* member = std::get_if<member_settings>(&options); member != nullptr && wrong.empty())
-    wrong = misfits(*member, values);
+    wrong = validate(*member, values);
   if (auto* restore = std::get_if<restore_settings>(&options); restore != nullptr && wrong.empty())
     wrong = choose_target(*restore, values);
   if (!wrong.empty())

@@ -2,7 +2,7 @@
 /// One data directory, or a copy of one, as far as it matters for what can be had back of a cluster.
 #pragma once
 
-#include "messages/lives.hpp"
+#include "messages/start_ids.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/disk_identity.hpp"
 #include "troupe/types.hpp"
@@ -24,7 +24,7 @@ struct disk_copy {
   std::vector<peer_id> members; ///< Of the cluster, in order.
   membership changed_members;   ///< The newest committed configuration that it has noted; version 0: none.
   std::uint64_t boot = 0;
-  last_lives lives;
+  recent_start_ids start_ids;
   std::map<peer_id, data_directory::known_disk> peers; ///< Whom the node has met.
 
   /// The node took part in nothing yet, so it has nothing that anybody was promised.

@@ -55,7 +55,7 @@ void take(disk_copy& copy, const data_directory::content& identity) {
   copy.members = identity.members;
   copy.changed_members = identity.changed_members;
   copy.boot = identity.boot;
-  copy.lives = identity.lives;
+  copy.start_ids = identity.start_ids;
   copy.peers = identity.peers;
 }
 

@@ -43,7 +43,7 @@ bool is_outdated_for(const disk_copy& copy, const disk_copy& witness) {
     return witness.boot > copy.boot;
   const auto met = witness.peers.find(copy.owner.node);
   return met != witness.peers.end() && met->second.uuid == copy.owner.disk && met->second.boot != 0
-      && !may_have_lived(copy.boot, copy.lives, met->second.boot, met->second.life);
+      && !may_have_started(copy.boot, copy.start_ids, met->second.boot, met->second.start_id);
 }
 
 /// Were both started since one was copied from the other?
@@ -53,7 +53,7 @@ bool ran_apart(const disk_copy& a, const disk_copy& b) {
   if (a.owner.disk != b.owner.disk)
     return is_outdated_for(a, b) && is_outdated_for(b, a);
   const auto& [older, newer] = a.boot <= b.boot ? std::tie(a, b) : std::tie(b, a);
-  return !may_have_lived(newer.boot, newer.lives, older.boot, older.lives.empty() ? 0 : older.lives.front());
+  return !may_have_started(newer.boot, newer.start_ids, older.boot, older.start_ids.empty() ? 0 : older.start_ids.front());
 }
 
 /// Looks at the copies of one cluster.

@@ -64,8 +64,8 @@ std::string what_is_wrong(const command_description& command, const subcommand* 
 
 } // namespace
 
-conversation::conversation(client_identity who, const client_limits& limits, lot_book& book, surroundings& around)
-    : limits_{&limits}, book_{&book}, around_{&around}, records_{&around.records()}, watch_{*records_},
+conversation::conversation(client_identity who, const client_limits& limits, request_batcher& book, surroundings& around)
+    : limits_{&limits}, batcher_{&book}, around_{&around}, records_{&around.records()}, watch_{*records_},
       session_{std::move(who), {}, {}, {}}, parser_{limits}, kept_bytes_{limits.output_pause_bytes},
       value_bytes_{std::max(book.value_bytes(), unknown_value_bytes)} {
   log_in_by_default();
@@ -246,7 +246,7 @@ void conversation::go_on(output& out) {
   parser_.settle();
 }
 
-void conversation::hear_answers(const lot_book::delivery& delivered, output& out) {
+void conversation::hear_answers(const request_batcher::delivery& delivered, output& out) {
   for (std::uint32_t i = 0; i < delivered.run.count; ++i)
     fill(delivered.run.first_sequence + i, delivered.answers.at(delivered.first + i), out);
   go_on(out);
@@ -349,8 +349,8 @@ void conversation::learn(std::size_t reply_bytes, std::size_t values) {
   if (values == 0)
     return;
   awaited_values_ -= values;
-  value_bytes_ = lot_book::learned(value_bytes_, reply_bytes / values);
-  book_->learn_value_bytes(reply_bytes / values);
+  value_bytes_ = request_batcher::learned(value_bytes_, reply_bytes / values);
+  batcher_->learn_value_bytes(reply_bytes / values);
 }
 
 void conversation::say_error(std::string_view text, output& out) {

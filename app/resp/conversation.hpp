@@ -3,7 +3,7 @@
 /// order. No CAF, no sockets, no clock.
 #pragma once
 
-#include "actors/port/lots.hpp"
+#include "actors/port/request_batcher.hpp"
 #include "app/commands/machine.hpp"
 #include "app/resp/command_watch.hpp"
 #include "app/resp/limits.hpp"
@@ -27,7 +27,7 @@ namespace troupe::resp {
 /// Bytes on their way to a client.
 using output = std::vector<char>;
 
-/// The mind of one client connection.
+/// The core of one client connection.
 ///
 /// Replies come strictly in the order of the requests: each request has a slot in a queue; what is known at once fills
 /// its slot at once, what goes to the state machine fills it when the answer comes.
@@ -47,7 +47,7 @@ using output = std::vector<char>;
 class conversation {
 public:
   /// `limits`, `book` and `around` must outlive it.
-  conversation(client_identity who, const client_limits& limits, lot_book& book, surroundings& around);
+  conversation(client_identity who, const client_limits& limits, request_batcher& book, surroundings& around);
 
   /// Hears bytes from the client.
   void hear(std::string_view bytes, output& out);
@@ -56,7 +56,7 @@ public:
   void hear_end() { heard_all_ = true; }
 
   /// Hears answers to its operations `delivered.run`.
-  void hear_answers(const lot_book::delivery& delivered, output& out);
+  void hear_answers(const request_batcher::delivery& delivered, output& out);
 
   /// Hears that operations ended without an answer.
   void hear_refusal(const operation_run& run, refusal why, output& out);
@@ -249,7 +249,7 @@ private:
   void write(std::string_view bytes, output& out);
 
   const client_limits* limits_;
-  lot_book* book_;
+  request_batcher* batcher_;
   surroundings* around_;
   node_records* records_;
   command_watch watch_;
@@ -315,15 +315,15 @@ bool conversation::ask_plainly(const request& of, output& out, const Encode& enc
     return false; // It would overtake the reads ahead of it.
   if (!may_ask_for(of.values))
     return false;
-  if (!book_->has_room(of.bytes)) {
+  if (!batcher_->has_room(of.bytes)) {
     say_error(refusal_text(refusal::busy, !of.is_read), out);
     return true;
   }
   const auto way = of.is_read && logged_ == 0 ? operation::query : operation::command;
   // The first release does not know the question for the index alone.
   const bool may_be_local = way == operation::query && !of.is_for_leader && knows_all_commands_;
-  encode(book_->begin(way, of.bytes, of.values * value_bytes_, may_be_local ? session_.reads : read_policy{}));
-  book_->end(way, session_.who.id, first_sequence_ + slots_.size());
+  encode(batcher_->begin(way, of.bytes, of.values * value_bytes_, may_be_local ? session_.reads : read_policy{}));
+  batcher_->end(way, session_.who.id, first_sequence_ + slots_.size());
   const auto* oldest = slots_.empty() ? nullptr : &slots_.front().mark;
   const auto mark = watch_.take(taking_, oldest);
   auto& place = slots_.emplace_back();

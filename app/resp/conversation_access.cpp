@@ -89,8 +89,8 @@ bool conversation::needs_users(const command_description& command, words argumen
 /// The command stays in the parser, and is judged again when the answer has come.
 void conversation::ask_for_users() {
   const auto query = users::users_query(records_->access.table().version());
-  book_->begin(operation::query, query.size()) += query;
-  book_->end(operation::query, session_.who.id, first_sequence_);
+  batcher_->begin(operation::query, query.size()) += query;
+  batcher_->end(operation::query, session_.who.id, first_sequence_);
   slots_.emplace_back().what = awaits::users;
   awaits_users_ = true;
 }

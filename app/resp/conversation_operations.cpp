@@ -26,8 +26,8 @@ std::size_t values_of(const operation_plan& operation, std::size_t arguments) {
 /// A query that only an entry can answer goes through the log, and its answer to the same place.
 void conversation::ask_again(std::uint64_t sequence, std::string_view content) {
   auto& place = slots_[sequence - first_sequence_];
-  book_->begin(operation::command, content.size(), place.values * value_bytes_) += content;
-  book_->end(operation::command, session_.who.id, sequence);
+  batcher_->begin(operation::command, content.size(), place.values * value_bytes_) += content;
+  batcher_->end(operation::command, session_.who.id, sequence);
   place.what = awaits::logged_read;
   --queries_;
   ++logged_;
@@ -161,8 +161,8 @@ void conversation::follow(const waiting_command::event& what, output& out) {
   auto next = waiting_->step(what, around_->now());
   last_wait_ = waiting_->who();
   if (!next.entry.empty()) {
-    book_->begin(operation::command, next.entry.size(), value_bytes_) += next.entry;
-    book_->end(operation::command, session_.who.id, waiting_sequence_);
+    batcher_->begin(operation::command, next.entry.size(), value_bytes_) += next.entry;
+    batcher_->end(operation::command, session_.who.id, waiting_sequence_);
   }
   if (next.refused) {
     next.reply.emplace();
@@ -174,8 +174,8 @@ void conversation::follow(const waiting_command::event& what, output& out) {
   last_heard_ = records_->present; // The setting `timeout` begins to count anew.
   if (next.reply->size() >= commands::large_reply_bytes) {
     const auto receipt = receipt_of(*last_wait_);
-    book_->begin(operation::command, receipt.size()) += receipt;
-    book_->end(operation::command, 0, 0); // Nobody has to hear the answer.
+    batcher_->begin(operation::command, receipt.size()) += receipt;
+    batcher_->end(operation::command, 0, 0); // Nobody has to hear the answer.
   }
   slots_[waiting_sequence_ - first_sequence_].mark.taken_at = records_->present; // To wait is not to be slow.
   fill(waiting_sequence_, *next.reply, out);

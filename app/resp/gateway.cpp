@@ -8,7 +8,7 @@
 #include "actors/peer/handover.hpp"
 #include "app/resp/member_commands.hpp"
 #include "app/resp/process_memory.hpp"
-#include "app/resp/reception.hpp"
+#include "app/resp/server.hpp"
 
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -34,20 +34,20 @@ constexpr std::size_t most_refused_at_once = 100;
 
 /// A client's connection.
 struct line {
-  guest* who = nullptr;
+  client_connection* who = nullptr;
   stream* socket = nullptr;
   bool has_spoken = false;
   bool lingering = false; ///< Its last word is out, and no more can be said.
 };
 
-/// Sockets around a reception: see there for what becomes of what clients ask.
+/// Sockets around a server: see there for what becomes of what clients ask.
 class gateway : public on_loop_with_sockets<gateway_actor::base>, public outside {
 public:
   gateway(caf::actor_config& config, peer_actor peer, gateway_options options, endpoint bound, std::vector<int> sockets)
       : on_loop_with_sockets<gateway_actor::base>{config}, peer_{std::move(peer)}, options_{std::move(options)},
         sockets_{std::move(sockets)}, local_address_{to_string(bound)}, port_{bound.port},
-        reception_{{options_.limits, options_.together, options_.gather, options_.batch_wait}, *this} {
-    auto& records = reception_.records();
+        server_{{options_.limits, options_.together, options_.gather, options_.batch_wait}, *this} {
+    auto& records = server_.records();
     records.settings = server_settings{shown_settings(), options_.most_clients};
     records.access.start(!options_.insecure);
     records.figures = options_.figures;
@@ -64,18 +64,18 @@ private:
     send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
     send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
     set_down_handler([this](const caf::down_msg& m) { lose_peer(m.reason); });
-    reception_.watch_memory();
-    reception_.learn_users();
+    server_.watch_memory();
+    server_.learn_users();
     return {
         // CAF looks for a message's handler from the first on: the frequent ones stand first.
-        [this](const submission_answered& m) { reception_.hear_answers(m); },
-        [this](const submission_accepted& m) { reception_.hear_accepted(m); },
-        [this](submit_due) { reception_.submit_gathered(); },
-        [this](const submission_refused& m) { reception_.hear_refusal(m); },
-        [this](const founding_news& m) { reception_.hear_of_founding(m.waits_for); },
-        [this](look_due) { reception_.look_at_waiting(); },
-        [this](wake_due) { reception_.wake(); },
-        [this](const replica_news& m) { reception_.hear_news(m.news); },
+        [this](const submission_answered& m) { server_.hear_answers(m); },
+        [this](const submission_accepted& m) { server_.hear_accepted(m); },
+        [this](submit_due) { server_.submit_gathered(); },
+        [this](const submission_refused& m) { server_.hear_refusal(m); },
+        [this](const founding_news& m) { server_.hear_of_founding(m.waits_for); },
+        [this](look_due) { server_.look_at_waiting(); },
+        [this](wake_due) { server_.wake(); },
+        [this](const replica_news& m) { server_.hear_news(m.news); },
         [this](linger_over m) { end_linger(m.client); },
         [this](handshake_due m) { end_handshake(m.client); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
@@ -114,21 +114,21 @@ private:
                                          : "warning";
   }
 
-  [[nodiscard]] std::size_t most_clients() { return reception_.records().settings.now().max_clients; }
+  [[nodiscard]] std::size_t most_clients() { return server_.records().settings.now().max_clients; }
 
   // --- From the connections ------------------------------------------------------------------------------------------
 
   void let_in(stream& from) override {
     if (parting_)
       return from.close();
-    if (reception_.size() >= most_clients() + most_refused_at_once) {
-      ++reception_.records().seen.refused_connections;
+    if (server_.size() >= most_clients() + most_refused_at_once) {
+      ++server_.records().seen.refused_connections;
       return from.close();
     }
     notice_vanished(from.descriptor(), options_.vanished_after);
-    const auto full = reception_.size() >= most_clients();
+    const auto full = server_.size() >= most_clients();
     const auto address = other_end_of(from.descriptor());
-    auto& one = reception_.let_in({++last_client_, to_string(address), local_address_, now(), {is_loopback(address)}},
+    auto& one = server_.let_in({++last_client_, to_string(address), local_address_, now(), {is_loopback(address)}},
                                   static_cast<std::int64_t>(from.id()));
     lines_.emplace(from.id(), line{&one, &from});
     if (options_.tls != tls_mode::off) {
@@ -137,8 +137,8 @@ private:
     }
     if (!full)
       return;
-    ++reception_.records().seen.refused_connections;
-    reception_.dismiss(one, "ERR max number of clients reached");
+    ++server_.records().seen.refused_connections;
+    server_.dismiss(one, "ERR max number of clients reached");
   }
 
   void hear(stream& from, std::string_view bytes) override {
@@ -148,19 +148,19 @@ private:
     if (!std::exchange(at->has_spoken, true)) {
       const bool is_plain = from.tls_session() == nullptr;
       if (is_plain && options_.tls == tls_mode::require)
-        return reception_.dismiss(*at->who, "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or "
+        return server_.dismiss(*at->who, "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or "
                                             "troupe --tls-ca FILE");
       if (is_plain && tls::begins_as_tls(bytes))
-        return reception_.dismiss(*at->who, "ERR the client tries TLS, which is off on this node");
+        return server_.dismiss(*at->who, "ERR the client tries TLS, which is off on this node");
       if (!is_plain && options_.clients.needs_certificate)
-        at->who->mind.note_certificate();
+        at->who->core.note_certificate();
     }
-    reception_.hear(*at->who, bytes);
+    server_.hear(*at->who, bytes);
   }
 
   /// Where plain clients are served, a connection may stay silent for as long as it likes.
   void end_handshake(std::uint64_t id) {
-    const auto* one = reception_.find(id);
+    const auto* one = server_.find(id);
     const auto* session = one != nullptr ? socket_of(*one).tls_session() : nullptr;
     if (session == nullptr || !session->is_opening()
         || (session->state() == tls::session::phase::undecided && options_.tls == tls_mode::allow))
@@ -171,12 +171,12 @@ private:
 
   void hear_taken(stream& by, std::size_t bytes) override {
     if (auto* at = find(by))
-      reception_.hear_taken(*at->who, bytes);
+      server_.hear_taken(*at->who, bytes);
   }
 
   void hear_last_byte(stream& from) override {
     if (auto* at = find(from))
-      reception_.hear_end(*at->who);
+      server_.hear_end(*at->who);
   }
 
   /// The client has hung up, or the kernel has given it up.
@@ -187,9 +187,9 @@ private:
     const auto& one = *at->who;
     if (const auto why = lost.tls_trouble(); !why.empty())
       note_end(one, why);
-    else if (!one.leaving && one.mind.output_bytes() > 0)
+    else if (!one.leaving && one.core.output_bytes() > 0)
       note_end(one, "it was gone before it took its replies", spdlog::level::info);
-    reception_.forget(one);
+    server_.forget(one);
     lines_.erase(lost.id());
   }
 
@@ -197,7 +197,7 @@ private:
   caf::typed_response_promise<bool> begin_parting() {
     parting_ = make_response_promise<bool>();
     parts_until_ = now() + linger_time;
-    reception_.part_from_all();
+    server_.part_from_all();
     auto answer = *parting_;
     look_who_is_left();
     return answer;
@@ -209,16 +209,16 @@ private:
     // Clients that have all their replies may not look at their connections for long.
     if (std::all_of(lines_.begin(), lines_.end(), [](const auto& each) { return each.second.lingering; }))
       parts_until_ = std::min(parts_until_, now() + farewell_time);
-    if (reception_.size() == 0 || now() >= parts_until_)
-      parting_->deliver(reception_.size() == 0);
+    if (server_.size() == 0 || now() >= parts_until_)
+      parting_->deliver(server_.size() == 0);
     else
       delayed_send(this, std::chrono::milliseconds{5}, parted_due{});
   }
 
   void end_linger(std::uint64_t id) {
-    if (auto* one = reception_.find(id)) {
+    if (auto* one = server_.find(id)) {
       auto& socket = socket_of(*one);
-      reception_.forget(*one);
+      server_.forget(*one);
       hang_up_on(socket);
     }
   }
@@ -281,15 +281,15 @@ private:
     return std::string_view{who.address}.substr(0, who.address.rfind(':'));
   }
 
-  void say(guest& to) override {
+  void say(client_connection& to) override {
     auto& socket = socket_of(to);
     if (to.replies.hand_over(socket.output()))
       socket.flush();
   }
 
-  void listen(const guest& to, bool wanted) override { socket_of(to).read(wanted); }
+  void listen(const client_connection& to, bool wanted) override { socket_of(to).read(wanted); }
 
-  bool has_unread_input(const guest& of) override {
+  bool has_unread_input(const client_connection& of) override {
     int bytes = 0;
     return ::ioctl(socket_of(of).descriptor(), FIONREAD, &bytes) == 0 && bytes > 0;
   }
@@ -309,23 +309,23 @@ private:
 
   /// Once its last word is out, the client sees the end of the stream; what it still sends is read and dropped for a
   /// while, because closing on unread bytes would reset the connection and take the last word with it.
-  void last_word_said(const guest& to) override {
-    if (!to.mind.dismissal().empty())
-      note_end(to, to.mind.dismissal());
+  void last_word_said(const client_connection& to) override {
+    if (!to.core.dismissal().empty())
+      note_end(to, to.core.dismissal());
     if (to.silent)
       return;
     delayed_send(this, linger_time, linger_over{to.id()});
     socket_of(to).read(true);
   }
 
-  bool last_word_out(const guest& to) override {
+  bool last_word_out(const client_connection& to) override {
     auto& at = line_of(to);
     if (!std::exchange(at.lingering, true))
       at.socket->end_output();
     return true;
   }
 
-  void part_from(const guest& whom, std::string_view why) override {
+  void part_from(const client_connection& whom, std::string_view why) override {
     if (!why.empty())
       note_end(whom, why);
     hang_up_on(socket_of(whom));
@@ -336,30 +336,30 @@ private:
     socket.close();
   }
 
-  [[nodiscard]] line& line_of(const guest& one) { return lines_.at(static_cast<std::uint64_t>(one.line)); }
-  [[nodiscard]] stream& socket_of(const guest& one) { return *line_of(one).socket; }
+  [[nodiscard]] line& line_of(const client_connection& one) { return lines_.at(static_cast<std::uint64_t>(one.line)); }
+  [[nodiscard]] stream& socket_of(const client_connection& one) { return *line_of(one).socket; }
 
   /// Says why a connection ends: once a minute for each host and reason.
-  void note_end(const guest& one, std::string_view why, spdlog::level::level_enum level = spdlog::level::warn) {
-    const auto& who = one.mind.about().who;
+  void note_end(const client_connection& one, std::string_view why, spdlog::level::level_enum level = spdlog::level::warn) {
+    const auto& who = one.core.about().who;
     if (const auto times = said_.times(std::string{host_of(who)}.append(why), clock().now()); times > 0)
       logs().log(level, "event=client_ended client={} addr={} input_bytes={} output_bytes={} times={} why={}", who.id,
-                 who.address, one.input_bytes, one.mind.output_bytes(), times, in_log_quotes(why));
+                 who.address, one.input_bytes, one.core.output_bytes(), times, in_log_quotes(why));
   }
 
   // --- The peer ------------------------------------------------------------------------------------------------------
 
-  void hand_in(lot_book::submission lot) override {
-    send(peer_, submit{caf::actor_cast<client_actor>(this), lot.number, lot.what, std::move(lot.block), lot.reads});
+  void hand_in(request_batcher::submission batch) override {
+    send(peer_, submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block), batch.reads});
   }
 
-  /// Many sockets may be readable in one turn of the loop: what they bring goes as one lot.
+  /// Many sockets may be readable in one turn of the loop: what they bring goes as one batch.
   void remind() override { send(this, submit_due{}); }
 
   void ask_state() override {
     request(peer_, status_deadline, troupe::ask_state{})
         .then([this](const peer_state& state) { tell_status(state); },
-              [this](const caf::error&) { reception_.hear_no_status(); });
+              [this](const caf::error&) { server_.hear_no_status(); });
   }
 
   void hand_over(peer_id to) override {
@@ -374,7 +374,7 @@ private:
 
   bool change_members(std::uint64_t client, const member_command& command) override {
     const auto& prepared = command.asks;
-    const auto end = [this, client](const change_result& result) { reception_.hear_member_reply(client, member_reply(result)); };
+    const auto end = [this, client](const change_result& result) { server_.hear_member_reply(client, member_reply(result)); };
     request(caf::actor_cast<member_changer>(peer_), caf::infinite, prepared.request)
         .then(
             [this, prepared, end](const change_outcome& outcome) {
@@ -386,15 +386,15 @@ private:
   }
 
   void note_members(const membership& members) {
-    if (auto& known = reception_.records().members; !members.members.empty() && members.version >= known.version)
+    if (auto& known = server_.records().members; !members.members.empty() && members.version >= known.version)
       known = members;
   }
 
   void tell_status(const peer_state& state) {
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
-    reception_.records().io = to_string(loop().its_sockets().interface());
-    reception_.hear_status({state, reception_.size(), most_clients(), port_, uptime,
-                            static_cast<std::int64_t>(::getpid()), reception_.waiting(), state_of_tls()});
+    server_.records().io = to_string(loop().its_sockets().interface());
+    server_.hear_status({state, server_.size(), most_clients(), port_, uptime,
+                            static_cast<std::int64_t>(::getpid()), server_.waiting(), state_of_tls()});
   }
 
   [[nodiscard]] tls_status state_of_tls() const {
@@ -410,9 +410,9 @@ private:
 
   void lose_peer(const caf::error& why) {
     if (why != caf::exit_reason::user_shutdown)
-      logs().error("event=gateway_lost_peer clients={} lots={}", reception_.size(), reception_.open_lots());
+      logs().error("event=gateway_lost_peer clients={} lots={}", server_.size(), server_.open_batches());
     peer_ = nullptr;
-    reception_.lose_peer();
+    server_.lose_peer();
   }
 
   peer_actor peer_;
@@ -420,7 +420,7 @@ private:
   std::vector<int> sockets_;
   std::string local_address_;
   std::uint16_t port_;
-  reception reception_;
+  server server_;
   instant started_;
   std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
   instant parts_until_;
@@ -432,7 +432,7 @@ private:
 
 } // namespace
 
-std::variant<gateway_door, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
+std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
                                                       const gateway_options& options) {
   auto listening = listen_on(options.listen);
   if (auto* words = std::get_if<std::string>(&listening))
@@ -440,7 +440,7 @@ std::variant<gateway_door, std::string> spawn_gateway(caf::actor_system& system,
   const auto& door = std::get<listening_sockets>(listening);
   const auto bound = endpoint{options.listen.host, door.port};
   auto handle = spawn_on_loop<gateway>(system, peer, options, bound, door.sockets);
-  return gateway_door{std::move(handle), bound};
+  return open_gateway{std::move(handle), bound};
 }
 
 } // namespace troupe::resp

@@ -4,7 +4,7 @@
 
 #include "actors/known_releases.hpp"
 #include "actors/link/dialer.hpp"
-#include "actors/port/lots.hpp"
+#include "actors/port/request_batcher.hpp"
 #include "app/commands/store_figures.hpp"
 #include "app/resp/limits.hpp"
 #include "app/resp/replica_news.hpp"
@@ -31,7 +31,7 @@ struct gateway_options {
   client_limits limits;
   gateway_limits together;
   gather_limits gather;
-  duration batch_wait = usual_batch_wait; ///< See `reception_limits`.
+  duration batch_wait = usual_batch_wait; ///< See `server_limits`.
   /// Connections at a time; one more gets Redis's error and is closed.
   std::size_t max_clients = 10000;
   /// What CONFIG SET may raise that to.
@@ -66,10 +66,10 @@ struct handshake_due {
 /// Runs behind whatever the sockets have brought in this turn of the event loop: then it is time to submit.
 struct submit_due {};
 
-/// `reception::look_at_waiting` has come due.
+/// `server::look_at_waiting` has come due.
 struct look_due {};
 
-/// `reception::wake` has come due.
+/// `server::wake` has come due.
 struct wake_due {};
 
 /// The node ends: nobody new is let in, and each connection ends behind the replies to what was read from it. Answered when
@@ -89,14 +89,14 @@ using gateway_actor =
                          caf::replies_to<part_from_clients>::with<bool>>;
 
 /// An open gateway.
-struct gateway_door {
+struct open_gateway {
   gateway_actor gateway;
   endpoint bound; ///< As asked for, with the port that was bound.
 };
 
 /// Listens for Redis clients and submits what they ask to `peer`. Says in words why it cannot listen. When `peer` dies,
 /// writes on their way end as uncertain, and everything else with an error, at once.
-[[nodiscard]] std::variant<gateway_door, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
+[[nodiscard]] std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
                                                                     const gateway_options& options);
 
 } // namespace troupe::resp

@@ -38,7 +38,7 @@ private:
   std::map<std::string, latency_history, std::less<>> events_;
 };
 
-/// The picture of LATENCY GRAPH: a bar for each sample, and below how long ago it was.
+/// The view of LATENCY GRAPH: a bar for each sample, and below how long ago it was.
 [[nodiscard]] std::string latency_graph(std::string_view event, const latency_history& history, std::int64_t now);
 
 /// What LATENCY DOCTOR says.

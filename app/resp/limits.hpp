@@ -40,7 +40,7 @@ struct gateway_limits {
   std::size_t input_bytes = std::size_t{256} << 20;
 };
 
-/// The default of `reception_limits::batch_wait` in the program and in the simulator.
+/// The default of `server_limits::batch_wait` in the program and in the simulator.
 inline constexpr std::chrono::milliseconds usual_batch_wait{2};
 
 } // namespace troupe::resp

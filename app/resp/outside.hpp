@@ -1,8 +1,8 @@
 /// \file
-/// What is outside of a reception: the connections of its clients, and its peer.
+/// What is outside of a server: the connections of its clients, and its peer.
 #pragma once
 
-#include "actors/port/lots.hpp"
+#include "actors/port/request_batcher.hpp"
 #include "app/commands/waiting_calls.hpp"
 #include "app/resp/server_settings.hpp"
 #include "troupe/types.hpp"
@@ -12,12 +12,12 @@
 
 namespace troupe::resp {
 
-struct guest;
+struct client_connection;
 struct member_command;
 struct session;
 
 /// Sockets and actors, or what stands for them. Each call is carried out at once, and nothing of it comes back to the
-/// reception before that has returned to its caller.
+/// server before that has returned to its caller.
 class outside {
 public:
   virtual ~outside() = default;
@@ -46,36 +46,36 @@ public:
 
   // -- a client's connection -----------------------------------------------------------------------------------------
 
-  /// It may have something to take (`outbox::hand_over`); how much of it went out is heard by `reception::hear_taken`.
-  virtual void say(guest& to) = 0;
+  /// It may have something to take (`outbox::hand_over`); how much of it went out is heard by `server::hear_taken`.
+  virtual void say(client_connection& to) = 0;
   /// Its bytes are wanted, or not for now.
-  virtual void listen(const guest& to, bool wanted) = 0;
+  virtual void listen(const client_connection& to, bool wanted) = 0;
   /// Whether it has sent bytes that nobody has read yet.
-  [[nodiscard]] virtual bool has_unread_input(const guest& of) = 0;
-  /// `reception::look_at_waiting` is to be called after `patience_with_readers`.
+  [[nodiscard]] virtual bool has_unread_input(const client_connection& of) = 0;
+  /// `server::look_at_waiting` is to be called after `patience_with_readers`.
   virtual void look_later() = 0;
   /// The last word is said, and perhaps not out yet: its conversation is over or dismissed. Once.
-  virtual void last_word_said(const guest& to) = 0;
+  virtual void last_word_said(const client_connection& to) = 0;
   /// That word is out, and the client has not ended its input. Returns whether its connection stays for the client to
   /// see that; if not, `part_from` follows.
-  [[nodiscard]] virtual bool last_word_out(const guest& to) = 0;
-  /// Ends the connection at once; the guest is gone afterwards. `why` is empty if nothing is wrong.
-  virtual void part_from(const guest& whom, std::string_view why) = 0;
+  [[nodiscard]] virtual bool last_word_out(const client_connection& to) = 0;
+  /// Ends the connection at once; the connection is gone afterwards. `why` is empty if nothing is wrong.
+  virtual void part_from(const client_connection& whom, std::string_view why) = 0;
 
-  /// `reception::wake` is to be called then. Once more does no harm.
+  /// `server::wake` is to be called then. Once more does no harm.
   virtual void wake_at(instant when) = 0;
 
   // -- the peer ------------------------------------------------------------------------------------------------------
 
-  /// A lot goes to the peer.
-  virtual void hand_in(lot_book::submission lot) = 0;
-  /// `reception::submit_gathered` is to be called behind whatever has arrived by now.
+  /// A batch goes to the peer.
+  virtual void hand_in(request_batcher::submission batch) = 0;
+  /// `server::submit_gathered` is to be called behind whatever has arrived by now.
   virtual void remind() = 0;
-  /// The peer is asked for its state. `reception::hear_status` or, after `status_deadline`, `hear_no_status` follows.
+  /// The peer is asked for its state. `server::hear_status` or, after `status_deadline`, `hear_no_status` follows.
   virtual void ask_state() = 0;
   /// The peer leads, and is to hand that over: to this member, or to any if it is `nobody`.
   virtual void hand_over(peer_id /*to*/) {}
-  /// `reception::hear_member_reply` follows, unless this returns false.
+  /// `server::hear_member_reply` follows, unless this returns false.
   virtual bool change_members(std::uint64_t /*client*/, const member_command&) { return false; }
 };
 

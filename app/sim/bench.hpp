@@ -1,5 +1,5 @@
 /// \file
-/// How much faster than real time the stage is.
+/// How much faster than real time the simulator is.
 #pragma once
 
 namespace troupe {

@@ -106,27 +106,27 @@ public:
   }
 
 private:
-  struct client_mind {
+  struct client_core {
     std::deque<data_request> again;      ///< Only an entry can answer them.
     std::optional<data_request> watched; ///< Keys that a transaction is to rest on.
   };
 
   data_request draw(unsigned client, dice& chance) {
-    auto& mind = clients_[client];
-    is_logged_ = !mind.again.empty();
+    auto& core = clients_[client];
+    is_logged_ = !core.again.empty();
     if (is_logged_) {
-      auto request = std::move(mind.again.front());
-      mind.again.pop_front();
+      auto request = std::move(core.again.front());
+      core.again.pop_front();
       return request;
     }
     data_request request;
-    if (mind.watched && chance.chance(60)) {
-      request = draw_.transaction(mind.watched->group, chance);
-      request.watched = std::move(mind.watched->watched);
-      request.since = mind.watched->since;
-      request.watch = mind.watched->watch;
-      mind.watched.reset();
-    } else if (client >= watching_ && !mind.watched && chance.chance(6)) {
+    if (core.watched && chance.chance(60)) {
+      request = draw_.transaction(core.watched->group, chance);
+      request.watched = std::move(core.watched->watched);
+      request.since = core.watched->since;
+      request.watch = core.watched->watch;
+      core.watched.reset();
+    } else if (client >= watching_ && !core.watched && chance.chance(6)) {
       request = draw_.watch(chance);
     } else {
       request = draw_.any(chance);
@@ -143,7 +143,7 @@ private:
   data_request coming_;    ///< Drawn, and about to be asked,
   bool is_logged_ = false; ///< through the log though it is a query.
   std::map<operation_id, std::pair<unsigned, data_request>> askers_;
-  std::map<unsigned, client_mind> clients_;
+  std::map<unsigned, client_core> clients_;
   data_oracle oracle_;
   data_history history_;
 };

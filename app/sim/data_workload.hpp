@@ -1,5 +1,5 @@
 /// \file
-/// The whole data model on the stage: clients that use keys of every type, times to live and transactions.
+/// The whole data model in the simulator: clients that use keys of every type, times to live and transactions.
 #pragma once
 
 #include "troupe/workload.hpp"

@@ -1,5 +1,5 @@
 /// \file
-/// The key-value store on the stage: clients of the program's own state machine, judged key by key.
+/// The key-value store in the simulator: clients of the program's own state machine, judged key by key.
 #pragma once
 
 #include "troupe/workload.hpp"

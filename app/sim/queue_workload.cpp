@@ -199,7 +199,7 @@ private:
   std::uint64_t starts_ = 0;
   std::uint64_t clients_ = 0;
   std::uint64_t elements_ = 0;
-  std::map<unsigned, worker> workers_; ///< By client of the stage.
+  std::map<unsigned, worker> workers_; ///< By client of the simulator.
   commands::waiter_id coming_;         ///< Whose entry is about to be asked; number 0: nobody's.
   std::map<operation_id, std::pair<unsigned, commands::waiter_id>> asked_;
   std::vector<std::string> coming_elements_; ///< Of a push that is about to be asked.

@@ -1,5 +1,5 @@
 /// \file
-/// Clients that wait for elements, on the stage: each element reaches one of them.
+/// Clients that wait for elements, in the simulator: each element reaches one of them.
 #pragma once
 
 #include "troupe/workload.hpp"

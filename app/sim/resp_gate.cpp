@@ -1,7 +1,7 @@
 #include "app/sim/resp_gate.hpp"
 
 #include "app/resp_reply.hpp"
-#include "app/sim/resp_door.hpp"
+#include "app/sim/resp_gateway.hpp"
 #include "app/sim/resp_words.hpp"
 #include "stage/transcript.hpp"
 
@@ -70,7 +70,7 @@ public:
       : runtime_{parts.runtime}, watch_{parts.watch}, knobs_{parts.knobs}, chance_{parts.chance} {}
 
   void open(peer_id node, const peer_actor& peer) override {
-    auto parts = std::make_shared<std::optional<door_parts>>(door_parts{
+    auto parts = std::make_shared<std::optional<gateway_parts>>(gateway_parts{
         runtime_,
         watch_,
         draw_limits(),
@@ -141,8 +141,8 @@ public:
 
 private:
   struct present_door {
-    resp_door handle;
-    std::shared_ptr<std::optional<door_parts>> parts;
+    simulated_gateway handle;
+    std::shared_ptr<std::optional<gateway_parts>> parts;
   };
 
   // -- bounds --------------------------------------------------------------------------------------------------------
@@ -158,10 +158,10 @@ private:
     return limits;
   }
 
-  /// Lots no larger than those of clients that submit themselves, numbers included; room for some operations at least.
+  /// Batches no larger than those of clients that submit themselves, numbers included; room for some operations at least.
   gather_limits draw_gather() {
     gather_limits gather;
-    gather.lot_bytes = knobs_.most_in_a_lot * (knobs_.value_bytes + 100) / 2;
+    gather.lot_bytes = knobs_.most_in_a_batch * (knobs_.value_bytes + 100) / 2;
     if (chance_.chance(30))
       gather.waiting_bytes = 2 * (knobs_.value_bytes + 100) + chance_.below(2000);
     if (chance_.chance(30))

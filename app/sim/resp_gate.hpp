@@ -1,5 +1,5 @@
 /// \file
-/// Redis clients on the stage: what they say goes byte by byte through production's parser and conversation.
+/// Redis clients in the simulator: what they say goes byte by byte through production's parser and conversation.
 #pragma once
 
 #include "stage/gate.hpp"
@@ -8,7 +8,7 @@
 
 namespace troupe {
 
-/// Connections to doors (resp_door.hpp), for operations of the key-value workload. Requests are pipelined, bytes come
+/// Connections to doors (resp_gateway.hpp), for operations of the key-value workload. Requests are pipelined, bytes come
 /// in pieces of any size, and now and then a client says what has nothing to do with the store, ends its input, says
 /// QUIT or hangs up. Checked: every request gets one reply, in the order of the requests, or the connection ends, and
 /// it does not end by itself before that.

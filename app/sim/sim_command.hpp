@@ -1,5 +1,5 @@
 /// \file
-/// `troupe sim`: runs of whole clusters on the stage.
+/// `troupe sim`: runs of whole clusters in the simulator.
 #pragma once
 
 #include "app/options/exit_code.hpp"

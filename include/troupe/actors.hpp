@@ -23,7 +23,7 @@ using raft_actor =
                      caf::reacts_to<append_reply>, caf::reacts_to<install_snapshot>, caf::reacts_to<snapshot_reply>,
                      caf::reacts_to<timeout_now>, caf::reacts_to<forward>, caf::reacts_to<forward_reply>>;
 
-/// Whoever submits lots of operations.
+/// Whoever submits batches of operations.
 using client_actor = caf::typed_actor<caf::reacts_to<submission_accepted>, caf::reacts_to<submission_answered>,
                                       caf::reacts_to<submission_refused>>;
 
@@ -53,7 +53,7 @@ using peer_handle =
                        caf::replies_to<ask_state>::with<peer_state>, caf::reacts_to<take_snapshot>,
                        caf::reacts_to<stop_peer>>;
 
-/// A port: single operations in, their outcomes back, gathered into lots on the way. Ask it with CAF's `request`; with
+/// A port: single operations in, their outcomes back, gathered into batches on the way. Ask it with CAF's `request`; with
 /// a timeout of your own if you like, the port answers in any case by the peer's `client_deadline`.
 using port_actor = caf::typed_actor<caf::replies_to<carry_out>::with<outcome>, caf::replies_to<look_up>::with<outcome>>;
 

@@ -32,21 +32,21 @@ struct read_policy {
   friend bool operator==(const read_policy&, const read_policy&) = default;
 };
 
-/// Hears of the operations of a lot that was submitted under `number`: first `submission_accepted` or
-/// `submission_refused`; then, if accepted, answers in one or several parts, in order, until every operation of the lot
+/// Hears of the operations of a batch that was submitted under `number`: first `submission_accepted` or
+/// `submission_refused`; then, if accepted, answers in one or several parts, in order, until every operation of the batch
 /// is answered or refused.
 struct submission_accepted {
   std::uint64_t number = 0;
 };
 
-/// The answers to operations `offset`.. of lot `number`.
+/// The answers to operations `offset`.. of batch `number`.
 struct submission_answered {
   std::uint64_t number = 0;
   std::uint32_t offset = 0;
   std::shared_ptr<const answer_list> answers;
 };
 
-/// Operations `offset`.. of lot `number` (all that are not answered yet) end with this.
+/// Operations `offset`.. of batch `number` (all that are not answered yet) end with this.
 struct submission_refused {
   std::uint64_t number = 0;
   std::uint32_t offset = 0;

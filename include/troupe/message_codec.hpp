@@ -1,5 +1,5 @@
 /// \file
-/// How peers' messages look on the wire. No CAF, no sockets: the production links and the stage both go through here.
+/// How peers' messages look on the wire. No CAF, no sockets: the production links and the simulator both go through here.
 ///
 /// A message becomes a *head* (fixed-width little-endian fields, batch headers included) and a *tail*: the payloads of
 /// its batches, one behind the other, exactly the bytes that lie in the leader's log; or a piece of a snapshot. The

@@ -49,7 +49,7 @@ struct placements {
 /// from this peer again; it must not throw.
 using fatal_handler = std::function<void(const std::string&)>;
 
-/// Persister and archivist over one store, for any number of peers, each of a group of its own (N5): a thousand peers
+/// Persister and disk worker over one store, for any number of peers, each of a group of its own (N5): a thousand peers
 /// then need two threads, and writes that wait together cost one sync, whichever groups they are of.
 struct shared_disk {
   caf::actor persister;
@@ -118,7 +118,7 @@ void report_lost(const peer_handle& sender, const lost_request& what);
 
 /// Bounds of a port.
 struct port_options {
-  /// Operations that wait and lots under way; what exceeds `waiting_bytes` is refused as `busy` at once.
+  /// Operations that wait and batches under way; what exceeds `waiting_bytes` is refused as `busy` at once.
   gather_limits limits;
 };
 

@@ -151,13 +151,13 @@ enum class refusal : std::uint8_t {
 /// and its answers must come once or never, as over a TCP connection: what comes twice is carried out twice.
 struct forward {
   envelope about;
-  /// Names the forwarded lot; the answer echoes it. Unique per sending peer and boot.
+  /// Names the forwarded batch; the answer echoes it. Unique per sending peer and boot.
   std::uint64_t number = 0;
   operation what = operation::command;
   entry_block block;
 };
 
-/// Answers to operations `offset` .. `offset + count - 1` of a forwarded lot; may come in several parts.
+/// Answers to operations `offset` .. `offset + count - 1` of a forwarded batch; may come in several parts.
 struct forward_reply {
   envelope about;
   std::uint64_t number = 0;

@@ -1,5 +1,5 @@
 /// \file
-/// The stage, for state machines of your own: whole clusters on a virtual clock, with everything going wrong.
+/// The simulator, for state machines of your own: whole clusters on a virtual clock, with everything going wrong.
 ///
 /// Each seed is one run: a cluster of the very peers, logs, snapshots and recovery that a `node` has, around your state
 /// machine, with the clients of your workload, over a simulated network and simulated disks, in one thread. In its
@@ -79,7 +79,7 @@ struct stage_outcome {
 
 /// Plays seeds until one breaks a promise, and shows how. `clients` makes the workload of each run anew.
 ///
-/// No node and no peer may live in the process meanwhile. The library logs nothing: what nodes on the stage write to
+/// No node and no peer may live in the process meanwhile. The library logs nothing: what nodes in the simulator write to
 /// their logs is in the story, as all that happens. Throws `std::invalid_argument` with words for
 /// a person if options make no sense, `std::runtime_error` if a file cannot be written.
 [[nodiscard]] stage_outcome simulate(const std::function<std::unique_ptr<workload>()>& clients,

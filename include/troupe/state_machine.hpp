@@ -58,11 +58,11 @@ public:
   [[nodiscard]] virtual std::string next_chunk() = 0;
 };
 
-/// A picture of the state that stays as it was while commands go on being applied. May be read on another thread than
+/// A view of the state that stays as it was while commands go on being applied. May be read on another thread than
 /// the state machine's.
 class state_view : public chunk_source {};
 
-/// A picture of a state small enough to be copied whole.
+/// A view of a state small enough to be copied whole.
 [[nodiscard]] std::unique_ptr<state_view> view_of(std::string state);
 
 /// All chunks of a source, one behind the other: for a state that fits in memory twice.
@@ -92,7 +92,7 @@ public:
   /// made sure that the state is fresh enough.
   virtual void query(std::string_view content, answer_list& answers) = 0;
 
-  /// Opens a picture of the state for a snapshot. Must be quick, whatever the size of the state: commands wait. (A
+  /// Opens a view of the state for a snapshot. Must be quick, whatever the size of the state: commands wait. (A
   /// small state may be copied: `view_of`.)
   [[nodiscard]] virtual std::unique_ptr<state_view> save() = 0;
 

@@ -11,8 +11,8 @@
 
 namespace troupe {
 
-/// A point on the monotonic clock of the actor that handles an event. Minds never read a clock: the instant comes in
-/// as an argument, from `self->clock().now()`, which the stage replaces by virtual time.
+/// A point on the monotonic clock of the actor that handles an event. Cores never read a clock: the instant comes in
+/// as an argument, from `self->clock().now()`, which the simulator replaces by virtual time.
 using instant = std::chrono::steady_clock::time_point;
 
 /// A span of time on that clock.
@@ -61,7 +61,7 @@ using group_id = number<struct group_tag, std::uint32_t>;
 /// must not vouch for their successors.
 using write_id = number<struct write_tag>;
 
-/// One thing that one client asked, on the stage. Whoever plays clients gives each a number of its own, from 1.
+/// One thing that one client asked, in the simulator. Whoever plays clients gives each a number of its own, from 1.
 using operation_id = number<struct operation_id_tag>;
 
 /// No peer: an unknown leader, a vote not cast.

@@ -1,5 +1,5 @@
 /// \file
-/// What is replicated on the stage and what clients do with it: the part of a run that belongs to whoever tests his own
+/// What is replicated in the simulator and what clients do with it: the part of a run that belongs to whoever tests his own
 /// state machine.
 #pragma once
 

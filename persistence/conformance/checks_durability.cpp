@@ -61,9 +61,9 @@ void done_survives(bench& place) {
 }
 
 void again_after_loss(bench& place) {
-  for (std::uint64_t life = 1; life <= 8; ++life) {
+  for (std::uint64_t start_id = 1; start_id <= 8; ++start_id) {
     const auto next = place.expected(g0).last().value() + 1;
-    place.write({{g0, vote(life, life), std::nullopt, {filler(life, next, 3, 700)}}});
+    place.write({{g0, vote(start_id, start_id), std::nullopt, {filler(start_id, next, 3, 700)}}});
     place.lose_power_and_reopen();
     place.expect_all_same();
     place.lose_power_and_reopen(); // With nothing written in between.

@@ -1,6 +1,6 @@
 // Two nodes whose replicas are behind, and clients that cache: none keeps a value that is no longer there.
 #include "app/commands/key_changes.hpp"
-#include "tests/app/front_of_house.hpp"
+#include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 
@@ -76,7 +76,7 @@ struct cache {
   }
 };
 
-struct far_house : front_of_house {
+struct far_house : fake_gateway {
   commands::node_start home() const override { return {number, 1}; }
   std::uint64_t number = 0;
 };
@@ -97,7 +97,7 @@ public:
         welcome(each, options);
     if (draws(4) == 0)
       for (auto& each : nodes_)
-        each.house.desk.records().tracked->limit_keys(2);
+        each.house.core.records().tracked->limit_keys(2);
   }
 
   void play() {
@@ -171,11 +171,11 @@ private:
       one.hear(at.house.hears(one.id));
   }
 
-  /// The leader answers the next lot, or it is lost on its way, before or behind that.
+  /// The leader answers the next batch, or it is lost on its way, before or behind that.
   void serve(node& at) {
     auto& house = at.house;
-    const auto next = house.lots.upper_bound(house.answered);
-    if (next == house.lots.end())
+    const auto next = house.batches.upper_bound(house.answered);
+    if (next == house.batches.end())
       return;
     house.answered = next->first;
     const auto fate = draws(12);
@@ -191,7 +191,7 @@ private:
     if (fate < 2)
       house.refuses(next->first, refusal::uncertain);
     else
-      house.desk.hear_answers({next->first, 0, answers});
+      house.core.hear_answers({next->first, 0, answers});
     hear(at);
   }
 
@@ -219,7 +219,7 @@ private:
 
   void hear_news(node& at) {
     for (const auto& each : std::exchange(at.house.news, {}))
-      at.house.desk.hear_news({{}, each.is_new_state, {}, each.keys});
+      at.house.core.hear_news({{}, each.is_new_state, {}, each.keys});
     hear(at);
   }
 

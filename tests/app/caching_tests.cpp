@@ -29,11 +29,11 @@ struct caching_house : waiting_room {
   std::string is_answered_late(std::string_view commands) {
     says(reader, commands);
     turn_ends();
-    const auto lot = lots.rbegin()->first;
-    const auto answers = carried_out(lots.at(lot), store);
+    const auto batch = batches.rbegin()->first;
+    const auto answers = carried_out(batches.at(batch), store);
     for (const auto& each : std::exchange(news, {}))
-      desk.hear_news(each);
-    desk.hear_answers({answered = lot, 0, answers});
+      core.hear_news(each);
+    core.hear_answers({answered = batch, 0, answers});
     settles();
     return hears(reader);
   }
@@ -88,11 +88,11 @@ TEST_CASE("A change that comes while the read is under way is told behind its re
   caching_house house;
   house.says(house.reader, "GET k\r\nGET other\r\n");
   house.turn_ends();
-  const auto read = house.lots.rbegin()->first;
-  const auto answer = carried_out(house.lots.at(read), house.store);
+  const auto read = house.batches.rbegin()->first;
+  const auto answer = carried_out(house.batches.at(read), house.store);
   house.answered = read; // It is on its way, with the old value.
   CHECK_EQ(house.hears_of("SET k 1"), "");
-  house.desk.hear_answers({read, 0, answer});
+  house.core.hear_answers({read, 0, answer});
   CHECK_EQ(house.hears(house.reader), "_\r\n" + changed("k") + "_\r\n");
   CHECK_EQ(house.hears_of("SET k 2"), "");
 }
@@ -127,7 +127,7 @@ TEST_CASE("CLIENT LIST and the table tell who caches") {
   CHECK_NE(all.find(" redir=0 "), std::string::npos);
   CHECK_NE(all.find(" flags=tB "), std::string::npos);
   CHECK_NE(all.find(" redir=1 "), std::string::npos);
-  const auto& table = *house.desk.records().tracked;
+  const auto& table = *house.core.records().tracked;
   const auto figures = std::vector{table.clients(), table.keys(), table.items(), table.prefixes()};
   CHECK_EQ(figures, std::vector<std::size_t>{2, 2, 2, 2});
 }
@@ -164,10 +164,10 @@ TEST_CASE("Too many keys are taken for changed, and a client that is gone is no 
   house.does(house.writer, "CONFIG SET tracking-table-max-keys 2\r\n");
   const auto heard = house.does(house.reader, "MGET a b c\r\n");
   CHECK_EQ(heard.size(), std::string_view{"*3\r\n_\r\n_\r\n_\r\n"}.size() + changed("a").size());
-  CHECK_EQ(house.desk.records().tracked->keys(), 2);
+  CHECK_EQ(house.core.records().tracked->keys(), 2);
   house.hangs_up(house.reader);
   house.does(house.writer, "SET k 1\r\n");
-  CHECK_EQ(house.desk.records().tracked->keys(), 0);
+  CHECK_EQ(house.core.records().tracked->keys(), 0);
   CHECK_FALSE(house.figures->are_changes_wanted());
 }
 

@@ -9,7 +9,7 @@ using namespace std::string_literals;
 TEST_CASE("lots are bounded: one is closed when it is full, a larger operation is a lot by itself") {
   auto node = fake_node{};
   node.gather.lot_bytes = 300;
-  node.book = lot_book{node.gather};
+  node.book = request_batcher{node.gather};
   const auto client = node.connect();
   for (int i = 0; i < 5; ++i)
     node.tell(client, "SET k " + std::string(100, 'v') + "\r\n");
@@ -17,11 +17,11 @@ TEST_CASE("lots are bounded: one is closed when it is full, a larger operation i
   auto sizes = std::vector<std::uint32_t>{};
   for (;;) {
     node.submit();
-    if (node.lots.empty())
+    if (node.batches.empty())
       break;
-    sizes.push_back(node.lots.begin()->second.block.count);
-    node.answer(node.lots.begin()->first);
-    node.lots.clear();
+    sizes.push_back(node.batches.begin()->second.block.count);
+    node.answer(node.batches.begin()->first);
+    node.batches.clear();
   }
   CHECK_EQ(sizes, std::vector<std::uint32_t>{2, 2, 1, 1});
   CHECK_EQ(node.hears(client), "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
@@ -30,7 +30,7 @@ TEST_CASE("lots are bounded: one is closed when it is full, a larger operation i
 TEST_CASE("when too much waits to be submitted, clients are told at once that the node is busy") {
   auto node = fake_node{};
   node.gather.waiting_bytes = 1000;
-  node.book = lot_book{node.gather};
+  node.book = request_batcher{node.gather};
   const auto client = node.connect();
   for (int i = 0; i < 3; ++i)
     node.tell(client, "SET k " + std::string(400, 'v') + "\r\n");
@@ -43,20 +43,20 @@ SCENARIO("a client that is far ahead of its answers is not read from") {
   auto node = fake_node{};
   node.limits.pipeline = 3;
   const auto client = node.connect();
-  auto& mind = node.clients.at(client)->mind;
+  auto& core = node.clients.at(client)->core;
   GIVEN("five commands where three may be unanswered") {
     for (int i = 0; i < 5; ++i)
       node.tell(client, "INCR n\r\n");
     node.submit();
-    CHECK_EQ(node.book.open_lots(), 1);
-    CHECK(mind.wants_input()); // A little is read ahead.
+    CHECK_EQ(node.book.open_batches(), 1);
+    CHECK(core.wants_input()); // A little is read ahead.
     WHEN("it sends much more") {
       node.tell(client, "SET k " + std::string(60000, 'v') + "\r\n");
       node.tell(client, "SET k " + std::string(60000, 'v') + "\r\n");
       THEN("it is left alone until it is answered, and then nothing is missing") {
-        CHECK_FALSE(mind.wants_input());
+        CHECK_FALSE(core.wants_input());
         node.settle();
-        CHECK(mind.wants_input());
+        CHECK(core.wants_input());
         CHECK_EQ(node.hears(client), ":1\r\n:2\r\n:3\r\n:4\r\n:5\r\n+OK\r\n+OK\r\n");
       }
     }
@@ -76,7 +76,7 @@ SCENARIO("a client that does not take its replies") {
       node.tell(client, shout);
     THEN("its later commands wait until it has taken the earlier replies") {
       CHECK_EQ(one.out.size(), 2 * reply.size());
-      CHECK_FALSE(one.mind.is_stuck());
+      CHECK_FALSE(one.core.is_stuck());
       CHECK_EQ(node.hears(client), reply + reply + reply + reply);
     }
   }
@@ -85,7 +85,7 @@ SCENARIO("a client that does not take its replies") {
     node.tell(client, "GET k\r\n");
     node.settle();
     THEN("it is given up") {
-      CHECK(one.mind.is_stuck());
+      CHECK(one.core.is_stuck());
     }
   }
 }
@@ -105,8 +105,8 @@ SCENARIO("replies that wait behind an earlier one take room, too") {
         node.tell(client, shout);
       THEN("no more of them are carried out than the client may be owed, and in the end it has all, in order") {
         CHECK_EQ(one.out.size(), 0);
-        CHECK_LE(one.mind.output_bytes(), 2000 + reply.size());
-        node.answer(node.lots.begin()->first);
+        CHECK_LE(one.core.output_bytes(), 2000 + reply.size());
+        node.answer(node.batches.begin()->first);
         auto heard = std::string{};
         for (int i = 0; i < 100; ++i)
           heard += node.hears(client);
@@ -114,7 +114,7 @@ SCENARIO("replies that wait behind an earlier one take room, too") {
         for (int i = 0; i < 100; ++i)
           all += reply;
         CHECK(heard == all);
-        CHECK_EQ(one.mind.output_bytes(), 0);
+        CHECK_EQ(one.core.output_bytes(), 0);
       }
     }
     WHEN("it asks for the node's status again and again with words of its own") {
@@ -122,9 +122,9 @@ SCENARIO("replies that wait behind an earlier one take room, too") {
       for (int i = 0; i < 100; ++i)
         node.tell(client, question);
       THEN("it is held up as well") {
-        CHECK_LE(one.mind.output_bytes(), 3000);
-        node.answer(node.lots.begin()->first);
-        node.lots.clear();
+        CHECK_LE(one.core.output_bytes(), 3000);
+        node.answer(node.batches.begin()->first);
+        node.batches.clear();
         auto heard = std::string{};
         for (int i = 0; i < 100; ++i) {
           node.settle();
@@ -134,7 +134,7 @@ SCENARIO("replies that wait behind an earlier one take room, too") {
         for (int i = 0; i < 100; ++i)
           all += "$0\r\n\r\n";
         CHECK(heard == all);
-        CHECK_EQ(one.mind.output_bytes(), 0);
+        CHECK_EQ(one.core.output_bytes(), 0);
       }
     }
   }
@@ -143,7 +143,7 @@ SCENARIO("replies that wait behind an earlier one take room, too") {
 TEST_CASE("operations that a peer has and does not answer are bounded in bytes, and none of the room is lost") {
   auto node = fake_node{};
   node.gather.unanswered_bytes = 4000;
-  node.book = lot_book{node.gather};
+  node.book = request_batcher{node.gather};
   auto heard_at_first = std::string{};
   for (int round = 0; round < 3; ++round) {
     const auto client = node.connect();
@@ -151,7 +151,7 @@ TEST_CASE("operations that a peer has and does not answer are bounded in bytes, 
       node.tell(client,
                 i % 2 == 0 ? "SET k " + std::string(100, 'v') + "\r\n" : "EXISTS " + std::string(99, 'k') + "\r\n");
       node.submit(); // The peer takes each of them, and is silent.
-      for (const auto& [number, lot] : node.lots)
+      for (const auto& [number, batch] : node.batches)
         node.book.accepted(number);
     }
     node.settle();
@@ -221,7 +221,7 @@ TEST_CASE("many clients that ask for large values are given them some at a time,
   auto node = fake_node{};
   node.gather.lot_answer_bytes = 200000;
   node.gather.answer_bytes = 500000;
-  node.book = lot_book{node.gather};
+  node.book = request_batcher{node.gather};
   const auto big = std::string(60000, 'x');
   const auto teacher = node.connect();
   node.ask(teacher, "SET k " + big + "\r\n");
@@ -234,7 +234,7 @@ TEST_CASE("many clients that ask for large values are given them some at a time,
   const auto submit_all = [&] {
     for (int i = 0; i < 20; ++i) {
       node.submit();
-      for (const auto& [number, lot] : node.lots)
+      for (const auto& [number, batch] : node.batches)
         node.book.accepted(number);
     }
   };
@@ -243,10 +243,10 @@ TEST_CASE("many clients that ask for large values are given them some at a time,
   node.tell(teacher, "SET other 1\r\n");
   submit_all();
   CHECK_EQ(under_way(node), words{"query 3", "query 3", "command 1"});
-  while (!node.lots.empty()) {
-    const auto number = node.lots.begin()->first;
+  while (!node.batches.empty()) {
+    const auto number = node.batches.begin()->first;
     node.answer(number);
-    node.lots.erase(number);
+    node.batches.erase(number);
     submit_all();
   }
   for (const auto reader : readers)

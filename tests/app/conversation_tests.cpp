@@ -60,7 +60,7 @@ SCENARIO("a write behind its own client's reads waits for them, so that they do 
       CHECK_EQ(under_way(node), words{"query 1"});
       AND_WHEN("it is answered") {
         node.answer(1);
-        node.lots.clear();
+        node.batches.clear();
         node.submit();
         THEN("the SET goes, and the second GET behind it through the log") {
           CHECK_EQ(node.hears(client), "$-1\r\n");
@@ -171,7 +171,7 @@ SCENARIO("refusals tell what is known and keep their place") {
     for (const auto why : {refusal::not_ready, refusal::uncertain, refusal::no_leader, refusal::stopped}) {
       node.tell(client, "GET a\r\n");
       node.submit();
-      node.refuse(node.lots.rbegin()->first, why);
+      node.refuse(node.batches.rbegin()->first, why);
       CHECK(starts(node.hears(client), "-CLUSTERDOWN "));
     }
   }
@@ -195,7 +195,7 @@ TEST_CASE("a peer that is gone leaves submitted writes uncertain, and the ones b
   node.tell(client, "SET b 1\r\n");
   node.book.abandon([&](const operation_run& run, bool submitted) {
     auto& one = *node.clients.at(run.client);
-    one.mind.hear_refusal(run, submitted ? refusal::uncertain : refusal::stopped, one.out);
+    one.core.hear_refusal(run, submitted ? refusal::uncertain : refusal::stopped, one.out);
   });
   const auto text = node.hears(client);
   CHECK_EQ(text.substr(0, 11), "-UNCERTAIN ");
@@ -207,12 +207,12 @@ TEST_CASE("a protocol error comes in its place, ends that connection, and what f
   auto node = fake_node{};
   const auto broken = node.connect();
   const auto other = node.connect();
-  auto& mind = node.clients.at(broken)->mind;
+  auto& core = node.clients.at(broken)->core;
   node.tell(broken, "SET k 1\r\n*1\r\nx\r\nSET k 2\r\n");
-  CHECK_FALSE(mind.is_over());
-  CHECK_FALSE(mind.wants_input());
+  CHECK_FALSE(core.is_over());
+  CHECK_FALSE(core.wants_input());
   node.settle();
-  CHECK(mind.is_over());
+  CHECK(core.is_over());
   CHECK_EQ(node.hears(broken), "+OK\r\n-ERR Protocol error: expected '$', got 'x'\r\n");
   node.tell(broken, "SET k 3\r\n");
   CHECK_EQ(node.ask(other, "GET k\r\n"), "$1\r\n1\r\n");
@@ -222,7 +222,7 @@ TEST_CASE("QUIT is answered behind everything else, and ends the connection") {
   auto node = fake_node{};
   const auto client = node.connect();
   CHECK_EQ(node.ask(client, "SET k 1\r\nQUIT\r\nSET k 2\r\n"), "+OK\r\n+OK\r\n");
-  CHECK(node.clients.at(client)->mind.is_over());
+  CHECK(node.clients.at(client)->core.is_over());
   CHECK_EQ(node.ask(node.connect(), "GET k\r\n"), "$1\r\n1\r\n");
 }
 
@@ -287,7 +287,7 @@ SCENARIO("while a member may run an older release, MULTI is refused, and nothing
   }
   GIVEN("a client that leaves") {
     CHECK_EQ(said("MULTI\r\nQUIT\r\n"), words{"-ERR", "+OK"});
-    CHECK(node.clients.at(client)->mind.is_over());
+    CHECK(node.clients.at(client)->core.is_over());
   }
 }
 
@@ -465,7 +465,7 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
   GIVEN("a peer that does not say") {
     node.tell(client, "INFO\r\nPING\r\n");
     auto& one = *node.clients.at(client);
-    one.mind.hear_no_status(one.out);
+    one.core.hear_no_status(one.out);
     CHECK_EQ(node.hears(client).substr(0, 13), "-CLUSTERDOWN ");
   }
   GIVEN("words that are no status") {

@@ -1,5 +1,5 @@
 // DEBUG RELOAD and DEBUG DIGEST, as tests of other programs use them.
-#include "tests/app/front_of_house.hpp"
+#include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 
@@ -10,10 +10,10 @@ namespace {
 
 /// A node that allows DEBUG, and a client that knows all of its words.
 struct debugged {
-  front_of_house house;
+  fake_gateway house;
   std::uint64_t client = house.client_comes();
 
-  debugged() { house.desk.records().settings = server_settings{{{"enable-debug-command", "yes"}}}; }
+  debugged() { house.core.records().settings = server_settings{{{"enable-debug-command", "yes"}}}; }
   string asks(const string& words) { return house.asks(client, words + "\r\n"); }
 };
 
@@ -64,13 +64,13 @@ TEST_CASE("equal values have equal digests, whatever their keys") {
 }
 
 TEST_CASE("DEBUG RELOAD is refused while old nodes could not read it in the log") {
-  struct old_cluster final : front_of_house {
+  struct old_cluster final : fake_gateway {
     [[nodiscard]] bool knows_all_commands() const override { return false; }
   };
   auto house = old_cluster{};
-  house.desk.records().settings = server_settings{{{"enable-debug-command", "yes"}}};
+  house.core.records().settings = server_settings{{{"enable-debug-command", "yes"}}};
   CHECK(house.asks(house.client_comes(), "DEBUG RELOAD\r\n").starts_with("-ERR DEBUG RELOAD is not served yet"));
-  CHECK(house.lots.empty());
+  CHECK(house.batches.empty());
 }
 
 TEST_CASE("a node learns from a snapshot what it holds, and that all members know all commands") {
@@ -86,20 +86,20 @@ TEST_CASE("a node learns from a snapshot what it holds, and that all members kno
 }
 
 SCENARIO("that a client is gone is said until the log has it, whatever else it left behind is answered") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto client = house.client_comes();
   house.says(client, "SET a 1\r\nBLPOP queue 0\r\n");
   house.turn_ends();
   house.hangs_up(client);
   house.accepts(1);
   house.turn_ends();
-  REQUIRE(house.lots.size() == 2);
+  REQUIRE(house.batches.size() == 2);
   house.answers(1);
   house.refuses(2, troupe::refusal::uncertain);
   house.passed += std::chrono::seconds{1};
-  house.desk.wake();
+  house.core.wake();
   house.turn_ends();
-  CHECK(house.lots.size() == 3);
+  CHECK(house.batches.size() == 3);
 }
 
 TEST_CASE("DEBUG SET-ACTIVE-EXPIRE takes what is so anyway, and says why it takes nothing else") {

@@ -1,5 +1,5 @@
 /// \file
-/// A gateway and a peer without sockets and Raft: conversations over one book of lots and one store.
+/// A gateway and a peer without sockets and Raft: conversations over one book of batches and one store.
 #pragma once
 
 #include "app/commands/store.hpp"
@@ -13,18 +13,18 @@
 
 namespace troupe::resp {
 
-/// Carries out operations `from` .. `from + count - 1` of a lot.
-inline std::shared_ptr<const answer_list> carried_out(const lot_book::submission& lot, kv::store& store,
+/// Carries out operations `from` .. `from + count - 1` of a batch.
+inline std::shared_ptr<const answer_list> carried_out(const request_batcher::submission& batch, kv::store& store,
                                                       std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
   auto answers = std::make_shared<answer_list>();
   std::uint32_t at = 0;
-  for (auto entry = entry_iterator{lot.block.payload.view(), log_index{1}}; at < lot.block.count; ++entry, ++at) {
+  for (auto entry = entry_iterator{batch.block.payload.view(), log_index{1}}; at < batch.block.count; ++entry, ++at) {
     if (at < from || at - from >= count)
       continue;
-    if (lot.what == operation::query) {
+    if (batch.what == operation::query) {
       store.query((*entry).content, *answers);
     } else {
-      const auto one = command{log_index{lot.number * 1'000'000 + at}, term_number{1}, 0, 0, (*entry).content};
+      const auto one = command{log_index{batch.number * 1'000'000 + at}, term_number{1}, 0, 0, (*entry).content};
       (void)store.apply({&one, 1}, *answers);
     }
   }
@@ -35,8 +35,8 @@ class fake_node final : public surroundings {
 public:
   struct client {
     explicit client(fake_node& node, std::uint64_t id)
-        : mind{{id, "127.0.0.1:9", "127.0.0.1:7001", instant{}}, node.limits, node.book, node} {}
-    conversation mind;
+        : core{{id, "127.0.0.1:9", "127.0.0.1:7001", instant{}}, node.limits, node.book, node} {}
+    conversation core;
     output out;
   };
 
@@ -51,7 +51,7 @@ public:
     auto text = std::string{};
     for (const auto& [id, one] : clients)
       if (which.fits({id, "127.0.0.1:9", "127.0.0.1:7001"}))
-        text += one->mind.description();
+        text += one->core.description();
     return text;
   }
   std::size_t end_clients(const client_filter&, std::uint64_t) override { return 0; }
@@ -67,7 +67,7 @@ public:
 
   void tell(std::uint64_t id, std::string_view bytes) {
     auto& one = *clients.at(id);
-    one.mind.hear(bytes, one.out);
+    one.core.hear(bytes, one.out);
   }
 
   /// What a client has been told since the last call; it takes it all.
@@ -78,7 +78,7 @@ public:
       auto bytes = std::move(one.out);
       one.out.clear();
       text.append(bytes.begin(), bytes.end());
-      one.mind.taken(bytes.size(), one.out);
+      one.core.taken(bytes.size(), one.out);
     }
     return text;
   }
@@ -87,30 +87,30 @@ public:
   void submit() {
     for (const auto what : {operation::command, operation::query})
       if (auto next = book.next(what))
-        lots.emplace(next->number, std::move(*next));
+        batches.emplace(next->number, std::move(*next));
   }
 
-  /// Carries out operations `from` .. `from + count - 1` of a lot and answers them.
+  /// Carries out operations `from` .. `from + count - 1` of a batch and answers them.
   void answer(std::uint64_t number, std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
-    const auto answers = carried_out(lots.at(number), store, from, count);
-    book.answered({number, from, answers}, [&](const lot_book::delivery& part) {
+    const auto answers = carried_out(batches.at(number), store, from, count);
+    book.answered({number, from, answers}, [&](const request_batcher::delivery& part) {
       if (const auto found = clients.find(part.run.client); found != clients.end())
-        found->second->mind.hear_answers(part, found->second->out);
+        found->second->core.hear_answers(part, found->second->out);
     });
   }
 
   void refuse(std::uint64_t number, refusal why, std::uint32_t from = 0) {
     book.refused({number, from, why}, [&](const operation_run& run) {
       if (const auto found = clients.find(run.client); found != clients.end())
-        found->second->mind.hear_refusal(run, why, found->second->out);
+        found->second->core.hear_refusal(run, why, found->second->out);
     });
   }
 
   /// Tells the node's status to whoever asked for it.
   void tell_status() {
     for (auto& [id, one] : clients)
-      if (one->mind.wants_status())
-        one->mind.hear_status(status, one->out);
+      if (one->core.wants_status())
+        one->core.hear_status(status, one->out);
   }
 
   /// Submits and answers until nothing is left to do.
@@ -118,11 +118,11 @@ public:
     for (;;) {
       tell_status();
       submit();
-      if (lots.empty())
+      if (batches.empty())
         return;
-      while (!lots.empty()) {
-        answer(lots.begin()->first);
-        lots.erase(lots.begin());
+      while (!batches.empty()) {
+        answer(batches.begin()->first);
+        batches.erase(batches.begin());
       }
     }
   }
@@ -137,10 +137,10 @@ public:
 
   client_limits limits;
   gather_limits gather;
-  lot_book book{gather};
+  request_batcher book{gather};
   kv::store store;
   node_status status;
-  std::map<std::uint64_t, lot_book::submission> lots;
+  std::map<std::uint64_t, request_batcher::submission> batches;
   std::map<std::uint64_t, std::unique_ptr<client>> clients;
   std::uint64_t last_client = 0;
   node_records known;
@@ -148,11 +148,11 @@ public:
 
 using words = std::vector<std::string>;
 
-/// The lots under way, as words: `command 3` is one of three commands.
+/// The batches under way, as words: `command 3` is one of three commands.
 inline words under_way(const fake_node& node) {
   auto all = words{};
-  for (const auto& [number, lot] : node.lots)
-    all.push_back((lot.what == operation::command ? "command " : "query ") + std::to_string(lot.block.count));
+  for (const auto& [number, batch] : node.batches)
+    all.push_back((batch.what == operation::command ? "command " : "query ") + std::to_string(batch.block.count));
   return all;
 }
 

@@ -1,4 +1,4 @@
-// The trie under the store: pictures that stay, a checksum that follows, memory that comes back.
+// The trie under the store: views that stay, a checksum that follows, memory that comes back.
 #include "app/kv/hash.hpp"
 #include "app/kv/trie.hpp"
 
@@ -20,9 +20,9 @@ namespace {
 
 using contents = std::map<std::string, std::string>;
 
-std::vector<std::pair<std::string, std::string>> walked(const trie_picture& picture) {
+std::vector<std::pair<std::string, std::string>> walked(const trie_view& view) {
   auto found = std::vector<std::pair<std::string, std::string>>{};
-  auto walk = trie_walk{*picture.root};
+  auto walk = trie_walk{*view.root};
   while (const auto* entry = walk.next())
     found.emplace_back(entry->key(), entry->value());
   return found;
@@ -44,8 +44,8 @@ std::uint64_t sum_of(const contents& model) {
   return sum;
 }
 
-bool shows(const trie_picture& picture, const contents& model) {
-  return picture.count == model.size() && picture.state_hash == sum_of(model) && walked(picture) == in_order(model);
+bool shows(const trie_view& view, const contents& model) {
+  return view.count == model.size() && view.state_hash == sum_of(model) && walked(view) == in_order(model);
 }
 
 trie of(const contents& model) {
@@ -105,20 +105,20 @@ TEST_CASE("pictures of random histories stay as they were, and the trie as a pla
     const unsigned keys = seed % 3 == 0 ? 20 : seed % 3 == 1 ? 300 : 5000;
     auto tested = trie{};
     auto plain = contents{};
-    auto pictures = std::vector<std::pair<trie_picture, contents>>{};
+    auto views = std::vector<std::pair<trie_view, contents>>{};
     for (int i = 0; i < 6000; ++i) {
       step(random, keys, tested, plain);
       if (random() % 400 == 0)
-        pictures.emplace_back(tested.picture(), plain);
-      if (pictures.size() > 5) {
-        const auto at = pictures.begin() + random() % 6;
+        views.emplace_back(tested.view(), plain);
+      if (views.size() > 5) {
+        const auto at = views.begin() + random() % 6;
         REQUIRE(shows(at->first, at->second));
-        pictures.erase(at); // In any order, and parts of it with it.
+        views.erase(at); // In any order, and parts of it with it.
       }
     }
-    for (const auto& [picture, then] : pictures)
-      CHECK(shows(picture, then));
-    CHECK(shows(tested.picture(), plain));
+    for (const auto& [view, then] : views)
+      CHECK(shows(view, then));
+    CHECK(shows(tested.view(), plain));
     for (const auto& [key, value] : plain)
       REQUIRE_EQ(tested.find(key).value_or("none"), value);
     CHECK_FALSE(tested.find("another key"));
@@ -133,7 +133,7 @@ TEST_CASE("the first picture of a new trie stays as it was, whatever its memory 
     for (auto& word : memory)
       static_cast<volatile std::uint32_t&>(word) = before; // No optimizer may leave it out.
     auto* made = new (memory) trie;
-    const auto empty = made->picture();
+    const auto empty = made->view();
     made->put("key", "value");
     CHECK(shows(empty, {}));
     std::destroy_at(made);
@@ -147,11 +147,11 @@ TEST_CASE("a picture is read and dropped on another thread while writes go on") 
   for (int round = 0; round < 20; ++round) {
     for (int i = 0; i < 500; ++i)
       step(random, 400, tested, plain);
-    auto picture = tested.picture();
+    auto view = tested.view();
     auto held = false;
-    auto reader = std::thread{[picture = std::move(picture), then = plain, &held]() mutable {
-      held = shows(picture, then);
-      picture.root.reset();
+    auto reader = std::thread{[view = std::move(view), then = plain, &held]() mutable {
+      held = shows(view, then);
+      view.root.reset();
     }};
     for (int i = 0; i < 500; ++i)
       step(random, 400, tested, plain);
@@ -164,7 +164,7 @@ TEST_CASE("equal contents have equal order and checksum, whatever their historie
   auto random = std::mt19937{11};
   auto tested = trie{};
   auto plain = contents{};
-  auto pictures = std::vector<trie_picture>{};
+  auto views = std::vector<trie_view>{};
   for (int round = 0; round < 50; ++round) {
     for (int i = 0; i < 200; ++i)
       step(random, 300, tested, plain);
@@ -174,11 +174,11 @@ TEST_CASE("equal contents have equal order and checksum, whatever their historie
       backwards.put(at->first, at->second);
     CHECK_EQ(tested.state_hash(), straight.state_hash());
     CHECK_EQ(tested.state_hash(), backwards.state_hash());
-    CHECK_EQ(walked(tested.picture()), walked(straight.picture()));
-    CHECK_EQ(count_nodes(*tested.picture().root), count_nodes(*straight.picture().root));
-    CHECK_EQ(walked(tested.picture()), walked(backwards.picture()));
+    CHECK_EQ(walked(tested.view()), walked(straight.view()));
+    CHECK_EQ(count_nodes(*tested.view().root), count_nodes(*straight.view().root));
+    CHECK_EQ(walked(tested.view()), walked(backwards.view()));
     if (round % 2 == 0)
-      pictures.push_back(tested.picture());
+      views.push_back(tested.view());
   }
   for (const auto& [key, value] : plain)
     tested.erase(key);
@@ -234,20 +234,20 @@ TEST_CASE("keys that lie close together make long paths, which fold again when t
     plain["other" + std::to_string(i)] = "v";
     tested.put("other" + std::to_string(i), "v");
   }
-  const auto before = tested.picture();
+  const auto before = tested.view();
   const auto held_before = plain;
   for (const auto& key : keys) {
     plain[key] = key;
     tested.put(key, key);
-    REQUIRE(shows(tested.picture(), plain));
+    REQUIRE(shows(tested.view(), plain));
   }
-  const auto full = tested.picture();
+  const auto full = tested.view();
   const auto held_full = plain;
   for (const auto& key : keys) {
     plain.erase(key);
     REQUIRE(tested.erase(key));
     REQUIRE_FALSE(tested.erase(key));
-    REQUIRE(shows(tested.picture(), plain));
+    REQUIRE(shows(tested.view(), plain));
   }
   CHECK(shows(before, held_before));
   CHECK(shows(full, held_full));
@@ -258,21 +258,21 @@ TEST_CASE("the shape follows from the contents alone, on long paths, too") {
   auto close = contents{};
   for (std::size_t i = 0; i < 33; ++i)
     close[keys[i]] = "v";
-  const auto alone = count_nodes(*of(close).picture().root);
+  const auto alone = count_nodes(*of(close).view().root);
   CHECK_GT(alone, 5); // One too many for a leaf, and three bits a level: an inner node on each of the first five.
   for (const auto& key : keys)
     close[key] = "v";
   auto tested = of(close);
-  const auto path = count_nodes(*tested.picture().root);
+  const auto path = count_nodes(*tested.view().root);
   auto others = contents{};
   for (int i = 0; i < 1000; ++i)
     others["other" + std::to_string(i)] = "v";
   for (const auto& [key, value] : others)
     tested.put(key, value);
-  CHECK_GT(count_nodes(*tested.picture().root), path);
+  CHECK_GT(count_nodes(*tested.view().root), path);
   for (const auto& [key, value] : others)
     tested.erase(key); // Beside the path nothing stays, not even an empty leaf.
-  CHECK_EQ(count_nodes(*tested.picture().root), path);
+  CHECK_EQ(count_nodes(*tested.view().root), path);
 }
 
 TEST_CASE("any number of keys may have the same hash, or hashes that differ in the last bits alone") {
@@ -280,8 +280,8 @@ TEST_CASE("any number of keys may have the same hash, or hashes that differ in t
     CAPTURE(different);
     auto tested = trie{};
     auto plain = std::map<std::pair<std::uint64_t, std::string>, std::string>{};
-    const auto is_same = [&](const trie_picture& picture, const auto& wanted) {
-      auto walk = trie_walk{*picture.root};
+    const auto is_same = [&](const trie_view& view, const auto& wanted) {
+      auto walk = trie_walk{*view.root};
       const auto holds = std::all_of(wanted.begin(), wanted.end(), [&](const auto& each) {
         const auto* entry = walk.next();
         return entry != nullptr && entry->key() == each.first.second && entry->value() == each.second;
@@ -293,17 +293,17 @@ TEST_CASE("any number of keys may have the same hash, or hashes that differ in t
       tested.put(std::to_string(i), hash, "v");
       plain[{hash, std::to_string(i)}] = "v";
     }
-    const auto full = tested.picture();
+    const auto full = tested.view();
     const auto held = plain;
     while (!plain.empty()) {
       const auto gone = std::next(plain.begin(), static_cast<std::ptrdiff_t>(plain.size() / 2));
       REQUIRE(tested.erase(gone->first.second, gone->first.first));
       plain.erase(gone);
       REQUIRE(tested.size() == plain.size());
-      REQUIRE(is_same(tested.picture(), plain));
+      REQUIRE(is_same(tested.view(), plain));
     }
     CHECK(is_same(full, held));
-    CHECK_EQ(count_nodes(*tested.picture().root), 1);
+    CHECK_EQ(count_nodes(*tested.view().root), 1);
   }
 }
 
@@ -323,9 +323,9 @@ TEST_CASE("memory comes back: nodes when keys go, what a picture alone shows whe
   for (int i = 0; i < 20000; ++i)
     plain["key" + std::to_string(i)] = "v";
   auto tested = of(plain);
-  const auto full = count_nodes(*tested.picture().root);
-  auto picture = tested.picture();
-  const std::weak_ptr<const trie_node> old_root = picture.root;
+  const auto full = count_nodes(*tested.view().root);
+  auto view = tested.view();
+  const std::weak_ptr<const trie_node> old_root = view.root;
   for (auto at = plain.begin(); at != plain.end();) {
     if (random() % 100 != 0) {
       REQUIRE(tested.erase(at->first));
@@ -333,16 +333,16 @@ TEST_CASE("memory comes back: nodes when keys go, what a picture alone shows whe
     } else
       ++at;
   }
-  CHECK_EQ(count_nodes(*picture.root), full);
-  CHECK_EQ(count_nodes(*tested.picture().root), count_nodes(*of(plain).picture().root));
-  CHECK_LT(count_nodes(*tested.picture().root), full / 50);
-  picture.root.reset();
+  CHECK_EQ(count_nodes(*view.root), full);
+  CHECK_EQ(count_nodes(*tested.view().root), count_nodes(*of(plain).view().root));
+  CHECK_LT(count_nodes(*tested.view().root), full / 50);
+  view.root.reset();
   CHECK(old_root.expired());
   plain.clear();
   for (int i = 0; i < 20000; ++i)
     tested.erase("key" + std::to_string(i));
-  CHECK_EQ(count_nodes(*tested.picture().root), 1);
-  CHECK(shows(tested.picture(), plain));
+  CHECK_EQ(count_nodes(*tested.view().root), 1);
+  CHECK(shows(tested.view(), plain));
 }
 
 TEST_CASE("between two pictures a part is copied once, and only what is written to") {
@@ -350,43 +350,43 @@ TEST_CASE("between two pictures a part is copied once, and only what is written 
   for (int i = 0; i < 5000; ++i)
     plain["key" + std::to_string(i)] = "v";
   auto tested = of(plain);
-  const auto picture = tested.picture();
+  const auto view = tested.view();
   // Where a value lies tells whether it was copied.
   const auto place = [&](const std::string& key) { return tested.find(key)->data(); };
   const auto shown = place("key1");
   const auto untouched = place("key2");
   CHECK_FALSE(tested.erase("none"));
-  CHECK_EQ(tested.picture().root, picture.root);
+  CHECK_EQ(tested.view().root, view.root);
   tested.put("key1", "w");
   const auto copied = place("key1");
   CHECK_NE(copied, shown);
   tested.put("key1", "x");
   CHECK_EQ(place("key1"), copied);
   CHECK_EQ(place("key2"), untouched);
-  CHECK(shows(picture, plain));
+  CHECK(shows(view, plain));
 }
 
 TEST_CASE("a value grows by appending, within a picture's time and across pictures") {
   auto tested = trie{};
   auto plain = std::string{};
-  auto pictures = std::vector<std::pair<trie_picture, contents>>{};
+  auto views = std::vector<std::pair<trie_view, contents>>{};
   for (int i = 0; i < 3000; ++i) {
     const auto suffix = std::string(static_cast<std::size_t>(i * 7 % 13), static_cast<char>('a' + i % 26));
     plain += suffix;
     tested.append("k", suffix);
     if (i % 500 == 0)
-      pictures.emplace_back(tested.picture(), contents{{"k", plain}});
+      views.emplace_back(tested.view(), contents{{"k", plain}});
   }
   CHECK_EQ(tested.find("k").value_or(""), plain);
   CHECK_EQ(tested.state_hash(), sum_of({{"k", plain}}));
-  for (const auto& [picture, then] : pictures)
-    CHECK(shows(picture, then));
+  for (const auto& [view, then] : views)
+    CHECK(shows(view, then));
 }
 
 TEST_CASE("a value is written over in part, within it and behind its end, and pictures stay") {
   auto tested = trie{};
   auto plain = std::string{};
-  auto pictures = std::vector<std::pair<trie_picture, contents>>{};
+  auto views = std::vector<std::pair<trie_view, contents>>{};
   for (std::size_t i = 0; i < 3000; ++i) {
     const auto part = std::string(1 + i * 7 % 21, static_cast<char>('a' + i % 26));
     const auto at = i * 7919 % (plain.size() + 11);
@@ -395,11 +395,11 @@ TEST_CASE("a value is written over in part, within it and behind its end, and pi
     tested.write("k", key_hash("k"), at, part);
     CHECK_EQ(tested.state_hash(), sum_of({{"k", plain}}));
     if (i % 500 == 0)
-      pictures.emplace_back(tested.picture(), contents{{"k", plain}});
+      views.emplace_back(tested.view(), contents{{"k", plain}});
   }
   CHECK_EQ(tested.find("k").value_or(""), plain);
-  for (const auto& [picture, then] : pictures)
-    CHECK(shows(picture, then));
+  for (const auto& [view, then] : views)
+    CHECK(shows(view, then));
 }
 
 TEST_CASE("SipHash is SipHash") {

@@ -1,5 +1,5 @@
 // --max-memory: when the log hears that memory is full, and what clients see of it.
-#include "tests/app/front_of_house.hpp"
+#include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 
@@ -13,26 +13,26 @@ const string out_of_memory = "-OOM command not allowed when used memory > 'maxme
 
 /// A node that knows whether it leads.
 struct bounded_node {
-  front_of_house house;
+  fake_gateway house;
   std::uint64_t client = house.client_comes();
 
   explicit bounded_node(std::string_view role) {
-    house.desk.records().figures = house.figures;
+    house.core.records().figures = house.figures;
     house.memory = 2000;
-    house.desk.watch_memory();
+    house.core.watch_memory();
     tell(role);
   }
   void tell(std::string_view role) {
     auto status = node_status{};
     status.peer.role = role;
-    house.desk.hear_status(status);
+    house.core.hear_status(status);
   }
   string asks(const string& words) { return house.asks(client, words + "\r\n"); }
   /// Time passes, and the leader looks at its memory.
   void let_pass(troupe::duration time) {
     house.passed += time;
     house.wakes_at.reset();
-    house.desk.wake();
+    house.core.wake();
     tell("leader");
     asks("PING");
   }
@@ -85,7 +85,7 @@ TEST_CASE("what the log keeps in memory does not count") {
   auto status = node_status{};
   status.peer.role = "leader";
   status.peer.log_window_bytes = 1500;
-  at.house.desk.hear_status(status);
+  at.house.core.hear_status(status);
   CHECK(at.asks("CONFIG SET maxmemory 1000\r\nSET a 1") == "+OK\r\n+OK\r\n");
   CHECK(at.asks("CONFIG SET maxmemory 400\r\nSET a 1") == "+OK\r\n" + out_of_memory);
 }
@@ -94,9 +94,9 @@ TEST_CASE("a lost entry is said again") {
   auto at = bounded_node{"leader"};
   at.house.says(at.client, "CONFIG SET maxmemory 1000\r\n");
   at.house.turn_ends();
-  REQUIRE_FALSE(at.house.lots.empty());
-  at.house.refuses(at.house.lots.rbegin()->first, troupe::refusal::uncertain);
-  at.house.answered = at.house.lots.rbegin()->first;
+  REQUIRE_FALSE(at.house.batches.empty());
+  at.house.refuses(at.house.batches.rbegin()->first, troupe::refusal::uncertain);
+  at.house.answered = at.house.batches.rbegin()->first;
   CHECK(at.asks("SET a 1") == "+OK\r\n+OK\r\n");
   at.let_pass(100ms);
   CHECK(at.asks("SET a 1") == out_of_memory);

@@ -9,7 +9,7 @@ SCENARIO("SORT and GEORADIUS go through the log only if they store something") {
   auto node = fake_node{};
   const auto client = node.connect();
   const auto way_of = [&](const std::string& command) {
-    node.lots.clear();
+    node.batches.clear();
     node.tell(client, command + "\r\n");
     node.submit();
     auto way = under_way(node);

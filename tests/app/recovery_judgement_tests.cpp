@@ -34,7 +34,7 @@ disk_copy copy_of(std::uint64_t node, std::uint64_t of, std::uint64_t term, std:
   copy.cluster_id = 7;
   copy.members = ids_upto(of);
   copy.boot = 1;
-  copy.lives = {node};
+  copy.start_ids = {node};
   for (const auto id : copy.members)
     if (id != copy.owner.node)
       copy.peers[id] = {disk_of(id.value()), 1, id.value(), 0};
@@ -45,11 +45,11 @@ disk_copy copy_of(std::uint64_t node, std::uint64_t of, std::uint64_t term, std:
 }
 
 /// Starts its node once more, and has `witnesses` meet it.
-void start_again(disk_copy& copy, life_number life, const std::vector<disk_copy*>& witnesses) {
+void start_again(disk_copy& copy, start_id_type start_id, const std::vector<disk_copy*>& witnesses) {
   ++copy.boot;
-  copy.lives.insert(copy.lives.begin(), life);
+  copy.start_ids.insert(copy.start_ids.begin(), start_id);
   for (auto* each : witnesses)
-    each->peers[copy.owner.node] = {copy.owner.disk, copy.boot, life, 0};
+    each->peers[copy.owner.node] = {copy.owner.disk, copy.boot, start_id, 0};
 }
 
 using places = std::vector<std::size_t>;
@@ -207,7 +207,7 @@ TEST_CASE("what has nothing to say is left out, and a disk without identity is u
   nameless.cluster_id = 0;
   nameless.members.clear();
   nameless.boot = 0;
-  nameless.lives.clear();
+  nameless.start_ids.clear();
   nameless.peers.clear();
   nameless.is_sound = false;
   disk_copy unknown;

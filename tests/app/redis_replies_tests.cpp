@@ -26,7 +26,7 @@ TEST_CASE("every reply is, byte for byte, what redis-server 7.0 says") {
   for (const auto& [request, reply, ends] : captured) {
     CAPTURE(request);
     CHECK_EQ(node.ask(client, request), reply);
-    CHECK_EQ(node.clients.at(client)->mind.is_over(), ends);
+    CHECK_EQ(node.clients.at(client)->core.is_over(), ends);
     if (ends)
       client = node.connect();
   }

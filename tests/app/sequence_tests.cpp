@@ -47,7 +47,7 @@ TEST_CASE("a sequence holds what a vector would, and pictures of it stay") {
     sequence all;
     plain wanted;
     generation now = 1;
-    std::vector<std::pair<sequence, plain>> pictures;
+    std::vector<std::pair<sequence, plain>> views;
     for (int step = 0; step < 3000; ++step) {
       const auto place = wanted.empty() ? 0 : random() % (wanted.size() + 1);
       const auto grows = step % 1000 < 600;
@@ -70,7 +70,7 @@ TEST_CASE("a sequence holds what a vector would, and pictures of it stay") {
       }
       REQUIRE(all.size() == wanted.size());
       if (random() % 100 == 0) {
-        pictures.emplace_back(all, wanted);
+        views.emplace_back(all, wanted);
         ++now;
       }
       if (random() % 50 == 0 && !wanted.empty()) {
@@ -82,8 +82,8 @@ TEST_CASE("a sequence holds what a vector would, and pictures of it stay") {
       }
     }
     CHECK((items_of(all.copied(now)) == wanted));
-    for (const auto& [picture, then] : pictures)
-      REQUIRE((items_of(picture) == then));
+    for (const auto& [view, then] : views)
+      REQUIRE((items_of(view) == then));
   }
 }
 
@@ -99,9 +99,9 @@ TEST_CASE("a picture of a sequence is read and dropped on another thread while w
       wanted.insert(wanted.begin() + static_cast<std::ptrdiff_t>(place), item);
     }
     bool is_same = false;
-    std::thread reader{[picture = all, then = wanted, &is_same]() mutable {
-      is_same = items_of(picture) == then;
-      picture.clear();
+    std::thread reader{[view = all, then = wanted, &is_same]() mutable {
+      is_same = items_of(view) == then;
+      view.clear();
     }};
     for (int i = 0; i < 300; ++i) { // Of the next generation.
       const auto place = random() % wanted.size();

@@ -1,5 +1,5 @@
 // What clients ask of the server itself: passwords, settings, other clients, and what it has noted.
-#include "tests/app/front_of_house.hpp"
+#include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 
@@ -14,29 +14,29 @@ string bulk(const string& text) {
 }
 
 /// Time passes, and whoever wanted to be woken is.
-void let_pass(front_of_house& house, troupe::duration time) {
+void let_pass(fake_gateway& house, troupe::duration time) {
   house.passed += time;
   if (house.wakes_at && *house.wakes_at <= house.now()) {
     house.wakes_at.reset();
-    house.desk.wake();
+    house.core.wake();
   }
   house.turn_ends();
 }
 
 /// The peer says how far its followers are.
-void tell_status(front_of_house& house, std::uint64_t commit, std::initializer_list<std::uint64_t> followers) {
+void tell_status(fake_gateway& house, std::uint64_t commit, std::initializer_list<std::uint64_t> followers) {
   auto status = node_status{};
   status.peer.role = "leader";
   status.peer.commit = troupe::log_index{commit};
   for (const auto match : followers)
     status.peer.followers.push_back({troupe::peer_id{2}, troupe::log_index{match}, true});
-  house.desk.hear_status(status);
+  house.core.hear_status(status);
 }
 
 } // namespace
 
 SCENARIO("with a password nothing is done for clients that have not given it") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto early = house.client_comes();
   CHECK(house.asks(early, "AUTH x\r\n").starts_with("-ERR AUTH <password> called without any password configured"));
   CHECK(house.asks(early, "CONFIG SET requirepass secret\r\n") == "+OK\r\n");
@@ -59,7 +59,7 @@ SCENARIO("with a password nothing is done for clients that have not given it") {
 }
 
 SCENARIO("commands of a transaction that the node carries out take effect with EXEC, in their places") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto ann = house.client_comes();
   const auto bob = house.client_comes();
   CHECK(
@@ -81,7 +81,7 @@ SCENARIO("commands of a transaction that the node carries out take effect with E
 }
 
 SCENARIO("CLIENT KILL, LIST and UNBLOCK reach other clients") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto ann = house.client_comes();
   const auto bob = house.client_comes();
   const auto eve = house.client_comes();
@@ -94,7 +94,7 @@ SCENARIO("CLIENT KILL, LIST and UNBLOCK reach other clients") {
   CHECK(list.find("id=" + std::to_string(ann) + " ") == string::npos);
   house.says(eve, "BLPOP list 0\r\n");
   house.turn_ends();
-  house.answers(house.lots.rbegin()->first);
+  house.answers(house.batches.rbegin()->first);
   CHECK(house.asks(ann, "CLIENT UNBLOCK 99\r\n") == ":0\r\n");
   CHECK(house.asks(ann, "CLIENT UNBLOCK " + std::to_string(eve) + " ERROR\r\n") == ":1\r\n");
   CHECK(house.hears(eve) == "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
@@ -103,8 +103,8 @@ SCENARIO("CLIENT KILL, LIST and UNBLOCK reach other clients") {
 }
 
 SCENARIO("CLIENT PAUSE holds commands back, DEBUG SLEEP all of them") {
-  auto house = front_of_house{};
-  house.desk.records().settings = server_settings{{{"enable-debug-command", "yes"}}};
+  auto house = fake_gateway{};
+  house.core.records().settings = server_settings{{{"enable-debug-command", "yes"}}};
   const auto ann = house.client_comes();
   const auto bob = house.client_comes();
   CHECK(house.asks(ann, "CLIENT PAUSE 100 WRITE\r\n") == "+OK\r\n");
@@ -130,7 +130,7 @@ SCENARIO("CLIENT PAUSE holds commands back, DEBUG SLEEP all of them") {
 }
 
 SCENARIO("SLOWLOG shows the arguments of each command of a pipeline, however it came") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto ann = house.client_comes();
   house.asks(ann, "CONFIG SET slowlog-log-slower-than 0\r\nSLOWLOG RESET\r\n");
   const auto value = std::string(5000, 'x');
@@ -138,7 +138,7 @@ SCENARIO("SLOWLOG shows the arguments of each command of a pipeline, however it 
              "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$0\r\n\r\nGET 'a'\r\nSET b " + value
                  + "\r\n*3\r\n$3\r\nSET\r\n$1\r\nc\r\n$5000\r\n" + value + "\r\n");
   auto shown = std::vector<std::vector<std::string>>{};
-  for (const auto& each : house.desk.records().slow.entries())
+  for (const auto& each : house.core.records().slow.entries())
     shown.push_back(each.arguments);
   const auto cut = std::string(128, 'x') + "... (4872 more bytes)";
   REQUIRE(shown.size() >= 4);
@@ -148,9 +148,9 @@ SCENARIO("SLOWLOG shows the arguments of each command of a pipeline, however it 
 }
 
 SCENARIO("Clients that wait for a short time leave no timers behind") {
-  auto house = front_of_house{};
-  house.desk.records().settings = server_settings{{{"enable-debug-command", "yes"}}};
-  house.desk.watch_memory(); // It asks to be woken again and again.
+  auto house = fake_gateway{};
+  house.core.records().settings = server_settings{{{"enable-debug-command", "yes"}}};
+  house.core.watch_memory(); // It asks to be woken again and again.
   const auto ann = house.client_comes();
   for (int i = 0; i < 300; ++i) {
     house.says(ann, "DEBUG SLEEP 0.01\r\n");
@@ -158,7 +158,7 @@ SCENARIO("Clients that wait for a short time leave no timers behind") {
     for (const auto until = house.passed + 11ms; house.passed < until; house.passed += 1ms)
       while (!house.wake_ups.empty() && *house.wake_ups.begin() <= house.now()) {
         house.wake_ups.erase(house.wake_ups.begin());
-        house.desk.wake();
+        house.core.wake();
       }
     REQUIRE(house.hears(ann) == "+OK\r\n");
   }
@@ -166,8 +166,8 @@ SCENARIO("Clients that wait for a short time leave no timers behind") {
 }
 
 SCENARIO("WAIT counts the followers that have the client's writes") {
-  auto house = front_of_house{};
-  house.desk.records().members = troupe::membership::of(troupe::configuration::of(
+  auto house = fake_gateway{};
+  house.core.records().members = troupe::membership::of(troupe::configuration::of(
       {troupe::peer_id{1}, troupe::peer_id{2}, troupe::peer_id{3}, troupe::peer_id{4}, troupe::peer_id{5}}));
   const auto ann = house.client_comes();
   CHECK(house.asks(ann, "SET a 1\r\nWAIT 2 0\r\n") == "+OK\r\n:2\r\n"); // A majority has it.
@@ -186,7 +186,7 @@ SCENARIO("WAIT counts the followers that have the client's writes") {
 }
 
 SCENARIO("clients that say nothing are left after the setting timeout") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto ann = house.client_comes();
   const auto bob = house.client_comes();
   house.asks(ann, "CONFIG SET timeout 3\r\n");
@@ -199,7 +199,7 @@ SCENARIO("clients that say nothing are left after the setting timeout") {
 }
 
 SCENARIO("MONITOR hears what others ask, without secrets") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto ann = house.client_comes();
   const auto bob = house.client_comes();
   CHECK(house.asks(ann, "MONITOR\r\n") == "+OK\r\n");
@@ -213,7 +213,7 @@ SCENARIO("MONITOR hears what others ask, without secrets") {
 }
 
 TEST_CASE("what is saved, what scripts there are, and what only Redis has is answered as tools expect it") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto ann = house.client_comes();
   const auto asks = [&](const string& words) { return house.asks(ann, words + "\r\n"); };
   CHECK(asks("SAVE") == "+OK\r\n");
@@ -240,10 +240,10 @@ TEST_CASE("what is saved, what scripts there are, and what only Redis has is ans
 }
 
 TEST_CASE("INFO counts commands, subcommands and errors, and CONFIG RESETSTAT begins anew") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto ann = house.client_comes();
   house.asks(ann, "SET a 1\r\nSET a 1\r\nLPUSH a 1\r\nGET\r\nCONFIG GET save\r\nfoo\r\n");
-  const auto& seen = house.desk.records().statistics;
+  const auto& seen = house.core.records().statistics;
   const auto count = [&](std::string_view name) -> const command_count& {
     return seen.counts()[number_of(*find_command(name))];
   };

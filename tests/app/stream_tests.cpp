@@ -1,4 +1,4 @@
-// Streams against plain maps, with random histories: what they hold, that pictures of them stay, and that their
+// Streams against plain maps, with random histories: what they hold, that views of them stay, and that their
 // checksum follows from what they are made of.
 #include "app/kv/stream.hpp"
 
@@ -56,7 +56,7 @@ TEST_CASE("a stream holds the entries that a set of ids would, and pictures of i
   stream_value stream;
   std::set<stream_id> wanted;
   generation now = 1;
-  std::vector<std::pair<stream_value, std::vector<stream_id>>> pictures;
+  std::vector<std::pair<stream_value, std::vector<stream_id>>> views;
   for (int step = 0; step < 20'000; ++step) {
     const auto any = stream.size() > 0 ? stream.at(random() % stream.size()).id : stream_id{};
     if (random() % 3 > 0) {
@@ -79,12 +79,12 @@ TEST_CASE("a stream holds the entries that a set of ids would, and pictures of i
             == static_cast<std::uint64_t>(std::distance(wanted.begin(), wanted.lower_bound(any))));
       CHECK(stream.find(any).has_value() == wanted.contains(any));
       CHECK(again(stream, now).sum() == stream.sum());
-      pictures.emplace_back(stream, all);
+      views.emplace_back(stream, all);
       ++now;
     }
   }
-  for (const auto& [picture, then] : pictures)
-    CHECK((ids_of(picture) == then));
+  for (const auto& [view, then] : views)
+    CHECK((ids_of(view) == then));
 }
 
 TEST_CASE("an entry gives back its fields and values, whatever they are") {

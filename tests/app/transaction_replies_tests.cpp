@@ -1,5 +1,5 @@
 // Commands of a transaction that only the node or its peer can answer.
-#include "tests/app/front_of_house.hpp"
+#include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 
@@ -7,8 +7,8 @@ using namespace troupe::resp;
 using std::string;
 
 SCENARIO("INFO, ROLE, WAIT and MONITOR keep their places in a transaction") {
-  auto house = front_of_house{};
-  house.desk.records().members =
+  auto house = fake_gateway{};
+  house.core.records().members =
       troupe::membership::of(troupe::configuration::of({troupe::peer_id{1}, troupe::peer_id{2}, troupe::peer_id{3}}));
   const auto client = house.client_comes();
   const string queued = "+QUEUED\r\n";
@@ -18,7 +18,7 @@ SCENARIO("INFO, ROLE, WAIT and MONITOR keep their places in a transaction") {
   CHECK(house.questions == 1);
   auto status = node_status{};
   status.peer.commit = troupe::log_index{7};
-  house.desk.hear_status(status);
+  house.core.hear_status(status);
   const auto reply = house.asks(client, "");
   CHECK(reply.starts_with("*7\r\n+OK\r\n*3\r\n$6\r\nmaster\r\n:7\r\n*0\r\n:1\r\n"
                           "-ERR value is not an integer or out of range\r\n"
@@ -28,31 +28,31 @@ SCENARIO("INFO, ROLE, WAIT and MONITOR keep their places in a transaction") {
 }
 
 SCENARIO("a transaction is carried out though the peer cannot say what it is") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto client = house.client_comes();
   house.asks(client, "MULTI\r\nROLE\r\nSET a 1\r\nEXEC\r\n");
-  house.desk.hear_no_status();
+  house.core.hear_no_status();
   const auto reply = house.asks(client, "GET a\r\n");
   CHECK(reply.starts_with("*2\r\n-"));
   CHECK(reply.ends_with("+OK\r\n$1\r\n1\r\n"));
 }
 
 SCENARIO("a transaction tells what the peer is when it is carried out") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto client = house.client_comes();
   auto status = node_status{};
   status.peer.commit = troupe::log_index{6};
   house.asks(client, "ROLE\r\n");
-  house.desk.hear_status(status);
+  house.core.hear_status(status);
   CHECK(house.hears(client) == "*3\r\n$6\r\nmaster\r\n:6\r\n*0\r\n");
   house.asks(client, "MULTI\r\nROLE\r\nEXEC\r\n");
   status.peer.commit = troupe::log_index{9};
-  house.desk.hear_status(status);
+  house.core.hear_status(status);
   CHECK(house.asks(client, "").ends_with(":9\r\n*0\r\n"));
 }
 
 SCENARIO("WATCH is about the database in which it was said, whatever comes in the same packet") {
-  auto house = front_of_house{};
+  auto house = fake_gateway{};
   const auto one = house.client_comes();
   const auto other = house.client_comes();
   house.asks(other, "RPUSH list 1\r\n"); // The first such entry counts as a change of every key.

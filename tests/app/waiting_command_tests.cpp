@@ -21,10 +21,10 @@ TEST_CASE("A client that waits is given what another one adds, and then its next
   const auto worker = house.client_comes();
   const auto other = house.client_comes();
   CHECK_EQ(house.does(worker, "BLPOP q 0\r\nPING\r\n"), "");
-  CHECK_EQ(house.desk.waiting(), 1);
+  CHECK_EQ(house.core.waiting(), 1);
   CHECK_EQ(house.does(other, "RPUSH q a\r\n"), ":1\r\n");
   CHECK_EQ(house.hears(worker), std::string{given} + "+PONG\r\n");
-  CHECK_EQ(house.desk.waiting(), 0);
+  CHECK_EQ(house.core.waiting(), 0);
   CHECK_EQ(house.does(other, "LLEN q\r\n"), ":0\r\n");
 }
 
@@ -37,10 +37,10 @@ TEST_CASE("A wait ends when its time is over, or when somebody ends it") {
   house.passes(100ms);
   CHECK_EQ(house.hears(worker), "*-1\r\n");
   house.does(worker, "BLPOP q 0\r\n");
-  CHECK(house.desk.unblock(worker, true));
+  CHECK(house.core.unblock(worker, true));
   house.settles();
   CHECK_EQ(house.hears(worker), "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
-  CHECK_FALSE(house.desk.unblock(worker, true));
+  CHECK_FALSE(house.core.unblock(worker, true));
 }
 
 TEST_CASE("An entry that was lost sight of takes no second element, and loses none") {
@@ -49,13 +49,13 @@ TEST_CASE("An entry that was lost sight of takes no second element, and loses no
   house.does(worker, "RPUSH q a b\r\n");
   house.says(worker, "BLPOP q 0\r\n");
   house.turn_ends();
-  const auto lot = house.lots.rbegin()->first;
+  const auto batch = house.batches.rbegin()->first;
   SUBCASE("and was carried out") {
-    static_cast<void>(carried_out(house.lots.at(lot), house.store));
+    static_cast<void>(carried_out(house.batches.at(batch), house.store));
   }
   SUBCASE("and was not") {}
-  house.answered = lot;
-  house.refuses(lot, refusal::uncertain);
+  house.answered = batch;
+  house.refuses(batch, refusal::uncertain);
   CHECK_EQ(house.hears(worker), "");
   house.passes(waiting_command::retry_after);
   CHECK_EQ(house.hears(worker), given);
@@ -101,13 +101,13 @@ TEST_CASE("Without a leader a command that would wait is refused, and one that w
   const auto worker = house.client_comes();
   house.says(worker, "BLPOP q 0\r\n");
   house.turn_ends();
-  house.refuses(house.answered = house.lots.rbegin()->first, refusal::no_leader);
+  house.refuses(house.answered = house.batches.rbegin()->first, refusal::no_leader);
   CHECK(house.hears(worker).starts_with("-CLUSTERDOWN "));
   house.does(worker, "BLPOP q 1\r\n");
   house.passed += 1s;
-  house.desk.wake();
+  house.core.wake();
   house.turn_ends();
-  house.refuses(house.answered = house.lots.rbegin()->first, refusal::no_leader);
+  house.refuses(house.answered = house.batches.rbegin()->first, refusal::no_leader);
   CHECK_EQ(house.hears(worker), "");
   house.passes(waiting_command::retry_after);
   CHECK_EQ(house.hears(worker), "*-1\r\n");
@@ -119,18 +119,18 @@ TEST_CASE("The node that leads writes an entry when keys are due and nobody writ
   auto leads = node_status{};
   leads.peer.role = "leader";
   house.does(worker, "SET k v PX 50\r\n");
-  const auto before = house.lots.size();
+  const auto before = house.batches.size();
   house.passes(200ms);
   REQUIRE_EQ(house.questions, 1);
   SUBCASE("it leads") {
-    house.desk.hear_status(leads);
+    house.core.hear_status(leads);
     house.settles();
-    CHECK_EQ(house.lots.size(), before + 1);
+    CHECK_EQ(house.batches.size(), before + 1);
   }
   SUBCASE("it does not") {
-    house.desk.hear_status({});
+    house.core.hear_status({});
     house.settles();
-    CHECK_EQ(house.lots.size(), before);
+    CHECK_EQ(house.batches.size(), before);
   }
 }
 

@@ -1,8 +1,8 @@
 /// \file
-/// A reception whose replica also tells it of clients that wait.
+/// A server whose replica also tells it of clients that wait.
 #pragma once
 
-#include "tests/app/front_of_house.hpp"
+#include "tests/app/fake_gateway.hpp"
 
 #include <string>
 #include <string_view>
@@ -10,16 +10,16 @@
 
 namespace troupe::resp {
 
-struct waiting_room : front_of_house {
+struct waiting_room : fake_gateway {
   /// The peer answers all there is, and the replica's news are heard, until nothing is left to be said.
   void settles() {
     do {
       turn_ends();
-      for (auto next = lots.upper_bound(answered); next != lots.end(); next = lots.upper_bound(answered))
+      for (auto next = batches.upper_bound(answered); next != batches.end(); next = batches.upper_bound(answered))
         answers(answered = next->first);
       for (const auto& each : std::exchange(news, {}))
-        desk.hear_news(each);
-    } while (is_reminded || lots.upper_bound(answered) != lots.end() || !news.empty());
+        core.hear_news(each);
+    } while (is_reminded || batches.upper_bound(answered) != batches.end() || !news.empty());
   }
   std::string does(std::uint64_t id, std::string_view bytes) {
     says(id, bytes);
@@ -30,7 +30,7 @@ struct waiting_room : front_of_house {
     passed += time;
     if (wakes_at && now() >= *wakes_at) {
       wakes_at.reset();
-      desk.wake();
+      core.wake();
     }
     settles();
   }

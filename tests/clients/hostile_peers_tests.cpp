@@ -65,10 +65,10 @@ struct impersonated_cluster : besieged_cluster {
     stolen.cluster = "troupe";
     stolen.self = follower;
     const auto identity = text_of(cluster.at(follower).data_directory + "/identity");
-    const auto life = identity.find("lives=");
-    REQUIRE(life != std::string::npos);
+    const auto start_id = identity.find("lives=");
+    REQUIRE(start_id != std::string::npos);
     stolen.boot = 2;
-    stolen.lives = {0x5701e9, std::stoull(identity.substr(life + 6, 16), nullptr, 16)};
+    stolen.start_ids = {0x5701e9, std::stoull(identity.substr(start_id + 6, 16), nullptr, 16)};
   }
 
   [[nodiscard]] std::uint16_t peer_port() { return cluster.at(leader).peer.port; }

@@ -81,11 +81,11 @@ TEST_CASE(
         return follower.has_say;
     return false;
   };
-  CHECK_FALSE(has_say());
+  CHECK_FALSE(can_vote());
   CHECK(leader_says_so()); // It has not answered yet.
   caf::anon_send(world.peers[damaged], begin{all});
   CHECK(eventually([&] { return !leader_says_so(); }));
-  CHECK_FALSE(has_say());
+  CHECK_FALSE(can_vote());
   store->get_well();
   CHECK(eventually(has_say));
   CHECK(eventually(leader_says_so));

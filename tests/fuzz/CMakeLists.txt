@@ -8,13 +8,13 @@ file(GLOB candidates CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PR
      ${PROJECT_SOURCE_DIR}/app/users/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
 set(looked_at)
 foreach(candidate ${candidates})
-  file(STRINGS ${candidate} shell REGEX "#include (<caf/|\"messages/protocol.hpp|\"actors/)")
-  if(NOT shell)
+  file(STRINGS ${candidate} actor REGEX "#include (<caf/|\"messages/protocol.hpp|\"actors/)")
+  if(NOT actor)
     list(APPEND looked_at ${candidate})
   endif()
 endforeach()
 add_library(troupe_looked_at STATIC ${looked_at} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
-            ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/lots.cpp
+            ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
             ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp
             ${PROJECT_SOURCE_DIR}/app/resp_reply.cpp ${PROJECT_SOURCE_DIR}/stage/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)

@@ -46,8 +46,8 @@ void check_warranted(const peer_message& message, std::size_t head_bytes, std::s
       at = batch.last_position();
       check_slices(batch, static_cast<std::uint32_t>(entries->number));
     }
-  } else if (const auto* lot = std::get_if<forward>(&message)) {
-    TROUPE_ASSERT(lot->block.payload.size() == tail_bytes, "a forwarded lot is its tail");
+  } else if (const auto* batch = std::get_if<forward>(&message)) {
+    TROUPE_ASSERT(batch->block.payload.size() == tail_bytes, "a forwarded lot is its tail");
   } else if (const auto* answers = std::get_if<forward_reply>(&message)) {
     TROUPE_ASSERT(answers->ends.size() == answers->count
                       && 4 * answers->ends.size() + answers->answers.size() <= head_bytes,

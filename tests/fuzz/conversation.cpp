@@ -72,7 +72,7 @@ public:
 
 private:
   void say(std::uint64_t who, std::string_view words) {
-    if (!node_.clients.at(who)->mind.wants_input())
+    if (!node_.clients.at(who)->core.wants_input())
       return; // The gateway would not read.
     const std::string fleeting{words};
     node_.tell(who, fleeting);
@@ -81,14 +81,14 @@ private:
 
   void hear(std::uint64_t who) { heard_[who] += node_.hears(who); }
 
-  /// Answers the next operations of the oldest lot, never all of a large one at once.
+  /// Answers the next operations of the oldest batch, never all of a large one at once.
   void answer(std::uint8_t amount) {
     node_.submit();
-    if (node_.lots.empty())
+    if (node_.batches.empty())
       return;
-    const auto number = node_.lots.begin()->first;
+    const auto number = node_.batches.begin()->first;
     auto& done = parts_[number];
-    const auto count = node_.lots.begin()->second.block.count;
+    const auto count = node_.batches.begin()->second.block.count;
     const auto step = std::min<std::uint32_t>(count - done, 1 + amount % 4);
     node_.answer(number, done, step);
     done += step;
@@ -98,11 +98,11 @@ private:
 
   void refuse(std::uint8_t amount) {
     node_.submit();
-    if (node_.lots.empty()) {
+    if (node_.batches.empty()) {
       parts_.clear();
       return;
     }
-    const auto number = node_.lots.begin()->first;
+    const auto number = node_.batches.begin()->first;
     const auto why = static_cast<refusal>(1 + amount % static_cast<unsigned>(refusal::stopped));
     node_.refuse(number, why, parts_[number]);
     forget(number);
@@ -110,23 +110,23 @@ private:
 
   void forget(std::uint64_t number) {
     parts_.erase(number);
-    node_.lots.erase(number);
+    node_.batches.erase(number);
   }
 
   void check(std::uint64_t who) {
-    const auto& mind = node_.clients.at(who)->mind;
+    const auto& core = node_.clients.at(who)->core;
     const auto& told = heard_[who];
     const auto replies = fuzz::count_replies(told);
     TROUPE_ASSERT(replies, "a client is told whole replies and nothing else");
     const auto asked = count_commands(said_[who]);
     TROUPE_ASSERT(*replies <= asked, "nobody is answered who has not asked");
-    TROUPE_ASSERT(mind.is_over() || *replies == asked || may_want_no_reply(said_[who]),
+    TROUPE_ASSERT(core.is_over() || *replies == asked || may_want_no_reply(said_[who]),
                   "every command is answered, once");
-    TROUPE_ASSERT(mind.unsent_bytes() == 0, "and the count of bytes untaken comes out even");
+    TROUPE_ASSERT(core.unsent_bytes() == 0, "and the count of bytes untaken comes out even");
   }
 
   resp::fake_node node_;
-  std::map<std::uint64_t, std::uint32_t> parts_; ///< How many operations of an open lot are answered.
+  std::map<std::uint64_t, std::uint32_t> parts_; ///< How many operations of an open batch are answered.
   std::map<std::uint64_t, std::string> said_;
   std::map<std::uint64_t, std::string> heard_;
 };

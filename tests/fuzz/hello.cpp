@@ -39,11 +39,11 @@ void check_hello(std::string_view head) {
   if (heard->from != peer_id{2})
     return;
   TROUPE_ASSERT(heard->disk == disk_of_two && heard->boot >= 3, "on the disk it is known by, and not an older one");
-  const auto& lives = heard->lives;
+  const auto& start_ids = heard->start_ids;
   const auto back = heard->boot - 3;
-  TROUPE_ASSERT(back < lives.size() ? lives[back] == 23 : lives.size() == lives_kept,
+  TROUPE_ASSERT(back < start_ids.size() ? start_ids[back] == 23 : start_ids.size() == start_ids_kept,
                 "whoever has not forgotten it knows the life he was met in, and when");
-  TROUPE_ASSERT(std::find(lives.begin(), lives.end(), 77) == lives.end(), "no copy that was refused comes back");
+  TROUPE_ASSERT(std::find(start_ids.begin(), start_ids.end(), 77) == start_ids.end(), "no copy that was refused comes back");
 }
 
 void check_closing(std::string_view head) {

@@ -12,7 +12,7 @@
 #include "persistence/vote_file.hpp"
 #include "tests/fuzz/disk.hpp"
 #include "tests/fuzz/snapshots.hpp"
-#include "tests/minds/codec_samples.hpp"
+#include "tests/cores/codec_samples.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -88,12 +88,12 @@ void write_hello(const std::filesystem::path& where) {
   auto words = sample_hello();
   out.add("known", encode(words));
   words.boot = 4;
-  words.lives = {24, 23};
+  words.start_ids = {24, 23};
   out.add("later-life", encode(words));
-  words.lives = {34, 33, 22};
+  words.start_ids = {34, 33, 22};
   out.add("older-copy", encode(words));
   words.boot = 90;
-  words.lives.assign(lives_kept, 7);
+  words.start_ids.assign(start_ids_kept, 7);
   out.add("many-lives", encode(words));
   words.disk = {{8, 8}};
   out.add("wiped", encode(words));

@@ -101,7 +101,7 @@ TEST_CASE("N6: a node that restarts is reached again through the same handle, in
   auto again = options_of(2);
   again.listen = address;
   again.me.boot = 2;
-  again.me.lives = {21, 20};
+  again.me.start_ids = {21, 20};
   two = std::make_unique<host>(again);
   two->open({{peer_id{1}, one.door.bound}});
   CHECK(await<link_up>(one.listener).boot == 2);
@@ -176,6 +176,6 @@ TEST_CASE("a node does not listen where strangers could reach it, unless told th
   CHECK(std::get<std::string>(refused).find("--insecure") != std::string::npos);
   options.insecure = true;
   auto opened = open();
-  REQUIRE(std::holds_alternative<link_door>(opened));
-  stop_links({}, std::get<link_door>(opened).acceptor);
+  REQUIRE(std::holds_alternative<open_acceptor>(opened));
+  stop_links({}, std::get<open_acceptor>(opened).acceptor);
 }

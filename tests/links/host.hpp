@@ -107,7 +107,7 @@ public:
     auto opened = spawn_acceptor(system, options, known, dialers, caf::actor_cast<raft_actor>(local), ears);
     if (const auto* words = std::get_if<std::string>(&opened))
       FAIL(*words);
-    door = std::get<link_door>(opened);
+    door = std::get<open_acceptor>(opened);
   }
 
   /// Ends all brokers and waits until they have ended.
@@ -148,7 +148,7 @@ public:
   caf::scoped_actor listener{system};
   link_listener ears;
   std::map<peer_id, dialer_actor> dialers;
-  link_door door;
+  open_acceptor door;
 };
 
 /// A heartbeat that says who sends it to whom, and a number.

@@ -103,10 +103,10 @@ TEST_CASE("O2: a wiped disk is recognised by a node that was restarted since it 
 TEST_CASE("O3: each boot of a node is remembered, and an older copy of its disk is refused and hears so") {
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}}, {{peer_id{2}, {disk(2), 4}}});
-  const auto come_in_boot = [&](std::uint64_t boot, const last_lives& lives) {
+  const auto come_in_boot = [&](std::uint64_t boot, const recent_start_ids& start_ids) {
     auto options = options_of(2);
     options.me.boot = boot;
-    options.me.lives = lives;
+    options.me.start_ids = start_ids;
     auto two = std::make_unique<host>(options);
     two->open({{peer_id{1}, one.door.bound}});
     return two;
@@ -117,13 +117,13 @@ TEST_CASE("O3: each boot of a node is remembered, and an older copy of its disk 
   two = come_in_boot(6, {66, 55, 44});
   CHECK(await<peer_identified>(one.listener).met == acquaintance{disk(2), 6, 66, 0});
   two->close();
-  for (const auto& [boot, lives] : {std::pair{5u, last_lives{55, 44}}, {6u, {60, 55, 44}}, {7u, {70, 60, 55, 44}}}) {
-    two = come_in_boot(boot, lives);
+  for (const auto& [boot, start_ids] : {std::pair{5u, recent_start_ids{55, 44}}, {6u, {60, 55, 44}}, {7u, {70, 60, 55, 44}}}) {
+    two = come_in_boot(boot, start_ids);
     const auto told = await<link_refused>(two->listener);
     CHECK(told.reason == link_refusal::old_disk);
     CHECK(mentions(told.words, boot < 6 ? "is an older copy" : "another copy"));
     if (boot >= 6) // Of an earlier boot: it may have been the node itself, heard late.
-      CHECK(await<peer_identified>(one.listener).met == acquaintance{disk(2), 6, 66, lives.front()});
+      CHECK(await<peer_identified>(one.listener).met == acquaintance{disk(2), 6, 66, start_ids.front()});
     two->close();
   }
 }
@@ -131,9 +131,9 @@ TEST_CASE("O3: each boot of a node is remembered, and an older copy of its disk 
 TEST_CASE("O3: the hello of a life that is over, heard behind that of the next, does not shut the node out") {
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}}, {{peer_id{2}, {disk(2), 8, 88}}});
-  const auto dial_in_boot = [&](std::uint64_t boot, const last_lives& lives) {
+  const auto dial_in_boot = [&](std::uint64_t boot, const recent_start_ids& start_ids) {
     auto end = raw_end::dial(one.door.bound.port);
-    end.say(link_frame::hello, encode(introduce({"test", peer_id{2}, disk(2), boot, lives}, peer_id{1})));
+    end.say(link_frame::hello, encode(introduce({"test", peer_id{2}, disk(2), boot, start_ids}, peer_id{1})));
     return end;
   };
   CHECK(dial_in_boot(10, {100, 99, 88}).hear()->first == link_frame::hello_ack);

@@ -8,8 +8,8 @@ namespace {
 
 const link_identity node_two{"test", peer_id{2}, disk(2), 1, {20}};
 
-/// A lot of one operation, `bytes` long, from node 1 to node 2.
-forward lot_of(std::size_t bytes, std::uint64_t number) {
+/// A batch of one operation, `bytes` long, from node 1 to node 2.
+forward request_batch_of(std::size_t bytes, std::uint64_t number) {
   entry_block_builder block;
   block.add(entry_kind::command, std::string(bytes, 'x'));
   forward m;
@@ -39,7 +39,7 @@ void expect_refused(host& from, std::uint64_t number, refusal why) {
 TEST_CASE("operations for a node that no link reaches are refused at once: they have certainly not been passed on") {
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
-  pass_on(one, lot_of(100, 7));
+  pass_on(one, request_batch_of(100, 7));
   expect_refused(one, 7, refusal::no_leader);
 }
 
@@ -54,7 +54,7 @@ TEST_CASE("law 6: operations that a link's queue has no room for are refused at 
   one.await_up(2);
   constexpr std::uint64_t all = 200;
   for (std::uint64_t number = 1; number <= all; ++number)
-    pass_on(one, lot_of(std::size_t{1} << 18, number));
+    pass_on(one, request_batch_of(std::size_t{1} << 18, number));
   CHECK(await<forward_reply>(one.local).refused == static_cast<std::uint8_t>(refusal::busy));
   std::uint64_t refused = 1;
   while (comes<forward_reply>(one.local, 200ms))
@@ -66,7 +66,7 @@ TEST_CASE("law 6: operations that a link's queue has no room for are refused at 
     REQUIRE(came);
     left -= came->first == static_cast<link_frame>(message_type::forward) ? 1 : 0;
   }
-  pass_on(one, lot_of(100, all + 1));
+  pass_on(one, request_batch_of(100, all + 1));
   for (;;) {
     const auto came = end.hear();
     REQUIRE(came);

@@ -45,7 +45,7 @@ TEST_CASE("a process that ends is seen to close both links, and to refuse") {
     auto again = options_of(2);
     again.listen = address;
     again.me.boot = 2;
-    again.me.lives = {21, 20};
+    again.me.start_ids = {21, 20};
     two = std::make_unique<host>(again);
     two->open({{peer_id{1}, one.door.bound}});
     CHECK(sees(one, link_sight::inward_open).boot == 2);

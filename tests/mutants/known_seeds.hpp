@@ -1,6 +1,6 @@
 /// \file
 /// Where each mutant was found first: there looking begins, so that a run that finds all of them is short. What is not
-/// found there any more (the stage has changed) is looked for from seed 1 on.
+/// found there any more (the simulator has changed) is looked for from seed 1 on.
 #pragma once
 
 #include "messages/mutant.hpp"

@@ -1,6 +1,6 @@
 // What becomes of clients' operations while leaders come and go, links break, and answers come late or never.
 #include "actors/peer/client_desk.hpp"
-#include "tests/minds/lone_peer.hpp"
+#include "tests/cores/lone_peer.hpp"
 
 #include <deque>
 #include <functional>
@@ -17,8 +17,8 @@ client_actor::behavior_type deaf_client(client_actor::pointer) {
   return {[](const submission_accepted&) {}, [](const submission_answered&) {}, [](const submission_refused&) {}};
 }
 
-/// The number of the client's lot that was passed on.
-std::uint64_t lot_in(const forward& m) {
+/// The number of the client's batch that was passed on.
+std::uint64_t batch_in(const forward& m) {
   return std::stoull(std::string{(*entry_iterator{m.block.payload.view(), {}}).content});
 }
 
@@ -43,34 +43,34 @@ public:
     instant at;
     [[nodiscard]] instant now() const { return at; }
   };
-  [[nodiscard]] watch clock() const { return {mind_.now()}; }
-  [[nodiscard]] instant now() const { return mind_.now(); }
+  [[nodiscard]] watch clock() const { return {core_.now()}; }
+  [[nodiscard]] instant now() const { return core_.now(); }
 
   // What happens to it.
   std::uint64_t submits(operation what) {
     entry_block_builder block;
     block.add(entry_kind::command, std::to_string(++submitted_));
-    submit lot{client_, submitted_, what, block.take()};
+    submit batch{client_, submitted_, what, block.take()};
     unaccepted_[what] = submitted_;
-    desk_.accept(lot);
+    desk_.accept(batch);
     settle();
     return submitted_;
   }
   void hears_of_leader(std::uint64_t id, std::uint64_t term) {
-    mind_.hears(sends_entries(id, term, {}));
+    core_.hears(sends_entries(id, term, {}));
     settle();
   }
   void becomes_leader() {
-    mind_.becomes_leader();
+    core_.becomes_leader();
     settle();
   }
   void begins_to_hand_over() {
     peer_output out;
-    REQUIRE(mind_.mind().hand_over(nobody, now(), out).empty());
+    REQUIRE(core_.core().hand_over(nobody, now(), out).empty());
   }
   void waits(duration span) {
     for (const auto until = now() + span; now() < until;) {
-      mind_.wait(20ms);
+      core_.wait(20ms);
       settle();
       if (alarm_ && *alarm_ <= now()) {
         alarm_.reset();
@@ -83,10 +83,10 @@ public:
     desk_.note({peer_id{of}, what, {}});
     settle();
   }
-  void is_answered(const forward& lot, std::optional<refusal> why_not = {}) {
+  void is_answered(const forward& batch, std::optional<refusal> why_not = {}) {
     forward_reply reply;
-    reply.about = {lot.about.group, lot.about.to, lot.about.from, {}};
-    reply.number = lot.number;
+    reply.about = {batch.about.group, batch.about.to, batch.about.from, {}};
+    reply.number = batch.number;
     if (why_not) {
       reply.refused = static_cast<std::uint8_t>(*why_not);
     } else {
@@ -101,11 +101,11 @@ public:
   }
 
   [[nodiscard]] bool may_submit(operation what) const { return !unaccepted_.contains(what); }
-  [[nodiscard]] std::uint64_t term() const { return mind_.term(); }
+  [[nodiscard]] std::uint64_t term() const { return core_.term(); }
   [[nodiscard]] std::uint64_t submitted() const { return submitted_; }
 
   std::map<std::uint64_t, std::deque<forward>> links;       ///< By who they lead to.
-  std::map<std::uint64_t, std::optional<refusal>> told;     ///< What came of each lot: why not, if not.
+  std::map<std::uint64_t, std::optional<refusal>> told;     ///< What came of each batch: why not, if not.
   std::function<void(std::uint64_t)> on_done = [](auto) {}; ///< A command took effect at this node itself.
 
 private:
@@ -125,27 +125,27 @@ private:
 
   /// As the shell does behind each event. What this node takes as leader is committed at once.
   void settle() {
-    for (const auto& read : std::exchange(mind_.confirmed, {}))
+    for (const auto& read : std::exchange(core_.confirmed, {}))
       desk_.answer(read);
-    desk_.fail(std::exchange(mind_.failed, {}));
+    desk_.fail(std::exchange(core_.failed, {}));
     desk_.notice_leader();
-    for (const auto& run : desk_.take_up_to(mind_.mind().entries().last_index())) {
+    for (const auto& run : desk_.take_up_to(core_.core().entries().last_index())) {
       on_done(run.number);
       tell(run.number, std::nullopt);
     }
-    mind_.forgets_what_it_said();
+    core_.forgets_what_it_said();
   }
 
   caf::actor_system_config config_;
   caf::actor_system system_{config_};
   client_actor client_ = system_.spawn(deaf_client);
-  lone_peer mind_;
+  lone_peer core_;
   peer_actor_parts parts_ = [] {
     peer_actor_parts parts;
     parts.self = peer_id{1};
     return parts;
   }();
-  client_desk<desk_of_node_1> desk_{this, mind_.mind(), parts_};
+  client_desk<desk_of_node_1> desk_{this, core_.core(), parts_};
   std::optional<instant> alarm_;
   std::map<operation, std::uint64_t> unaccepted_;
   std::uint64_t submitted_ = 0;
@@ -216,7 +216,7 @@ SCENARIO("queries that a deposed leader had taken go to the next one before thos
   node.hears_of_leader(2, node.term() + 1);
   REQUIRE(node.links[2].size() == 3);
   for (std::uint64_t i = 0; i < 3; ++i)
-    CHECK(lot_in(node.links[2][i]) == i + 1);
+    CHECK(batch_in(node.links[2][i]) == i + 1);
 }
 
 SCENARIO("what a leader sends back waits for the next one as long as its client does") {
@@ -248,7 +248,7 @@ TEST_CASE("Whatever leaders and links do, each operation is answered once, and c
     const auto one_in = [&](unsigned many) { return dice() % many == 0; };
     desk_of_node_1 node;
     std::vector<std::uint64_t> done; ///< Commands, as they took effect.
-    node.on_done = [&](std::uint64_t lot) { done.push_back(lot); };
+    node.on_done = [&](std::uint64_t batch) { done.push_back(batch); };
     std::uint64_t leader = 2;
     std::uint64_t term = 1;
     bool is_known = false; ///< Node 1 has heard of it.
@@ -258,20 +258,20 @@ TEST_CASE("Whatever leaders and links do, each operation is answered once, and c
       auto& link = node.links[to];
       if (link.empty())
         return;
-      auto lot = std::move(link.front());
+      auto batch = std::move(link.front());
       link.pop_front();
       const bool takes = to == leader && !is_leaving;
-      if (takes && lot.what == operation::command)
-        done.push_back(lot_in(lot));
-      answers[to].push_back({std::move(lot), takes ? std::nullopt : std::optional{refusal::no_leader}});
+      if (takes && batch.what == operation::command)
+        done.push_back(batch_in(batch));
+      answers[to].push_back({std::move(batch), takes ? std::nullopt : std::optional{refusal::no_leader}});
     };
     const auto answer = [&](std::uint64_t from) {
       auto& said = answers[from];
       if (said.empty())
         return;
-      const auto [lot, why_not] = std::move(said.front());
+      const auto [batch, why_not] = std::move(said.front());
       said.pop_front();
-      node.is_answered(lot, why_not);
+      node.is_answered(batch, why_not);
     };
     for (int step = 0; step < 400; ++step) {
       const auto other = 2 + dice() % 2;
@@ -327,9 +327,9 @@ TEST_CASE("Whatever leaders and links do, each operation is answered once, and c
     node.waits(12s);
     CHECK(node.told.size() == node.submitted());
     CHECK(std::set(done.begin(), done.end()).size() == done.size());
-    std::erase_if(done, [&](std::uint64_t lot) { return node.told.at(lot).has_value(); });
+    std::erase_if(done, [&](std::uint64_t batch) { return node.told.at(batch).has_value(); });
     CHECK(std::is_sorted(done.begin(), done.end()));
-    for (const auto& [lot, why_not] : node.told)
+    for (const auto& [batch, why_not] : node.told)
       ++(why_not ? refused : answered);
   }
   CHECK(answered > refused / 2);

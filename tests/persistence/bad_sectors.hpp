@@ -23,7 +23,7 @@ public:
 
   /// The sector of 512 bytes that the byte is in.
   void lose(const std::string& path, std::uint64_t at) { lost_[path].insert(at / sector); }
-  /// The device has changed its mind.
+  /// The device has changed its core.
   void find_all_again() { lost_.clear(); }
   [[nodiscard]] bool has(const std::string& path) const { return lost_.contains(path) && !lost_.at(path).empty(); }
 

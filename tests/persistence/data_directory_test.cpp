@@ -17,8 +17,8 @@ data_directory open(file_system& files, const std::string& cluster = "troupe", s
   return {files, "data/n1", cluster, peer_id{node}, three, mine};
 }
 
-data_directory open_in(file_system& files, const uuid& life) {
-  return {files, "data/n1", "troupe", peer_id{1}, three, life};
+data_directory open_in(file_system& files, const uuid& start_id) {
+  return {files, "data/n1", "troupe", peer_id{1}, three, start_id};
 }
 
 /// What node 1 agrees on with nodes 2 and 3.
@@ -61,28 +61,28 @@ TEST_CASE("a data directory keeps the uuid of its first use and counts boots") {
 
 TEST_CASE("O3: a data directory knows its last lives, so that an older copy of it that lives on is another one") {
   simulated_disk disk{1};
-  const auto life = [](const std::string& name) { return uuid_of_name(name); };
-  { const auto first = open_in(disk, life("a")); }
+  const auto start_id = [](const std::string& name) { return uuid_of_name(name); };
+  { const auto first = open_in(disk, start_id("a")); }
   const auto copy = disk.clone();
-  { const auto second = open_in(disk, life("b")); }
-  const auto original = open_in(disk, life("c"));
-  { const auto second = open_in(*copy, life("x")); }
-  const auto of_copy = open_in(*copy, life("y"));
-  CHECK(original.lives() == last_lives{life_of(life("c")), life_of(life("b")), life_of(life("a"))});
-  CHECK(of_copy.lives() == last_lives{life_of(life("y")), life_of(life("x")), life_of(life("a"))});
+  { const auto second = open_in(disk, start_id("b")); }
+  const auto original = open_in(disk, start_id("c"));
+  { const auto second = open_in(*copy, start_id("x")); }
+  const auto of_copy = open_in(*copy, start_id("y"));
+  CHECK(original.start_ids() == recent_start_ids{start_id_of(start_id("c")), start_id_of(start_id("b")), start_id_of(start_id("a"))});
+  CHECK(of_copy.start_ids() == recent_start_ids{start_id_of(start_id("y")), start_id_of(start_id("x")), start_id_of(start_id("a"))});
   CHECK(of_copy.boot() == original.boot());
   CHECK(of_copy.uuid() == original.uuid());
 }
 
 TEST_CASE("O3: a copy that is refused and started again and again grows no older") {
   simulated_disk disk{1};
-  last_lives lives;
-  for (std::uint64_t start = 1; start <= 2 * lives_kept; ++start) {
+  recent_start_ids start_ids;
+  for (std::uint64_t start = 1; start <= 2 * start_ids_kept; ++start) {
     auto directory = open_in(disk, uuid_of_name(std::to_string(start)));
     if (start == 1)
-      lives = directory.lives();
+      start_ids = directory.start_ids();
     CHECK(directory.boot() == 1);
-    CHECK(directory.lives() == lives);
+    CHECK(directory.start_ids() == start_ids);
     directory.remember_refusal();
     disk.crash_losing_all();
   }
@@ -92,13 +92,13 @@ TEST_CASE("O3: a copy that is refused and started again and again grows no older
 
 TEST_CASE("a data directory forgets the oldest life when there are too many") {
   simulated_disk disk{1};
-  last_lives all;
-  for (std::uint64_t boot = 1; boot <= lives_kept + 3; ++boot) {
+  recent_start_ids all;
+  for (std::uint64_t boot = 1; boot <= start_ids_kept + 3; ++boot) {
     const auto fresh = uuid_of_name(std::to_string(boot));
-    all.insert(all.begin(), life_of(fresh));
+    all.insert(all.begin(), start_id_of(fresh));
     const auto directory = open_in(disk, fresh);
     CHECK(directory.boot() == boot);
-    CHECK(directory.lives() == last_lives(all.begin(), all.begin() + std::min(all.size(), lives_kept)));
+    CHECK(directory.start_ids() == recent_start_ids(all.begin(), all.begin() + std::min(all.size(), start_ids_kept)));
   }
 }
 
@@ -118,7 +118,7 @@ TEST_CASE("an identity of format 1 reads as it is documented, with lives and wit
       "troupe data directory, format 1\ncluster=blue\nnode=1\nuuid=" + to_string(mine) + "\nmembers=1,2,3\nboot=2\n";
   const auto peer = "peer=2:" + to_string(other);
   const auto now = read(head + "lives=00000000000000ff,8000000000000001\nlog=made\n" + peer + ":7:0000000000000abc\n");
-  CHECK(now.lives == last_lives{0xff, 0x8000000000000001});
+  CHECK(now.start_ids == recent_start_ids{0xff, 0x8000000000000001});
   CHECK(now.has_log);
   CHECK(now.peers.at(peer_id{2}) == data_directory::known_disk{other, 7, 0xabc});
   CHECK(read(head + peer + ":7:0000000000000000:0000000000000abc\n").peers.at(peer_id{2})
@@ -126,7 +126,7 @@ TEST_CASE("an identity of format 1 reads as it is documented, with lives and wit
   CHECK_FALSE(now.is_refused);
   CHECK(read(head + "lives=00000000000000ff\nrefused=yes\nlog=made\n").is_refused);
   const auto before = read(head + peer + ":7\n");
-  CHECK(before.lives.empty());
+  CHECK(before.start_ids.empty());
   CHECK(before.peers.at(peer_id{2}) == data_directory::known_disk{other, 7, 0});
   CHECK(read(head + peer + "\n").peers.at(peer_id{2}) == data_directory::known_disk{other, 0, 0});
   for (const auto* wrong : {"lives=\n", "lives=ff\n", "lives=00000000000000FF\n", "lives=00000000000000ff,\n",

@@ -405,17 +405,17 @@ TEST_CASE("snapshots are written and read on another thread while the store goes
       const auto write = log.plan_snapshot(g0, mark_at(last + 1));
       const auto read = log.plan_snapshot_read(g0, log_index{last + 1});
       std::string back;
-      std::thread archivist{[&] {
+      std::thread disk_worker{[&] {
         save(write, content);
         back = content_of(*read());
       }};
       const auto at = last + 1;
       for (int i = 0; i < 10; ++i)
         log.submit({appending(g0, {batch(1, ++last, {std::string(100, 'x')})})}, [] {});
-      archivist.join();
+      disk_worker.join();
       CHECK((back == content));
       log.submit({beginning(g0, 1, at, at)}, [] {});
-      std::thread tidier{[&] { tidy_up(log); }}; // As the archivist does: not while the store is asked.
+      std::thread tidier{[&] { tidy_up(log); }}; // As the disk worker does: not while the store is asked.
       tidier.join();
       CHECK(files->list(place + "/log/snapshots").size() == 1);
     }

@@ -1,6 +1,6 @@
 // What a node answers alone is what redis-server answers, byte for byte, in RESP2 and RESP3.
 #include "app/resp/command_categories.hpp"
-#include "tests/app/front_of_house.hpp"
+#include "tests/app/fake_gateway.hpp"
 #include "tests/redis/oracle.hpp"
 #include "tests/redis/replies.hpp"
 
@@ -414,8 +414,8 @@ std::string encoded(const std::vector<std::string>& words) {
 /// Asks both the lines of `asked`, one after the other.
 void compare(std::string_view asked, bool resp3) {
   oracle redis;
-  auto house = resp::front_of_house{};
-  house.desk.records().settings = resp::server_settings{{{"enable-debug-command", "yes"}}};
+  auto house = resp::fake_gateway{};
+  house.core.records().settings = resp::server_settings{{{"enable-debug-command", "yes"}}};
   const auto client = house.client_comes();
   const std::vector<std::string> hello{"HELLO", resp3 ? "3" : "2"};
   static_cast<void>(redis.ask(hello));

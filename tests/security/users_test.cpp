@@ -1,7 +1,7 @@
 #include "app/backup/restored_users.hpp"
 #include "app/resp/key_places.hpp"
 #include "app/users/passwords.hpp"
-#include "tests/app/front_of_house.hpp"
+#include "tests/app/fake_gateway.hpp"
 #include "tests/security/checks.hpp"
 
 #include <random>
@@ -13,7 +13,7 @@ namespace {
 
 const std::string ok = "+OK\r\n";
 
-struct gateway_with_users : resp::front_of_house {
+struct gateway_with_users : resp::fake_gateway {
   std::vector<std::string> audited;
   void audit(const resp::session& of, std::span<const std::string_view> command, bool is_allowed) override {
     audited.push_back(of.as.user + (is_allowed ? " did " : " tried ")
@@ -24,7 +24,7 @@ struct gateway_with_users : resp::front_of_house {
 
   std::uint64_t remote_client() {
     connections.try_emplace(++last_client);
-    desk.let_in({last_client, "10.0.0.9:9", "10.0.0.1:7001", now(), {false}}, static_cast<std::int64_t>(last_client));
+    core.let_in({last_client, "10.0.0.9:9", "10.0.0.1:7001", now(), {false}}, static_cast<std::int64_t>(last_client));
     return last_client;
   }
 
@@ -46,15 +46,15 @@ struct gateway_with_users : resp::front_of_house {
   }
 
   void start_with(const std::string& requirepass) {
-    desk.records().settings = resp::server_settings{resp::server_settings::pairs{{"requirepass", requirepass}}};
-    desk.records().access.start(true);
+    core.records().settings = resp::server_settings{resp::server_settings::pairs{{"requirepass", requirepass}}};
+    core.records().access.start(true);
   }
 
   std::string ask_without_leader(std::uint64_t client, const std::string& line) {
     says(client, line + "\r\n");
-    for (turn_ends(); lots.upper_bound(answered) != lots.end();) {
-      answered = lots.upper_bound(answered)->first;
-      CHECK(lots.at(answered).what == operation::query);
+    for (turn_ends(); batches.upper_bound(answered) != batches.end();) {
+      answered = batches.upper_bound(answered)->first;
+      CHECK(batches.at(answered).what == operation::query);
       refuses(answered, refusal::no_leader);
     }
     return hears(client);
@@ -129,8 +129,8 @@ TEST_CASE("users: a node whose replica lags asks the leader, at a login and ever
   CHECK(node.ask(client, "AUTH app secret\r\nPING") == ok + "+PONG\r\n");
   node.set_elsewhere("app", {"-ping"});
   node.passed += std::chrono::seconds{1};
-  node.desk.wake();
-  node.answers(node.answered = node.lots.rbegin()->first);
+  node.core.wake();
+  node.answers(node.answered = node.batches.rbegin()->first);
   check_says(node.ask(client, "PING"), "-NOPERM");
 }
 
@@ -164,7 +164,7 @@ TEST_CASE("users: until a node has heard them, it admits only its own requirepas
   node.set_elsewhere("app", {"on", ">secret", "+@all", "~*"});
   node.set_elsewhere("default", {"off"});
   node.start_with("own");
-  node.desk.hear_news(node.news.front()); // Its replica has an old state.
+  node.core.hear_news(node.news.front()); // Its replica has an old state.
   const auto client = node.client_comes();
   check_says(node.ask_without_leader(client, "PING"), "-NOAUTH");
   check_says(node.ask_without_leader(client, "AUTH app secret"), "-LOADING");
@@ -206,13 +206,13 @@ TEST_CASE("users: protected mode serves other machines only with a password or a
   check_says(node.ask(stranger, "*11"), "unauthenticated multibulk length");
   check_says(node.ask(node.remote_client(), "*1\r\n$16385"), "unauthenticated bulk length");
   const auto certified = node.remote_client();
-  node.desk.find(certified)->mind.note_certificate();
+  node.core.find(certified)->core.note_certificate();
   CHECK(node.ask(certified, "PING") == "+PONG\r\n");
 }
 
 TEST_CASE("users: administration needs its permission, default has it from loopback only, and each use is logged") {
   gateway_with_users node;
-  node.desk.records().access.start(false);
+  node.core.records().access.start(false);
   const auto ordinary = node.client_of_new_user("+@all -@admin ~*");
   const auto remote = node.remote_client();
   CHECK(node.ask(remote, "SET k 1") == ok);
@@ -243,7 +243,7 @@ TEST_CASE("users: no password stands in an entry, the node's log, SLOWLOG or MON
   seen += node.hears(monitor) + users::joined(node.audited);
   check_says(seen, "ACL SETUSER app on (redacted) +@all");
   CHECK_FALSE(contains(seen, users::hash_of("hush")));
-  for (const auto& [number, batch] : node.lots)
+  for (const auto& [number, batch] : node.batches)
     seen += batch.block.payload.view();
   CHECK_FALSE(contains(seen, "hush"));
 }

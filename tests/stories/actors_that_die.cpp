@@ -107,7 +107,7 @@ struct little_world {
     troupe = make_peer(runtime.system(), std::move(parts));
     for (const auto& actor :
          {caf::actor_cast<caf::strong_actor_ptr>(troupe.peer), caf::actor_cast<caf::strong_actor_ptr>(troupe.persister),
-          caf::actor_cast<caf::strong_actor_ptr>(troupe.archivist),
+          caf::actor_cast<caf::strong_actor_ptr>(troupe.disk_worker),
           caf::actor_cast<caf::strong_actor_ptr>(troupe.applier)})
       runtime.adopt(actor);
     runtime.tell(troupe.peer, begin{});
@@ -186,7 +186,7 @@ SCENARIO("a peer whose applier, persister or archivist dies ends its node") {
     caf::anon_send_exit(world.troupe.persister, caf::exit_reason::kill);
   }
   SUBCASE("archivist") {
-    caf::anon_send_exit(world.troupe.archivist, caf::exit_reason::kill);
+    caf::anon_send_exit(world.troupe.disk_worker, caf::exit_reason::kill);
   }
   CHECK(world.is_peer_gone());
   CHECK(world.last_words.size() == 1);

@@ -84,7 +84,7 @@ TEST_CASE("C7: in a healthy group each operation is answered, with one hop from 
       }
     });
     std::uint64_t through_followers = 0;
-    for (int lot = 0; lot < 150; ++lot) {
+    for (int batch = 0; batch < 150; ++batch) {
       const auto server = group.random(group.servers());
       through_followers += server != leader;
       clients.submit_anything(server);

@@ -62,15 +62,15 @@ TEST_CASE("R12, C2: a leader that is deposed by the very request that takes its 
     client_group clients{seed, with_a_patient_server()};
     auto& group = clients.group();
     make_it_lead(group);
-    for (int lot = group.random(5); lot > 0; --lot)
+    for (int batch = group.random(5); batch > 0; --batch)
       clients.submit_anything(group.random(3));
     group.sleep(100ms);
     group.disconnect(0);
-    for (int lot = 1 + group.random(5); lot > 0; --lot)
+    for (int batch = 1 + group.random(5); batch > 0; --batch)
       clients.command(0, 1 + group.random(5));
     const auto leader = next_leader(group);
     group.expect(leader.has_value(), "nobody else leads");
-    for (int lot = 1 + group.random(10); lot > 0; --lot)
+    for (int batch = 1 + group.random(10); batch > 0; --batch)
       clients.submit_anything(1 + group.random(2));
     group.sleep(milliseconds{group.random(1000)});
     group.expect(group.state(0).is_leader, "the one that was cut off has noticed");
@@ -99,7 +99,7 @@ TEST_CASE("C2, Q1: leaders are cut off with lots outstanding and return before, 
         pause -= step;
       }
       group.connect(leader);
-      for (int lot = 0; lot < 10; ++lot)
+      for (int batch = 0; batch < 10; ++batch)
         clients.submit_anything(group.random(group.servers()));
     }
     clients.end();
@@ -114,7 +114,7 @@ TEST_CASE("C7: what was passed on to a leader that is lost ends as uncertain, or
     group.sleep(200ms);
     const auto follower = (leader + 1 + group.random(2)) % 3;
     const bool loses_power = group.chance().chance(50);
-    for (int lot = 0; lot < 10; ++lot) {
+    for (int batch = 0; batch < 10; ++batch) {
       clients.command(follower, 3);
       clients.query(follower, 2);
     }
@@ -122,7 +122,7 @@ TEST_CASE("C7: what was passed on to a leader that is lost ends as uncertain, or
       clients.crash(leader);
     else
       group.disconnect(leader);
-    for (int lot = 0; lot < 10; ++lot) {
+    for (int batch = 0; batch < 10; ++batch) {
       clients.command(follower, 3);
       clients.query(follower, 2);
     }

@@ -32,14 +32,14 @@ TEST_CASE("Q5: reads wait for a service that lags, of a leader just chosen or ju
                  : group.runtime().release(pointer(group.node(server).applier()));
       };
       hold_up(true);
-      for (int lot = 0; lot < 20; ++lot) {
+      for (int batch = 0; batch < 20; ++batch) {
         clients.submit_anything(group.random(3));
         group.sleep(milliseconds{group.random(20)});
       }
       group.sleep(50ms);
       clients.crash(leader);
       const auto next = group.check_one_leader();
-      for (int lot = 0; lot < 5; ++lot) {
+      for (int batch = 0; batch < 5; ++batch) {
         clients.query(next);
         clients.submit_anything(group.random(3));
         group.sleep(milliseconds{group.random(10)});
@@ -63,7 +63,7 @@ TEST_CASE("Q5, C2: all lose power again and again under load, and come back with
     auto& group = clients.group();
     for (int round = 0; round < 6; ++round) {
       group.check_one_leader();
-      for (int lot = 0; lot < 30; ++lot) {
+      for (int batch = 0; batch < 30; ++batch) {
         for (int i = 0; i < 3; ++i)
           clients.submit_anything(group.random(3));
         group.sleep(milliseconds{group.random(30)});
@@ -91,7 +91,7 @@ TEST_CASE(
     group.sleep(200ms);
     for (int server = 0; server < 3; ++server)
       group.node(server).valve().stalled = server != leader;
-    for (int lot = 0; lot < 20; ++lot) {
+    for (int batch = 0; batch < 20; ++batch) {
       clients.command(group.random(3), 1 + group.random(5));
       clients.query(group.random(3));
       group.sleep(milliseconds{group.random(20)});
@@ -116,7 +116,7 @@ TEST_CASE("Q6: a read that no entry of the leader's term allows yet ends by its 
     const auto leader = group.check_one_leader();
     group.sleep(200ms);
     clients.query(leader);
-    for (int lot = 0; lot < 10; ++lot)
+    for (int batch = 0; batch < 10; ++batch)
       clients.query(group.random(3), 1 + group.random(5));
     clients.wait_for_all();
     const auto queries = clients.ledger().tally(operation::query);
@@ -138,7 +138,7 @@ TEST_CASE("R8: without a quorum a leader accepts so much and no more, and what i
     group.sleep(200ms);
     for (int server = 0; server < 3; ++server)
       group.node(server).valve().stalled = server != leader;
-    for (int lot = 0; lot < 30; ++lot)
+    for (int batch = 0; batch < 30; ++batch)
       clients.command(group.random(3), 1 + group.random(5), 40);
     clients.wait_for_all();
     const auto commands = clients.ledger().tally(operation::command);
@@ -161,7 +161,7 @@ TEST_CASE("C2: a node that stops leaves none of its clients without a word") {
     const auto applier = pointer(group.node(stopped).applier());
     if (group.chance().chance(30))
       group.runtime().hold(applier); // A slow service: there is work before it when the end comes.
-    for (int lot = group.random(30); lot > 0; --lot) {
+    for (int batch = group.random(30); batch > 0; --batch) {
       clients.submit_anything(stopped);
       clients.submit_anything(group.random(3));
       if (group.chance().chance(30))

@@ -65,44 +65,44 @@ private:
   std::shared_ptr<state_machine> inside_;
 };
 
-/// A machine that counts the pictures taken of it.
+/// A machine that counts the views taken of it.
 class counting_machine final : public state_machine {
 public:
-  counting_machine(std::shared_ptr<state_machine> inside, int& pictures)
-      : inside_{std::move(inside)}, pictures_{&pictures} {}
+  counting_machine(std::shared_ptr<state_machine> inside, int& views)
+      : inside_{std::move(inside)}, views_{&views} {}
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     return inside_->apply(commands, answers);
   }
   void query(std::string_view content, answer_list& answers) override { inside_->query(content, answers); }
   std::unique_ptr<state_view> save() override {
-    ++*pictures_;
+    ++*views_;
     return inside_->save();
   }
   void load(chunk_source& chunks) override { inside_->load(chunks); }
 
 private:
   std::shared_ptr<state_machine> inside_;
-  int* pictures_;
+  int* views_;
 };
 
 } // namespace
 
 TEST_CASE("a group without work takes no snapshot of what the newest one holds already") {
   over_seeds(5, [](std::uint64_t seed) {
-    int pictures = 0;
+    int views = 0;
     auto options = with_frequent_snapshots(3);
     options.machine_of = [&](int, std::shared_ptr<state_machine> delivering) -> std::shared_ptr<state_machine> {
-      return std::make_shared<counting_machine>(std::move(delivering), pictures);
+      return std::make_shared<counting_machine>(std::move(delivering), views);
     };
     course group{seed, options};
     const auto leader = group.check_one_leader();
     for (int i = 0; i < 50; ++i)
       (void)group.start(leader, group.random_command());
     group.runtime().run_for(1s);
-    const auto taken = pictures;
+    const auto taken = views;
     CHECK(taken >= 3);
     group.runtime().run_for(10s);
-    CHECK(pictures == taken);
+    CHECK(views == taken);
   });
 }
 

@@ -83,8 +83,8 @@ private:
     const auto* more = breaks_out(habit::submits_something_else) ? "." : "";
     entry_block_builder block;
     block.add(entry_kind::command, watch_.leaves(asked.id, as, asked.content + more));
-    asked_[++lots_] = asked.id;
-    runtime_.tell(at.peer, troupe::submit{at.ears, lots_, as, block.take()});
+    asked_[++batches_] = asked.id;
+    runtime_.tell(at.peer, troupe::submit{at.ears, batches_, as, block.take()});
   }
 
   void hear(const submission_answered& m) {
@@ -108,8 +108,8 @@ private:
   gate_watch& watch_;
   habit bad_;
   std::map<peer_id, door> doors_;
-  std::map<std::uint64_t, operation_id> asked_; ///< By lot.
-  std::uint64_t lots_ = 0;
+  std::map<std::uint64_t, operation_id> asked_; ///< By batch.
+  std::uint64_t batches_ = 0;
   std::uint64_t occasions_ = 0;
   std::string said_before_;
 };
@@ -119,7 +119,7 @@ std::string broken_by(habit bad, std::uint64_t seed) {
   run_options run;
   run.world.knobs = plain_knobs(3);
   run.world.knobs.clients = run.world.knobs.gate_clients = 3;
-  run.world.knobs.most_in_a_lot = 4;
+  run.world.knobs.most_in_a_batch = 4;
   run.world.gate = [bad](gate_parts parts) { return std::make_unique<straight_gate>(std::move(parts), bad); };
   run.lasts = 10s;
   return play(seed, run, [](const stage_knobs&) { return make_register_workload(3, 0, 8); }).violation.value_or("");

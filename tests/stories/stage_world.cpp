@@ -1,4 +1,4 @@
-// What befalls nodes on the stage is what it says, and a quorum that is not healed is not taken for one that is.
+// What befalls nodes in the simulator is what it says, and a quorum that is not healed is not taken for one that is.
 #include "stage/register_workload.hpp"
 #include "stage/world.hpp"
 #include "tests/support/seeds.hpp"

@@ -16,14 +16,14 @@ std::string token_in(std::string_view content) {
   return std::string{content.substr(0, content.find(' '))};
 }
 
-/// The lot and the operation that a token names.
+/// The batch and the operation that a token names.
 std::optional<std::pair<std::size_t, std::uint32_t>> parse(std::string_view token) {
   std::pair<std::size_t, std::uint32_t> named;
   const auto* end = token.data() + token.size();
-  const auto lot = std::from_chars(token.data(), end, named.first);
-  if (lot.ec != std::errc{} || lot.ptr == end || *lot.ptr != '.')
+  const auto batch = std::from_chars(token.data(), end, named.first);
+  if (batch.ec != std::errc{} || batch.ptr == end || *batch.ptr != '.')
     return std::nullopt;
-  const auto offset = std::from_chars(lot.ptr + 1, end, named.second);
+  const auto offset = std::from_chars(batch.ptr + 1, end, named.second);
   if (offset.ec != std::errc{} || offset.ptr != end)
     return std::nullopt;
   return named;
@@ -86,36 +86,36 @@ std::uint64_t client_tally::open() const {
 
 // -- what clients do -------------------------------------------------------------------------------------------------
 
-std::string client_ledger::token_of(std::size_t lot, std::uint32_t offset) {
-  return std::to_string(lot) + '.' + std::to_string(offset);
+std::string client_ledger::token_of(std::size_t batch, std::uint32_t offset) {
+  return std::to_string(batch) + '.' + std::to_string(offset);
 }
 
 entry_block client_ledger::asks(connection from, std::uint64_t number, operation what, std::uint32_t count,
                                 std::size_t padding, instant now) {
-  lot asked;
+  batch asked;
   asked.from = from;
   asked.number = number;
   asked.what = what;
   asked.count = count;
   asked.floor = seen_;
   asked.asked_at = now;
-  by_number_.emplace(std::pair{from, number}, lots_.size());
+  by_number_.emplace(std::pair{from, number}, batches_.size());
   entry_block_builder block;
   for (std::uint32_t i = 0; i < count; ++i)
-    block.add(entry_kind::command, token_of(lots_.size(), i) + ' ' + std::string(padding, '.'));
-  lots_.push_back(asked);
+    block.add(entry_kind::command, token_of(batches_.size(), i) + ' ' + std::string(padding, '.'));
+  batches_.push_back(asked);
   if (what == operation::command)
     commands_asked_ += count;
   return block.take();
 }
 
-client_ledger::lot* client_ledger::find(connection to, std::uint64_t number, std::string_view news) {
+client_ledger::batch* client_ledger::find(connection to, std::uint64_t number, std::string_view news) {
   const auto found = by_number_.find({to, number});
   if (found == by_number_.end()) {
     broken("a client is told that a lot is " + std::string{news} + " that it has not submitted");
     return nullptr;
   }
-  auto& asked = lots_[found->second];
+  auto& asked = batches_[found->second];
   if (asked.rest == fate::cut_off)
     return nullptr;
   if (asked.has_ended()) {
@@ -145,7 +145,7 @@ void client_ledger::is_answered(connection to, std::uint64_t number, std::uint32
                   + std::to_string(asked->answered) + " is next");
   if (answers.count() == 0 || answers.count() > asked->count - asked->answered)
     return broken("there are more answers than questions, or none");
-  const auto id = static_cast<std::size_t>(asked - lots_.data());
+  const auto id = static_cast<std::size_t>(asked - batches_.data());
   for (std::size_t i = 0; i < answers.count(); ++i) {
     const auto token = token_of(id, asked->answered++);
     if (asked->what == operation::command)
@@ -160,7 +160,7 @@ void client_ledger::is_refused(connection to, std::uint64_t number, std::uint32_
   auto* asked = find(to, number, "refused");
   if (asked == nullptr)
     return;
-  const auto words = "lot " + std::to_string(asked - lots_.data()) + " is refused with " + std::string{name_of(why)};
+  const auto words = "lot " + std::to_string(asked - batches_.data()) + " is refused with " + std::string{name_of(why)};
   if (offset != asked->answered)
     return broken(words + " from operation " + std::to_string(offset) + " on when " + std::to_string(asked->answered)
                   + " is next");
@@ -173,26 +173,26 @@ void client_ledger::is_refused(connection to, std::uint64_t number, std::uint32_
   check_patience(*asked, now);
   if (asked->what == operation::command && why != refusal::uncertain)
     for (auto i = offset; i < asked->count; ++i)
-      if (place_of_.contains(token_of(static_cast<std::size_t>(asked - lots_.data()), i)))
+      if (place_of_.contains(token_of(static_cast<std::size_t>(asked - batches_.data()), i)))
         return broken(words + ", and is carried out already");
 }
 
 void client_ledger::is_cut_off(connection from) {
-  for (auto& asked : lots_)
+  for (auto& asked : batches_)
     if (asked.from == from && !asked.has_ended())
       asked.rest = fate::cut_off;
 }
 
-void client_ledger::check_patience(const lot& asked, instant now) {
+void client_ledger::check_patience(const batch& asked, instant now) {
   if (patience && now - asked.asked_at > *patience)
-    broken("lot " + std::to_string(&asked - lots_.data()) + " has waited "
+    broken("lot " + std::to_string(&asked - batches_.data()) + " has waited "
            + std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(now - asked.asked_at).count())
            + " ms for this");
 }
 
 // -- what they are told ----------------------------------------------------------------------------------------------
 
-void client_ledger::check_command(const lot& asked, const std::string& token, std::string_view answer) {
+void client_ledger::check_command(const batch& asked, const std::string& token, std::string_view answer) {
   std::istringstream words{std::string{answer}};
   std::uint64_t index = 0;
   std::uint64_t term = 0;
@@ -211,7 +211,7 @@ void client_ledger::check_command(const lot& asked, const std::string& token, st
   seen_ = std::max(seen_, count);
 }
 
-void client_ledger::check_query(const lot& asked, const std::string& token, std::string_view answer) {
+void client_ledger::check_query(const batch& asked, const std::string& token, std::string_view answer) {
   std::istringstream words{std::string{answer}};
   std::uint64_t count = 0;
   std::string named;
@@ -230,10 +230,10 @@ void client_ledger::check_query(const lot& asked, const std::string& token, std:
 
 void client_ledger::check_may_apply(const std::string& token) {
   const auto named = parse(token);
-  if (!named || named->first >= lots_.size() || lots_[named->first].what != operation::command
-      || named->second >= lots_[named->first].count)
+  if (!named || named->first >= batches_.size() || batches_[named->first].what != operation::command
+      || named->second >= batches_[named->first].count)
     return broken("command " + token + " is applied, which nobody has asked for");
-  const auto& asked = lots_[named->first];
+  const auto& asked = batches_[named->first];
   if (asked.rest == fate::refused && named->second >= asked.answered && asked.why != refusal::uncertain)
     broken("command " + token + " is applied, though its client was told " + std::string{name_of(asked.why)});
 }
@@ -270,7 +270,7 @@ std::uint64_t client_ledger::applied_by(int server) const {
 
 client_tally client_ledger::tally(operation what) const {
   client_tally sum;
-  for (const auto& asked : lots_) {
+  for (const auto& asked : batches_) {
     if (asked.what != what)
       continue;
     sum.asked += asked.count;
@@ -284,14 +284,14 @@ client_tally client_ledger::tally(operation what) const {
 }
 
 bool client_ledger::all_have_ended() const {
-  return std::all_of(lots_.begin(), lots_.end(), [](const lot& asked) { return asked.has_ended(); });
+  return std::all_of(batches_.begin(), batches_.end(), [](const batch& asked) { return asked.has_ended(); });
 }
 
 std::string client_ledger::describe_open() const {
-  for (const auto& asked : lots_)
+  for (const auto& asked : batches_)
     if (!asked.has_ended())
       return std::string{asked.what == operation::command ? "command " : "query "}
-      + token_of(static_cast<std::size_t>(&asked - lots_.data()), asked.answered)
+      + token_of(static_cast<std::size_t>(&asked - batches_.data()), asked.answered)
           + (asked.is_accepted ? " (accepted)" : " (not even accepted)");
   return "nothing";
 }

@@ -6,7 +6,7 @@
 /// when in the history it belongs, and linearizability is a comparison of numbers.
 ///
 /// Checked:
-/// - each operation has one end, in the order of its lot, and is accepted or refused before it has any;
+/// - each operation has one end, in the order of its batch, and is accepted or refused before it has any;
 /// - an answered command names its own token, and the place where every node has applied that token;
 /// - no command is applied twice, nor one that its client was told is certainly not carried out;
 /// - all nodes apply the same commands in the same order, from the first on in each of their lives;
@@ -84,7 +84,7 @@ public:
 private:
   enum class fate : std::uint8_t { open, answered, refused, cut_off };
 
-  struct lot {
+  struct batch {
     connection from = 0;
     std::uint64_t number = 0;
     operation what = operation::command;
@@ -105,16 +105,16 @@ private:
     std::uint64_t position = 0; ///< Counted from 1, commands only.
   };
 
-  /// A lot that somebody is told of; nothing if it does not count any more, or if it is unheard of, which is broken.
-  lot* find(connection to, std::uint64_t number, std::string_view news);
-  void check_command(const lot& asked, const std::string& token, std::string_view answer);
-  void check_query(const lot& asked, const std::string& token, std::string_view answer);
-  void check_patience(const lot& asked, instant now);
-  [[nodiscard]] static std::string token_of(std::size_t lot, std::uint32_t offset);
+  /// A batch that somebody is told of; nothing if it does not count any more, or if it is unheard of, which is broken.
+  batch* find(connection to, std::uint64_t number, std::string_view news);
+  void check_command(const batch& asked, const std::string& token, std::string_view answer);
+  void check_query(const batch& asked, const std::string& token, std::string_view answer);
+  void check_patience(const batch& asked, instant now);
+  [[nodiscard]] static std::string token_of(std::size_t batch, std::uint32_t offset);
   void check_may_apply(const std::string& token);
   void broken(const std::string& what) const { on_broken(what); }
 
-  std::vector<lot> lots_;
+  std::vector<batch> batches_;
   std::map<std::pair<connection, std::uint64_t>, std::size_t> by_number_;
   std::uint64_t commands_asked_ = 0;
   std::uint64_t seen_ = 0; ///< The longest history an answer has come from.
@@ -124,7 +124,7 @@ private:
 };
 
 /// A service that counts for the ledger, on a server, and hands commands on to `delivering`. It applies a few commands
-/// at a time, so that lots are answered in parts. The ledger must outlive it.
+/// at a time, so that batches are answered in parts. The ledger must outlive it.
 [[nodiscard]] std::shared_ptr<state_machine> make_counting_machine(client_ledger& ledger, int server,
                                                                    std::shared_ptr<state_machine> delivering);
 

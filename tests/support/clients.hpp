@@ -25,7 +25,7 @@ public:
   [[nodiscard]] course& group() { return group_; }
   [[nodiscard]] client_ledger& ledger() { return ledger_; }
 
-  /// Some client of a server submits a lot, whatever else it waits for; nothing happens if the server does not live.
+  /// Some client of a server submits a batch, whatever else it waits for; nothing happens if the server does not live.
   /// `padding` makes each operation longer.
   void submit(int server, operation what, int count, std::size_t padding = 0);
   void command(int server, int count, std::size_t padding = 0) { submit(server, operation::command, count, padding); }

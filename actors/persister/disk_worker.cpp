@@ -1,0 +1,279 @@
+#include "actors/persister/disk_worker.hpp"
+
+#include "messages/snapshot_content.hpp"
+
+#include <deque>
+#include <exception>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace troupe {
+
+namespace {
+
+/// A snapshot that is being written from a view of the state.
+struct writing {
+  snapshot_listener to;
+  snapshot_written report; ///< Its size grows with what is written.
+  std::unique_ptr<snapshot_sink> sink;
+  snapshot_content content;
+};
+
+/// A snapshot that is being read back.
+struct checking {
+  snapshot_listener to;
+  snapshot_checked report;
+  snapshot_state content;
+};
+
+/// A snapshot that comes in piece by piece.
+struct receiving {
+  std::unique_ptr<snapshot_sink> sink;
+  content_check check;
+};
+
+/// A snapshot whose content is complete, and whose store has yet to say that it is durable.
+struct finishing {
+  std::unique_ptr<snapshot_sink> sink;
+  std::optional<group_id> received_by; ///< Set if it came piece by piece.
+  /// Hears of it: `trouble` is empty, or says that there was no room.
+  std::function<void(const std::string& trouble)> tell;
+};
+
+template <class Base>
+class disk_worker_impl : public Base {
+public:
+  disk_worker_impl(caf::actor_config& config, fatal_handler on_fatal) : Base{config}, on_fatal_{std::move(on_fatal)} {}
+
+  typename Base::behavior_type make_behavior() override {
+    return {
+        [this](const carry_out_read& m) { guarded([&] {
+                                            this->send(m.to, log_read{m.group, m.ticket, m.plan()});
+                                          }); },
+        [this](const carry_out_chore& m) {
+          guarded([&] {
+            m.work();
+            this->send(m.done_to, chore_finished{});
+          });
+        },
+        [this](const carry_out_quietly& m) { guarded([&] { m.work(); }); },
+        [this](const carry_out_job& m) {
+          guarded([&] { std::visit([&](const auto& what) { begin(m, what); }, m.job.what); });
+        },
+        [this](const carry_out_build& m) { build(m); },
+        [this](const disk_work_due&) {
+          is_due_ = false;
+          guarded([&] { go_on(); });
+        },
+        [this](const sink_finished& m) { guarded([&] { conclude(m); }); },
+    };
+  }
+
+  void on_exit() override {
+    jobs_.clear();
+    receptions_.clear();
+    finishing_.clear();
+  }
+
+private:
+  // -- a snapshot of our own, a chunk at a time: reads and chores get their turns in between
+  // ---------------------------
+
+  void begin(const carry_out_job& m, const write_snapshot& what) {
+    snapshot_written report{what.group, what.what, {}};
+    try {
+      jobs_.push_back(writing{m.job.from, report, m.write(), snapshot_content{what.head, what.view}});
+    } catch (const out_of_space& full) {
+      report.trouble = full.what();
+      this->send(m.job.from, std::move(report));
+    }
+    arm();
+  }
+
+  void begin(const carry_out_job& m, const check_snapshot& what) {
+    snapshot_checked report{what.group, what.index, {}};
+    try {
+      jobs_.push_back(checking{m.job.from, report, snapshot_state{m.read()}});
+    } catch (const std::exception& failure) {
+      report.trouble = failure.what();
+      this->send(m.job.from, std::move(report));
+    }
+    arm();
+  }
+
+  void go_on() {
+    if (jobs_.empty())
+      return;
+    auto job = std::move(jobs_.front());
+    jobs_.pop_front();
+    if (std::visit([this](auto& each) { return advance(each); }, job))
+      jobs_.push_back(std::move(job));
+    arm();
+  }
+
+  void arm() {
+    if (!jobs_.empty() && !std::exchange(is_due_, true))
+      this->send(this, disk_work_due{});
+  }
+
+  /// Each returns whether there is more to do.
+  bool advance(writing& job) {
+    try {
+      const auto chunk = job.content.next_chunk();
+      if (!chunk.empty()) {
+        job.sink->append(chunk);
+        job.report.what.size_bytes += chunk.size();
+        return true;
+      }
+    } catch (const out_of_space& full) {
+      job.report.trouble = full.what();
+      this->send(job.to, std::move(job.report));
+      return false;
+    }
+    finish({std::move(job.sink), std::nullopt,
+            [this, to = std::move(job.to), report = std::move(job.report)](const std::string& trouble) mutable {
+              report.trouble = trouble;
+              this->send(to, std::move(report));
+            }});
+    return false;
+  }
+
+  bool advance(checking& job) {
+    try {
+      if (!job.content.next_chunk().empty())
+        return true;
+    } catch (const std::exception& failure) {
+      job.report.trouble = failure.what();
+    }
+    this->send(job.to, std::move(job.report));
+    return false;
+  }
+
+  // A store may take its time, and the disk worker has other work meanwhile.
+  void finish(finishing what) {
+    const auto ticket = ++last_ticket_;
+    auto& sink = *what.sink;
+    finishing_.emplace(ticket, std::move(what));
+    try {
+      sink.finish_later([self = disk_worker_actor{this}, ticket](std::exception_ptr failure) {
+        caf::anon_send(self, sink_finished{ticket, std::move(failure)});
+      });
+    } catch (...) {
+      conclude({ticket, std::current_exception()});
+    }
+  }
+
+  void conclude(const sink_finished& m) {
+    const auto ended = finishing_.extract(m.ticket);
+    if (!ended)
+      return; // Given up meanwhile.
+    std::string trouble;
+    try {
+      if (m.failure)
+        std::rethrow_exception(m.failure);
+    } catch (const out_of_space& full) {
+      trouble = full.what();
+    }
+    ended.mapped().tell(trouble);
+  }
+
+  // -- to and from other peers
+  // -----------------------------------------------------------------------------------------
+
+  void begin(const carry_out_job& m, const fetch_piece& what) {
+    piece_read report{what, {}, {}};
+    try {
+      report.bytes = shared_bytes{m.read()->read(what.offset, what.max_bytes)};
+    } catch (const std::exception& failure) {
+      report.trouble = failure.what();
+    }
+    this->send(m.job.from, std::move(report));
+  }
+
+  void begin(const carry_out_job& m, const snapshot_piece& piece) {
+    const auto fail = [&](const std::string& why) {
+      receptions_.erase(piece.group);
+      this->send(m.job.from, reception_failed{piece.group, piece.what, why});
+    };
+    // Of one group, one at a time is written.
+    if (piece.is_given_up || m.write)
+      std::erase_if(finishing_, [&](const auto& each) { return each.second.received_by == piece.group; });
+    if (piece.is_given_up) {
+      receptions_.erase(piece.group);
+      return;
+    }
+    try {
+      if (m.write)
+        receptions_.insert_or_assign(piece.group, receiving{m.write(), content_check{piece.what.size_bytes}});
+      const auto found = receptions_.find(piece.group);
+      if (found == receptions_.end())
+        return fail("what came before it was given up");
+      auto& reception = found->second;
+      if (!piece.is_end) {
+        reception.sink->append(piece.bytes.view());
+        reception.check.take(piece.bytes.view());
+      } else if (!reception.check.is_whole()) {
+        return fail("it does not match its checksum");
+      } else {
+        auto sink = std::move(reception.sink);
+        receptions_.erase(found);
+        return finish_reception(std::move(sink), m.job.from, piece);
+      }
+      this->send(m.job.from, piece_stored{piece.group, piece.what, piece.offset + piece.bytes.size(), false});
+    } catch (const out_of_space& full) {
+      fail(full.what());
+    }
+  }
+
+  void finish_reception(std::unique_ptr<snapshot_sink> sink, const snapshot_listener& to, const snapshot_piece& piece) {
+    const piece_stored whole{piece.group, piece.what, piece.offset, true};
+    finish({std::move(sink), piece.group, [this, to, whole](const std::string& trouble) {
+              if (trouble.empty())
+                this->send(to, whole);
+              else
+                this->send(to, reception_failed{whole.group, whole.what, trouble});
+            }});
+  }
+
+  // The applier that waits for it decides what a failure means.
+  void build(const carry_out_build& m) {
+    state_built report;
+    try {
+      snapshot_state state{m.read()};
+      report.state = m.job.what.machine->build(state);
+    } catch (const std::exception& failure) {
+      report.trouble = failure.what();
+    }
+    this->send(m.job.from, std::move(report));
+  }
+
+  template <class F>
+  void guarded(F&& work) {
+    try {
+      work();
+    } catch (const std::exception& failure) {
+      on_fatal_(failure.what());
+      this->quit(caf::exit_reason::unhandled_exception);
+    }
+  }
+
+  fatal_handler on_fatal_;
+  std::deque<std::variant<writing, checking>> jobs_; ///< They take turns.
+  std::map<group_id, receiving> receptions_;
+  std::map<std::uint64_t, finishing> finishing_; ///< By ticket.
+  std::uint64_t last_ticket_ = 0;
+  bool is_due_ = false;
+};
+
+} // namespace
+
+disk_worker_actor spawn_disk_worker(caf::actor_system& system, placement where, fatal_handler on_fatal) {
+  return spawn_at<disk_worker_impl, disk_worker_actor>(system, where, std::move(on_fatal));
+}
+
+} // namespace troupe

@@ -1,0 +1,71 @@
+#include "actors/port/request_batcher.hpp"
+
+namespace troupe {
+
+std::string& request_batcher::begin(operation what, std::size_t bytes, std::size_t answer_bytes, const read_policy& reads) {
+  adds_stale_read_ = reads.what == read_policy::kind::stale;
+  auto& waiting = (adds_stale_read_ ? kinds_.back() : of(what)).waiting;
+  const auto is_full = [&](const request_batch& last) {
+    return last.block.count() > 0
+        && (last.block.size_bytes() + bytes > limits_.lot_bytes
+            || last.answer_bytes + answer_bytes > limits_.lot_answer_bytes);
+  };
+  if (waiting.empty() || is_full(waiting.back()) || waiting.back().reads != reads)
+    waiting.emplace_back().reads = reads;
+  waiting.back().answer_bytes += answer_bytes;
+  auto& block = waiting.back().block;
+  size_before_ = block.size_bytes();
+  block.begin_entry(entry_kind::command);
+  return block.payload();
+}
+
+void request_batcher::end(operation what, std::uint64_t client, std::uint64_t sequence) {
+  auto& batch = (adds_stale_read_ ? kinds_.back() : of(what)).waiting.back();
+  batch.block.end_entry();
+  const auto bytes = batch.block.size_bytes() - size_before_;
+  waiting_bytes_ += bytes;
+  batch.cost_bytes += bytes + operation_cost_bytes;
+  unanswered_bytes_ += bytes + operation_cost_bytes;
+  if (!batch.runs.empty()) {
+    auto& last = batch.runs.back();
+    if (last.client == client && last.first_sequence + last.count == sequence) {
+      ++last.count;
+      return;
+    }
+  }
+  batch.runs.push_back({client, sequence, 1});
+}
+
+std::optional<request_batcher::submission> request_batcher::next(kind& kind, operation what) {
+  if (kind.unaccepted || kind.waiting.empty())
+    return std::nullopt;
+  const auto answer_bytes = kind.waiting.front().answer_bytes;
+  if (answer_bytes > 0 && expected_bytes_ > 0 && expected_bytes_ + answer_bytes > limits_.answer_bytes)
+    return std::nullopt;
+  expected_bytes_ += answer_bytes;
+  auto batch = std::move(kind.waiting.front());
+  kind.waiting.pop_front();
+  waiting_bytes_ -= batch.block.size_bytes();
+  auto next = submission{++last_number_, what, batch.block.take(), batch.reads};
+  TROUPE_ASSERT(next.block.count > 0, "a lot holds at least one operation");
+  kind.unaccepted = kind.last_submitted = next.number;
+  submitted_.emplace(next.number, std::move(batch));
+  return next;
+}
+
+bool request_batcher::has_few_behind_unanswered(operation what) const {
+  // From here on the operations cost more than their batch's messages and sync.
+  constexpr std::size_t enough_operations = 512;
+  constexpr std::size_t enough_bytes = std::size_t{128} << 10;
+  const auto& kind = of(what);
+  return kind.waiting.size() == 1 && kind.waiting.front().block.count() < enough_operations
+      && kind.waiting.front().block.size_bytes() < enough_bytes && submitted_.contains(kind.last_submitted);
+}
+
+void request_batcher::accepted(std::uint64_t number) {
+  for (auto& kind : kinds_)
+    if (kind.unaccepted == number)
+      kind.unaccepted.reset();
+}
+
+} // namespace troupe

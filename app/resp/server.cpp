@@ -1,0 +1,457 @@
+#include "app/resp/server.hpp"
+
+#include "app/kv/command.hpp"
+#include "troupe/assert.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+/// That a client is gone is said again after this, if it was not heard.
+constexpr auto farewell_again_after = std::chrono::seconds{1};
+
+} // namespace
+
+server::server(const server_limits& limits, outside& around)
+    : limits_{limits}, outside_{&around}, batcher_{limits.gather} {}
+
+// -- connections -----------------------------------------------------------------------------------------------------
+
+client_connection& server::let_in(client_identity who, std::int64_t line) {
+  const auto id = who.id;
+  surroundings& around = *this;
+  ++records_.seen.connections;
+  const auto [at, is_new] = connections_.try_emplace(id, std::move(who), line, limits_.each, batcher_, around);
+  TROUPE_ASSERT(is_new, "no two clients have the same id");
+  return at->second;
+}
+
+client_connection* server::find(std::uint64_t id) {
+  const auto at = connections_.find(id);
+  return at == connections_.end() ? nullptr : &at->second;
+}
+
+void server::hear(client_connection& from, std::string_view bytes) {
+  if (from.leaving)
+    return;
+  look_at_time();
+  records_.seen.input_bytes += bytes.size();
+  from.core.hear(bytes, from.replies.end());
+  tend(from);
+  // Whoever holds most makes room: commands that never end cannot keep out those that do.
+  while (input_bytes_ > limits_.together.input_bytes)
+    dismiss(holder_of_most(&client_connection::input_bytes),
+            "BUSY too much input of all clients is waiting; what follows was not carried out, try again later");
+  submit_soon();
+}
+
+void server::hear_taken(client_connection& by, std::size_t bytes) {
+  look_at_time();
+  records_.seen.output_bytes += bytes;
+  by.has_taken = true;
+  by.replies.written(bytes);
+  by.core.taken(bytes, by.replies.end());
+  tend(by);
+  submit_batches();
+}
+
+void server::look_at_waiting() {
+  const auto looked_at = std::exchange(watched_, {});
+  for (const auto id : looked_at) {
+    auto* one = find(id);
+    if (one == nullptr)
+      continue;
+    one->is_watched = false;
+    if (one->leaving || !one->core.waits_for_its_reader())
+      continue;
+    const auto is_stuck = !one->has_taken && !one->is_read && outside_->has_unread_input(*one);
+    if (is_stuck && output_bytes_ < limits_.together.output_bytes / 2)
+      one->core.keep_more(one->replies.end());
+    tend(*one); // Watches it again if it still waits.
+  }
+  submit_batches();
+}
+
+void server::hear_end(client_connection& of) {
+  of.silent = true;
+  of.core.hear_end();
+  tend(of);
+}
+
+void server::part_from_all() {
+  std::vector<std::uint64_t> ids;
+  for (const auto& [id, one] : connections_)
+    ids.push_back(id);
+  std::sort(ids.begin(), ids.end());
+  for (const auto id : ids)
+    if (auto* one = find(id)) {
+      one->core.hear_end();
+      tend(*one);
+    }
+}
+
+void server::forget(const client_connection& whom) {
+  const auto id = whom.id();
+  auto& one = connections_.at(id);
+  count(one, 0, 0);
+  if (one.alarm)
+    alarms_.erase({*one.alarm, id});
+  records_.monitors -= one.core.about().is_monitor ? 1 : 0;
+  const auto farewell = one.core.farewell();
+  connections_.erase(id);
+  if (!farewell.empty() && has_peer_) {
+    say_farewell(id, farewells_[id] = farewell);
+    submit_soon();
+  }
+}
+
+void server::dismiss(client_connection& whom, std::string_view error) {
+  whom.core.dismiss(error, whom.replies.end());
+  tend(whom);
+}
+
+/// Does what a conversation wants done after it has heard something. The connection may be gone then.
+void server::tend(client_connection& one) {
+  one.touched = false;
+  set_alarm(one);
+  outside_->say(one);
+  count(one, one.core.input_bytes(), one.core.output_bytes());
+  if (output_bytes_ > limits_.together.output_bytes && !make_room(one))
+    return;
+  if (one.core.is_stuck())
+    return part_from(one, "it does not take its replies");
+  if (one.core.wants_status() && !await_status(one))
+    return tend(one); // It has been told at once.
+  if (one.core.is_over())
+    return take_leave(one);
+  if (one.core.waits_for_its_reader())
+    watch(one);
+  if (one.core.wants_input() == one.is_read)
+    return;
+  one.is_read = !one.is_read;
+  outside_->listen(one, one.is_read);
+}
+
+void server::watch(client_connection& one) {
+  if (std::exchange(one.is_watched, true))
+    return;
+  one.has_taken = false;
+  if (watched_.empty())
+    outside_->look_later();
+  watched_.push_back(one.id());
+}
+
+/// Once per connection, however many answers came for it.
+void server::tend_touched() {
+  for (const auto id : std::exchange(touched_, {}))
+    if (auto* one = find(id))
+      tend(*one);
+}
+
+client_connection* server::touch(std::uint64_t id) {
+  auto* one = find(id);
+  if (one != nullptr && !std::exchange(one->touched, true))
+    touched_.push_back(id);
+  return one;
+}
+
+void server::count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes) {
+  input_bytes_ = input_bytes_ - one.input_bytes + input_bytes;
+  one.input_bytes = input_bytes;
+  output_bytes_ = output_bytes_ - one.output_bytes + output_bytes;
+  one.output_bytes = output_bytes;
+}
+
+/// Of equals the one that came first, so that the order of the map does not matter.
+client_connection& server::holder_of_most(std::size_t client_connection::*bytes) {
+  const auto most = std::max_element(connections_.begin(), connections_.end(), [bytes](const auto& a, const auto& b) {
+    return std::pair{a.second.*bytes, b.first} < std::pair{b.second.*bytes, a.first};
+  });
+  return most->second;
+}
+
+/// Hangs up on those who have most of the replies that nobody takes, until the others have room. Returns whether
+/// `present` is still there.
+bool server::make_room(const client_connection& present) {
+  const auto id = present.id();
+  while (output_bytes_ > limits_.together.output_bytes)
+    part_from(holder_of_most(&client_connection::output_bytes), "replies of all clients exceed their bound");
+  return connections_.contains(id);
+}
+
+void server::take_leave(client_connection& one) {
+  if (!std::exchange(one.leaving, true))
+    outside_->last_word_said(one);
+  if (one.core.unsent_bytes() > 0)
+    return;
+  if (one.silent || !outside_->last_word_out(one))
+    part_from(one, "");
+}
+
+void server::part_from(const client_connection& one, std::string_view why) {
+  outside_->part_from(one, why);
+  forget(one);
+}
+
+// -- operations ------------------------------------------------------------------------------------------------------
+
+/// Many connections may have said something by now: it goes as one batch.
+void server::submit_soon() {
+  if (batcher_.holds_any())
+    return_soon();
+}
+
+void server::return_soon() {
+  if (!std::exchange(submit_is_due_, true))
+    outside_->remind();
+}
+
+void server::submit_gathered() {
+  submit_is_due_ = false;
+  if (records_.tracked->is_over_limit())
+    records_.tracked->shrink([this](std::uint64_t id, const invalidation& what) { tell_invalidation(id, what); });
+  for (const auto id : std::exchange(ending_, {}))
+    if (const auto* one = find(id))
+      part_from(*one, "");
+  tend_touched();
+  submit_batches();
+}
+
+/// Under load there is a batch under way, and what comes gathers behind it; else it goes at once.
+void server::submit_batches() {
+  if (!has_peer_)
+    return abandon_batches();
+  submit_next(operation::command, commands_wait_until_, commands_alarm);
+  submit_next(operation::query, queries_wait_until_, queries_alarm);
+  if (auto stale = batcher_.next_stale())
+    outside_->hand_in(std::move(*stale));
+}
+
+void server::submit_next(operation what, instant& waits_until, std::uint64_t alarm) {
+  if (batcher_.has_few_behind_unanswered(what) && now() < waits_until) {
+    alarms_.insert({waits_until, alarm}); // `wake` ends by submitting.
+    return ask_for_alarm();
+  }
+  if (auto next = batcher_.next(what)) {
+    alarms_.erase({waits_until, alarm});
+    waits_until = now() + limits_.batch_wait;
+    outside_->hand_in(std::move(*next));
+  }
+}
+
+void server::hear_accepted(const submission_accepted& m) {
+  batcher_.accepted(m.number);
+  submit_batches();
+}
+
+void server::hear_answers(const submission_answered& m) {
+  look_at_time();
+  batcher_.answered(m, [this](const request_batcher::delivery& part) {
+    if (part.run.client == users_alarm) {
+      records_.access.hear(users::read_answer(part.answers.at(part.first)).table, true);
+      return ask_for_users_later();
+    }
+    if (auto* one = touch(part.run.client))
+      one->core.hear_answers(part, one->replies.end());
+    else if (part.run.client == memory_teller)
+      records_.memory.hear_end();
+    else if (part.run.first_sequence == farewell_sequence)
+      farewells_.erase(part.run.client);
+  });
+  follow_users();
+  tend_touched();
+  submit_batches();
+}
+
+void server::hear_refusal(const submission_refused& m) {
+  look_at_time();
+  batcher_.refused(m, [this, &m](const operation_run& run) { refuse(run, m.why); });
+  tend_touched();
+  submit_batches();
+}
+
+void server::refuse(const operation_run& run, refusal why) {
+  if (auto* one = touch(run.client))
+    one->core.hear_refusal(run, why, one->replies.end());
+  else if (run.client == users_alarm)
+    ask_for_users_later();
+  else if (run.client == memory_teller)
+    records_.memory.hear_end();
+  else if (run.first_sequence == farewell_sequence && farewells_.contains(run.client) && has_peer_)
+    alarms_.emplace(now() + farewell_again_after, run.client), ask_for_alarm();
+}
+
+/// What follows the refused commands of a pipeline is refused as well, until nothing is left.
+void server::abandon_batches() {
+  while (batcher_.holds_any()) {
+    batcher_.abandon([this](const operation_run& run, bool submitted) {
+      refuse(run, submitted ? refusal::uncertain : refusal::stopped);
+    });
+    tend_touched();
+  }
+}
+
+// -- clients that wait, and the clock --------------------------------------------------------------------------------
+
+void server::set_alarm(client_connection& one) {
+  const auto when = one.core.wakes_at();
+  if (when == one.alarm)
+    return;
+  if (one.alarm)
+    alarms_.erase({*one.alarm, one.id()});
+  one.alarm = when;
+  if (when)
+    alarms_.emplace(*when, one.id());
+  ask_for_alarm();
+}
+
+void server::ask_for_alarm() {
+  if (alarms_.empty() || (!wake_ups_.empty() && *wake_ups_.begin() <= alarms_.begin()->first))
+    return; // It looks again when it is woken.
+  wake_ups_.insert(alarms_.begin()->first);
+  outside_->wake_at(alarms_.begin()->first);
+}
+
+void server::wake() {
+  look_at_time();
+  wake_ups_.erase(wake_ups_.begin(), wake_ups_.upper_bound(now()));
+  while (!alarms_.empty() && alarms_.begin()->first <= now()) {
+    const auto id = alarms_.begin()->second;
+    alarms_.erase(alarms_.begin());
+    if (id == clock_alarm) {
+      look_at_clock();
+    } else if (id == pause_alarm) {
+      resume_all();
+    } else if (id == idle_alarm) {
+      end_idle();
+    } else if (id == users_alarm) {
+      ask_for_users();
+    } else if (id == memory_alarm) {
+      look_at_memory();
+    } else if (auto* one = touch(id)) {
+      one->alarm.reset();
+      one->core.wake(one->replies.end());
+    } else if (const auto last = farewells_.find(id); last != farewells_.end()) {
+      say_farewell(id, last->second);
+    }
+  }
+  tend_touched();
+  submit_batches();
+  ask_for_alarm();
+}
+
+bool server::unblock(std::uint64_t id, bool with_error) {
+  auto* one = find(id);
+  if (one == nullptr || !one->core.is_waiting())
+    return false;
+  touch(id);
+  one->core.unblock(with_error, one->replies.end());
+  submit_soon();
+  return true;
+}
+
+std::size_t server::waiting() const {
+  return static_cast<std::size_t>(
+      std::count_if(connections_.begin(), connections_.end(), [](const auto& each) { return each.second.core.is_waiting(); }));
+}
+
+void server::hear_news(const commands::waiting_news& news) {
+  look_at_time();
+  records_.access.hear(news.users, false);
+  follow_users();
+  if (news.is_new_state || news.keys)
+    tell_changes(news);
+  if (news.is_new_state) {
+    auto ids = std::vector<std::uint64_t>{};
+    for (const auto& [id, one] : connections_)
+      if (one.core.is_waiting())
+        ids.push_back(id);
+    std::sort(ids.begin(), ids.end());
+    for (const auto id : ids) {
+      auto* one = touch(id);
+      one->core.hear_change(nullptr, one->replies.end());
+    }
+  }
+  for (const auto& each : news.changed)
+    if (auto* one = each.home.node == home().node ? touch(each.client) : nullptr)
+      one->core.hear_change(&each, one->replies.end());
+  if (news.due) {
+    clock_.hear_due(*news.due);
+    look_at_clock();
+  }
+  tend_touched();
+  submit_batches();
+}
+
+// -- the peer --------------------------------------------------------------------------------------------------------
+
+/// Returns whether it will be told later; if not, it has been told that it cannot.
+bool server::await_status(client_connection& one) {
+  if (!has_peer_) {
+    one.core.hear_no_status(one.replies.end());
+    return false;
+  }
+  status_wanted_.push_back(one.id());
+  if (!is_asking_)
+    ask_state();
+  return true;
+}
+
+/// One question for all who want to know.
+void server::ask_state() {
+  is_asking_ = true;
+  status_asked_ = std::exchange(status_wanted_, {});
+  outside_->ask_state();
+}
+
+void server::hear_status(const node_status& status) {
+  look_at_time();
+  is_asking_ = false;
+  records_.log_window_bytes = status.peer.log_window_bytes;
+  hear_role(status.peer.role == "leader");
+  if (std::exchange(wants_memory_, false))
+    tell_of_memory();
+  for (const auto id : std::exchange(status_asked_, {}))
+    if (auto* one = touch(id))
+      one->core.hear_status(status, one->replies.end());
+  tend_touched();
+  submit_batches();
+  if (!status_wanted_.empty() && !is_asking_)
+    ask_state();
+}
+
+void server::hear_no_status() {
+  look_at_time();
+  is_asking_ = false;
+  hear_role(false);
+  tell_no_status(std::exchange(status_asked_, {}));
+  if (!status_wanted_.empty() && !is_asking_) // Who asked meanwhile has waited no longer than may be.
+    ask_state();
+}
+
+void server::tell_no_status(const std::vector<std::uint64_t>& whom) {
+  for (const auto id : whom)
+    if (auto* one = touch(id))
+      one->core.hear_no_status(one->replies.end());
+  tend_touched();
+  submit_batches();
+}
+
+void server::hear_member_reply(std::uint64_t client, std::string_view reply) {
+  look_at_time();
+  if (auto* one = touch(client))
+    one->core.hear_member_reply(reply, one->replies.end());
+  tend_touched();
+  submit_batches();
+}
+
+void server::lose_peer() {
+  has_peer_ = false;
+  tell_no_status(std::exchange(status_wanted_, {}));
+  abandon_batches();
+}
+
+} // namespace troupe::resp
