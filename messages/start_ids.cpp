@@ -12,7 +12,8 @@ start_id_type start_id_of(const uuid& fresh) {
 }
 
 bool are_sound(std::uint64_t boot, const recent_start_ids& start_ids) {
-  return !start_ids.empty() && start_ids.size() <= std::min<std::uint64_t>(boot, start_ids_kept) && start_ids.front() != 0;
+  return !start_ids.empty() && start_ids.size() <= std::min<std::uint64_t>(boot, start_ids_kept)
+      && start_ids.front() != 0;
 }
 
 bool may_have_started(std::uint64_t boot, const recent_start_ids& start_ids, std::uint64_t met_in, start_id_type met) {

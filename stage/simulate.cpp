@@ -2,7 +2,7 @@
 #include "troupe/stage.hpp"
 
 #include "actors/logging.hpp"
-#include "stage/finding.hpp"
+#include "stage/report/finding.hpp"
 
 #include <cstdio>
 #include <filesystem>

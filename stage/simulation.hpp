@@ -2,7 +2,7 @@
 /// From a seed to a run: knobs and plan are drawn, the run is played, and the plan of one that fails is made small.
 #pragma once
 
-#include "stage/world.hpp"
+#include "stage/cluster/world.hpp"
 
 #include <functional>
 #include <optional>

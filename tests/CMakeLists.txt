@@ -54,14 +54,15 @@ troupe_tests(cores LINK troupe_cores nlohmann_json::nlohmann_json)
 if(TARGET cores_tests)
   # What tells and judges runs is the stage's, and as plain as a core.
   target_sources(cores_tests PRIVATE support/seeds.cpp)
-  foreach(part reading story teller story_lines disputed standing diagram call_order key_history key_oracle register_model)
+  foreach(part report/reading report/story report/teller report/story_lines report/disputed report/standing report/diagram
+               checkers/call_order checkers/key_history checkers/key_oracle checkers/register_model)
     target_sources(cores_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/${part}.cpp)
   endforeach()
 endif()
 troupe_tests(persistence LINK troupe_persistence)
 if(TARGET persistence_tests)
   # The disk that loses power is the stage's, but needs none of its actors.
-  target_sources(persistence_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/simulated_disk.cpp)
+  target_sources(persistence_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
   target_compile_definitions(persistence_tests PRIVATE TROUPE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/persistence/golden")
   target_link_libraries(persistence_tests PRIVATE ${CMAKE_DL_LIBS}) # failing_calls.cpp passes system calls on.
 endif()
@@ -75,8 +76,8 @@ if(TARGET troupe_app_cores)
   set_source_files_properties(redis/backup_files_tests.cpp redis/server_replies_tests.cpp redis/three_nodes.cpp
                               PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   # The checkers' idea of the store is held against the store; and a new cluster is made while the power fails.
-  target_sources(app_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/register_model.cpp
-                                   ${PROJECT_SOURCE_DIR}/stage/simulated_disk.cpp)
+  target_sources(app_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/checkers/register_model.cpp
+                                   ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
 endif()
 if(TARGET troupe_app_cores)
   # By hand: ninja -C build/release store_bench && build/release/bin/store_bench

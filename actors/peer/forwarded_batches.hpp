@@ -30,9 +30,9 @@ struct forwarded_batch {
   bool is_overtaken = false;
   peer_id leader;
   term_number term;
-  instant deadline{};                   ///< Its submitter waits no longer.
-  instant heard_until = instant::max(); ///< Of a leader that leads no more: its word is not waited for any longer.
-  bool reads_locally = false;           ///< This node's own state machine may answer these queries.
+  instant deadline{};                    ///< Its submitter waits no longer.
+  instant heard_until = instant::max();  ///< Of a leader that leads no more: its word is not waited for any longer.
+  bool reads_locally = false;            ///< This node's own state machine may answer these queries.
   std::optional<instant> index_asked_at; ///< The leader was asked only for the index,
   std::optional<log_index> index;        ///< and has named this one.
 

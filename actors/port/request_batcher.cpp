@@ -2,7 +2,8 @@
 
 namespace troupe {
 
-std::string& request_batcher::begin(operation what, std::size_t bytes, std::size_t answer_bytes, const read_policy& reads) {
+std::string& request_batcher::begin(operation what, std::size_t bytes, std::size_t answer_bytes,
+                                    const read_policy& reads) {
   adds_stale_read_ = reads.what == read_policy::kind::stale;
   auto& waiting = (adds_stale_read_ ? kinds_.back() : of(what)).waiting;
   const auto is_full = [&](const request_batch& last) {

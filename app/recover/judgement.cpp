@@ -53,7 +53,8 @@ bool ran_apart(const disk_copy& a, const disk_copy& b) {
   if (a.owner.disk != b.owner.disk)
     return is_outdated_for(a, b) && is_outdated_for(b, a);
   const auto& [older, newer] = a.boot <= b.boot ? std::tie(a, b) : std::tie(b, a);
-  return !may_have_started(newer.boot, newer.start_ids, older.boot, older.start_ids.empty() ? 0 : older.start_ids.front());
+  return !may_have_started(newer.boot, newer.start_ids, older.boot,
+                           older.start_ids.empty() ? 0 : older.start_ids.front());
 }
 
 /// Looks at the copies of one cluster.

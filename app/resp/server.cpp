@@ -354,8 +354,8 @@ bool server::unblock(std::uint64_t id, bool with_error) {
 }
 
 std::size_t server::waiting() const {
-  return static_cast<std::size_t>(
-      std::count_if(connections_.begin(), connections_.end(), [](const auto& each) { return each.second.core.is_waiting(); }));
+  return static_cast<std::size_t>(std::count_if(connections_.begin(), connections_.end(),
+                                                [](const auto& each) { return each.second.core.is_waiting(); }));
 }
 
 void server::hear_news(const commands::waiting_news& news) {

@@ -1,6 +1,6 @@
 /// \file
-/// All clients of a node: what lies between the bytes on their connections and the batches that the peer is given. No CAF,
-/// no sockets, no clock.
+/// All clients of a node: what lies between the bytes on their connections and the batches that the peer is given. No
+/// CAF, no sockets, no clock.
 #pragma once
 
 #include "app/resp/clock_entries.hpp"
@@ -40,7 +40,8 @@ struct server_limits {
 
 /// A client that is there.
 struct client_connection {
-  client_connection(client_identity who, std::int64_t at, const client_limits& limits, request_batcher& book, surroundings& around)
+  client_connection(client_identity who, std::int64_t at, const client_limits& limits, request_batcher& book,
+                    surroundings& around)
       : line{at}, core{std::move(who), limits, book, around} {}
 
   [[nodiscard]] std::uint64_t id() const { return core.about().who.id; }
@@ -227,10 +228,10 @@ private:
   instant commands_wait_until_; ///< See `server_limits::batch_wait`.
   instant queries_wait_until_;
   clock_entries clock_;
-  bool wants_role_ = false; ///< The clock has to know whether this node leads.
-  bool is_leader_ = false;  ///< As the peer said last.
-  bool wants_memory_ = false; ///< What the process takes up is looked at when the peer has said what it is.
-  duration memory_cost_{};    ///< How long that took the last time.
+  bool wants_role_ = false;          ///< The clock has to know whether this node leads.
+  bool is_leader_ = false;           ///< As the peer said last.
+  bool wants_memory_ = false;        ///< What the process takes up is looked at when the peer has said what it is.
+  duration memory_cost_{};           ///< How long that took the last time.
   std::uint64_t users_followed_ = 0; ///< The generation that all connections go by.
   bool polls_users_ = false;
   bool has_peer_ = true;

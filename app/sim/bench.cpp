@@ -1,7 +1,7 @@
 #include "app/sim/bench.hpp"
 
 #include "app/sim/kv_workload.hpp"
-#include "stage/world.hpp"
+#include "stage/cluster/world.hpp"
 
 #include <chrono>
 #include <cstdio>

@@ -2,7 +2,7 @@
 /// Who asks in a run of `troupe sim`.
 #pragma once
 
-#include "stage/knobs.hpp"
+#include "stage/cluster/knobs.hpp"
 #include "troupe/workload.hpp"
 
 #include <memory>

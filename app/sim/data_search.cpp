@@ -1,6 +1,6 @@
 #include "app/sim/data_search.hpp"
 
-#include "stage/linearizability.hpp"
+#include "stage/checkers/linearizability.hpp"
 
 #include <algorithm>
 #include <set>

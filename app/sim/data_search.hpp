@@ -4,7 +4,7 @@
 #pragma once
 
 #include "app/sim/data_request.hpp"
-#include "stage/history.hpp"
+#include "stage/checkers/history.hpp"
 
 #include <cstddef>
 #include <cstdint>

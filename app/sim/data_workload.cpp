@@ -4,7 +4,7 @@
 #include "app/commands/store.hpp"
 #include "app/sim/data_oracle.hpp"
 #include "app/sim/data_search.hpp"
-#include "stage/client_time.hpp"
+#include "stage/cluster/client_time.hpp"
 
 #include <charconv>
 #include <deque>

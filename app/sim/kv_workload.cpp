@@ -2,10 +2,10 @@
 
 #include "app/kv/command.hpp"
 #include "app/commands/store.hpp"
-#include "stage/key_history.hpp"
-#include "stage/key_oracle.hpp"
-#include "stage/linearizability.hpp"
-#include "stage/register_model.hpp"
+#include "stage/checkers/key_history.hpp"
+#include "stage/checkers/key_oracle.hpp"
+#include "stage/checkers/linearizability.hpp"
+#include "stage/checkers/register_model.hpp"
 #include "troupe/assert.hpp"
 
 #include <charconv>

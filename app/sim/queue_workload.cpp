@@ -2,7 +2,7 @@
 
 #include "app/commands/store.hpp"
 #include "app/resp/waiting.hpp"
-#include "stage/client_time.hpp"
+#include "stage/cluster/client_time.hpp"
 
 #include <map>
 #include <set>

@@ -3,7 +3,7 @@
 #include "app/resp_reply.hpp"
 #include "app/sim/resp_gateway.hpp"
 #include "app/sim/resp_words.hpp"
-#include "stage/transcript.hpp"
+#include "stage/report/transcript.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -2,7 +2,7 @@
 /// Redis clients in the simulator: what they say goes byte by byte through production's parser and conversation.
 #pragma once
 
-#include "stage/gate.hpp"
+#include "stage/cluster/gate.hpp"
 
 #include <memory>
 

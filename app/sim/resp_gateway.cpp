@@ -112,7 +112,9 @@ private:
   // -- the peer ------------------------------------------------------------------------------------------------------
 
   void hand_in(request_batcher::submission batch) override {
-    self_->send(peer_, submit{caf::actor_cast<client_actor>(self_), batch.number, batch.what, as_submitted(batch), batch.reads});
+    self_->send(
+        peer_,
+        submit{caf::actor_cast<client_actor>(self_), batch.number, batch.what, as_submitted(batch), batch.reads});
   }
 
   void remind() override { self_->send(self_, door_submit_due{}); }
@@ -178,7 +180,7 @@ private:
 };
 
 simulated_gateway::behavior_type play_door(simulated_gateway::pointer self, const peer_actor& peer,
-                                   std::shared_ptr<const std::optional<gateway_parts>> parts) {
+                                           std::shared_ptr<const std::optional<gateway_parts>> parts) {
   const auto core = std::make_shared<door>(self, peer, **parts);
   const auto hears = [parts, core](const auto& m) {
     if (parts->has_value())
@@ -201,7 +203,7 @@ simulated_gateway::behavior_type play_door(simulated_gateway::pointer self, cons
 } // namespace
 
 simulated_gateway open_door(caf::actor_system& system, const peer_actor& peer,
-                    std::shared_ptr<const std::optional<gateway_parts>> parts) {
+                            std::shared_ptr<const std::optional<gateway_parts>> parts) {
   return system.spawn(play_door, peer, std::move(parts));
 }
 

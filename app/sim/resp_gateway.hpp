@@ -3,7 +3,7 @@
 #pragma once
 
 #include "app/resp/limits.hpp"
-#include "stage/gate.hpp"
+#include "stage/cluster/gate.hpp"
 
 #include <cstdint>
 #include <functional>

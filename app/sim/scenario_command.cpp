@@ -1,9 +1,9 @@
 #include "app/sim/scenario_command.hpp"
 
 #include "app/options/plain_text.hpp"
-#include "stage/diagram.hpp"
-#include "stage/finding.hpp"
-#include "stage/scenario.hpp"
+#include "stage/report/diagram.hpp"
+#include "stage/report/finding.hpp"
+#include "stage/scenario/scenario.hpp"
 
 #include <cinttypes>
 #include <cstdio>

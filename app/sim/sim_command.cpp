@@ -9,8 +9,8 @@
 #include "app/sim/resp_gate.hpp"
 #include "app/sim/scenario_command.hpp"
 #include "messages/mutant.hpp"
-#include "stage/finding.hpp"
-#include "stage/founding_play.hpp"
+#include "stage/report/finding.hpp"
+#include "stage/cluster/founding_play.hpp"
 #include "stage/simulation.hpp"
 
 #include <cinttypes>

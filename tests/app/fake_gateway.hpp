@@ -27,9 +27,7 @@ public:
     std::optional<std::string> ended; ///< Why; empty if nothing is wrong.
   };
 
-  explicit fake_gateway(const server_limits& limits = {}) : core{limits, *this} {
-    core.records().figures = figures;
-  }
+  explicit fake_gateway(const server_limits& limits = {}) : core{limits, *this} { core.records().figures = figures; }
 
   // -- clients -------------------------------------------------------------------------------------------------------
 
@@ -119,7 +117,9 @@ public:
   }
   void last_word_said(const client_connection& to) override { connections.at(to.id()).is_told_all = true; }
   bool last_word_out(const client_connection& to) override { return connections.at(to.id()).is_shut = true; }
-  void part_from(const client_connection& whom, std::string_view why) override { connections.at(whom.id()).ended = why; }
+  void part_from(const client_connection& whom, std::string_view why) override {
+    connections.at(whom.id()).ended = why;
+  }
   void hand_in(request_batcher::submission batch) override {
     const auto number = batch.number;
     batches.emplace(number, std::move(batch));
@@ -129,7 +129,7 @@ public:
   std::uint64_t memory_in_use(std::uint64_t /*bound*/) override { return memory; }
 
   server core;
-  duration passed{};             ///< Since the beginning.
+  duration passed{};               ///< Since the beginning.
   std::multiset<instant> wake_ups; ///< All that were asked for.
   std::shared_ptr<commands::store_figures> figures = std::make_shared<commands::store_figures>();
   std::vector<commands::waiting_news> news; ///< Of the store, and not heard yet.
@@ -138,10 +138,10 @@ public:
   std::map<std::uint64_t, request_batcher::submission> batches;
   std::uint64_t answered = 0; ///< By `asks`, the last batch.
   std::uint64_t last_client = 0;
-  std::uint64_t memory = 0; ///< That the process takes up, in bytes.
-  int questions = 0; ///< How often the peer was asked for its state.
+  std::uint64_t memory = 0;        ///< That the process takes up, in bytes.
+  int questions = 0;               ///< How often the peer was asked for its state.
   std::optional<instant> wakes_at; ///< The last alarm that was asked for.
-  int looks_due = 0; ///< How often it is still to look at those who wait.
+  int looks_due = 0;               ///< How often it is still to look at those who wait.
   bool is_reminded = false;
 };
 

@@ -4,7 +4,7 @@
 #include "app/recover/examination.hpp"
 #include "messages/founding.hpp"
 #include "persistence/log_storage.hpp"
-#include "stage/simulated_disk.hpp"
+#include "stage/disk/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
 

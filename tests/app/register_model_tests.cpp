@@ -1,5 +1,5 @@
 // The checkers' model of a key against the store itself: whatever is asked, both answer the same.
-#include "stage/register_model.hpp"
+#include "stage/checkers/register_model.hpp"
 
 #include "app/kv/reply.hpp"
 #include "tests/app/kv_world.hpp"

@@ -1,4 +1,4 @@
-#include "stage/diagram.hpp"
+#include "stage/report/diagram.hpp"
 #include "tests/cores/played.hpp"
 
 #include <doctest/doctest.h>

@@ -2,7 +2,7 @@
 /// Short runs, event by event, for those who tell of runs.
 #pragma once
 
-#include "stage/trace.hpp"
+#include "stage/engine/trace.hpp"
 
 #include <chrono>
 #include <string>

@@ -1,4 +1,4 @@
-#include "stage/standing.hpp"
+#include "stage/report/standing.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
-#include "stage/reading.hpp"
-#include "stage/story.hpp"
+#include "stage/report/reading.hpp"
+#include "stage/report/story.hpp"
 #include "tests/cores/played.hpp"
 
 #include <doctest/doctest.h>

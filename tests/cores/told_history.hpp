@@ -2,9 +2,9 @@
 /// Tells what clients did and what was committed to everything that judges it, event by event.
 #pragma once
 
-#include "stage/key_history.hpp"
-#include "stage/key_oracle.hpp"
-#include "stage/linearizability.hpp"
+#include "stage/checkers/key_history.hpp"
+#include "stage/checkers/key_oracle.hpp"
+#include "stage/checkers/linearizability.hpp"
 
 #include <doctest/doctest.h>
 

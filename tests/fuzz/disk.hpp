@@ -4,7 +4,7 @@
 #pragma once
 
 #include "persistence/disk_identity.hpp"
-#include "stage/simulated_disk.hpp"
+#include "stage/disk/simulated_disk.hpp"
 #include "tests/fuzz/checksums.hpp"
 
 #include <algorithm>

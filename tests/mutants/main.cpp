@@ -5,7 +5,7 @@
 #include "app/sim/clients_of.hpp"
 #include "app/sim/resp_gate.hpp"
 #include "messages/mutant.hpp"
-#include "stage/scenario.hpp"
+#include "stage/scenario/scenario.hpp"
 #include "stage/simulation.hpp"
 #include "tests/mutants/known_seeds.hpp"
 

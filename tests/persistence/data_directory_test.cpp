@@ -1,6 +1,6 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/log_storage.hpp"
-#include "stage/simulated_disk.hpp"
+#include "stage/disk/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
 

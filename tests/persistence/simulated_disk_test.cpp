@@ -1,5 +1,5 @@
 // The disk that the rest is tested on: what it calls durable, and what it does when it lies about that.
-#include "stage/simulated_disk.hpp"
+#include "stage/disk/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "persistence/log_storage.hpp"
-#include "stage/simulated_disk.hpp"
+#include "stage/disk/simulated_disk.hpp"
 
 #include <functional>
 #include <map>

@@ -3,8 +3,8 @@
 #include "actors/logging.hpp"
 #include "actors/node.hpp"
 #include "persistence/log_storage.hpp"
-#include "stage/runtime.hpp"
-#include "stage/simulated_disk.hpp"
+#include "stage/engine/runtime.hpp"
+#include "stage/disk/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
 #include <spdlog/sinks/ostream_sink.h>

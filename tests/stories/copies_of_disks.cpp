@@ -1,7 +1,7 @@
 // Disks are copied while nodes crash and leaders change: what `troupe recover` promises of the best copy is there.
 #include "app/recover/judgement.hpp"
-#include "stage/register_workload.hpp"
-#include "stage/world.hpp"
+#include "stage/cluster/register_workload.hpp"
+#include "stage/cluster/world.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

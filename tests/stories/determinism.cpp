@@ -1,5 +1,5 @@
 // What all other stories stand on: a seed is a run.
-#include "stage/transcript.hpp"
+#include "stage/report/transcript.hpp"
 #include "tests/support/course.hpp"
 #include "tests/support/seeds.hpp"
 

@@ -1,6 +1,6 @@
 // First starts of whole clusters, with crashes, lost disks, doubled ids and differing lists. See
-// stage/founding_play.hpp.
-#include "stage/founding_play.hpp"
+// stage/cluster/founding_play.hpp.
+#include "stage/cluster/founding_play.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,6 @@
 // N5: a thousand peers in one process, made before any of them acts.
-#include "stage/network.hpp"
-#include "stage/node.hpp"
+#include "stage/network/network.hpp"
+#include "stage/cluster/node.hpp"
 #include "tests/support/course.hpp"
 #include "tests/support/logs.hpp"
 #include "tests/support/seeds.hpp"

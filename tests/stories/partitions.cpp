@@ -1,6 +1,6 @@
 // Every way to cut the links of a small cluster, each direction by itself.
-#include "stage/register_workload.hpp"
-#include "stage/world.hpp"
+#include "stage/cluster/register_workload.hpp"
+#include "stage/cluster/world.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

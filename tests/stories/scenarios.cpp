@@ -1,6 +1,6 @@
 // The stories of stage/scenarios/, the page that says how they are written, and what a bad one is told.
-#include "stage/scenario.hpp"
-#include "stage/story.hpp"
+#include "stage/scenario/scenario.hpp"
+#include "stage/report/story.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,5 @@
 // Plans are text: what is written is what is played again.
-#include "stage/fault.hpp"
+#include "stage/scenario/fault.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // What stands between clients and their peer is judged on both sides: what the desk must find, and what it must let
 // pass.
-#include "stage/register_workload.hpp"
-#include "stage/world.hpp"
+#include "stage/cluster/register_workload.hpp"
+#include "stage/cluster/world.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

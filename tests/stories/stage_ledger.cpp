@@ -1,5 +1,5 @@
 // The judge of answers: what it must find, told to it in small histories. And what it must let pass.
-#include "stage/operation_ledger.hpp"
+#include "stage/checkers/operation_ledger.hpp"
 
 #include <doctest/doctest.h>
 

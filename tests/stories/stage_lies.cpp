@@ -1,7 +1,7 @@
 // A disk that reports syncs and does none: what is there after the power went is weighed, not believed.
-#include "stage/durable_model.hpp"
-#include "stage/register_workload.hpp"
-#include "stage/world.hpp"
+#include "stage/checkers/durable_model.hpp"
+#include "stage/cluster/register_workload.hpp"
+#include "stage/cluster/world.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

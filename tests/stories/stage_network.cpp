@@ -1,5 +1,5 @@
 // The network of packets: what it does to messages, each way for itself.
-#include "stage/packet_network.hpp"
+#include "stage/network/packet_network.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // How much a leader lets be on its way, as the network shows it (I16).
-#include "stage/request_windows.hpp"
+#include "stage/checkers/request_windows.hpp"
 
 #include <doctest/doctest.h>
 

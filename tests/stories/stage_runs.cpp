@@ -1,8 +1,8 @@
 // Whole runs: a seed is a run, a run that breaks a promise is made small and shown, and the front door for state
 // machines of anybody's.
 #include "actors/logging.hpp"
-#include "stage/finding.hpp"
-#include "stage/register_workload.hpp"
+#include "stage/report/finding.hpp"
+#include "stage/cluster/register_workload.hpp"
 #include "tests/support/seeds.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/stage.hpp"

@@ -1,6 +1,6 @@
 // What befalls nodes in the simulator is what it says, and a quorum that is not healed is not taken for one that is.
-#include "stage/register_workload.hpp"
-#include "stage/world.hpp"
+#include "stage/cluster/register_workload.hpp"
+#include "stage/cluster/world.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

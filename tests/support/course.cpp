@@ -1,7 +1,7 @@
 #include "tests/support/course.hpp"
 
 #include "actors/logging.hpp"
-#include "stage/transcript.hpp"
+#include "stage/report/transcript.hpp"
 #include "tests/support/logs.hpp"
 
 #include <algorithm>

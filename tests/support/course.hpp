@@ -3,8 +3,8 @@
 /// the course's tests wait, ask and judge. Servers are counted from 0, as the scenarios do; server i is peer i + 1.
 #pragma once
 
-#include "stage/network.hpp"
-#include "stage/node.hpp"
+#include "stage/network/network.hpp"
+#include "stage/cluster/node.hpp"
 
 #include <cstdint>
 #include <functional>

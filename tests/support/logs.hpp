@@ -2,7 +2,7 @@
 /// What stories let the actors log.
 #pragma once
 
-#include "stage/runtime.hpp"
+#include "stage/engine/runtime.hpp"
 
 namespace troupe {
 

@@ -2,8 +2,8 @@
 /// One real peer among puppets: the test plays all the others, and decides when the disk has finished.
 #pragma once
 
-#include "stage/network.hpp"
-#include "stage/node.hpp"
+#include "stage/network/network.hpp"
+#include "stage/cluster/node.hpp"
 
 #include <cstdint>
 #include <optional>

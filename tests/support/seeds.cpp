@@ -1,6 +1,6 @@
 #include "tests/support/seeds.hpp"
 
-#include "stage/verdict.hpp"
+#include "stage/engine/verdict.hpp"
 
 #include <doctest/doctest.h>
 

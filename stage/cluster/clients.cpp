@@ -1,0 +1,175 @@
+#include "stage/cluster/clients.hpp"
+
+#include "stage/report/transcript.hpp"
+
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+struct client_ears {
+  std::function<void(std::uint64_t, std::uint32_t, const answer_list&)> answered;
+  std::function<void(std::uint64_t, std::uint32_t, refusal)> refused;
+};
+
+client_actor::behavior_type play_client(client_actor::pointer, client_ears ears) {
+  return {
+      [](const submission_accepted&) {},
+      [ears](const submission_answered& m) { ears.answered(m.number, m.offset, *m.answers); },
+      [ears](const submission_refused& m) { ears.refused(m.number, m.offset, m.why); },
+  };
+}
+
+} // namespace
+
+stage_clients::stage_clients(client_surroundings around, const gate_maker& gate, dice gate_chance)
+    : around_{std::move(around)} {
+  if (gate && around_.knobs.gate_clients > 0)
+    gate_checker_ = std::make_unique<gate_checker>(around_, gate, gate_chance);
+  around_.ledger.on_applied = [this](operation_id id, std::string_view content, std::string_view answer) {
+    around_.asked.applied(id, content, answer);
+    around_.look_at_workload();
+  };
+  for (unsigned client = 0; client < around_.knobs.clients; ++client) {
+    clients_.push_back(around_.runtime.system().spawn(
+        play_client,
+        client_ears{[this](auto number, auto offset, const auto& answers) { hear_answer(number, offset, answers); },
+                    [this](auto number, auto offset, auto why) { hear_refusal(number, offset, why); }}));
+    around_.runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(clients_.back()));
+  }
+}
+
+void stage_clients::let_ask(bool asking) {
+  ++asking_epoch_;
+  if (asking)
+    for (unsigned client = 0; client < clients_.size(); ++client)
+      take_turn(client, asking_epoch_);
+}
+
+void stage_clients::take_turn(unsigned client, std::uint64_t epoch) {
+  const auto together = (1.0 + around_.knobs.most_in_a_batch) / 2;
+  const auto mean = 1e9 * together * static_cast<double>(clients_.size()) / around_.knobs.operations_per_second;
+  const auto pause =
+      duration{static_cast<std::int64_t>(around_.chance.below(static_cast<std::uint64_t>(2 * mean) + 1))};
+  around_.runtime.after(pause, [this, client, epoch] {
+    if (epoch != asking_epoch_)
+      return;
+    const auto id = peer_id{1 + around_.chance.below(around_.knobs.nodes)};
+    if (asked_nodes_.empty() || asked_nodes_.contains(id))
+      ask(client, id);
+    take_turn(client, epoch);
+  });
+}
+
+void stage_clients::ask_once(peer_id id) {
+  ask(any_client(), id);
+}
+
+std::optional<operation_id> stage_clients::ask_once(peer_id id, const workload::request& request) {
+  if (around_.peer_of(id) == nullptr)
+    return std::nullopt;
+  const auto client = any_client();
+  batch_draft draft;
+  const auto operation = add(draft, client, id, request);
+  submit(std::move(draft), client, id);
+  return operation;
+}
+
+void stage_clients::ask(unsigned client, peer_id id) {
+  if (around_.peer_of(id) == nullptr)
+    return;
+  const auto count = 1 + around_.chance.below(around_.knobs.most_in_a_batch);
+  if (gate_checker_ && client < around_.knobs.gate_clients)
+    return gate_checker_->ask(client, id, count);
+  batch_draft draft;
+  for (auto left = count; left > 0; --left) {
+    const auto request = around_.next(client, id);
+    if (!draft.operations.empty() && draft.what != request.what)
+      submit(std::exchange(draft, {}), client, id); // Commands and queries do not mix.
+    (void)add(draft, client, id, request);
+  }
+  submit(std::move(draft), client, id);
+}
+
+operation_id stage_clients::add(batch_draft& draft, unsigned client, peer_id id, const workload::request& request) {
+  const auto [operation, content] = around_.ledger.asks(request.what, request.content, around_.runtime.now(), id);
+  around_.asked.asked(operation, client, request);
+  around_.look_at_workload();
+  around_.note(
+      trace_event::kind::asks, id,
+      [&, named = operation] {
+        return "client " + std::to_string(client + 1) + " asks " + std::to_string(named.value()) + ": "
+            + one_line(request.words);
+      },
+      operation);
+  around_.trace.fold(operation.value());
+  draft.what = request.what;
+  draft.operations.push_back(operation);
+  draft.block.add(entry_kind::command, content);
+  return operation;
+}
+
+void stage_clients::submit(batch_draft draft, unsigned client, peer_id id) {
+  const auto number = ++batch_number_;
+  batches_[number] = {id, std::move(draft.operations), 0};
+  const read_policy reads{client % 2 == 0 ? read_policy::kind::local : read_policy::kind::leader};
+  around_.runtime.tell(*around_.peer_of(id),
+                       troupe::submit{clients_[client], number, draft.what, draft.block.take(), reads});
+}
+
+void stage_clients::hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers) {
+  const auto found = batches_.find(number);
+  if (found == batches_.end())
+    return;
+  auto& batch = found->second;
+  for (std::size_t i = 0; i < answers.count() && offset + i < batch.operations.size(); ++i) {
+    const auto id = batch.operations[offset + i];
+    const auto answer = around_.ledger.is_answered(id, answers.at(i), around_.runtime.now());
+    around_.note(
+        trace_event::kind::tells, batch.at,
+        [&] { return "answers " + std::to_string(id.value()) + ": " + one_line(around_.asked.in_words(answer)); }, id);
+    around_.spread_answer(id, answer);
+    ++batch.ended;
+  }
+  if (batch.ended == batch.operations.size())
+    batches_.erase(found);
+}
+
+void stage_clients::hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why) {
+  const auto found = batches_.find(number);
+  if (found == batches_.end())
+    return;
+  const auto batch = std::move(found->second);
+  batches_.erase(found);
+  around_.count_refusal(batch.at, why);
+  // All that are not answered yet: what comes of those before `offset` will not be told any more.
+  for (auto i = std::min<std::size_t>(offset, batch.ended); i < batch.operations.size(); ++i) {
+    const auto id = batch.operations[i];
+    around_.note(
+        trace_event::kind::tells, batch.at,
+        [&] { return "refuses " + std::to_string(id.value()) + ": " + std::string{words_for(why)}; }, id);
+    around_.refuse(id, why);
+  }
+}
+
+void stage_clients::welcome(peer_id id) {
+  if (gate_checker_)
+    gate_checker_->gate().open(id, *around_.peer_of(id));
+}
+
+void stage_clients::cut_off(peer_id id) {
+  if (gate_checker_)
+    gate_checker_->gate().close(id);
+  std::erase_if(batches_, [&](const auto& entry) {
+    const auto& batch = entry.second;
+    if (batch.at != id)
+      return false;
+    for (auto i = batch.ended; i < batch.operations.size(); ++i)
+      around_.lose(batch.operations[i]);
+    return true;
+  });
+  around_.look_at_workload();
+}
+
+} // namespace troupe
