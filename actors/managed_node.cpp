@@ -1,5 +1,6 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
 #include "actors/members/tickets.hpp"
+#include "actors/peer/validate.hpp"
 #include "actors/port/port.hpp"
 #include "actors/running_node.hpp"
 #include "persistence/file_system.hpp"

@@ -100,7 +100,7 @@ private:
   /// The others hear where this node stands.
   void tell() {
     const auto me = caf::actor_cast<founding_listener>(this);
-    send(parts_.acceptor, founding_answer{me, founding_.standing()});
+    send(parts_.acceptor, founding_progress{me, founding_.standing()});
     for (const auto& [id, dialer] : parts_.dialers)
       send(dialer, ask_standing{me, founding_.standing()});
   }

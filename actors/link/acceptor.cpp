@@ -77,7 +77,7 @@ private:
       begin_dialing_all();
     arm_timer();
     return {
-        [this](const founding_answer& m) { founding_ = m; },
+        [this](const founding_progress& m) { founding_ = m; },
         [this](const open_to_peers& m) { open(m); },
         [this](const vouch_for& m) { vouch(m); },
         [this](const peer_noted& m) { hear_noted(m); },
@@ -620,7 +620,7 @@ private:
   std::map<peer_id, waiting_for_note> waiting_;
   std::map<peer_id, std::uint16_t> versions_; ///< Of the protocol, as each member spoke it last.
   std::uint64_t introductions_ = 0;
-  std::optional<founding_answer> founding_; ///< Until the cluster is founded.
+  std::optional<founding_progress> founding_; ///< Until the cluster is founded.
   std::unordered_map<std::uint64_t, inward> connections_; ///< By the id of the stream.
   log_throttle said_;
   log_throttle expiry_said_{std::chrono::hours{24}};

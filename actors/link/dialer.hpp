@@ -33,12 +33,12 @@ struct stop_link {};
 
 struct vouch_for;
 struct peer_noted;
-struct founding_answer;
+struct founding_progress;
 struct open_to_peers;
 
 /// Owns what the node knows of the others, and the connections they dialed.
 using acceptor_actor =
-    caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_answer>,
+    caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_progress>,
                      caf::reacts_to<open_to_peers>, caf::reacts_to<link_due>,
                      caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
                      caf::reacts_to<stop_link>>;
@@ -69,7 +69,7 @@ using founding_listener = caf::typed_actor<caf::reacts_to<founding_answer>, caf:
 using link_witness = caf::typed_actor<caf::reacts_to<link_sighting>>;
 
 /// To an acceptor of a node whose cluster is not founded yet: what callers are told, and who hears what they say.
-struct founding_answer {
+struct founding_progress {
   founding_listener listener;
   founding_standing standing;
 };
@@ -150,7 +150,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::stop_link)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::founding_answer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::founding_call)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::founding_answer)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::founding_progress)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::open_to_peers)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::ask_standing)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::begin_dialing)

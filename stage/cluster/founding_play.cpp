@@ -234,7 +234,7 @@ private:
   static acquaintances known_to(const machine& one) {
     acquaintances known;
     for (const auto& [id, disk] : one.directory->known_peers())
-      known[id] = acquaintance{disk.uuid, disk.boot, disk.life, disk.refused};
+      known[id] = acquaintance{disk.uuid, disk.boot, disk.start_id, disk.refused};
     return known;
   }
 

@@ -156,7 +156,7 @@ SCENARIO("I14 a leader knows which follower has no say, from what that one says 
   lone_peer leader;
   leader.becomes_leader();
   leader.disk_catches_up();
-  const auto has_say = [&] { return leader.core().leadership()->members.at(peer_id{2}).has_say; };
+  const auto can_vote = [&] { return leader.core().leadership()->members.at(peer_id{2}).has_say; };
   append_reply reply;
   reply.about = {{}, peer_id{2}, peer_id{1}, leader.core().current_term()};
   reply.incarnation = 1;
