@@ -1,49 +1,56 @@
 /// \file
-/// How those who await the end of their operations hear of it, whether they are clients of this process or another
-/// peer's.
+/// How actors send what their cores return.
 #pragma once
 
 #include "actors/message_log.hpp"
 #include "messages/protocol.hpp"
 
-#include <memory>
-#include <utility>
-
 namespace troupe {
 
-/// Answers operations `offset`.. of the batch that `who` belongs to.
-template <class Self>
-void answer_to(Self* self, const awaiting& who, std::uint32_t offset, answer_list answers) {
-  if (who.client) {
-    self->send(who.client,
-               submission_answered{who.number, offset, std::make_shared<const answer_list>(std::move(answers))});
-  } else if (who.via) {
-    forward_reply reply;
-    reply.about = who.about;
-    reply.number = who.number;
-    reply.offset = offset;
-    reply.count = static_cast<std::uint32_t>(answers.count());
-    reply.answers = std::move(answers.bytes);
-    reply.ends = std::move(answers.ends);
-    log_said(reply);
-    self->send(who.via, std::move(reply));
-  }
+struct actor_mailbox {
+  caf::actor handle;
+};
+
+[[nodiscard]] caf::actor untyped(const auto& handle) {
+  return caf::actor_cast<caf::actor>(handle);
 }
 
-/// Refuses all operations of the batch from `who.offset` on.
-template <class Self>
-void refuse_to(Self* self, const awaiting& who, refusal why) {
-  if (who.client) {
-    self->send(who.client, submission_refused{who.number, who.offset, why});
-  } else if (who.via) {
-    forward_reply reply;
-    reply.about = who.about;
-    reply.number = who.number;
-    reply.offset = who.offset;
-    reply.refused = static_cast<std::uint8_t>(why);
-    log_said(reply);
-    self->send(who.via, std::move(reply));
+[[nodiscard]] actor_address address_of(const auto& handle) {
+  return std::make_shared<const actor_mailbox>(actor_mailbox{untyped(handle)});
+}
+
+/// Sends the message that the variant holds.
+void send_any(auto* self, const auto& to, auto& variant) {
+  std::visit([&](auto& message) { self->send(to, std::move(message)); }, variant);
+}
+
+/// To a client of this process, or to the follower that has forwarded the operations.
+void deliver(auto* self, client_reply& reply) {
+  const auto& who = reply.who;
+  auto* answers = std::get_if<answer_list>(&reply.what);
+  const auto* why = std::get_if<refusal>(&reply.what);
+  if (who.is_forwarded()) {
+    forward_reply message;
+    message.about = who.about;
+    message.number = who.number;
+    message.offset = who.offset;
+    message.refused = why != nullptr ? static_cast<std::uint8_t>(*why) : 0;
+    if (answers != nullptr) {
+      message.count = static_cast<std::uint32_t>(answers->count());
+      message.answers = std::move(answers->bytes);
+      message.ends = std::move(answers->ends);
+    }
+    log_said(message);
+    return self->send(caf::actor_cast<raft_actor>(who.address->handle), std::move(message));
   }
+  const auto client = caf::actor_cast<client_actor>(who.address->handle);
+  if (answers != nullptr)
+    self->send(client,
+               submission_answered{who.number, who.offset, std::make_shared<const answer_list>(std::move(*answers))});
+  else if (why != nullptr)
+    self->send(client, submission_refused{who.number, who.offset, *why});
+  else
+    self->send(client, submission_accepted{who.number});
 }
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/logging.hpp"
+#include "actors/peer/raft_events.hpp"
 #include "messages/message_words.hpp"
 
 #include <string_view>
@@ -22,9 +23,23 @@ void log_said(const Message& message) {
   log_message("said", message.about.from, message);
 }
 
-template <class Message>
-void log_heard(peer_id by, const Message& message) {
-  log_message("heard", by, message);
+/// Does nothing for an event that is no message of a peer.
+template <class Event>
+void log_heard(peer_id by, const Event& event) {
+  if constexpr (std::is_constructible_v<peer_message, Event>)
+    log_message("heard", by, event);
+}
+
+inline void log_batches(peer_id whose, const log_write& write) {
+  for (const auto& batch : write.append)
+    logs().debug("peer={} group={} event=batch first={} last={} term={} bytes={}", whose.value(), write.group.value(),
+                 batch.first().value(), batch.last().value(), batch.term().value(), batch.size_bytes());
+}
+
+inline void log_fact(peer_id whose, group_id group, const fact& line) {
+  constexpr std::array levels{spdlog::level::debug, spdlog::level::info, spdlog::level::warn, spdlog::level::err};
+  logs().log(levels.at(static_cast<std::size_t>(line.how)), "peer={} group={} {}", whose.value(), group.value(),
+             line.what);
 }
 
 } // namespace troupe

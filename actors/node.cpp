@@ -6,6 +6,7 @@
 #include "actors/peer/peer.hpp"
 #include "actors/persister/disk_worker.hpp"
 #include "actors/persister/persister.hpp"
+#include "actors/persister/persister.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -100,12 +101,11 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   made.members.known = known.value_or(membership::of(parts.members));
   made.options = parts.options;
   made.others = std::move(parts.others);
-  made.others.erase(parts.self); // Of whoever hands the same list to every peer.
   made.replicators = parts.where.replicator;
   made.on_fatal = parts.on_fatal;
   made.is_disk_shared = bool{parts.disk};
   made.may_be_closed = parts.disk || parts.service;
-  // Peers with the same seed, or none given, must not draw the same election timeouts for ever (N7).
+  // Peers with the same seed, or none given, must not draw the same election timeouts for ever.
   made.options.seed ^= (parts.self.value() * 0x9e3779b97f4a7c15) ^ (std::uint64_t{parts.group.value()} << 32);
   const auto tail_bytes = std::min(parts.options.limits.log_window_bytes, recovered_tail_bytes);
   if (parts.disk) {
@@ -128,11 +128,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
     made.options.snapshots.trailing_entries = 0;
     made.options.snapshots.kept = 1;
   }
-  const auto max_held = parts.options.limits.waiting_reads;
-  made.applier = parts.service
-      ? spawn_deliverer(system, parts.where.applier, std::move(parts.service), parts.self, max_held, made.persister,
-                        parts.on_fatal)
-      : spawn_applier(system, parts.where.applier, std::move(parts.machine), max_held, made.persister, parts.on_fatal);
+  made.applier = spawn_applier(system, parts, made.persister);
   peer_troupe result{{}, made.persister, made.disk_worker, made.applier};
   result.peer = spawn_peer(system, parts.where.peer, std::move(made));
   return result;

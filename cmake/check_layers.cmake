@@ -16,8 +16,8 @@ endif()
 # Folder and floor.
 set(floors include 0 messages 1 persistence 2 actors 3 stage 4 app 5 tests 6 examples 6)
 # Headers made for actors, and for CAF programs that use the library.
-set(actor_headers actors/placement.hpp actors/answering.hpp actors/members/messages.hpp actors/peer/client_desk.hpp actors/peer/handover.hpp
-                  actors/peer/supply.hpp actors/peer/snapshot_desk.hpp include/troupe/actors.hpp include/troupe/peer.hpp include/troupe/node_port.hpp actors/loop/event_loop.hpp actors/loop/loop_actor.hpp)
+set(actor_headers actors/placement.hpp actors/answering.hpp actors/members/messages.hpp actors/peer/handover.hpp
+                  include/troupe/actors.hpp include/troupe/peer.hpp include/troupe/node_port.hpp actors/loop/event_loop.hpp actors/loop/loop_actor.hpp)
 
 set(offences 0)
 function(offend text)

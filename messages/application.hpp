@@ -3,12 +3,13 @@
 #pragma once
 
 #include "troupe/client_messages.hpp"
-#include "troupe/entry.hpp"
+#include "troupe/storage.hpp"
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 namespace troupe {
@@ -24,7 +25,7 @@ struct hashed_place {
 [[nodiscard]] std::string encode(const hashed_place& place);
 [[nodiscard]] std::optional<hashed_place> decode_hashed_place(std::string_view content);
 
-/// Reported after each `apply_entries`; gives the peer its credit back (apply backlog, law 6).
+/// Reported after each `apply_entries`; the peer may then hand on so many bytes more.
 struct applied {
   group_id group;
   log_index up_to;
@@ -32,5 +33,55 @@ struct applied {
   /// The newest place where the state was hashed.
   std::optional<hashed_place> hashed = {};
 };
+
+/// An actor, as a core holds it. Only actors look inside (actors/answering.hpp).
+using actor_address = std::shared_ptr<const struct actor_mailbox>;
+
+/// Who awaits the answers to a run of operations: a client of this process, or a follower that has forwarded them.
+struct awaiting {
+  actor_address address;
+  std::uint64_t number = 0; ///< Of the batch, as its sender counts.
+  std::uint32_t count = 0;
+  envelope about = {};      ///< Of the `forward_reply`, if it is a follower.
+  std::uint32_t offset = 0; ///< Of the run's first operation within its batch.
+  log_index first = {};     ///< Commands only: the run's place in the log,
+  term_number term = {};    ///< and the term it was accepted in.
+  instant deadline{};       ///< A command that is not committed by then is uncertain, and a query is refused.
+
+  [[nodiscard]] bool is_forwarded() const { return about.to != nobody; }
+};
+
+/// That the batch is accepted; or answers from `who.offset` on; or the refusal of all from there on.
+struct client_reply {
+  awaiting who;
+  std::variant<std::monostate, answer_list, refusal> what = {};
+};
+
+/// The next committed entries.
+struct apply_entries {
+  std::vector<entry_batch> batches;
+  std::vector<awaiting> waiting; ///< In order of index.
+};
+
+/// Queries, to be answered once `at` is applied.
+struct answer_queries {
+  log_index at;
+  awaiting who;
+  entry_block block;
+};
+
+/// The state is to be that snapshot's from here on.
+struct load_snapshot {
+  snapshot_mark what;
+};
+
+/// Answered by `state_view_taken`.
+struct take_state_view {};
+
+using applier_request = std::variant<apply_entries, answer_queries, load_snapshot, take_state_view>;
+
+/// An applier's timers: its next turn has come, or a query has waited long.
+struct apply_due {};
+struct held_due {};
 
 } // namespace troupe

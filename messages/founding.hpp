@@ -34,4 +34,9 @@ struct founding_standing {
 /// Tells this cluster from any other of its name: a checksum of the name and all members' ids and disks. Never 0.
 [[nodiscard]] std::uint64_t cluster_id_of(std::string_view cluster, const member_disks& disks);
 
+/// Why the cluster of a node is not founded yet, in words for people; empty once it is.
+struct founding_news {
+  std::string waits_for;
+};
+
 } // namespace troupe

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "messages/application.hpp"
+#include "messages/founding.hpp"
 #include "messages/persistence.hpp"
 #include "messages/replication.hpp"
 #include "messages/snapshots.hpp"
@@ -18,10 +19,6 @@
 #include <variant>
 
 namespace troupe {
-
-/// Replicator's own timers: armed at most once per purpose, judged when they fire.
-struct beat_due {};
-struct notice_due {};
 
 /// A replicator. Replies, and word that a request was lost, are passed on by the peer.
 using replicator_actor =
@@ -43,11 +40,11 @@ using snapshot_listener =
 /// Hears of a state that was built for it.
 using state_listener = caf::typed_actor<caf::reacts_to<state_built>>;
 
-/// Something to do with snapshots, which the persister finds the way for and the disk worker does.
+/// The persister plans it, and the disk worker does it.
 struct snapshot_job {
   snapshot_listener from;
   group_id group;
-  std::variant<write_snapshot, check_snapshot, fetch_piece, snapshot_piece> what;
+  snapshot_request what;
 };
 
 struct build_job {
@@ -93,7 +90,7 @@ struct release_log {
   group_id group;
 };
 
-/// The only one who writes the disk.
+/// It writes log and votes. Snapshots and old entries it passes on to the disk worker.
 using persister_actor =
     caf::typed_actor<caf::replies_to<recover_log>::with<recovered_group>, caf::reacts_to<release_log>,
                      caf::reacts_to<persist_request>, caf::reacts_to<read_log_request>, caf::reacts_to<gather_due>,
@@ -146,76 +143,15 @@ using disk_worker_actor =
                      caf::reacts_to<carry_out_job>, caf::reacts_to<carry_out_build>, caf::reacts_to<disk_work_due>,
                      caf::reacts_to<sink_finished>>;
 
-/// Who awaits the answers to a run of operations: a client of this process, or another peer that passed them on.
-struct awaiting {
-  client_actor client; ///< Empty when `via` is set.
-  raft_actor via;      ///< The link to the peer that passed them on.
-  envelope about;      ///< For `forward_reply`.
-  std::uint64_t number = 0;
-  std::uint32_t offset = 0; ///< Of the run's first operation within its batch.
-  log_index first;          ///< Commands only: the run's place in the log,
-  term_number term;         ///< and the term it was accepted in.
-  std::uint32_t count = 0;
-  instant
-      deadline{}; ///< A command that is not committed by then is called uncertain, a query is not answered any more.
-};
-
-/// Hears how far a state machine has come, and gets the views it asked for.
-using application_listener = caf::typed_actor<caf::reacts_to<applied>, caf::reacts_to<state_view_taken>>;
-
-/// Applies committed entries, consecutive, following what was handed over before. `from` hears of it.
-struct apply_entries {
-  application_listener from;
-  group_id group;
-  std::vector<entry_batch> batches;
-  /// Who awaits answers to which of them, in order of index.
-  std::vector<awaiting> waiting;
-};
-
-/// The state is to be that of a snapshot from here on.
-struct load_snapshot {
-  application_listener from;
-  group_id group;
-  snapshot_mark what;
-};
-
-/// Asks for a view of the state, as it is when this is heard.
-struct take_state_view {
-  application_listener from;
-  group_id group;
-};
-
-/// Queries, to be answered once `at` is applied.
-struct answer_queries {
-  log_index at;
-  awaiting who;
-  entry_block block;
-};
-
-/// Behind what has arrived for an applier meanwhile: goes on with long work.
-struct apply_due {};
-/// Some query has waited long.
-struct held_due {};
-
-/// The only one who touches the state machine.
+/// It reports to the peer that sends it work.
 using applier_actor =
     caf::typed_actor<caf::reacts_to<apply_entries>, caf::reacts_to<answer_queries>, caf::reacts_to<load_snapshot>,
                      caf::reacts_to<take_state_view>, caf::reacts_to<state_built>, caf::reacts_to<apply_due>,
                      caf::reacts_to<held_due>>;
 
-/// Why the cluster of a node is not founded yet, in words for people; empty once it is.
-struct founding_news {
-  std::string waits_for;
-};
-
-/// Hears that whenever it changes.
 using founding_watcher = caf::typed_actor<caf::reacts_to<founding_news>>;
 
-/// A peer's own timers, and its flush marker, which runs behind what has already arrived.
-struct deadline_due {
-  std::uint64_t epoch = 0;
-};
-struct forwards_due {};
+/// A peer sends itself this, so that it flushes behind all that has arrived.
 struct flush_due {};
 
 /// A peer, as its own actors see it.
@@ -224,7 +160,7 @@ using peer_actor =
                         caf::reacts_to<applied>, caf::reacts_to<state_view_taken>, caf::reacts_to<snapshot_written>,
                         caf::reacts_to<snapshot_checked>, caf::reacts_to<piece_read>, caf::reacts_to<piece_stored>,
                         caf::reacts_to<reception_failed>, caf::reacts_to<follower_heard>, caf::reacts_to<fetch_entries>,
-                        caf::reacts_to<fetch_piece>, caf::reacts_to<deadline_due>, caf::reacts_to<forwards_due>,
+                        caf::reacts_to<fetch_piece>, caf::reacts_to<deadline_due>,
                         caf::reacts_to<flush_due>, caf::reacts_to<founding_news>, caf::reacts_to<lost_request>>;
 
 } // namespace troupe
@@ -275,7 +211,6 @@ TROUPE_LOCAL_MESSAGE(follower_heard)
 TROUPE_LOCAL_MESSAGE(beat_due)
 TROUPE_LOCAL_MESSAGE(notice_due)
 TROUPE_LOCAL_MESSAGE(deadline_due)
-TROUPE_LOCAL_MESSAGE(forwards_due)
 TROUPE_LOCAL_MESSAGE(flush_due)
 TROUPE_LOCAL_MESSAGE(founding_news)
 TROUPE_LOCAL_MESSAGE(lost_request)

@@ -63,4 +63,12 @@ struct follower_heard {
   bool is_disk_full = false;
 };
 
+/// A replicator's timers. Each is judged when it fires.
+struct beat_due {};
+struct notice_due {};
+/// A peer's timer. Only the newest epoch counts.
+struct deadline_due {
+  std::uint64_t epoch = 0;
+};
+
 } // namespace troupe

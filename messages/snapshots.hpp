@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <variant>
 
 namespace troupe {
 
@@ -109,5 +110,7 @@ struct snapshot_checked {
   log_index index;
   std::string trouble; ///< Empty if it reads back clean.
 };
+
+using snapshot_request = std::variant<write_snapshot, check_snapshot, fetch_piece, snapshot_piece>;
 
 } // namespace troupe

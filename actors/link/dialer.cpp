@@ -74,7 +74,7 @@ private:
         [this](const forward_reply& m) { pass_on(m); },
         [this](const ask_standing& m) { ask(m); },
         [this](const begin_dialing& m) { start(m); },
-        [this](const dialed_by_peer& m) { remote_start_ids(m.boot); },
+        [this](const dialed_by_peer& m) { is_remote_up(m.boot); },
         [this](const vouched& m) { hear_voucher(m); },
         [this](const addresses_resolved& m) { hear_resolver(m); },
         [this](link_due m) { timer_fired(m.epoch); },
@@ -272,7 +272,7 @@ private:
   }
 
   /// The remote node dials us: it lives, so waiting is over; and what a former boot of it held is gone.
-  void remote_start_ids(std::uint64_t boot) {
+  void is_remote_up(std::uint64_t boot) {
     if (progress_ == progress::up && link_->boot != boot)
       lose("the node has restarted");
     if (progress_ != progress::waiting)

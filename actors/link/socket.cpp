@@ -19,7 +19,7 @@ namespace {
 using address_list = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
 
 /// Asks getaddrinfo; null and `fault` set if it has nothing to say.
-address_list look_up(const endpoint& where, int flags, int& fault) {
+address_list find_addresses(const endpoint& where, int flags, int& fault) {
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
@@ -146,12 +146,12 @@ std::string to_string(const socket_address& address) {
 
 std::vector<socket_address> numeric_addresses(const endpoint& where) {
   int fault = 0;
-  return to_addresses(look_up(where, AI_NUMERICHOST, fault));
+  return to_addresses(find_addresses(where, AI_NUMERICHOST, fault));
 }
 
 std::variant<std::vector<socket_address>, std::string> resolve_addresses(const endpoint& where) {
   int fault = 0;
-  auto addresses = to_addresses(look_up(where, 0, fault));
+  auto addresses = to_addresses(find_addresses(where, 0, fault));
   if (addresses.empty())
     return lookup_words(where, fault);
   return addresses;
@@ -175,7 +175,7 @@ std::variant<listening_sockets, std::string> listen_on(const endpoint& where) {
   // A port that is free on one address may be taken on the next.
   constexpr int most_free_ports_tried = 20;
   int unresolved = 0;
-  const auto addresses = without_doubles(to_addresses(look_up(where, AI_PASSIVE, unresolved)));
+  const auto addresses = without_doubles(to_addresses(find_addresses(where, AI_PASSIVE, unresolved)));
   if (addresses.empty())
     return lookup_words(where, unresolved);
   auto opened = listen_at_all(addresses);

@@ -33,13 +33,10 @@ struct ticket_shown {
   change_request request;
 };
 
-/// The peer's own timer: pending changes are asked for again.
-struct changes_due {};
-
 /// A `change_request` is answered within `peer_options::client_deadline` or so.
 using member_changer =
     caf::typed_actor<caf::replies_to<change_request>::with<change_outcome>, caf::reacts_to<links_changed>,
-                     caf::reacts_to<watch_members>, caf::reacts_to<ticket_shown>, caf::reacts_to<changes_due>>;
+                     caf::reacts_to<watch_members>, caf::reacts_to<ticket_shown>>;
 
 } // namespace troupe
 
@@ -47,6 +44,5 @@ TROUPE_LOCAL_MESSAGE(members_committed)
 TROUPE_LOCAL_MESSAGE(watch_members)
 TROUPE_LOCAL_MESSAGE(links_changed)
 TROUPE_LOCAL_MESSAGE(ticket_shown)
-TROUPE_LOCAL_MESSAGE(changes_due)
 TROUPE_LOCAL_MESSAGE(change_request)
 TROUPE_LOCAL_MESSAGE(change_outcome)

@@ -27,11 +27,6 @@ change_outcome pending_changes::pending::given_up() const {
   return {{may_have_effect ? change_result::kind::unknown : change_result::kind::not_done, why}};
 }
 
-std::uint64_t pending_changes::add(change_request request, instant deadline) {
-  all_.emplace(++last_number_, pending{std::move(request), deadline});
-  return last_number_;
-}
-
 pending_changes::output pending_changes::step(peer_id leader, const membership& committed, instant now) {
   output out;
   for (auto& [number, one] : all_) {

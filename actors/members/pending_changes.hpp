@@ -33,10 +33,9 @@ public:
     std::vector<std::pair<std::uint64_t, change_outcome>> ended;
   };
 
-  /// Numbers of an earlier start must not be taken for these.
-  explicit pending_changes(std::uint64_t first_number) : last_number_{first_number} {}
-
-  [[nodiscard]] std::uint64_t add(change_request request, instant deadline);
+  void add(std::uint64_t number, change_request request, instant deadline) {
+    all_.emplace(number, pending{std::move(request), deadline});
+  }
   [[nodiscard]] bool is_empty() const { return all_.empty(); }
   [[nodiscard]] bool has(std::uint64_t number) const { return all_.contains(number); }
 
@@ -61,7 +60,6 @@ private:
   };
 
   std::map<std::uint64_t, pending> all_;
-  std::uint64_t last_number_;
 };
 
 } // namespace troupe

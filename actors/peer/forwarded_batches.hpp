@@ -1,160 +1,111 @@
 /// \file
-/// Operations a follower has passed on to the leader and not heard the end of.
+/// Batches that a follower has forwarded to the leader, and whose end it has not heard yet.
 #pragma once
 
-#include "troupe/raft_messages.hpp"
-#include "troupe/types.hpp"
+#include "messages/application.hpp"
 
 #include <algorithm>
-#include <cstdint>
-#include <map>
-#include <optional>
-#include <utility>
-#include <vector>
+#include <list>
 
 namespace troupe {
 
-/// A batch on its way. `Client` names who submitted it.
-template <class Client>
-struct forwarded_batch {
-  Client client{};
-  std::uint64_t client_number = 0; ///< As its submitter calls it.
+/// Operations that a client has submitted together.
+struct client_batch {
+  awaiting who;
   operation what = operation::command;
-  std::uint32_t count = 0;
-  std::uint32_t answered = 0; ///< Answers come in order, in parts.
-  std::size_t bytes = 0;
-  entry_block block;       ///< It may have to go to another leader.
+  entry_block block = {};
+  read_policy reads = {};
+
+  [[nodiscard]] std::size_t bytes() const { return block.payload.size(); }
+  [[nodiscard]] bool reads_locally() const {
+    return what == operation::query && reads.what != read_policy::kind::leader;
+  }
+};
+
+using leader_term = std::pair<peer_id, term_number>;
+
+/// Answers come in order, in parts: `who.offset` counts them.
+struct forwarded_batch : client_batch {
+  std::uint64_t number = 0;
+  leader_term to = {};
   bool is_refused = false; ///< Its leader leads no more, and has certainly not taken it.
-  /// A query behind it was answered. The next leader may know more than that answer did, and clients would see time go
-  /// back.
+  /// A later query was answered. The next leader may know more than that answer did, and time would seem to go back.
   bool is_overtaken = false;
-  peer_id leader;
-  term_number term;
-  instant deadline{};                    ///< Its submitter waits no longer.
-  instant heard_until = instant::max();  ///< Of a leader that leads no more: its word is not waited for any longer.
-  bool reads_locally = false;            ///< This node's own state machine may answer these queries.
-  std::optional<instant> index_asked_at; ///< The leader was asked only for the index,
-  std::optional<log_index> index;        ///< and has named this one.
+  instant heard_until = instant::max();       ///< A former leader's answer is awaited no longer than this.
+  std::optional<instant> index_asked_at = {}; ///< The leader was asked only for the read index,
+  std::optional<log_index> index = {};        ///< and has named this one.
 
-  /// Whether nobody will say any more what became of it.
-  [[nodiscard]] bool is_overdue(instant now) const { return now >= deadline || now >= heard_until; }
-
-  /// What the submitter hears when the end of the batch is lost: a command may have been carried out, a query is merely
-  /// not answered.
+  [[nodiscard]] bool can_go_again() const { return who.offset == 0 && !is_overtaken; }
   [[nodiscard]] refusal when_lost() const {
     return what == operation::command ? refusal::uncertain : refusal::no_leader;
   }
 };
 
-/// The batches of one peer, by the number they were forwarded under, which rises. What a leader may have taken is never
-/// sent again: it could be carried out twice. What it has refused may go to the next one, but not behind a later batch
-/// that was taken: operations of one client are carried out in their order.
-template <class Client>
-class forwarded_batches {
+/// In the order of their numbers, which rise. A refused batch may go to the next leader, but not behind a later one
+/// that was taken: a client's operations take effect in their order.
+class forwarded_batches : private std::list<forwarded_batch> {
 public:
-  using batch = forwarded_batch<Client>;
+  using batches = std::list<forwarded_batch>;
+  using batches::begin, batches::empty, batches::end;
 
-  void add(std::uint64_t number, batch entry) {
-    bytes_ += entry.bytes;
-    batches_.emplace(number, std::move(entry));
-  }
-
-  /// The batch an answer belongs to, if its part is the one that is next; else nothing: the answer is stale.
-  [[nodiscard]] batch* find(std::uint64_t number, std::uint32_t offset) {
-    const auto found = batches_.find(number);
-    return found != batches_.end() && found->second.answered == offset ? &found->second : nullptr;
-  }
-
-  /// Part of that batch was answered.
-  void note_answered(std::uint64_t number) {
-    const auto answered = batches_.find(number);
-    if (answered->second.what == operation::query)
-      for (auto before = batches_.begin(); before != answered; ++before)
-        before->second.is_overtaken = before->second.is_overtaken || before->second.what == operation::query;
-  }
-
-  void erase(std::uint64_t number) {
-    const auto found = batches_.find(number);
-    refused_ -= found->second.is_refused ? 1 : 0;
-    bytes_ -= found->second.bytes;
-    batches_.erase(found);
-  }
-
-  /// The leader that the batch was sent to has not taken it.
-  void note_refused(std::uint64_t number) {
-    auto& refused = batches_.at(number).is_refused;
-    refused_ += refused ? 0 : 1;
-    refused = true;
-  }
-  [[nodiscard]] bool has_refused() const { return refused_ > 0; }
-
-  /// The refused batches, in order, once nothing behind the first of them may have been taken.
-  [[nodiscard]] std::vector<batch> take_refused() {
-    const auto first =
-        std::find_if(batches_.begin(), batches_.end(), [](const auto& each) { return each.second.is_refused; });
-    if (!std::all_of(first, batches_.end(), [](const auto& each) { return each.second.is_refused; }))
-      return {};
-    return take_if([](const batch& each) { return each.is_refused; });
-  }
-
-  /// A later batch was taken, or may have been: these can be carried out no more.
-  [[nodiscard]] std::vector<batch> take_refused_before(std::uint64_t number, std::optional<operation> only = {}) {
-    std::vector<batch> taken;
-    for (auto next = batches_.begin(); refused_ > 0 && next != batches_.end() && next->first < number;) {
-      const auto& [its_number, each] = *next++;
-      if (each.is_refused && only.value_or(each.what) == each.what) {
-        taken.push_back(each);
-        erase(its_number);
-      }
-    }
-    return taken;
-  }
-
-  /// Takes out the batches for which `is_lost` holds.
-  template <class F>
-  [[nodiscard]] std::vector<batch> take_if(F&& is_lost) {
-    std::vector<batch> taken;
-    for (auto it = batches_.begin(); it != batches_.end();) {
-      if (!is_lost(it->second)) {
-        ++it;
-        continue;
-      }
-      bytes_ -= it->second.bytes;
-      refused_ -= it->second.is_refused ? 1 : 0;
-      taken.push_back(std::move(it->second));
-      it = batches_.erase(it);
-    }
-    return taken;
-  }
-
-  /// That peer leads now, in that term: what went to others is answered by `until`, or not at all.
-  void note_leader(std::pair<peer_id, term_number> led_by, instant until) {
-    for (auto& [number, each] : batches_)
-      each.heard_until =
-          std::pair{each.leader, each.term} == led_by ? instant::max() : std::min(each.heard_until, until);
-  }
-
-  template <class F>
-  [[nodiscard]] bool any(F&& is_meant) const {
-    return std::any_of(batches_.begin(), batches_.end(), [&](const auto& each) { return is_meant(each.second); });
-  }
-
-  template <class F>
-  [[nodiscard]] std::vector<std::uint64_t> numbers_if(F&& is_meant) const {
-    std::vector<std::uint64_t> found;
-    for (const auto& [number, each] : batches_)
-      if (is_meant(each))
-        found.push_back(number);
-    return found;
-  }
-
+  void add(forwarded_batch batch) { bytes_ += emplace_back(std::move(batch)).bytes(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  [[nodiscard]] bool empty() const { return batches_.empty(); }
+
+  /// The batch whose next part that is. Null: the reply is stale.
+  [[nodiscard]] forwarded_batch* find(std::uint64_t number, std::uint32_t offset) {
+    const auto found = std::ranges::find(*this, number, &forwarded_batch::number);
+    return found != end() && found->who.offset == offset ? &*found : nullptr;
+  }
+
+  /// Asks `is_meant` of each batch once, in order.
+  batches take_if(const auto& is_meant) {
+    batches taken;
+    for (auto next = begin(); next != end();)
+      if (const auto at = next++; is_meant(*at)) {
+        bytes_ -= at->bytes();
+        taken.splice(taken.end(), *this, at);
+      }
+    return taken;
+  }
+
+  void erase(const forwarded_batch& batch) {
+    take_if([&](const auto& each) { return &each == &batch; });
+  }
+
+  /// So many more of its operations are answered. It goes with the last.
+  void note_answered(forwarded_batch& batch, std::uint32_t count) {
+    for (auto before = begin(); batch.what == operation::query && &*before != &batch; ++before)
+      before->is_overtaken = before->what == operation::query;
+    batch.who.offset += count;
+    if (batch.who.offset >= batch.who.count)
+      erase(batch);
+  }
+
+  /// The refused batches, once nothing behind the first of them may have been taken.
+  [[nodiscard]] batches take_refused() {
+    const auto is_refused = [](const forwarded_batch& each) { return each.is_refused; };
+    return std::all_of(std::find_if(begin(), end(), is_refused), end(), is_refused) ? take_if(is_refused) : batches{};
+  }
+
+  /// That batch was taken, or may have been. So earlier ones that were refused can go nowhere.
+  [[nodiscard]] std::vector<awaiting> take_refused_before(std::uint64_t number, std::optional<operation> only = {}) {
+    const auto is_meant = [&](const auto& each) {
+      return each.is_refused && number > each.number && only.value_or(each.what) == each.what;
+    };
+    std::vector<awaiting> all;
+    for (auto& each : take_if(is_meant))
+      all.push_back(std::move(each.who));
+    return all;
+  }
+
+  /// What went to other leaders is answered by `until`, or not at all.
+  void note_leader(leader_term present, instant until) {
+    for (auto& each : *this)
+      each.heard_until = each.to == present ? instant::max() : std::min(each.heard_until, until);
+  }
 
 private:
-  std::map<std::uint64_t, batch> batches_;
   std::size_t bytes_ = 0;
-  std::size_t refused_ = 0;
 };
 
 } // namespace troupe

@@ -32,15 +32,13 @@ progress::progress(envelope about, std::uint32_t incarnation, log_position probe
 
 // -- events ----------------------------------------------------------------------------------------------------------
 
-void progress::handle(const leader_news& news, instant now, progress_output& out) {
+void progress::handle(const leader_news& news) {
   lease_until_ = news.lease_until;
   commit_ = std::max(commit_, news.commit);
   last_ = std::max(last_, news.last);
   read_round_ = std::max(read_round_, news.read_round);
   spare_ = news.spare;
   take_in(news.appended);
-  send_what_may_go(now, out);
-  settle_notice(now);
 }
 
 std::optional<progress::sent_request> progress::take_sent(std::uint64_t number) {
@@ -54,36 +52,34 @@ std::optional<progress::sent_request> progress::take_sent(std::uint64_t number) 
   return sent;
 }
 
-void progress::handle(const lost_request& lost, instant now, progress_output& out) {
+void progress::handle(const lost_request& lost) {
   const auto found = std::find_if(in_flight_.begin(), in_flight_.end(),
                                   [&](const sent_request& sent) { return sent.number == lost.number; });
   if (found == in_flight_.end() || std::exchange(found->is_lost, true))
     return; // Answered all the same, given up, or said before.
   const auto sent = *found;
   forget(*found);
-  if (transfer_) {
-    transfer_->lost(sent.number, ++losses_ > most_losses);
-  } else if (sent.entries > 0 || !streaming_) {
+  if (transfer()) {
+    transfer()->lost(sent.number, ++losses_ > most_losses);
+  } else if (sent.entries > 0 || !is_streaming()) {
     ++losses_;
-    const bool streamed = streaming_;
+    const bool streamed = is_streaming();
     give_up_in_flight();
     if (streamed)
       move_to(std::max(match_, sent.previous.index).next()); // A probe stays where it is.
   }
-  send_what_may_go(now, out);
-  settle_notice(now);
 }
 
 // Any answer in this term acknowledges the leader, as of when the question was sent.
-void progress::hear(const std::optional<sent_request>& sent, std::uint64_t read_round, progress_output& out) {
+void progress::hear(const std::optional<sent_request>& sent, std::uint64_t read_round) {
   if (sent)
     losses_ = 0;
-  out.heard = follower_heard{about_.to,        about_.term,           incarnation_,
-                             match_,           sent ? read_round : 0, sent ? sent->sent_at : instant{},
-                             is_follower_full_};
+  out_.heard = follower_heard{about_.to,        about_.term,           incarnation_,
+                              match_,           sent ? read_round : 0, sent ? sent->sent_at : instant{},
+                              is_follower_full_};
 }
 
-void progress::handle(const append_reply& reply, instant now, progress_output& out) {
+void progress::handle(const append_reply& reply) {
   const auto sent = take_sent(reply.number);
   if (sent)
     is_follower_full_ = reply.is_full;
@@ -91,7 +87,7 @@ void progress::handle(const append_reply& reply, instant now, progress_output& o
   const bool lacks_room = sent && reply.is_full && !reply.success && reply.conflict.index == log_index{}
       && reply.last >= sent->previous.index;
   is_held_back_ = is_held_back_ || lacks_room;
-  if (lacks_room && !transfer_) {
+  if (lacks_room && !transfer()) {
     give_up_in_flight();
     move_to(std::max(match_, sent->previous.index).next());
   } else if (reply.success && reply.match <= last_) {
@@ -102,9 +98,7 @@ void progress::handle(const append_reply& reply, instant now, progress_output& o
   } else if (!reply.success) {
     note_refusal(reply, *sent);
   }
-  hear(sent, reply.read_round, out);
-  send_what_may_go(now, out);
-  settle_notice(now);
+  hear(sent, reply.read_round);
 }
 
 // What a success proves holds for the rest of the term, however late it comes.
@@ -121,13 +115,13 @@ void progress::note_success(const append_reply& reply, const sent_request* sent)
   }
   if (match_ >= next_)
     move_to(match_.next()); // What a probe brought along, or late proof of more than was asked for since.
-  if (!streaming_ && !transfer_ && sent && sent->last.index.next() == next_) {
-    streaming_ = true;
+  if (!is_streaming() && !transfer() && sent && sent->last.index.next() == next_) {
+    mode_ = streaming{};
     given_up_ = number_;
   }
 }
 
-// A refusal says something only about the request it answers, and nothing against what is proven (R5). Within a term a
+// A refusal says something only about the request it answers, and nothing against what is proven. Within a term a
 // follower's log only comes closer to the leader's, so however late it is, a refusal never leads back up: late ones of
 // earlier requests must not undo what one probe after the other has found out.
 void progress::note_refusal(const append_reply& reply, const sent_request& sent) {
@@ -136,7 +130,7 @@ void progress::note_refusal(const append_reply& reply, const sent_request& sent)
   ++refusals_;
   const auto hint = reply.conflict.index != log_index{} ? reply.conflict.index : reply.last.next();
   const auto place = std::max(TROUPE_MUTANT(R5) ? log_index{1} : match_.next(), std::min(hint, sent.previous.index));
-  if (!streaming_ && place >= next_)
+  if (!is_streaming() && place >= next_)
     return;
   if (sent.previous.index <= anchor_.index)
     anchor_ = {}; // It had the entry, not yet durably, and lost it.
@@ -144,47 +138,65 @@ void progress::note_refusal(const append_reply& reply, const sent_request& sent)
   move_to(place);
 }
 
-void progress::handle(const entries_fetched& fetched, instant now, progress_output& out) {
+void progress::handle(const entries_fetched& fetched) {
   fetching_ = false;
-  if (fetched.snapshot && !transfer_) {
+  if (fetched.snapshot && !transfer()) {
     give_up_in_flight();
-    transfer_.emplace(*fetched.snapshot, options_.limits.snapshot_piece_bytes);
+    mode_.emplace<snapshot_transfer>(*fetched.snapshot, options_.limits.snapshot_piece_bytes);
     outbox_.clear();
     outbox_bytes_ = 0;
     previous_.reset();
   }
   // Asked for before the follower's answer moved us elsewhere: of no use now.
-  if (!fetched.snapshot && !transfer_ && fetched.previous.index.next() == next_) {
+  if (!fetched.snapshot && !transfer() && fetched.previous.index.next() == next_) {
     previous_ = fetched.previous;
     take_in(fetched.batches);
   }
-  send_what_may_go(now, out);
-  settle_notice(now);
 }
 
 // -- time ------------------------------------------------------------------------------------------------------------
 
-void progress::tick(instant now, progress_output& out) {
-  expire(now);
-  if (now >= try_again_at_) {
-    try_again_at_ = now + options_.times.heartbeat;
+progress_output progress::finish_step() {
+  send_what_may_go();
+  settle_notice();
+  if (!std::exchange(is_beat_timer_set_, true))
+    out_.beat_at = next_beat();
+  const auto due = std::min(batch_due_.value_or(instant::max()), notice_due_.value_or(instant::max()));
+  if (due < (notice_timers_.empty() ? instant::max() : notice_timers_.back()))
+    out_.notice_at = notice_timers_.emplace_back(due);
+  return std::exchange(out_, {});
+}
+
+void progress::handle(beat_due) {
+  is_beat_timer_set_ = false;
+  tick();
+}
+
+void progress::handle(troupe::notice_due) {
+  notice_timers_.pop_back();
+  tick();
+}
+
+void progress::tick() {
+  expire();
+  if (now_ >= try_again_at_) {
+    try_again_at_ = now_ + options_.times.heartbeat;
     is_held_back_ = false;
-    if (transfer_ && transfer_->is_gone())
+    if (transfer() && transfer()->is_gone())
       give_up_transfer();
-    else if (transfer_)
-      transfer_->beat(now, options_.times.heartbeat);
+    else if (transfer())
+      transfer()->beat(now_, options_.times.heartbeat);
   }
-  send_what_may_go(now, out);
-  const bool notice = notice_due_ && now >= *notice_due_;
-  if (may_speak(now) && (now >= next_beat() || notice)) {
-    send_heartbeat(now, out);
+  send_what_may_go();
+  const bool notice = notice_due_ && now_ >= *notice_due_;
+  if (may_speak() && (now_ >= next_beat() || notice)) {
+    send_heartbeat();
     // This one stays behind the entries on the link: a refusal or a success tells which of the request and the answer
     // was lost.
-    if (are_entries_overdue(now))
-      send({}, *previous_, now, out);
-  } else if (now >= next_beat())
-    last_told_at_ = now; // Silenced: look again one interval later.
-  settle_notice(now);
+    if (are_entries_overdue())
+      send({}, *previous_);
+  } else if (now_ >= next_beat())
+    last_told_at_ = now_; // Silenced: look again one interval later.
 }
 
 // -- what to send ----------------------------------------------------------------------------------------------------
@@ -192,7 +204,7 @@ void progress::tick(instant now, progress_output& out) {
 void progress::take_in(const std::vector<entry_batch>& batches) {
   for (const auto& batch : batches) {
     // What does not follow on, or does not fit, is fetched when its turn comes.
-    if (transfer_ || !previous_ || outbox_end() != batch.first() || outbox_bytes_ >= options_.limits.in_flight_bytes)
+    if (transfer() || !previous_ || outbox_end() != batch.first() || outbox_bytes_ >= options_.limits.in_flight_bytes)
       return;
     outbox_bytes_ += batch.size_bytes();
     outbox_.push_back(batch);
@@ -240,66 +252,65 @@ std::vector<entry_batch> progress::copy_request(std::size_t max_bytes) {
   return batches;
 }
 
-void progress::send_what_may_go(instant now, progress_output& out) {
+void progress::send_what_may_go() {
   batch_due_.reset();
-  send_entries(now, out);
+  send_entries();
   // A read waits for a round trip: it does not wait for the next heartbeat as well.
-  if (read_round_ > round_told_ && may_speak(now) && !(spare_.reads && gathers(last_told_at_, now)))
-    send_heartbeat(now, out);
+  if (read_round_ > round_told_ && may_speak() && !(spare_.reads && gathers(last_told_at_)))
+    send_heartbeat();
 }
 
 /// Whether it is too soon behind `since` for a spare follower's next request. If so, that request is due later.
-bool progress::gathers(instant since, instant now) {
+bool progress::gathers(instant since) {
   const auto due = since + std::min(options_.times.spare_interval, options_.times.heartbeat / 2);
-  if (now >= due)
+  if (now_ >= due)
     return false;
   batch_due_ = std::min(due, batch_due_.value_or(due));
   return true;
 }
 
-void progress::send_entries(instant now, progress_output& out) {
-  if (transfer_)
-    return advance_transfer(now, out);
-  fetch_if_needed(out);
-  if (!may_speak(now) || is_held_back_ || losses_ > most_losses)
+void progress::send_entries() {
+  if (transfer())
+    return advance_transfer();
+  fetch_if_needed();
+  if (!may_speak() || is_held_back_ || losses_ > most_losses)
     return;
-  if (streaming_) {
+  if (is_streaming()) {
     // Who catches up, or has much coming, gains nothing by waiting.
     const bool has_little = !outbox_.empty() && outbox_end() > last_ && outbox_bytes_ < quick_bytes;
-    if (spare_.writes && has_little && gathers(entries_sent_at_, now))
+    if (spare_.writes && has_little && gathers(entries_sent_at_))
       return;
     while (!outbox_.empty() && window_is_open())
-      send(take_request(options_.limits.request_bytes), *previous_, now, out);
-    fetch_if_needed(out);
-  } else if (previous_ && !probe_sent_ && !fetching_) {
+      send(take_request(options_.limits.request_bytes), *previous_);
+    fetch_if_needed();
+  } else if (previous_ && !fetching_ && !std::exchange(std::get<probing>(mode_).is_sent, true)) {
     // Where the logs agree is a guess: little goes along with it.
-    probe_sent_ = true;
-    send(copy_request(std::min(options_.limits.request_bytes, probe_bytes)), *previous_, now, out);
+    send(copy_request(std::min(options_.limits.request_bytes, probe_bytes)), *previous_);
   }
 }
 
-void progress::send(std::vector<entry_batch> batches, log_position previous, instant now, progress_output& out) {
-  TROUPE_ASSERT(batches.empty() || previous.index >= match_, "what a follower is known to have is not sent again (I7)",
+void progress::send(std::vector<entry_batch> batches, log_position previous) {
+  TROUPE_ASSERT(batches.empty() || previous.index >= match_, "what a follower is known to have is not sent again",
                 "what lies behind entry " + std::to_string(previous.index.value())
                     + " is to be, and it is known to have all up to " + std::to_string(match_.value()));
   sent_request sent;
   sent.number = ++number_;
   sent.previous = sent.last = previous;
-  sent.sent_at = now;
+  sent.sent_at = now_;
   for (const auto& batch : batches) {
     sent.bytes += batch.size_bytes();
     sent.entries += batch.count();
     sent.last = batch.last_position();
   }
-  if (streaming_ && sent.entries > 0) {
+  if (is_streaming() && sent.entries > 0) {
     next_ = sent.last.index.next();
     previous_ = sent.last;
-    entries_sent_at_ = now;
+    entries_sent_at_ = now_;
   }
   in_flight_bytes_ += sent.bytes;
   in_flight_entries_ += sent.entries;
   in_flight_requests_ += sent.entries > 0 ? 1 : 0;
-  remember(sent, now);
+  remember(sent);
   // A follower commits no further than the request proves.
   commit_sent_ = std::max(commit_sent_, std::min(commit_, sent.last.index));
 
@@ -312,20 +323,20 @@ void progress::send(std::vector<entry_batch> batches, log_position previous, ins
   request.read_round = read_round_;
   request.repair = repair_;
   request.batches = std::move(batches);
-  out.send.push_back(std::move(request));
+  out_.send.push_back(std::move(request));
 }
 
-void progress::remember(const sent_request& sent, instant now) {
+void progress::remember(const sent_request& sent) {
   in_flight_.push_back(sent);
   if (in_flight_.size() > max_remembered && in_flight_.front().entries == 0)
     in_flight_.pop_front();
-  if (!transfer_ && in_flight_bytes_ <= quick_bytes)
-    note_told(now);
+  if (!transfer() && in_flight_bytes_ <= quick_bytes)
+    note_told();
 }
 
 /// The follower hears soon that its leader lives, and of the present read round.
-void progress::note_told(instant now) {
-  last_told_at_ = now;
+void progress::note_told() {
+  last_told_at_ = now_;
   round_told_ = read_round_;
 }
 
@@ -334,18 +345,19 @@ void progress::note_told(instant now) {
 log_position progress::heartbeat_position() const {
   if (!previous_)
     return anchor_;
-  return streaming_ && in_flight_entries_ > 0 ? anchor_ : *previous_;
+  return is_streaming() && in_flight_entries_ > 0 ? anchor_ : *previous_;
 }
 
-bool progress::are_entries_overdue(instant now) const {
+bool progress::are_entries_overdue() const {
   const auto oldest =
       std::find_if(in_flight_.begin(), in_flight_.end(), [](const sent_request& sent) { return sent.entries > 0; });
-  return streaming_ && previous_ && oldest != in_flight_.end() && now - oldest->sent_at >= options_.times.heartbeat;
+  return is_streaming() && previous_ && oldest != in_flight_.end()
+      && now_ - oldest->sent_at >= options_.times.heartbeat;
 }
 
-void progress::send_heartbeat(instant now, progress_output& out) {
-  send({}, heartbeat_position(), now, out);
-  note_told(now);
+void progress::send_heartbeat() {
+  send({}, heartbeat_position());
+  note_told();
 }
 
 // -- what was sent ---------------------------------------------------------------------------------------------------
@@ -366,16 +378,16 @@ instant progress::given_up_at(const sent_request& sent) const {
   return sent.sent_at + options_.times.election_timeout_max * (1 + usual_writes);
 }
 
-void progress::expire(instant now) {
+void progress::expire() {
   bool lost_entries = false;
-  while (!in_flight_.empty() && now >= given_up_at(in_flight_.front())) {
+  while (!in_flight_.empty() && now_ >= given_up_at(in_flight_.front())) {
     lost_entries = lost_entries || in_flight_.front().entries > 0;
     forget(in_flight_.front());
     in_flight_.pop_front();
   }
   if (!lost_entries)
     return;
-  const bool streamed = streaming_;
+  const bool streamed = is_streaming();
   give_up_in_flight();
   if (streamed)
     move_to(match_.next()); // A probe stays where it is, and goes out once more.
@@ -385,8 +397,8 @@ void progress::expire(instant now) {
 void progress::give_up_in_flight() {
   for (auto& request : in_flight_)
     forget(request);
-  streaming_ = false;
-  probe_sent_ = false;
+  if (!transfer())
+    mode_ = probing{};
 }
 
 void progress::move_to(log_index next) {
@@ -422,26 +434,26 @@ void progress::drop_from_outbox(log_index next) {
     outbox_.front() = outbox_.front().slice(next, outbox_.front().last());
 }
 
-void progress::fetch_if_needed(progress_output& out) {
+void progress::fetch_if_needed() {
   const bool lacks_entries = outbox_.empty() && next_ <= last_;
   if (fetching_ || (previous_ && !lacks_entries))
     return;
-  if (streaming_ && !window_is_open())
+  if (is_streaming() && !window_is_open())
     return;
   fetching_ = true;
-  out.fetch = fetch_entries{about_.to, about_.term, incarnation_, next_, options_.limits.request_bytes};
+  out_.fetch = fetch_entries{about_.to, about_.term, incarnation_, next_, options_.limits.request_bytes};
 }
 
-void progress::settle_notice(instant now) {
+void progress::settle_notice() {
   // While entries are in flight or about to go, the commit index travels with what is sent anyway.
   // While silenced, nothing falls due: it would only fall due again, at once. News of a lease comes through here.
   // And no heartbeat tells more than the position proves that it stands on.
-  const bool wanted = commit_sent_ < std::min({commit_, match_, heartbeat_position().index})
-      && in_flight_entries_ == 0 && outbox_.empty() && may_speak(now);
+  const bool wanted = commit_sent_ < std::min({commit_, match_, heartbeat_position().index}) && in_flight_entries_ == 0
+      && outbox_.empty() && may_speak();
   if (!wanted)
     notice_due_.reset();
   else if (!notice_due_)
-    notice_due_ = now + options_.times.commit_notice;
+    notice_due_ = now_ + options_.times.commit_notice;
 }
 
 } // namespace troupe

@@ -1,10 +1,5 @@
 /// \file
-/// The core of a replicator: what one follower has, what is on its way to it, what to send next.
-///
-/// Probe: where the logs agree is not known; one request at a time feels for it (paper §5.3). Stream: it is known;
-/// requests follow each other without waiting for answers, within a window (thesis 10.2.1). Snapshot: the follower
-/// needs entries that the leader's log has no more; a snapshot goes instead, piece by piece, and then it is felt for
-/// again (paper §7). No clock, no CAF.
+/// The core of a replicator: what one follower has, what is on its way to it, and what to send next.
 #pragma once
 
 #include "actors/replicator/snapshot_transfer.hpp"
@@ -27,6 +22,8 @@ struct progress_output {
   std::optional<fetch_entries> fetch;
   std::optional<troupe::fetch_piece> fetch_piece;
   std::optional<follower_heard> heard;
+  std::optional<instant> beat_at;   ///< `beat_due` is to come then,
+  std::optional<instant> notice_at; ///< and `notice_due` then.
 };
 
 class progress {
@@ -36,18 +33,13 @@ public:
   progress(envelope about, std::uint32_t incarnation, log_position probe_from, peer_options options,
            troupe::repair repair = {});
 
-  void handle(const leader_news& news, instant now, progress_output& out);
-  /// Any answer to this incarnation; judged against what was sent (N18, R5). `stale_replies()` counts what proves
-  /// nothing.
-  void handle(const append_reply& reply, instant now, progress_output& out);
-  void handle(const snapshot_reply& reply, instant now, progress_output& out);
-  /// Nobody will answer that request. What it brought is sent again: at once, and after a second loss in a row when a
-  /// heartbeat was answered.
-  void handle(const lost_request& lost, instant now, progress_output& out);
-  void handle(const entries_fetched& fetched, instant now, progress_output& out);
-  void handle(const piece_fetched& fetched, instant now, progress_output& out);
-  /// Lets time pass: heartbeats, commit notices, requests nobody answered.
-  void tick(instant now, progress_output& out);
+  /// `event` is anything that has a `handle` below.
+  template <class Event>
+  [[nodiscard]] progress_output step(const Event& event, instant now) {
+    now_ = now;
+    handle(event);
+    return finish_step();
+  }
 
   /// When the next heartbeat is due.
   [[nodiscard]] instant next_beat() const { return last_told_at_ + options_.times.heartbeat; }
@@ -59,14 +51,23 @@ public:
 
   [[nodiscard]] log_index match() const { return match_; }
   [[nodiscard]] log_index next() const { return next_; }
-  [[nodiscard]] bool is_streaming() const { return streaming_; }
-  [[nodiscard]] bool is_sending_snapshot() const { return transfer_.has_value(); }
+  [[nodiscard]] bool is_streaming() const { return std::holds_alternative<streaming>(mode_); }
+  [[nodiscard]] bool is_sending_snapshot() const { return std::holds_alternative<snapshot_transfer>(mode_); }
   [[nodiscard]] std::size_t requests_in_flight() const { return in_flight_requests_; }
   [[nodiscard]] std::size_t bytes_in_flight() const { return in_flight_bytes_; }
   [[nodiscard]] std::uint64_t stale_replies() const { return stale_replies_; }
   [[nodiscard]] std::uint64_t refusals() const { return refusals_; }
 
 private:
+  /// Where the logs agree is not known. One request at a time looks for that place (paper §5.3). `next_` is the first
+  /// index in question, and what the probe carries stays in the outbox.
+  struct probing {
+    bool is_sent = false; ///< With its entries. Until it is answered or given up, only heartbeats repeat it.
+  };
+  /// The logs agree, and `next_` is the first index not sent yet. Requests follow each other within a window, without
+  /// waiting for replies (thesis 10.2.1).
+  struct streaming {};
+
   /// A request that nobody has answered yet.
   struct sent_request {
     std::uint64_t number = 0;
@@ -78,37 +79,54 @@ private:
     bool is_lost = false; ///< Somebody said so. An answer that comes all the same counts.
   };
 
+  void handle(const leader_news& news);
+  /// Any answer to this incarnation; judged against what was sent. `stale_replies()` counts what proves
+  /// nothing.
+  void handle(const append_reply& reply);
+  void handle(const snapshot_reply& reply);
+  /// Nobody will answer that request. What it brought is sent again: at once, and after a second loss in a row when a
+  /// heartbeat was answered.
+  void handle(const lost_request& lost);
+  void handle(const entries_fetched& fetched);
+  void handle(const piece_fetched& fetched);
+  void handle(beat_due);
+  void handle(troupe::notice_due);
+  /// Lets time pass: heartbeats, commit notices, requests nobody answered.
+  void tick();
+
+  [[nodiscard]] progress_output finish_step();
+  [[nodiscard]] snapshot_transfer* transfer() { return std::get_if<snapshot_transfer>(&mode_); }
   void take_in(const std::vector<entry_batch>& batches);
-  void send_what_may_go(instant now, progress_output& out);
-  void send_entries(instant now, progress_output& out);
-  [[nodiscard]] bool gathers(instant since, instant now);
+  void send_what_may_go();
+  void send_entries();
+  [[nodiscard]] bool gathers(instant since);
   [[nodiscard]] bool window_is_open() const;
   [[nodiscard]] std::vector<entry_batch> take_request(std::size_t max_bytes);
   [[nodiscard]] std::vector<entry_batch> copy_request(std::size_t max_bytes);
-  void send(std::vector<entry_batch> batches, log_position previous, instant now, progress_output& out);
-  void send_heartbeat(instant now, progress_output& out);
+  void send(std::vector<entry_batch> batches, log_position previous);
+  void send_heartbeat();
   [[nodiscard]] log_position heartbeat_position() const;
-  [[nodiscard]] bool are_entries_overdue(instant now) const;
+  [[nodiscard]] bool are_entries_overdue() const;
   void note_success(const append_reply& reply, const sent_request* sent);
   void note_refusal(const append_reply& reply, const sent_request& sent);
   void forget(sent_request& sent);
   [[nodiscard]] instant given_up_at(const sent_request& sent) const;
-  void expire(instant now);
+  void expire();
   void give_up_in_flight();
   void move_to(log_index next);
   [[nodiscard]] std::optional<log_position> position_in_outbox(log_index index) const;
   void drop_from_outbox(log_index next);
-  void fetch_if_needed(progress_output& out);
-  void settle_notice(instant now);
+  void fetch_if_needed();
+  void settle_notice();
   [[nodiscard]] std::optional<sent_request> take_sent(std::uint64_t number);
-  void remember(const sent_request& sent, instant now);
-  void note_told(instant now);
-  void hear(const std::optional<sent_request>& sent, std::uint64_t read_round, progress_output& out);
-  void advance_transfer(instant now, progress_output& out);
+  void remember(const sent_request& sent);
+  void note_told();
+  void hear(const std::optional<sent_request>& sent, std::uint64_t read_round);
+  void advance_transfer();
   void give_up_transfer();
-  void send_piece(std::uint64_t offset, shared_bytes bytes, instant now, progress_output& out);
+  void send_piece(std::uint64_t offset, shared_bytes bytes);
   [[nodiscard]] log_index outbox_end() const { return outbox_.empty() ? next_ : outbox_.back().last().next(); }
-  [[nodiscard]] bool may_speak(instant now) const { return now < lease_until_; }
+  [[nodiscard]] bool may_speak() const { return now_ < lease_until_; }
 
   envelope about_;
   std::uint32_t incarnation_;
@@ -122,20 +140,20 @@ private:
   std::uint64_t round_told_ = 0;
   log_index commit_sent_;
 
-  bool streaming_ = false;
-  bool probe_sent_ = false; ///< The probe at `next_` has gone out with its entries once.
+  /// A snapshot goes if the follower needs entries that the log has dropped (paper §7). Meanwhile the outbox is empty,
+  /// `previous_` is unknown, and no entries are sent. Probing follows it.
+  std::variant<probing, streaming, snapshot_transfer> mode_ = probing{};
   log_index match_;
-  log_index next_;                       ///< The first index not sent yet; while probing, the first in question.
+  log_index next_;
   std::optional<log_position> previous_; ///< Position before `next_`; nothing until it is fetched.
   log_position anchor_;                  ///< A position known to be in the follower's log.
 
   std::deque<entry_batch> outbox_; ///< Consecutive, from `next_` on; empty while `previous_` is not known.
   std::size_t outbox_bytes_ = 0;
   bool fetching_ = false;
-  std::optional<snapshot_transfer> transfer_; ///< While it runs, no entries are sent.
-  bool is_follower_full_ = false;             ///< Its disk takes no commands; it is asked again with each heartbeat.
-  bool is_held_back_ = false;                 ///< Until then.
-  unsigned losses_ = 0;                       ///< Requests known to be lost since the last answer.
+  bool is_follower_full_ = false; ///< Its disk takes no commands; it is asked again with each heartbeat.
+  bool is_held_back_ = false;     ///< Until then.
+  unsigned losses_ = 0;           ///< Requests known to be lost since the last answer.
 
   std::deque<sent_request> in_flight_; ///< In order of number; heartbeats, too.
   std::uint64_t given_up_ = 0;         ///< Refusals of requests up to this number are of the past: sent before
@@ -150,6 +168,10 @@ private:
   spare_for spare_;
   instant entries_sent_at_{};
   std::optional<instant> batch_due_;
+  bool is_beat_timer_set_ = false;
+  std::vector<instant> notice_timers_; ///< Those that are under way, the soonest last.
+  instant now_{};
+  progress_output out_;
   std::uint64_t stale_replies_ = 0;
   std::uint64_t refusals_ = 0;
 };

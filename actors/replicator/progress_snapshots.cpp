@@ -6,80 +6,80 @@
 
 namespace troupe {
 
-void progress::handle(const snapshot_reply& reply, instant now, progress_output& out) {
+void progress::handle(const snapshot_reply& reply) {
   const auto sent = take_sent(reply.number);
   match_ = std::max(match_, std::min(reply.match, last_)); // As with entries: what it proves holds, however late.
   if (!sent && !reply.is_installed) {
     ++stale_replies_;
     return;
   }
-  if (transfer_ && reply.at == transfer_->what().at) {
+  if (transfer() && reply.at == transfer()->what().at) {
     if (reply.is_installed) {
-      anchor_ = transfer_->what().at;
-      transfer_.reset();
+      anchor_ = transfer()->what().at;
+      mode_ = probing{};
       next_ = anchor_.index.next();
       previous_ = anchor_;
-      streaming_ = probe_sent_ = fetching_ = false;
+      fetching_ = false;
     } else {
-      transfer_->answered(reply.number, reply.received_bytes, now, options_.times.heartbeat);
+      transfer()->answered(reply.number, reply.received_bytes, now_, options_.times.heartbeat);
     }
   }
-  if (!transfer_ && match_ >= next_)
+  if (!transfer() && match_ >= next_)
     move_to(match_.next()); // Late proof of more than the snapshot.
-  hear(sent, reply.read_round, out);
-  send_what_may_go(now, out);
-  settle_notice(now);
+  hear(sent, reply.read_round);
 }
 
-void progress::handle(const piece_fetched& fetched, instant now, progress_output& out) {
-  if (transfer_ && fetched.index == transfer_->what().at.index) {
-    transfer_->fetched();
+void progress::handle(const piece_fetched& fetched) {
+  if (transfer() && fetched.index == transfer()->what().at.index) {
+    transfer()->fetched();
     if (fetched.bytes.empty()) {
-      transfer_->gone(); // What stands in for the entries now? Asked in a while: there may be no other yet.
-    } else if (fetched.offset == transfer_->offset() && may_speak(now)) {
-      send_piece(fetched.offset, fetched.bytes, now, out);
+      transfer()->gone(); // What stands in for the entries now? Asked in a while: there may be no other yet.
+    } else if (fetched.offset == transfer()->offset() && may_speak()) {
+      send_piece(fetched.offset, fetched.bytes);
     }
   }
-  send_what_may_go(now, out);
 }
 
 void progress::give_up_transfer() {
-  transfer_.reset();
+  mode_ = probing{};
   fetching_ = false;
 }
 
-void progress::advance_transfer(instant now, progress_output& out) {
-  if (!may_speak(now))
+void progress::advance_transfer() {
+  if (!may_speak())
     return;
-  switch (transfer_->next()) {
-  case snapshot_transfer::step::ask: send_piece(transfer_->offset(), {}, now, out); break;
+  switch (transfer()->next()) {
+  case snapshot_transfer::step::ask: send_piece(transfer()->offset(), {}); break;
   case snapshot_transfer::step::fetch:
-    transfer_->fetching();
-    out.fetch_piece = fetch_piece{about_.to,           about_.term,
-                                  incarnation_,        transfer_->what().at.index,
-                                  transfer_->offset(), transfer_->piece_bytes()};
+    transfer()->fetching();
+    out_.fetch_piece = fetch_piece{about_.to,
+                                   about_.term,
+                                   incarnation_,
+                                   transfer()->what().at.index,
+                                   transfer()->offset(),
+                                   transfer()->piece_bytes()};
     break;
   case snapshot_transfer::step::wait: break;
   }
 }
 
-void progress::send_piece(std::uint64_t offset, shared_bytes bytes, instant now, progress_output& out) {
+void progress::send_piece(std::uint64_t offset, shared_bytes bytes) {
   sent_request sent;
   sent.number = ++number_;
-  sent.sent_at = now;
-  remember(sent, now);
-  transfer_->sent(sent.number, now);
+  sent.sent_at = now_;
+  remember(sent);
+  transfer()->sent(sent.number, now_);
   install_snapshot piece;
   piece.about = about_;
   piece.incarnation = incarnation_;
   piece.number = sent.number;
   piece.read_round = read_round_;
-  piece.at = transfer_->what().at;
-  piece.time = transfer_->what().time;
-  piece.size_bytes = transfer_->what().size_bytes;
+  piece.at = transfer()->what().at;
+  piece.time = transfer()->what().time;
+  piece.size_bytes = transfer()->what().size_bytes;
   piece.offset = offset;
   piece.bytes = std::move(bytes);
-  out.send_pieces.push_back(std::move(piece));
+  out_.send_pieces.push_back(std::move(piece));
 }
 
 } // namespace troupe

@@ -15,22 +15,8 @@ public:
         leader_{std::move(parts.leader)}, follower_{std::move(parts.follower)} {}
 
   typename Base::behavior_type make_behavior() override {
-    return {
-        [this](const leader_news& m) { step(m); },
-        [this](const append_reply& m) { step(m); },
-        [this](const entries_fetched& m) { step(m); },
-        [this](const snapshot_reply& m) { step(m); },
-        [this](const lost_request& m) { step(m); },
-        [this](const piece_fetched& m) { step(m); },
-        [this](const beat_due&) {
-          is_beat_armed_ = false;
-          let_time_pass();
-        },
-        [this](const notice_due&) {
-          armed_for_.pop_back();
-          let_time_pass();
-        },
-    };
+    return {on<leader_news>(),  on<append_reply>(),  on<entries_fetched>(), on<snapshot_reply>(),
+            on<lost_request>(), on<piece_fetched>(), on<beat_due>(),        on<notice_due>()};
   }
 
   void on_exit() override {
@@ -40,19 +26,11 @@ public:
 
 private:
   template <class Event>
-  void step(const Event& event) {
-    progress_output out;
-    core_.handle(event, now(), out);
-    carry_out(out);
+  auto on() {
+    return [this](const Event& event) { carry_out(core_.step(event, now())); };
   }
 
-  void let_time_pass() {
-    progress_output out;
-    core_.tick(now(), out);
-    carry_out(out);
-  }
-
-  void carry_out(progress_output& out) {
+  void carry_out(progress_output out) {
     for (auto& request : out.send)
       say(std::move(request));
     for (auto& piece : out.send_pieces)
@@ -63,7 +41,10 @@ private:
       this->send(leader_, *out.fetch);
     if (out.fetch_piece)
       this->send(leader_, *out.fetch_piece);
-    arm_timers();
+    if (out.beat_at)
+      this->delayed_send(this, std::max(*out.beat_at - now(), duration::zero()), beat_due{});
+    if (out.notice_at)
+      this->delayed_send(this, std::max(*out.notice_at - now(), duration::zero()), notice_due{});
   }
 
   template <class Request>
@@ -72,25 +53,11 @@ private:
     this->send(follower_, std::move(request));
   }
 
-  void arm_timers() {
-    if (!is_beat_armed_) {
-      is_beat_armed_ = true;
-      this->delayed_send(this, std::max(core_.next_beat() - now(), duration::zero()), beat_due{});
-    }
-    for (const auto& due : {core_.batch_due(), core_.notice_due()})
-      if (due && (armed_for_.empty() || *due < armed_for_.back())) {
-        armed_for_.push_back(*due);
-        this->delayed_send(this, std::max(*due - now(), duration::zero()), notice_due{});
-      }
-  }
-
   [[nodiscard]] instant now() { return this->clock().now(); }
 
   progress core_;
   peer_actor leader_;
   raft_actor follower_;
-  bool is_beat_armed_ = false;
-  std::vector<instant> armed_for_; ///< Each `notice_due` that is under way, the soonest last.
 };
 
 } // namespace

@@ -59,8 +59,9 @@ TEST_CASE("members: two requests for one id do not undo each other for ever") {
 TEST_CASE("members: a change is not done only if every question was answered, and none wrote an entry") {
   using std::chrono::seconds;
   const auto end_after = [](const std::vector<change_step::kind>& answers) {
-    pending_changes pending{0};
-    const auto number = pending.add({goal::promote, peer_id{3}}, instant{seconds{5}});
+    pending_changes pending;
+    const std::uint64_t number = 1;
+    pending.add(number, {goal::promote, peer_id{3}}, instant{seconds{5}});
     for (const int second : {0, 2}) // The first question is not answered in time.
       CHECK(pending.step(peer_id{1}, {}, instant{seconds{second}}).ask.size() == 1);
     for (const auto each : answers)

@@ -1,11 +1,11 @@
-#include "actors/peer/promises.hpp"
+#include "tests/cores/old/promises.hpp"
 
 #include "messages/disk_write.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
 
-namespace troupe {
+namespace troupe::old {
 
 write_id writes_in_flight::issue(std::optional<hard_state> vote, std::optional<log_index> truncate_from, log_index last,
                                  std::size_t bytes, instant now) {
@@ -59,4 +59,4 @@ peer_message refuse_instead(peer_message reply, term_number present) {
   return reply;
 }
 
-} // namespace troupe
+} // namespace troupe::old

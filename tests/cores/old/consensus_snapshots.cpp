@@ -1,12 +1,12 @@
 // Snapshots (paper §7): the log's beginning, and what a follower does with InstallSnapshot. See consensus.hpp.
-#include "actors/peer/consensus.hpp"
+#include "tests/cores/old/consensus.hpp"
 
 #include "messages/mutant.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
 
-namespace troupe {
+namespace troupe::old {
 
 // -- the log's beginning ---------------------------------------------------------------------------------------------
 
@@ -187,4 +187,4 @@ void consensus::answer_installed(const install_snapshot& piece, log_index match,
   say(reply, out, until);
 }
 
-} // namespace troupe
+} // namespace troupe::old

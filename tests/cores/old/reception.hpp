@@ -13,7 +13,7 @@
 #include <optional>
 #include <utility>
 
-namespace troupe {
+namespace troupe::old {
 
 /// What to do with a piece.
 enum class piece_verdict {
@@ -87,4 +87,4 @@ private:
   std::optional<install_snapshot> unanswered_;
 };
 
-} // namespace troupe
+} // namespace troupe::old

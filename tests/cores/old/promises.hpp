@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-namespace troupe {
+namespace troupe::old {
 
 /// Follows a peer's writes to its disk, in order. A write is named by its id, never by an index: a late answer for
 /// truncated entries must not vouch for their successors.
@@ -77,4 +77,4 @@ struct withheld_message {
 /// request is always answered, exactly once (law 3).
 [[nodiscard]] peer_message refuse_instead(peer_message reply, term_number present);
 
-} // namespace troupe
+} // namespace troupe::old

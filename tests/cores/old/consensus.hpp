@@ -16,9 +16,9 @@
 #include "actors/peer/election_timer.hpp"
 #include "actors/peer/leader_watch.hpp"
 #include "actors/peer/log.hpp"
-#include "actors/peer/promises.hpp"
-#include "actors/peer/reception.hpp"
-#include "actors/peer/role.hpp"
+#include "tests/cores/old/promises.hpp"
+#include "tests/cores/old/reception.hpp"
+#include "tests/cores/old/role.hpp"
 #include "messages/persistence.hpp"
 #include "messages/replication.hpp"
 #include "messages/snapshots.hpp"
@@ -31,7 +31,7 @@
 #include <string>
 #include <vector>
 
-namespace troupe {
+namespace troupe::old {
 
 /// Something worth a line in the log. Cores never log: they return facts.
 struct fact {
@@ -302,4 +302,4 @@ private:
   peer_counters counters_;
 };
 
-} // namespace troupe
+} // namespace troupe::old

@@ -1,5 +1,5 @@
 // What a follower does with AppendEntries (paper §5.3). See consensus.hpp.
-#include "actors/peer/consensus.hpp"
+#include "tests/cores/old/consensus.hpp"
 
 #include "actors/peer/append.hpp"
 #include "messages/mutant.hpp"
@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace troupe {
+namespace troupe::old {
 
 namespace {
 
@@ -155,4 +155,4 @@ void consensus::handle(const append_entries& request, instant now, peer_output& 
   }
 }
 
-} // namespace troupe
+} // namespace troupe::old

@@ -1,5 +1,5 @@
 // Events, terms, roles and promises. See consensus.hpp.
-#include "actors/peer/consensus.hpp"
+#include "tests/cores/old/consensus.hpp"
 
 #include "messages/disk_write.hpp"
 #include "messages/mutant.hpp"
@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace troupe {
+namespace troupe::old {
 
 namespace {
 
@@ -276,4 +276,4 @@ bool consensus::is_disk_stalled(instant now) const {
   return since && now - *since >= options_.times.election_timeout_min * writes_.patience();
 }
 
-} // namespace troupe
+} // namespace troupe::old

@@ -1,11 +1,11 @@
 // How a leader changes the members (paper §6). See consensus.hpp.
-#include "actors/peer/consensus.hpp"
 #include "actors/peer/quorum.hpp"
 #include "messages/mutant.hpp"
+#include "tests/cores/old/consensus.hpp"
 
 #include <algorithm>
 
-namespace troupe {
+namespace troupe::old {
 
 void consensus::handle(const linked_members& linked, instant now, peer_output& out) {
   history_.hear(linked);
@@ -125,4 +125,4 @@ void consensus::leave_cluster(instant now, peer_output& out) {
   become_follower(nobody, now, out);
 }
 
-} // namespace troupe
+} // namespace troupe::old

@@ -1,11 +1,11 @@
 // Elections (paper §5.2; pre-vote, thesis 9.6; leader stickiness, thesis 4.2.3). See consensus.hpp.
-#include "actors/peer/consensus.hpp"
+#include "tests/cores/old/consensus.hpp"
 
 #include "actors/peer/vote.hpp"
 #include "messages/mutant.hpp"
 #include "troupe/assert.hpp"
 
-namespace troupe {
+namespace troupe::old {
 
 // One transition for everything that an election due means (N13): role, leader hint, term, vote, timer. Who merely asks
 // whether it might replace a dead leader goes on naming that one, and running for the place of one that is silent falls
@@ -169,4 +169,4 @@ void consensus::handle(const vote_reply& reply, instant now, peer_output& out) {
   settle(now, out);
 }
 
-} // namespace troupe
+} // namespace troupe::old

@@ -12,7 +12,7 @@
 #include <optional>
 #include <variant>
 
-namespace troupe {
+namespace troupe::old {
 
 struct follower_role {
   /// When the leader of the present term was last heard; nothing if never.
@@ -89,4 +89,4 @@ struct leader_role {
 
 using peer_role = std::variant<follower_role, candidate_role, leader_role>;
 
-} // namespace troupe
+} // namespace troupe::old

@@ -1,5 +1,5 @@
 // What a leader does: proposals, commitment, reads, its lease. See consensus.hpp.
-#include "actors/peer/consensus.hpp"
+#include "tests/cores/old/consensus.hpp"
 
 #include "actors/peer/quorum.hpp"
 #include "messages/mutant.hpp"
@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace troupe {
+namespace troupe::old {
 
 void consensus::become_leader(instant now, peer_output& out) {
   give_up_reception(out);
@@ -401,4 +401,4 @@ void consensus::abandon_reads(leader_role& leading, refusal why, peer_output& ou
     out.failed_reads.push_back({ticket, why});
 }
 
-} // namespace troupe
+} // namespace troupe::old

@@ -1,0 +1,194 @@
+#include "actors/applier/applier_core.hpp"
+
+#include "messages/text.hpp"
+
+#include <stdexcept>
+
+namespace troupe {
+
+/// Stands in for a service, and gathers what that is to be sent. Its answers are empty.
+class applier_core::service_machine final : public state_machine {
+public:
+  explicit service_machine(peer_id of) : self{of} {}
+
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    for (const auto& each : commands) {
+      gathered.emplace_back(applied_command{self, each.index, each.term, shared_bytes{std::string{each.content}}});
+      answers.add({});
+    }
+    return commands.size();
+  }
+  void query(std::string_view, answer_list& answers) override { answers.add({}); }
+  std::unique_ptr<state_view> save() override { return view_of({}); } // The service offers snapshots by itself.
+  void load(chunk_source& chunks) override { loaded = shared_bytes{read_all(chunks)}; }
+
+  peer_id self;
+  decltype(applier_output::to_service) gathered;
+  shared_bytes loaded;
+};
+
+applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held)
+    : group_{group}, service_{machine ? nullptr : std::make_shared<service_machine>(self)},
+      machine_{machine ? std::move(machine) : service_}, max_held_{max_held} {}
+
+// After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
+void applier_core::handle(work_on) try {
+  waits_ = out_.yields = now_ - turn_.first >= std::chrono::milliseconds{5} || turn_.second >= std::size_t{4} << 20;
+  if (!waits_)
+    std::visit([this](auto& next) { advance(next); }, work_.front());
+} catch (const std::exception& failure) {
+  out_.failure = std::string{"state machine: "} + failure.what();
+} catch (...) {
+  out_.failure = "state machine: threw something that is no std::exception";
+}
+
+// A client gets its answer here: the entry is committed, and now applied.
+void applier_core::answer(answered_portion<awaiting> portion) {
+  turn_.second += portion.answers.bytes.size();
+  if (portion.who != nullptr)
+    out_.replies.emplace_back(client_reply{*portion.who, std::move(portion.answers)}).who.offset = portion.offset;
+}
+
+// A service gets more only when it is through, so its mailbox never holds more than the peer hands on at a time.
+void applier_core::advance(entries& batch) {
+  if (!batch.is_done()) {
+    auto portion = batch.advance(*machine_);
+    portion.place ? compare_hashes(*portion.place) : answer(std::move(portion));
+  }
+  if (batch.is_done())
+    finish_front();
+}
+
+void applier_core::handle(service_done) {
+  finish_front();
+}
+
+void applier_core::finish_front() {
+  waits_ = service_ && !service_->gathered.empty();
+  if (waits_)
+    return out_.to_service.swap(service_->gathered);
+  const auto* batch = std::get_if<entries>(&work_.front());
+  applied_ = batch != nullptr ? batch->last() : std::get<load_snapshot>(work_.front()).what.at.index;
+  const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
+  out_.to_peer.emplace_back(applied{group_, applied_, batch != nullptr ? batch->bytes() : 0, hashed});
+  work_.pop_front();
+  while (!held_.empty() && held_.begin()->first <= applied_)
+    handle(std::move(held_.extract(held_.begin()).mapped()));
+}
+
+// Every node hashes its state at this entry. The entry also says what the leader had at an earlier one.
+void applier_core::compare_hashes(const hash_place& place) {
+  constexpr std::size_t remembered = 16;
+  const auto claim = decode_hashed_place(place.content);
+  for (const auto& mine : hashes_)
+    if (claim && mine.index == claim->index && mine.hash != claim->hash)
+      throw std::runtime_error{"the state after index " + text(mine.index) + " is not the leader's (hash "
+                               + std::to_string(mine.hash) + ", the leader's " + std::to_string(claim->hash)
+                               + "): it was damaged in memory, or the state machine is not deterministic. A restart "
+                                 "builds it anew from snapshot and log"};
+  if (const auto hash = machine_->state_hash())
+    hashes_.push_back({place.index, *hash});
+  if (hashes_.size() > remembered)
+    hashes_.pop_front();
+}
+
+// -- queries ---------------------------------------------------------------------------------------------------------
+
+// A read waits until its index is applied: those entries may still be coming from the disk.
+void applier_core::handle(answer_queries request) {
+  if (request.at <= applied_ || TROUPE_MUTANT(Q5)) {
+    work_.emplace_back(queries{std::move(request.block), std::move(request.who)});
+  } else if (held_.size() >= max_held_) {
+    out_.replies.push_back({request.who, refusal::busy});
+  } else {
+    if (!std::exchange(is_held_timer_set_, true))
+      out_.held_due_at = request.who.deadline;
+    held_.emplace(request.at, request);
+  }
+}
+
+// Each read ends by its deadline, whatever the applier waits for.
+void applier_core::handle(held_due) {
+  for (const auto& [index, each] : held_)
+    if (each.who.deadline <= now_)
+      out_.replies.push_back({each.who, refusal::not_ready});
+    else
+      out_.held_due_at = std::min(each.who.deadline, out_.held_due_at.value_or(instant::max()));
+  std::erase_if(held_, [this](const auto& each) { return each.second.who.deadline <= now_; });
+  is_held_timer_set_ = !held_.empty();
+}
+
+void applier_core::advance(queries& batch) {
+  answer(batch.advance(*machine_));
+  if (batch.is_done())
+    work_.pop_front();
+}
+
+// -- snapshots -------------------------------------------------------------------------------------------------------
+
+void applier_core::advance(take_state_view) {
+  out_.to_peer.emplace_back(
+      state_view_taken{group_, TROUPE_MUTANT(P9) ? applied_.before() : applied_, machine_->save()});
+  work_.pop_front();
+}
+
+// The disk worker builds the state beside the present one. All work behind it waits.
+void applier_core::advance(const load_snapshot& request) {
+  if (!built_) {
+    waits_ = !skip_to_newest_snapshot();
+    if (waits_)
+      out_.build = {group_, request.what, machine_};
+    return;
+  }
+  if (!TROUPE_MUTANT(S7))
+    built_->take_place();
+  out_.old_state = std::exchange(built_, nullptr);
+  hashes_.clear();
+  if (const auto& at = request.what.at; service_)
+    service_->gathered.emplace_back(
+        installed_snapshot{service_->self, at.index, at.term, std::exchange(service_->loaded, {})});
+  finish_front();
+}
+
+// The snapshot may have gone from the disk meanwhile. Then a later one is here, and stands for it.
+void applier_core::handle(state_built built) {
+  waits_ = false;
+  if (built.trouble.empty())
+    built_ = std::move(built.state);
+  else if (!skip_to_newest_snapshot())
+    out_.failure = "state machine: " + built.trouble;
+}
+
+bool applier_core::skip_to_newest_snapshot() {
+  const auto is_snapshot = [](const work& each) { return std::holds_alternative<load_snapshot>(each); };
+  const auto before = work_.rend() - std::find_if(work_.rbegin(), work_.rend(), is_snapshot) - 1;
+  for (auto left = before; left > 0; --left)
+    abandon_front(refusal::not_ready);
+  return before > 0;
+}
+
+// The commands are committed, but nobody will tell what came of them.
+void applier_core::abandon_front(refusal for_queries) {
+  if (const auto* batch = std::get_if<entries>(&work_.front())) {
+    for (const auto& who : batch->unanswered())
+      out_.replies.push_back({who, refusal::uncertain});
+    out_.to_peer.emplace_back(applied{group_, applied_, batch->bytes()});
+  } else if (const auto* reads = std::get_if<queries>(&work_.front())) {
+    out_.replies.push_back({reads->unanswered(), for_queries});
+  } else if (std::holds_alternative<take_state_view>(work_.front())) {
+    out_.to_peer.emplace_back(state_view_taken{group_, {}, nullptr});
+  }
+  work_.pop_front();
+}
+
+void applier_core::handle(stop_peer) {
+  while (!work_.empty())
+    abandon_front(refusal::stopped);
+  for (const auto& [index, each] : std::exchange(held_, {}))
+    out_.replies.push_back({each.who, refusal::stopped});
+  out_.to_peer.clear();
+  machine_ = service_ = nullptr;
+  built_ = nullptr;
+}
+
+} // namespace troupe

@@ -1,0 +1,94 @@
+/// \file
+/// Applies committed entries and answers queries, in the order of their arrival.
+#pragma once
+
+#include "actors/applier/workload.hpp"
+#include "messages/application.hpp"
+#include "messages/snapshots.hpp"
+
+#include <deque>
+#include <map>
+
+namespace troupe {
+
+/// The applier does the next portion of its work. Only this event calls the state machine.
+struct work_on {};
+/// The service has handled all that it was sent.
+struct service_done {};
+
+struct applier_output {
+  std::vector<client_reply> replies;
+  std::vector<std::variant<applied, state_view_taken>> to_peer;
+  std::optional<build_state> build;       ///< The disk worker answers with `state_built`.
+  std::shared_ptr<built_state> old_state; ///< To be freed elsewhere, because that takes time.
+  std::vector<std::variant<applied_command, installed_snapshot>> to_service; ///< `service_done` is to follow.
+  bool yields = false;                ///< Others get the thread, and then `apply_due` comes.
+  std::optional<instant> held_due_at; ///< `held_due` is to come then.
+  std::string failure;                ///< The state machine has failed, and the node must end.
+};
+
+class applier_core {
+public:
+  /// Without `machine` a service holds the state. At most `max_held` batches of queries wait for their index.
+  applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held);
+  applier_core(const applier_core&) = delete;
+  applier_core& operator=(const applier_core&) = delete;
+
+  template <class Event>
+  [[nodiscard]] applier_output step(Event event, instant now) {
+    now_ = now;
+    if (!has_work())
+      turn_ = {now, 0};
+    handle(std::move(event));
+    return std::exchange(out_, {});
+  }
+
+  /// Whether `work_on` is due.
+  [[nodiscard]] bool has_work() const { return !work_.empty() && !waits_; }
+
+private:
+  class service_machine;
+  using entries = entries_workload<awaiting>;
+  using queries = query_workload<awaiting>;
+  using work = std::variant<entries, queries, load_snapshot, take_state_view>;
+
+  void handle(apply_entries request) {
+    work_.emplace_back(entries{std::move(request.batches), std::move(request.waiting)});
+  }
+  void handle(answer_queries request);
+  void handle(load_snapshot request) { work_.emplace_back(request); }
+  void handle(take_state_view request) { work_.emplace_back(request); }
+  void handle(state_built built);
+  void handle(service_done);
+  void handle(apply_due) { waits_ = false; }
+  void handle(held_due);
+  void handle(work_on);
+  void handle(stop_peer);
+
+  void advance(entries& batch);
+  void advance(queries& batch);
+  void advance(const load_snapshot& request);
+  void advance(take_state_view);
+  void answer(answered_portion<awaiting> portion);
+  void compare_hashes(const hash_place& place);
+  void finish_front();
+  void abandon_front(refusal for_queries);
+  bool skip_to_newest_snapshot();
+
+  group_id group_;
+  std::shared_ptr<service_machine> service_; ///< Null without a service.
+  std::shared_ptr<state_machine> machine_;
+  std::size_t max_held_;
+  std::deque<work> work_;
+  bool waits_ = false;                 ///< For the service, the disk worker, or its next turn.
+  std::shared_ptr<built_state> built_; ///< For the snapshot at the front of `work_`.
+  log_index applied_;
+  std::deque<hashed_place> hashes_; ///< The newest few: the leader may speak of an earlier one than the last.
+  std::multimap<log_index, answer_queries> held_;
+  bool is_held_timer_set_ = false;
+  std::pair<instant, std::size_t> turn_; ///< When it began, and how many bytes of answers it has made.
+  instant now_{};
+  applier_output out_;
+};
+
+} // namespace troupe

@@ -1,0 +1,76 @@
+#include "actors/peer/apply_feed.hpp"
+
+#include "messages/text.hpp"
+#include "troupe/assert.hpp"
+
+namespace troupe {
+
+void apply_feed::feed() {
+  constexpr std::size_t bytes_at_once = std::size_t{1} << 20;
+  const auto& state = peer_.state;
+  while (fed_ < state.commit && backlog_bytes_ < state.options.limits.apply_backlog_bytes && !own_read_) {
+    if (log_.in_window(fed_.next())) {
+      apply(log_.entries(fed_.next(), state.commit, bytes_at_once));
+    } else {
+      const auto last = std::min(state.commit, state.disk.durable_last()); // A quorum may be ahead of this disk.
+      peer_.emit(read_log{own_read_.emplace(++ticket_), {state.group, fed_.next(), last, bytes_at_once}});
+    }
+  }
+  peer_.core.trim_log();
+}
+
+void apply_feed::apply(std::vector<entry_batch> batches) {
+  for (const auto& batch : batches)
+    backlog_bytes_ += batch.size_bytes();
+  fed_ = batches.back().last();
+  peer_.emit(apply_entries{std::move(batches), requests_.take_up_to(fed_)});
+}
+
+void apply_feed::install(const snapshot_mark& what) {
+  TROUPE_ASSERT(fed_ <= what.at.index, "a state machine never goes back",
+                "a state at entry " + text(what.at.index) + " is to follow entry " + text(fed_));
+  fed_ = what.at.index;
+  requests_.lose_to_snapshot(fed_);
+  peer_.emit(load_snapshot{what});
+}
+
+void apply_feed::handle(const applied& report) {
+  applied_ = std::max(applied_, report.up_to);
+  backlog_bytes_ -= report.bytes;
+  requests_.note_applied(applied_);
+  feed();
+}
+
+void apply_feed::handle(const fetch_entries& request) {
+  if (!peer_.core.is_current(request) || request.from > log_.last_index().next())
+    return;
+  if (request.from <= log_.base().index)
+    return peer_.emit(to_replicator{request.follower, entries_fetched{{}, {}, peer_.state.snapshot}});
+  if (request.from > log_.last_index())
+    return answer(request, {});
+  if (log_.in_window(request.from))
+    return answer(request, log_.entries(request.from, log_.last_index(), request.max_bytes));
+  fetches_.emplace(++ticket_, request);
+  peer_.emit(read_log{ticket_, {peer_.state.group, request.from, peer_.state.disk.durable_last(), request.max_bytes}});
+}
+
+void apply_feed::answer(const fetch_entries& request, std::vector<entry_batch> batches) {
+  const log_position previous{log_.term_at(request.from.before()), request.from.before()};
+  peer_.emit(to_replicator{request.follower, entries_fetched{previous, std::move(batches)}});
+}
+
+// The log may have been cut or compacted while the disk was read. Then the request is looked at anew.
+void apply_feed::handle(const log_read& read) {
+  const bool is_valid = !read.batches.empty()
+      && std::ranges::all_of(read.batches, [&](const auto& each) { return log_.has(each.last_position()); });
+  if (read.ticket == own_read_) {
+    own_read_.reset();
+    if (is_valid && read.batches.front().first() == fed_.next())
+      apply(read.batches);
+    feed();
+  } else if (const auto found = fetches_.extract(read.ticket); found && peer_.core.is_current(found.mapped())) {
+    is_valid&& found.mapped().from > log_.base().index ? answer(found.mapped(), read.batches) : handle(found.mapped());
+  }
+}
+
+} // namespace troupe

@@ -1,0 +1,75 @@
+#include "actors/peer/candidate.hpp"
+
+namespace troupe::role {
+
+next_role candidate::start() {
+  if (!is_pre_vote_) {
+    ++peer_.counters.elections_started;
+    peer_.vote = {peer_.term().next(), TROUPE_MUTANT(E3) ? nobody : peer_.self, peer_.vote.lost};
+  }
+  if (is_pre_vote_ && cause_ == election_cause::death) {
+    // It keeps its leader and its timer, so nothing is lost if the links were wrong.
+    peer_.info("event=pre_vote term=", peer_.term(), " dead_leader=", peer_.leader);
+  } else {
+    peer_.info(is_pre_vote_ ? "event=pre_vote term=" : "event=election term=", peer_.term());
+    peer_.set_leader(nobody);
+    peer_.timer.restart(peer_.now);
+  }
+  const auto next = is_pre_vote_ ? count(peer_.self, true) : next_role{};
+  ask_for_votes();
+  return next;
+}
+
+// Its own vote counts once it is durable, like anyone's.
+next_role candidate::note_durable() {
+  if (votes_.has_answered(peer_.self) || !peer_.disk.is_durable(peer_.vote))
+    return {};
+  const auto next = count(peer_.self, true);
+  ask_for_votes();
+  return next;
+}
+
+// It asks nobody before its own vote counts. A pre-vote promises nothing, so it waits for no write.
+void candidate::ask_for_votes() {
+  const auto heartbeat = peer_.options.times.heartbeat;
+  asks_again_at_ = peer_.now + (cause_ == election_cause::death ? std::min(leader_watch::pace, heartbeat) : heartbeat);
+  request_vote request;
+  request.round = round_;
+  request.pre_vote = is_pre_vote_;
+  request.transfer = cause_ == election_cause::handover;
+  request.last_log = peer_.log.last_position();
+  for (const auto id : peer_.members().members())
+    if (votes_.has_answered(peer_.self) && peer_.members().is_voter(id) && !votes_.has_answered(id)) {
+      request.about = {peer_.group, peer_.self, id, is_pre_vote_ ? peer_.term().next() : peer_.term()};
+      peer_.disk.send(request, is_pre_vote_ ? rests_on::nothing() : rests_on::term_and_vote());
+    }
+}
+
+// A vote is cast in the candidate's term. A pre-vote is answered in whatever term the voter has.
+next_role candidate::handle(const vote_reply& reply) {
+  const auto from = reply.about.from;
+  const bool is_current =
+      reply.pre_vote == is_pre_vote_ && reply.round == round_ && (is_pre_vote_ || reply.about.term == peer_.term());
+  if ((is_current && peer_.members().is_voter(from) && peer_.history.hears(from)) || TROUPE_MUTANT(E10))
+    return count(from, reply.granted);
+  ++peer_.counters.stale_replies_dropped;
+  return {};
+}
+
+next_role candidate::count(peer_id voter, bool is_granted) {
+  votes_.record(voter, is_granted);
+  if (!votes_.is_won(peer_.members()))
+    return {};
+  return {is_pre_vote_ ? next_role::candidate : next_role::leader, cause_};
+}
+
+next_role candidate::tick() {
+  if (peer_.now < asks_again_at_)
+    return {};
+  if (is_pre_vote_ && cause_ == election_cause::death)
+    votes_.forget_refusals(); // Those voters may have heard the dead leader a moment before.
+  ask_for_votes();
+  return {};
+}
+
+} // namespace troupe::role

@@ -1,0 +1,33 @@
+/// \file
+/// The candidate first asks whether it would be elected (pre-vote, thesis 9.6), and then for votes (paper §5.2).
+#pragma once
+
+#include "actors/peer/ballot.hpp"
+#include "actors/peer/raft_state.hpp"
+
+namespace troupe::role {
+
+class candidate {
+public:
+  candidate(raft_state& peer, bool is_pre_vote, election_cause cause)
+      : peer_{peer}, is_pre_vote_{is_pre_vote}, cause_{cause}, round_{++peer.vote_round} {}
+
+  [[nodiscard]] next_role start();
+  [[nodiscard]] next_role handle(const vote_reply& reply);
+  [[nodiscard]] next_role note_durable();
+  [[nodiscard]] next_role tick();
+  [[nodiscard]] instant deadline() const { return asks_again_at_; }
+
+private:
+  void ask_for_votes();
+  [[nodiscard]] next_role count(peer_id voter, bool is_granted);
+
+  raft_state& peer_;
+  bool is_pre_vote_;
+  election_cause cause_;
+  std::uint64_t round_;
+  ballot votes_;
+  instant asks_again_at_{};
+};
+
+} // namespace troupe::role

@@ -1,0 +1,217 @@
+#include "actors/peer/client_requests.hpp"
+
+#include "messages/single_entry.hpp"
+#include "messages/wire.hpp"
+#include "troupe/assert.hpp"
+
+#include <random>
+
+namespace troupe {
+
+namespace {
+
+/// Clients send commands. The other kinds of entries are Raft's own.
+bool is_of_clients(const entry_block& block) {
+  for (entry_iterator next{block.payload.view(), {}}; next != entry_iterator{}; ++next)
+    if ((*next).kind != entry_kind::command)
+      return false;
+  return true;
+}
+
+/// A follower asks for the read index with a query of one empty entry.
+bool asks_for_index(const client_batch& batch) {
+  return batch.who.is_forwarded() && batch.what == operation::query
+      && first_entry(batch.block).kind == entry_kind::no_op;
+}
+
+} // namespace
+
+// Replies to an earlier start of this peer, whose seed may be the same, must not fit these numbers.
+client_requests::client_requests(peer_context& peer)
+    : peer_{peer}, last_number_{std::mt19937_64{options_.seed ^ peer.now.time_since_epoch().count()}() << 20} {}
+
+void client_requests::refuse(const std::vector<awaiting>& all, refusal why) {
+  for (const auto& who : all)
+    refuse(who, why);
+}
+
+start_reply client_requests::handle(const start& request) {
+  const auto why = propose(single_entry(entry_kind::command, request.command.view()));
+  return {why ? log_index{} : peer_.state.log.last_index(), peer_.state.term(), !why, why};
+}
+
+void client_requests::handle(client_batch batch) {
+  if (peer_.core.is_stopped())
+    return refuse(batch.who, refusal::stopped);
+  batch.who.count = batch.block.count;
+  batch.who.deadline = peer_.now + options_.client_deadline;
+  if (batch.reads_locally() && batch.reads.what == read_policy::kind::stale) {
+    peer_.emit(client_reply{batch.who}); // If this one has to wait, the next one may not have to.
+    if (const auto at = peer_.core.up_to_date_at(peer_.now); at && peer_.now - *at <= batch.reads.max_age)
+      return peer_.emit(answer_queries{peer_.state.commit, batch.who, batch.block});
+  }
+  kept_.empty() && !awaits_earlier() ? offer(std::move(batch)) : keep(std::move(batch));
+}
+
+void client_requests::handle(const forward& request, const awaiting& who) {
+  client_batch batch{who, request.what, request.block};
+  if (!peer_.core.is_stopped() && (asks_for_index(batch) || is_of_clients(batch.block)))
+    if (const auto why = take_as_leader(std::move(batch)))
+      refuse(who, *why);
+}
+
+// -- as leader -------------------------------------------------------------------------------------------------------
+
+// That this peer does not lead, or that the block never fits, is said rather than "busy".
+std::optional<refusal> client_requests::propose(const entry_block& block) {
+  const auto& limits = options_.limits;
+  const auto bytes = block.payload.size();
+  if (peer_.core.is_leader() && bytes <= limits.proposal_bytes
+      && !unapplied_.has_room(bytes, limits.uncommitted_bytes + limits.apply_backlog_bytes))
+    return refusal::busy;
+  const auto why = peer_.core.step(raft_event::propose{block}, peer_.now).refused;
+  if (!why)
+    unapplied_.accept(peer_.state.log.last_index(), bytes);
+  return why;
+}
+
+std::optional<refusal> client_requests::take_as_leader(client_batch batch) {
+  auto& who = batch.who;
+  who.deadline = peer_.now + options_.client_deadline;
+  if (batch.what == operation::command) {
+    who.first = peer_.state.log.last_index().next();
+    who.term = peer_.state.term();
+    const auto why = propose(batch.block);
+    if (!why)
+      line_.push(std::move(who));
+    return why;
+  }
+  if (batch.bytes() > options_.limits.proposal_bytes)
+    return refusal::too_large;
+  if (!reads_.empty() && read_bytes_ + batch.bytes() > options_.limits.waiting_read_bytes)
+    return refusal::busy;
+  const raft_event::read read{++ticket_, asks_for_index(batch) ? who.about.to : nobody};
+  const auto why = peer_.core.step(read, peer_.now).refused;
+  if (!why)
+    read_bytes_ += reads_.emplace(ticket_, std::move(batch)).first->second.bytes();
+  return why;
+}
+
+client_batch client_requests::take_read(std::uint64_t ticket) {
+  auto found = reads_.extract(ticket);
+  TROUPE_ASSERT(!found.empty(), "each read ends once");
+  read_bytes_ -= found.mapped().bytes();
+  return std::move(found.mapped());
+}
+
+std::vector<awaiting> client_requests::take_up_to(log_index index) {
+  auto waiting = line_.take_up_to(index);
+  for (const auto& run : waiting)
+    TROUPE_ASSERT(peer_.state.log.has({run.term, run.first}), "an answer belongs to the command it is given for");
+  return waiting;
+}
+
+void client_requests::lose_to_snapshot(log_index index) {
+  refuse(line_.take_up_to(index), refusal::uncertain);
+  unapplied_.applied_up_to(index);
+}
+
+void client_requests::note_applied(log_index index) {
+  unapplied_.applied_up_to(applied_ = index);
+  answer_applied_reads();
+}
+
+void client_requests::handle(const raft_output& out) {
+  if (out.leadership_ended) { // The next leader may commit the entries behind that index, or not.
+    refuse(line_.take_behind(*out.leadership_ended), TROUPE_MUTANT(C2) ? refusal::no_leader : refusal::uncertain);
+    unapplied_.forget_behind(*out.leadership_ended);
+  }
+  for (const auto& read : out.confirmed_reads) {
+    if (auto batch = take_read(read.ticket); !asks_for_index(batch)) {
+      peer_.emit(answer_queries{read.at, std::move(batch.who), std::move(batch.block)});
+    } else {
+      answer_list position;
+      wire_writer{position.bytes}.put(peer_.state.term().value()).put(read.at.value());
+      position.end_answer();
+      peer_.emit(client_reply{batch.who, std::move(position)});
+    }
+  }
+  // The next leader can answer failed reads as well. They go in front of what was kept since they came.
+  const auto later = static_cast<std::ptrdiff_t>(kept_.size());
+  for (const auto& read : out.failed_reads) {
+    auto batch = take_read(read.ticket);
+    read.why == refusal::no_leader && !batch.who.is_forwarded() ? keep(std::move(batch)) : refuse(batch.who, read.why);
+  }
+  std::rotate(kept_.begin(), kept_.begin() + later, kept_.end());
+  // A former leader still answers what it took, if it can.
+  if (const leader_term present{peer_.state.leader, peer_.state.term()}; std::exchange(led_by_, present) != present) {
+    retries_at_ = {};
+    forwarded_.note_leader(present, peer_.now + options_.times.election_timeout_max);
+    lose_forwards([&](const auto& each) { return each.to != led_by_ && (!keeps_ || silent_.contains(each.to.first)); });
+  }
+  if (peer_.state.leader != nobody)
+    led_until_ = peer_.now;
+  offer_kept();
+}
+
+// -- while nobody leads ----------------------------------------------------------------------------------------------
+
+void client_requests::offer(client_batch batch) {
+  if (!peer_.core.is_leader() && peer_.state.leader != nobody)
+    return forward_to_leader(std::move(batch));
+  const auto why = take_as_leader(batch);
+  if (!why)
+    return peer_.emit(client_reply{std::move(batch.who)});
+  why == refusal::no_leader ? keep(std::move(batch)) : refuse(batch.who, *why);
+}
+
+// A client that comes when there has been no leader for a whole deadline hears so at once.
+void client_requests::keep(client_batch batch) {
+  batch.who.deadline = std::min(batch.who.deadline, led_until_ + options_.client_deadline);
+  if (!keeps_ || batch.who.deadline <= peer_.now)
+    return refuse(batch.who, refusal::no_leader);
+  if (!kept_.empty() && kept_bytes_ + batch.bytes() > options_.limits.forwarded_bytes)
+    return refuse(batch.who, refusal::busy);
+  look_later();
+  kept_bytes_ += kept_.emplace_back(std::move(batch)).bytes();
+}
+
+void client_requests::offer_kept() {
+  while (!kept_.empty() && peer_.state.leader != nobody && !peer_.core.is_handing_over() && peer_.now >= retries_at_
+         && !awaits_earlier()) {
+    auto batch = std::move(kept_.front());
+    kept_.pop_front();
+    kept_bytes_ -= batch.bytes();
+    offer(std::move(batch));
+  }
+}
+
+void client_requests::look_later() {
+  if (deadline() == instant::max() && looks_at_ <= peer_.now)
+    looks_at_ = peer_.now + options_.times.heartbeat;
+}
+
+void client_requests::tick() {
+  looks_at_ = peer_.now + options_.times.heartbeat;
+  refuse(line_.take_overdue(peer_.state.commit, peer_.now), refusal::uncertain); // They stay in the log.
+  lose_forwards([&](const auto& each) { return peer_.now >= std::min(each.who.deadline, each.heard_until); });
+  give_slow_reads_to_leader();
+  std::erase_if(kept_, [&](const client_batch& each) {
+    if (each.who.deadline > peer_.now)
+      return false;
+    kept_bytes_ -= each.bytes();
+    refuse(each.who, refusal::no_leader);
+    return true;
+  });
+  offer_kept();
+}
+
+void client_requests::close() {
+  for (const auto& each : forwarded_.take_if([](const auto&) { return true; }))
+    refuse(each.who, each.is_refused ? refusal::stopped : each.when_lost());
+  for (const auto& each : std::exchange(kept_, {}))
+    refuse(each.who, refusal::stopped);
+  refuse(line_.take_behind(log_index{}), refusal::uncertain);
+}
+
+} // namespace troupe

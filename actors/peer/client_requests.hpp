@@ -1,0 +1,92 @@
+/// \file
+/// Clients' commands and reads at a peer: it takes them as leader, forwards them as follower, or keeps them meanwhile.
+#pragma once
+
+#include "actors/peer/forwarded_batches.hpp"
+#include "actors/peer/peer_context.hpp"
+#include "actors/peer/unapplied.hpp"
+#include "actors/peer/waiting_line.hpp"
+
+namespace troupe {
+
+/// Operations that come while nobody leads are to wait for the next leader, up to `client_deadline`. Without this
+/// message they are refused at once, as the library promises.
+struct keep_operations {};
+
+/// Each batch ends exactly once, and batches take effect in their order. What a leader may have taken is never sent
+/// again. The follower's half is in client_requests_forwarding.cpp.
+class client_requests {
+public:
+  explicit client_requests(peer_context& peer);
+
+  void begin() { led_until_ = peer_.now; }
+  void handle(keep_operations) { keeps_ = true; }
+  [[nodiscard]] start_reply handle(const start& request);
+  /// Of a client of this node.
+  void handle(client_batch batch);
+  /// Of a follower, which `who` names. It is not forwarded again.
+  void handle(const forward& request, const awaiting& who);
+  /// Returns the entry that the reply names as committed, if any.
+  std::optional<log_position> handle(forward_reply reply);
+  void handle(const link_sighting& seen);
+  /// After each step of Raft: ends reads, and follows a change of leader.
+  void handle(const raft_output& out);
+  void tick();
+  /// The peer stops, and nobody will tell any more what became of anything.
+  void close();
+
+  /// Who awaits the commands up to `index`. The applier answers them.
+  [[nodiscard]] std::vector<awaiting> take_up_to(log_index index);
+  /// A snapshot has the effect of the commands up to `index`, and not their answers.
+  void lose_to_snapshot(log_index index);
+  void note_applied(log_index index);
+
+  [[nodiscard]] instant deadline() const { return forwarded_.empty() && kept_.empty() ? instant::max() : looks_at_; }
+  /// Others may number their forwards from here on: these never get so far.
+  [[nodiscard]] std::uint64_t numbers_for_others() const { return last_number_ ^ std::uint64_t{1} << 63; }
+  [[nodiscard]] std::uint64_t stale_replies() const { return stale_replies_; }
+
+private:
+  void refuse(const awaiting& who, refusal why) { peer_.emit(client_reply{who, why}); }
+  void refuse(const std::vector<awaiting>& all, refusal why);
+  [[nodiscard]] std::optional<refusal> propose(const entry_block& block);
+  [[nodiscard]] std::optional<refusal> take_as_leader(client_batch batch);
+  [[nodiscard]] client_batch take_read(std::uint64_t ticket);
+  void offer(client_batch batch);
+  void keep(client_batch batch);
+  void offer_kept();
+  void look_later();
+
+  void forward_to_leader(client_batch batch);
+  void send(const forwarded_batch& batch);
+  void take_answers(forward_reply& reply);
+  void answer_applied_reads();
+  void give_slow_reads_to_leader();
+  void lose_forwards(const std::function<bool(const forwarded_batch&)>& is_lost);
+  void keep_refused();
+  [[nodiscard]] bool awaits_earlier() const;
+
+  peer_context& peer_;
+  const peer_options& options_ = peer_.state.options;
+  std::uint64_t ticket_ = 0;
+  std::map<std::uint64_t, client_batch> reads_; ///< Taken as leader, by ticket.
+  std::size_t read_bytes_ = 0;
+  waiting_line<awaiting> line_;
+  unapplied unapplied_;
+  log_index applied_;
+
+  bool keeps_ = false;
+  std::deque<client_batch> kept_; ///< They were certainly not carried out, and wait for a leader.
+  std::size_t kept_bytes_ = 0;
+  forwarded_batches forwarded_;
+  std::uint64_t last_number_;
+  leader_term led_by_;
+  std::set<peer_id> silent_;     ///< Members whose links to this node are closed.
+  instant led_until_{};          ///< When a leader was last known, or this peer began.
+  instant retries_at_{};         ///< The present leader has refused something, and is offered nothing before.
+  instant leader_reads_until_{}; ///< This node has lagged, so the leader answers its reads.
+  instant looks_at_{};
+  std::uint64_t stale_replies_ = 0;
+};
+
+} // namespace troupe

@@ -1,0 +1,135 @@
+// What a follower does with its clients' requests. Commands go to the leader. For reads it asks only for the index
+// (thesis 6.4), and answers them itself.
+#include "actors/peer/client_requests.hpp"
+#include "messages/single_entry.hpp"
+#include "messages/wire.hpp"
+
+namespace troupe {
+
+/// This bit of a number tells the question for the index from the queries themselves.
+constexpr std::uint64_t index_question = std::uint64_t{1} << 62;
+
+void client_requests::forward_to_leader(client_batch batch) {
+  if (batch.bytes() > options_.limits.proposal_bytes)
+    return refuse(batch.who, refusal::too_large);
+  if (!forwarded_.empty() && forwarded_.bytes() + batch.bytes() > options_.limits.forwarded_bytes)
+    return refuse(batch.who, refusal::busy);
+  forwarded_batch next{std::move(batch), ++last_number_, {peer_.state.leader, peer_.state.term()}};
+  // Reads that are under way together go one way: the leader's state may be ahead of this node's, or behind it.
+  const auto is_for_leader = [](const auto& each) { return each.reads_locally() && !each.index_asked_at; };
+  if (next.reads_locally() && peer_.now >= leader_reads_until_ && std::ranges::none_of(forwarded_, is_for_leader))
+    next.index_asked_at = peer_.now;
+  send(next);
+  peer_.emit(client_reply{next.who});
+  look_later();
+  forwarded_.add(std::move(next));
+}
+
+void client_requests::send(const forwarded_batch& batch) {
+  const envelope about{peer_.state.group, peer_.state.self, batch.to.first, {}};
+  peer_.emit(batch.index_asked_at
+                 ? forward{about, batch.number ^ index_question, batch.what, single_entry(entry_kind::no_op)}
+                 : forward{about, batch.number, batch.what, batch.block});
+}
+
+std::optional<log_position> client_requests::handle(forward_reply reply) {
+  std::optional<log_position> committed;
+  if (auto* asked = forwarded_.find(reply.number ^ index_question, 0); asked != nullptr && asked->index_asked_at) {
+    reply.number = asked->number;
+    if (wire_reader in{reply.answers}; reply.refused == 0) {
+      committed = {term_number{in.take<std::uint64_t>()}, log_index{in.take<std::uint64_t>()}};
+      asked->index = in.complete() ? std::optional{committed->index} : std::nullopt;
+    }
+  }
+  committed ? answer_applied_reads() : take_answers(reply);
+  keep_refused();
+  offer_kept();
+  return committed;
+}
+
+void client_requests::take_answers(forward_reply& reply) {
+  auto* batch = forwarded_.find(reply.number, reply.offset);
+  const auto why = static_cast<refusal>(reply.refused);
+  if (batch == nullptr || batch->to.first != reply.about.from || batch->is_refused) {
+    ++stale_replies_;
+  } else if (why == refusal::no_leader && keeps_ && batch->can_go_again()) {
+    if (batch->to == led_by_) // It may take them yet, if it stays.
+      retries_at_ = peer_.now + options_.times.heartbeat;
+    batch->is_refused = true;
+  } else if (reply.refused != 0) {
+    if (why == refusal::uncertain)
+      refuse(forwarded_.take_refused_before(reply.number, operation::command), refusal::no_leader);
+    refuse(batch->who, why);
+    forwarded_.erase(*batch);
+  } else {
+    refuse(forwarded_.take_refused_before(reply.number), refusal::no_leader);
+    const auto count = static_cast<std::uint32_t>(reply.ends.size());
+    peer_.emit(client_reply{batch->who, answer_list{std::move(reply.answers), std::move(reply.ends)}});
+    forwarded_.note_answered(*batch, count);
+  }
+}
+
+// In their order, so that no client sees time go back.
+void client_requests::answer_applied_reads() {
+  bool waits = false;
+  const auto is_ready = [&](const forwarded_batch& each) {
+    waits = waits || (each.index_asked_at && (each.is_refused || !each.index || *each.index > applied_));
+    return each.index_asked_at && !waits;
+  };
+  for (auto& each : forwarded_.take_if(is_ready))
+    peer_.emit(answer_queries{*each.index, std::move(each.who), std::move(each.block)});
+}
+
+// This node lags, or the leader is too old to name an index.
+void client_requests::give_slow_reads_to_leader() {
+  const auto is_slow = [this](const auto& each) {
+    return peer_.now - each.index_asked_at.value_or(peer_.now) >= options_.times.heartbeat;
+  };
+  if (std::ranges::none_of(forwarded_, is_slow))
+    return;
+  leader_reads_until_ = peer_.now + options_.times.election_timeout_max;
+  for (auto& each : forwarded_)
+    if (std::exchange(each.index_asked_at, std::nullopt) && !each.is_refused)
+      send(each);
+}
+
+// A former leader that has closed its link answers nothing more.
+void client_requests::handle(const link_sighting& seen) {
+  if (seen.what == link_sight::inward_open)
+    silent_.erase(seen.peer);
+  if (seen.what != link_sight::inward_closed)
+    return;
+  silent_.insert(seen.peer);
+  lose_forwards([&](const auto& each) { return each.to != led_by_ && each.to.first == seen.peer; });
+}
+
+// Lost commands may have been carried out. Queries have no effect, so the next leader can answer them as well.
+void client_requests::lose_forwards(const std::function<bool(const forwarded_batch&)>& is_lost) {
+  std::uint64_t last_uncertain = 0;
+  for (auto& each : forwarded_)
+    if (each.what == operation::command && !each.is_refused && is_lost(each))
+      last_uncertain = each.number;
+    else if (keeps_ && each.can_go_again() && is_lost(each))
+      each.is_refused = true;
+  refuse(forwarded_.take_refused_before(last_uncertain, operation::command), refusal::no_leader);
+  const auto is_over = [&](const auto& each) {
+    return is_lost(each) && (!each.is_refused || peer_.now >= each.who.deadline);
+  };
+  for (const auto& each : forwarded_.take_if(is_over))
+    refuse(each.who, each.is_refused ? refusal::no_leader : each.when_lost());
+  keep_refused();
+}
+
+// What a leader has sent back goes in front of what came later.
+void client_requests::keep_refused() {
+  for (auto earlier = forwarded_.take_refused(); !earlier.empty(); earlier.pop_back())
+    kept_bytes_ += kept_.emplace_front(std::move(earlier.back())).bytes();
+}
+
+// An earlier batch may yet be sent back, and no later one may overtake it.
+bool client_requests::awaits_earlier() const {
+  return keeps_
+      && std::ranges::any_of(forwarded_, [this](const auto& each) { return each.is_refused || each.to != led_by_; });
+}
+
+} // namespace troupe

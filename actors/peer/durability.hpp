@@ -1,0 +1,90 @@
+/// \file
+/// The writes that are under way to a peer's disk, and the messages that wait for them.
+#pragma once
+
+#include "messages/persistence.hpp"
+#include "troupe/message_codec.hpp"
+
+#include <deque>
+
+namespace troupe {
+
+/// What must be durable before a message may leave.
+struct rests_on {
+  bool vote = false;
+  log_index log = {};
+
+  [[nodiscard]] static rests_on nothing() { return {}; }
+  [[nodiscard]] static rests_on term_and_vote() { return {true}; }
+  [[nodiscard]] static rests_on log_up_to(log_index index) { return {true, index}; }
+  [[nodiscard]] static rests_on all_writes() { return {true, log_index{~std::uint64_t{0}}}; }
+};
+
+/// A message waits until the write it rests on is durable (paper, Figure 2: persistent state).
+///
+/// Handlers only note changes and messages here. `raft::step` ends with `write` and then `release`.
+/// A write is named by its id, never by an index: a late report of entries that were cut must not vouch for new ones.
+class durability {
+public:
+  /// Continues a recovered log, all of which is durable.
+  durability(hard_state vote, log_index last) : written_vote_{vote}, written_last_{last}, durable_last_{last} {}
+
+  void append(entry_batch batch) { next_.append.push_back(std::move(batch)); }
+  /// Cuts the log from that index on. Unwritten entries behind the cut never reach the disk.
+  void cut(log_index from);
+  /// The log begins behind a snapshot. With `void_from`, the entries from there on do not continue it.
+  void start_at(const log_start& start, std::optional<log_index> void_from = {});
+  void send(peer_message message, rests_on what = rests_on::term_and_vote()) {
+    fresh_.push_back({std::move(message), what});
+  }
+
+  /// Makes one write of all changes. Many entries go in several parts, so that a busy disk reports now and then.
+  void write(group_id group, const hard_state& vote, log_index last, instant now, std::vector<persist>& out);
+  /// Lets those messages of this step leave whose writes are durable, and holds the others back.
+  void release(std::vector<peer_message>& out);
+  /// All writes up to that one are durable. A reply that has waited since an earlier term becomes a refusal in `term`.
+  void complete(write_id up_to, term_number term, instant now);
+
+  [[nodiscard]] const std::vector<entry_batch>& unwritten() const { return next_.append; }
+  [[nodiscard]] bool has_more_than_entries(const hard_state& vote) const {
+    return vote != written_vote_ || next_.truncate_from || next_.start;
+  }
+  [[nodiscard]] bool is_durable(const hard_state& vote) const {
+    return vote == written_vote_ && newest_vote_ <= completed_;
+  }
+  /// The last entry of the present log that is durable. A cut counts at once, written or not.
+  [[nodiscard]] log_index durable_last() const;
+  /// So many replies wait that the oldest are dropped. A leader remembers no more of its requests than this.
+  [[nodiscard]] bool is_congested() const { return held_.size() >= 4096; }
+  /// When the disk will have owed a report for `patience`, or longer for a large entry. Never, while it is idle.
+  [[nodiscard]] instant stalls_at(duration patience) const;
+
+private:
+  struct pending_write {
+    write_id id;
+    std::optional<log_index> void_from;
+    log_index last;
+    instant issued_at;
+    int size; ///< In units of `disk_write_bytes`.
+  };
+  struct waiting_message {
+    peer_message message;
+    rests_on what;
+    write_id until = {};
+  };
+
+  log_write next_;
+  std::optional<log_index> void_from_; ///< By `next_`.
+  std::vector<waiting_message> fresh_; ///< Of this step.
+  std::deque<waiting_message> held_;
+  std::deque<pending_write> pending_;
+  hard_state written_vote_;
+  log_index written_last_;
+  log_index durable_last_;
+  write_id newest_;
+  write_id newest_vote_;
+  write_id completed_;
+  instant reported_at_{};
+};
+
+} // namespace troupe

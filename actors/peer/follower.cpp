@@ -1,0 +1,78 @@
+#include "actors/peer/follower.hpp"
+
+#include "actors/peer/append.hpp"
+
+namespace troupe::role {
+
+namespace {
+
+bool holds_commands(const std::vector<entry_batch>& batches) {
+  for (const auto& batch : batches)
+    for (const auto entry : batch)
+      if (entry.kind == entry_kind::command)
+        return true;
+  return false;
+}
+
+} // namespace
+
+void follower::hear_leader(peer_id id) {
+  const auto runs_earlier = [&](peer_id each) {
+    return each < peer_.self && each != id && peer_.members().is_voter(each);
+  };
+  if (peer_.leader != id)
+    peer_.watch.follow(id, static_cast<unsigned>(std::ranges::count_if(peer_.members().members(), runs_earlier)));
+  peer_.set_leader(id);
+  heard_at_ = peer_.now;
+  peer_.timer.restart(peer_.now);
+}
+
+void follower::append(const append_entries& request, append_reply reply) {
+  auto& disk = peer_.disk;
+  if (disk.is_congested() && !request.batches.empty()) { // The disk hangs. The leader goes back to what is durable.
+    reply.last = disk.durable_last();
+    return disk.send(reply);
+  }
+  const auto plan = plan_append(peer_.log, request);
+  if (!plan.consistent
+      || (peer_.is_disk_full && holds_commands(plan.fresh))) { // The entry that opens a term still fits.
+    reply.conflict = plan.conflict;
+    return disk.send(reply);
+  }
+  if (plan.truncate_from)
+    peer_.cut(*plan.truncate_from);
+  for (const auto& batch : plan.fresh)
+    peer_.append(batch);
+  reply.last = peer_.log.last_index();
+  // Entries behind what the request has proven may be another leader's: they are neither committed nor acknowledged.
+  peer_.set_commit(std::min(request.commit, TROUPE_MUTANT(R4) ? reply.last : plan.proven));
+  if (request.commit == peer_.commit && peer_.log.term_at(peer_.commit) == peer_.term())
+    peer_.up_to_date_at = peer_.now;
+  const auto durable = std::min(plan.proven, disk.durable_last());
+  if (const auto there = std::min(durable, peer_.commit);
+      peer_.vote.lost != 0 && request.repair.lost == peer_.vote.lost && there >= request.repair.until) {
+    peer_.vote.lost = 0; // All that it can have acknowledged is there again.
+    peer_.info("event=repaired index=", there);
+  }
+  reply.success = true;
+  // A heartbeat's reply does not wait for the disk, so it names only what is durable already.
+  reply.match = request.batches.empty() ? durable : TROUPE_MUTANT(R3) ? reply.last : plan.proven;
+  disk.send(reply, rests_on::log_up_to(reply.match));
+}
+
+// No read rests on this: each needs a quorum's echo of a later round. Loyalty only keeps a cluster calm.
+bool follower::is_loyal() const {
+  return heard_at_ && peer_.now - *heard_at_ < peer_.options.times.election_timeout_min
+      && !peer_.watch.is_dead(peer_.now);
+}
+
+next_role follower::tick() {
+  if (peer_.now < deadline())
+    return {};
+  if (peer_.can_run() && !peer_.is_disk_full)
+    return {next_role::pre_candidate, election_cause::death};
+  peer_.watch.stand_aside();
+  return {};
+}
+
+} // namespace troupe::role

@@ -1,0 +1,214 @@
+#include "actors/peer/leader.hpp"
+
+#include "messages/single_entry.hpp"
+#include "messages/text.hpp"
+#include "troupe/assert.hpp"
+
+namespace troupe::role {
+
+leader::leader(raft_state& peer) : peer_{peer} {
+  for (const auto id : peer_.members().members())
+    if (id != peer_.self)
+      followers_[id] = {1, peer_.log.last_position(), peer_.now};
+  peer_.out.followers_changed = true;
+  peer_.set_leader(peer_.self);
+  if (peer_.options.term_start_no_op)
+    append(single_entry(entry_kind::no_op));
+}
+
+void leader::end(refusal why) {
+  for (const auto ticket : reads_.abandon())
+    peer_.out.failed_reads.push_back({ticket, why});
+  peer_.up_to_date_at = up_to_date_at(peer_.now);
+  peer_.out.leadership_ended = peer_.commit;
+  peer_.out.followers_changed = true;
+  peer_.timer.restart(peer_.now); // It has not been running.
+}
+
+// -- commands and reads ----------------------------------------------------------------------------------------------
+
+std::optional<refusal> leader::propose(entry_block block) {
+  const auto& limits = peer_.options.limits;
+  if (block.payload.size() > limits.proposal_bytes)
+    return refusal::too_large;
+  const bool is_over_bound =
+      !uncommitted_.empty() && uncommitted_bytes_ + block.payload.size() > limits.uncommitted_bytes;
+  if ((is_over_bound && !TROUPE_MUTANT(R8)) || !has_room_at_quorum())
+    return refusal::busy;
+  append(std::move(block));
+  return std::nullopt;
+}
+
+// Otherwise clients would wait for as long as disks are full. With no full disk, `tick` notices a lost quorum.
+bool leader::has_room_at_quorum() const {
+  const auto has_room = [this](peer_id id) {
+    return id == peer_.self || (!followers_.at(id).is_disk_full && is_connected(followers_.at(id)));
+  };
+  const bool is_any_full = std::ranges::any_of(followers_, [](const auto& each) { return each.second.is_disk_full; });
+  return !peer_.is_disk_full && (!is_any_full || is_quorum(peer_.members(), has_room));
+}
+
+// Log time never goes back. Where it is ahead of the wall clock, it runs 1 % slow.
+void leader::append(entry_block block) {
+  const auto elapsed = (peer_.now - stamped_at_) / std::chrono::microseconds{1};
+  stamped_at_ += std::chrono::microseconds{elapsed};
+  log_time_ += elapsed;
+  if (peer_.options.wall_clock)
+    log_time_ = std::max(peer_.options.wall_clock(), log_time_ - elapsed / 100);
+  const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), log_time_);
+  uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), batch.size_bytes()).second;
+  peer_.append(batch);
+}
+
+std::optional<refusal> leader::read(const raft_event::read& request) {
+  if (reads_.size() >= peer_.options.limits.waiting_reads)
+    return refusal::busy;
+  if (const auto found = followers_.find(request.for_follower); found != followers_.end()) {
+    found->second.reads_until = peer_.now + peer_.options.times.heartbeat;
+    found->second.spare.writes = false;
+  }
+  reads_.add(request.ticket, peer_.now);
+  return std::nullopt;
+}
+
+void leader::flush() {
+  flushes_ = true;
+  has_news_ = reads_.open_round(own_term_commit());
+  if (has_news_)
+    confirm_reads(); // A leader alone is its own quorum.
+}
+
+// Entries go to the leader's disk and to the followers at the same time (thesis 10.2.1).
+bool leader::finish_step() {
+  const bool writes = std::exchange(flushes_, false) || peer_.disk.has_more_than_entries(peer_.vote);
+  auto entries = writes ? peer_.disk.unwritten() : std::vector<entry_batch>{};
+  if (std::exchange(has_news_, false) || peer_.out.commit_advanced || !entries.empty())
+    peer_.out.news = {lease_until(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
+  return writes;
+}
+
+// -- what followers prove --------------------------------------------------------------------------------------------
+
+bool leader::is_current(peer_id id, term_number term, std::uint32_t incarnation) const {
+  const auto found = followers_.find(id);
+  return term == peer_.term() && found != followers_.end() && found->second.incarnation == incarnation;
+}
+
+bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost) {
+  if (!is_current(about.from, about.term, incarnation) || !peer_.history.hears(about.from)) {
+    ++peer_.counters.stale_replies_dropped;
+    return false;
+  }
+  auto& one = followers_.at(about.from);
+  one.has_hung_up = false;
+  // Replies may overtake each other: one that names a known loss may be from before its repair.
+  one.can_vote = lost == 0 || (one.can_vote && lost == one.repair.lost);
+  if (lost == 0 || lost == one.repair.lost)
+    return true;
+  one.match = {}; // It may lack what it has proven, also in replies that are still under way.
+  one.repair = {lost, peer_.log.last_index()};
+  peer_.warn("event=follower_lost follower=", about.from, " repaired_at=", one.repair.until);
+  restart_replicator(about.from);
+  return false;
+}
+
+void leader::restart_replicator(peer_id id) {
+  if (const auto found = followers_.find(id); found != followers_.end()) {
+    peer_.info("event=replicator_restarted follower=", id);
+    ++found->second.incarnation;
+    found->second.probe_from = peer_.log.last_position();
+    has_news_ = peer_.out.followers_changed = true;
+  }
+}
+
+void leader::note_closed_link(peer_id id) {
+  if (followers_.contains(id))
+    followers_.at(id).has_hung_up = true;
+}
+
+next_role leader::handle(const follower_heard& report) {
+  TROUPE_ASSERT(report.match <= peer_.log.last_index(), "a follower proves only what it was sent",
+                "peer " + text(report.follower) + " is said to have entry " + text(report.match)
+                    + ", and the log ends at " + text(peer_.log.last_index()));
+  auto& one = followers_.at(report.follower);
+  // Those who made up the newest quorum stay needed until a newer one forms: so a quorum is always served at once.
+  if (report.match > one.match)
+    one.spare.writes = report.match <= peer_.commit && peer_.now >= one.reads_until;
+  if (report.read_round > one.read_round)
+    one.spare.reads = report.read_round <= acknowledged_round_;
+  one.match = std::max(one.match, report.match);
+  one.sent_at = std::max(one.sent_at, report.sent_at);
+  one.read_round = std::max(one.read_round, report.read_round);
+  one.is_disk_full = report.is_disk_full;
+  return advance();
+}
+
+// Only an entry of the leader's own term is committed by counting (§5.4.2). Its own copy counts once it is durable.
+next_role leader::advance() {
+  const auto own = TROUPE_MUTANT(R11) ? peer_.log.last_index() : peer_.disk.durable_last();
+  auto held = at_quorum(&follower_progress::match, own);
+  if (TROUPE_MUTANT(M11))
+    held = majority_value(peer_.members().incoming,
+                          [&](auto id) { return id == peer_.self ? own : followers_[id].match; });
+  if (held > peer_.commit && (peer_.log.term_at(held) == peer_.term() || TROUPE_MUTANT(R1)))
+    peer_.set_commit(held);
+  for (; !uncommitted_.empty() && uncommitted_.front().first <= peer_.commit; uncommitted_.pop_front())
+    uncommitted_bytes_ -= uncommitted_.front().second;
+  confirm_reads();
+  advance_transfer();
+  return advance_change();
+}
+
+std::optional<log_index> leader::own_term_commit() const {
+  return peer_.commit > before_term_ || TROUPE_MUTANT(Q2) ? std::optional{peer_.commit} : std::nullopt;
+}
+
+void leader::confirm_reads() {
+  acknowledged_round_ = at_quorum(&follower_progress::read_round, reads_.round());
+  peer_.out.confirmed_reads =
+      reads_.confirm(TROUPE_MUTANT(Q1) ? reads_.round() : acknowledged_round_, own_term_commit());
+}
+
+// -- staying leader --------------------------------------------------------------------------------------------------
+
+// Replicators send nothing after this, so a leader whose disk hangs goes quiet and is replaced. A full disk is no
+// reason to go: the leader answers reads, and hands over as soon as a follower has room.
+instant leader::lease_until() const {
+  const auto usual = peer_.now + peer_.options.times.election_timeout_min;
+  return peer_.is_disk_full ? usual : std::min(usual, peer_.disk_stalls_at());
+}
+
+std::optional<instant> leader::up_to_date_at(instant now) const {
+  return own_term_commit() ? at_quorum(&follower_progress::sent_at, now) : peer_.up_to_date_at;
+}
+
+bool leader::is_connected(const follower_progress& one) const {
+  return one.sent_at > peer_.now - peer_.options.times.election_timeout_max;
+}
+
+next_role leader::tick(bool was_paused) {
+  const auto now = peer_.now;
+  const auto& times = peer_.options.times;
+  if (now < looks_at_)
+    return {};
+  looks_at_ = now + times.heartbeat;
+  // A leader that no quorum answers steps down (thesis 6.2).
+  const bool has_quorum = at_quorum(&follower_progress::sent_at, now) > now - times.election_timeout_max;
+  if (const bool is_stalled = now >= lease_until(); is_stalled || (!has_quorum && !TROUPE_MUTANT(E8))) {
+    peer_.warn("event=step_down reason=", was_paused ? "paused" : is_stalled ? "disk_stalled" : "no_quorum");
+    return {next_role::follower};
+  }
+  if (const auto next = yield_if_full(); next.what != next_role::same)
+    return next;
+  for (const auto ticket : reads_.expire(now - peer_.options.client_deadline))
+    peer_.out.failed_reads.push_back({ticket, refusal::not_ready});
+  if (now - recent_commit_at_ >= times.election_timeout_min) {
+    recent_commit_ = std::max(recent_commit_, peer_.commit);
+    recent_commit_at_ = now;
+  }
+  has_news_ = true;
+  advance_transfer();
+  return {};
+}
+
+} // namespace troupe::role

@@ -1,0 +1,106 @@
+/// \file
+/// The leader takes commands and reads, and commits what a quorum has (paper §5.3, §5.4).
+#pragma once
+
+#include "actors/peer/quorum.hpp"
+#include "actors/peer/raft_state.hpp"
+
+namespace troupe::role {
+
+/// What a leader knows of another member.
+struct follower_progress {
+  std::uint32_t incarnation = 1; ///< Of its replicator,
+  log_position probe_from;       ///< whose first request goes behind this entry.
+  instant sent_at{};             ///< When the newest request was sent that it has answered.
+  log_index match{};             ///< Its log is durably equal to the leader's up to here (Figure 2, matchIndex).
+  std::uint64_t read_round = 0;  ///< The newest that it has echoed.
+  troupe::repair repair{};       ///< The last loss that it declared, and how far it must be repaired.
+  bool can_vote = true;          ///< Not from that loss on, until it says that it is repaired.
+  bool is_disk_full = false;
+  bool has_hung_up = true; ///< It has not answered this leader yet, or its link has closed since.
+  spare_for spare = {};
+  instant reads_until = {}; ///< It has reads that wait for its own log, so it is not spare until then.
+};
+
+/// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
+class leader {
+public:
+  explicit leader(raft_state& peer);
+  /// Fails the reads that wait. It is the last call.
+  void end(refusal why);
+
+  [[nodiscard]] std::optional<refusal> propose(entry_block block);
+  [[nodiscard]] std::optional<refusal> read(const raft_event::read& request);
+  void flush();
+  /// Ends each step: makes the replicators' news, and says whether the new entries are written now.
+  [[nodiscard]] bool finish_step();
+
+  /// Whether the reply answers a present replicator, and may count.
+  [[nodiscard]] bool admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost);
+  [[nodiscard]] next_role handle(const follower_heard& report);
+  /// Commits and confirms what a quorum has by now.
+  [[nodiscard]] next_role advance();
+  [[nodiscard]] next_role tick(bool was_paused);
+  [[nodiscard]] next_role yield_if_full();
+  void restart_replicator(peer_id id);
+  void note_closed_link(peer_id id);
+  /// Says why not, if not.
+  [[nodiscard]] std::string hand_over(peer_id wanted);
+  /// Writes the next configuration entry on the way to the request's goal, if it may.
+  [[nodiscard]] change_step change_members(const change_request& request);
+
+  [[nodiscard]] const std::map<peer_id, follower_progress>& followers() const { return followers_; }
+  [[nodiscard]] bool is_current(peer_id id, term_number term, std::uint32_t incarnation) const;
+  [[nodiscard]] bool wants_flush() const { return !peer_.disk.unwritten().empty() || reads_.has_fresh(); }
+  /// It takes nothing new then.
+  [[nodiscard]] bool is_handing_over() const { return transfer_ || !peer_.members().is_voter(peer_.self); }
+  /// When a quorum last heard it, once it has committed in its term.
+  [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const;
+  [[nodiscard]] instant deadline() const { return looks_at_; }
+
+private:
+  struct transfer {
+    peer_id wanted; ///< `nobody`: whoever can.
+    instant until;  ///< The leader gives up then, because nobody is served meanwhile.
+    peer_id asked = nobody;
+    instant asked_at{};
+  };
+
+  /// The highest value of that field which a quorum has reached.
+  template <class T>
+  [[nodiscard]] T at_quorum(T follower_progress::*field, T own) const {
+    return quorum_value(peer_.members(), [&](peer_id id) { return id == peer_.self ? own : followers_.at(id).*field; });
+  }
+  void append(entry_block block);
+  void confirm_reads();
+  [[nodiscard]] bool is_connected(const follower_progress& one) const;
+  [[nodiscard]] bool has_room_at_quorum() const;
+  [[nodiscard]] std::optional<log_index> own_term_commit() const;
+  [[nodiscard]] instant lease_until() const;
+
+  [[nodiscard]] peer_id successor(peer_id wanted, bool needs_all_entries = true, peer_id after = nobody) const;
+  void advance_transfer();
+
+  [[nodiscard]] bool is_caught_up(peer_id id) const;
+  [[nodiscard]] std::string why_not_now(const change_request& request) const;
+  void append_configuration(const membership& next);
+  [[nodiscard]] next_role advance_change();
+
+  raft_state& peer_;
+  std::map<peer_id, follower_progress> followers_;
+  log_index before_term_ = peer_.log.last_index();            ///< Entries behind it are of the leader's own term.
+  std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each such batch.
+  std::size_t uncommitted_bytes_ = 0;
+  read_index reads_;
+  std::uint64_t acknowledged_round_ = 0;          ///< The newest read round that a quorum has echoed.
+  std::int64_t log_time_ = peer_.log.last_time(); ///< Of the last entry,
+  instant stamped_at_ = peer_.now;                ///< and when that was.
+  instant looks_at_ = peer_.now + peer_.options.times.heartbeat;
+  log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.
+  instant recent_commit_at_ = peer_.now;
+  std::optional<transfer> transfer_;
+  bool has_news_ = true; ///< In this step.
+  bool flushes_ = true;
+};
+
+} // namespace troupe::role

@@ -1,0 +1,97 @@
+// How a leader changes the members (paper §6).
+#include "actors/peer/leader.hpp"
+#include "messages/single_entry.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::role {
+
+/// It answers, has room and a sound log, and holds durably all that was committed an election timeout ago.
+bool leader::is_caught_up(peer_id id) const {
+  if (id == peer_.self)
+    return !peer_.is_disk_full;
+  const auto& one = followers_.at(id);
+  return !one.has_hung_up && one.sent_at > peer_.now - peer_.options.times.election_timeout_min && !one.is_disk_full
+      && one.can_vote && one.match >= recent_commit_;
+}
+
+std::string leader::why_not_now(const change_request& request) const {
+  // Until then an earlier leader's change may be under way that this log knows nothing of.
+  if (peer_.commit <= before_term_ && !TROUPE_MUTANT(M1))
+    return "the leader has not committed an entry of its term yet";
+  if (peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty())
+    return "a change of members is under way, and no majority has it yet";
+  if (request.what != change_request::kind::catch_up)
+    return {};
+  for (const auto& [id, one] : peer_.history.newest().members) {
+    if (one.is_invited())
+      return node_name(id) + " is invited, and has not joined yet";
+    if (id != peer_.self && (!is_caught_up(id) || followers_.at(id).match < request.index))
+      return node_name(id) + " is not connected, has no room, or has not caught up: it has "
+          + text(followers_.at(id).match) + " of " + text(peer_.commit) + " entries";
+    if (!one.votes && !one.stays_learner)
+      return node_name(id) + " is about to become a voter";
+  }
+  return {};
+}
+
+change_step leader::change_members(const change_request& request) {
+  using kind = change_step::kind;
+  if (const auto why = why_not_now(request); !why.empty())
+    return {kind::later, why};
+  const auto& present = peer_.history.newest();
+  auto step = plan_change(present, request);
+  if (step.what != kind::next)
+    return step;
+  if (const auto why = why_too_old(present, peer_.history.linked().too_old, request); !why.empty())
+    return {kind::refused, why};
+  if (request.what == change_request::kind::promote && !is_caught_up(request.id))
+    return {kind::later, node_name(request.id) + " is not connected, has no room, or has not caught up"};
+  if (TROUPE_MUTANT(M1) && peer_.commit <= before_term_ && step.members.is_joint()) {
+    --step.members.version;
+    step.members = leave_joint(step.members);
+  } else if (!is_quorum(step.members.ids(), [this](peer_id id) { return is_caught_up(id); })) {
+    return {kind::later,
+            "the voters would have no majority that is connected and has caught up; bring back or remove those that "
+            "are away first"};
+  }
+  // The first entry only names the founders. Once it is committed, no older program is heard.
+  if (present.version == 0)
+    step.members = {present.cluster_id, 1, present.members};
+  append_configuration(step.members);
+  return {kind::next, "the change has begun", step.members};
+}
+
+void leader::append_configuration(const membership& next) {
+  append(single_entry(entry_kind::configuration, encode(next)));
+  std::erase_if(followers_, [this](const auto& each) { return !peer_.members().is_member(each.first); });
+  // Replies to an earlier member of the same id name other incarnations.
+  const follower_progress fresh{static_cast<std::uint32_t>(next.version << 16), peer_.log.last_position()};
+  for (const auto id : peer_.members().members())
+    if (id != peer_.self)
+      followers_.try_emplace(id, fresh);
+  flushes_ = peer_.out.followers_changed = true;
+}
+
+/// What a leader does unasked: it ends a joint configuration, leaves if it is removed, and promotes learners.
+next_role leader::advance_change() {
+  const auto& present = peer_.history.newest();
+  if (present.version == 0 || peer_.commit < peer_.history.newest_index() || peer_.commit <= before_term_)
+    return {};
+  const auto& learners = peer_.members().learners;
+  const auto ready =
+      std::ranges::find_if(learners, [&](auto id) { return !present.find(id)->stays_learner && is_caught_up(id); });
+  if (!peer_.members().outgoing.empty()) {
+    append_configuration(leave_joint(present));
+  } else if (!peer_.members().is_voter(peer_.self)) {
+    // It has taken no command since it wrote that entry, so a majority has everything.
+    if (const auto next = successor(nobody); next != nobody)
+      peer_.disk.send(timeout_now{peer_.to(next)});
+    peer_.info("event=step_down reason=removed");
+    return {next_role::follower};
+  } else if (ready != learners.end() && !transfer_) {
+    static_cast<void>(change_members({change_request::kind::promote, *ready}));
+  }
+  return {};
+}
+
+} // namespace troupe::role

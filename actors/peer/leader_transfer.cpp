@@ -1,0 +1,62 @@
+// Leadership transfer (thesis 3.10). The leader takes nothing new, finishes what it took, and asks a follower that has
+// everything to run at once. If none does, it goes on.
+#include "actors/peer/leader.hpp"
+
+namespace troupe::role {
+
+/// The first follower with an id behind `after` that could lead; `nobody` if there is none.
+peer_id leader::successor(peer_id wanted, bool needs_all_entries, peer_id after) const {
+  for (const auto& [id, one] : followers_)
+    if (id > after && (wanted == nobody || id == wanted) && peer_.members().is_voter(id) && !one.is_disk_full
+        && one.can_vote && is_connected(one) && (!needs_all_entries || one.match == peer_.log.last_index()))
+      return id;
+  return nobody;
+}
+
+next_role leader::yield_if_full() {
+  const auto next = peer_.is_disk_full ? successor(nobody) : nobody;
+  if (next == nobody)
+    return {};
+  peer_.warn("event=step_down reason=disk_full heir=", next);
+  peer_.disk.send(timeout_now{peer_.to(next)});
+  return {next_role::follower};
+}
+
+std::string leader::hand_over(peer_id wanted) {
+  if (wanted == peer_.self)
+    return "this node leads already";
+  if (wanted != nobody && !peer_.members().is_voter(wanted))
+    return node_name(wanted) + " is no voting member";
+  if (successor(wanted, false) == nobody)
+    return wanted == nobody
+        ? "no other voting member could lead now: none answers, or their disks are full or damaged"
+        : node_name(wanted) + " could not lead now: it does not answer, or its disk is full or damaged";
+  if (!transfer_) { // A second request gets no more time, because clients wait.
+    transfer_ = transfer{wanted, peer_.now + peer_.options.times.election_timeout_max};
+    peer_.info("event=handing_over");
+  }
+  transfer_->wanted = wanted;
+  advance_transfer();
+  return {};
+}
+
+void leader::advance_transfer() {
+  const auto timeout = peer_.options.times.election_timeout_max;
+  if (transfer_ && peer_.now >= transfer_->until) {
+    peer_.warn("event=handover_failed why=\"nobody took over in time\"");
+    transfer_.reset();
+  }
+  if (!transfer_ || peer_.commit != peer_.log.last_index() || reads_.size() > 0)
+    return;
+  auto& [wanted, until, asked, asked_at] = *transfer_;
+  const auto next = std::max(successor(wanted, true, asked), successor(wanted)); // Another one than the last time.
+  if (next == nobody || (asked != nobody && peer_.now < asked_at + timeout))
+    return;
+  if (std::exchange(asked, next) == nobody)
+    until = peer_.now + 3 * timeout; // Two elections may fail.
+  asked_at = peer_.now;
+  peer_.info("event=hands_over heir=", next);
+  peer_.disk.send(timeout_now{peer_.to(next)});
+}
+
+} // namespace troupe::role

@@ -1,0 +1,59 @@
+/// \file
+/// What the parts of `peer_core` share: Raft, the time of the present step, and that step's output.
+#pragma once
+
+#include "actors/members/pending_changes.hpp"
+#include "actors/peer/raft.hpp"
+#include "messages/application.hpp"
+
+namespace troupe {
+
+struct start_replicator {
+  envelope about; ///< From the leader to the follower, in the leader's term.
+  std::uint32_t incarnation;
+  log_position probe_from;
+  troupe::repair repair;
+};
+struct stop_replicator {
+  peer_id follower;
+};
+/// Dropped if that follower has no replicator.
+struct to_replicator {
+  peer_id follower;
+  std::variant<leader_news, append_reply, snapshot_reply, lost_request, entries_fetched, piece_fetched> message;
+};
+/// `deadline_due` is to come back with this epoch.
+struct set_timer {
+  duration after;
+  std::uint64_t epoch;
+};
+struct change_ended {
+  std::uint64_t asker;
+  change_outcome outcome;
+};
+
+/// A `membership` says that this configuration is committed. A `flush` is to come back behind what is in the mailbox.
+using peer_action =
+    std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply, start_replicator,
+                 stop_replicator, to_replicator, set_timer, raft_event::flush, membership, change_ended, fact>;
+
+struct peer_output {
+  std::vector<peer_action> actions; ///< To be carried out in this order.
+  start_reply started = {};         ///< Answers `start`.
+  std::string why_not = {};         ///< Answers `hand_over`.
+};
+
+struct peer_context {
+  raft& core;
+  const raft_state& state = core.state();
+  instant now{};
+  peer_output out = {};
+
+  void emit(auto action) {
+    out.actions.reserve(4);
+    out.actions.emplace_back(std::move(action));
+  }
+  void log(fact::weight how, const auto&... parts) { emit(fact::of(how, parts...)); }
+};
+
+} // namespace troupe

@@ -1,0 +1,267 @@
+#include "actors/peer/peer_core.hpp"
+
+#include "messages/single_entry.hpp"
+
+namespace troupe {
+
+peer_core::peer_core(const peer_core_parts& parts, instant now)
+    : raft_{parts.self, parts.group, parts.members, parts.recovered, parts.options}, peer_{raft_, state_, now},
+      snapshots_{peer_, parts.recovered, parts.has_state_views}, is_state_hashed_{parts.is_state_hashed} {}
+
+void peer_core::pass_on(raft_output& out) {
+  const auto emit_all = [this](auto& actions) {
+    for (auto& each : actions)
+      peer_.emit(std::move(each));
+  };
+  emit_all(out.send);
+  emit_all(out.writes);
+  emit_all(out.pieces);
+  emit_all(out.facts);
+  if (out.followers_changed)
+    match_replicators();
+  if (out.news)
+    for (const auto& [id, one] : raft_.leadership()->followers()) {
+      out.news->spare = one.spare;
+      peer_.emit(to_replicator{id, *out.news});
+    }
+  requests_.handle(out);
+  if (out.install) {
+    snapshots_.note_installed(*out.install);
+    feed_.install(*out.install);
+  }
+  if (out.commit_advanced)
+    feed_.feed();
+  if (const auto& members = state_.history.committed();
+      std::exchange(told_version_, members.version) != members.version)
+    peer_.emit(members);
+}
+
+// A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
+peer_output peer_core::finish_step() {
+  if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
+    peer_.emit(raft_event::flush{});
+  const auto due =
+      std::min({raft_.next_deadline(), requests_.deadline(), changes_.is_empty() ? instant::max() : changes_due_});
+  if (due < timer_due_) {
+    timer_due_ = due;
+    peer_.emit(set_timer{std::max(due - peer_.now, duration::zero()), ++timer_epoch_});
+  }
+  return std::exchange(peer_.out, {});
+}
+
+void peer_core::handle(raft_event::flush event) {
+  is_flush_due_ = false;
+  run_raft(event);
+}
+
+void peer_core::handle(const deadline_due& timer) {
+  if (timer.epoch != timer_epoch_)
+    return;
+  run_raft(raft_event::tick{std::exchange(timer_due_, instant::max())});
+  requests_.tick();
+  snapshots_.look();
+  ask_for_changes();
+}
+
+void peer_core::handle(raft_event::begin event) {
+  requests_.begin();
+  run_raft(event);
+}
+
+void peer_core::handle(raft_event::stop event) {
+  run_raft(event);
+  requests_.close();
+  ask_for_changes();
+}
+
+// -- links and replicators -------------------------------------------------------------------------------------------
+
+void peer_core::handle(const member_introduced& member) {
+  others_[member.id] = member.address;
+  run_raft(raft_event::restart_replicator{member.id});
+}
+
+void peer_core::handle(const link_sighting& seen) {
+  requests_.handle(seen);
+  run_raft(seen);
+}
+
+void peer_core::match_replicators() {
+  const auto* leading = raft_.leadership();
+  for (const auto& [id, running] : std::exchange(replicators_, {}))
+    if (leading != nullptr && leading->is_current(id, running.first, running.second))
+      replicators_[id] = running;
+    else
+      peer_.emit(stop_replicator{id});
+  if (leading != nullptr)
+    for (const auto& [id, one] : leading->followers())
+      if (others_.contains(id) && replicators_.try_emplace(id, state_.term(), one.incarnation).second)
+        peer_.emit(start_replicator{state_.to(id), one.incarnation, one.probe_from, one.repair});
+}
+
+void peer_core::handle(const append_reply& reply) {
+  if (reply.number == 0 && reply.about.term == state_.term()) // It answers a heartbeat that its link has made up.
+    note_contact(reply.about.from);
+  else if (run_raft(reply).is_for_replicator)
+    peer_.emit(to_replicator{reply.about.from, reply});
+}
+
+void peer_core::handle(const snapshot_reply& reply) {
+  snapshots_.handle(reply);
+  if (run_raft(reply).is_for_replicator)
+    peer_.emit(to_replicator{reply.about.from, reply});
+}
+
+void peer_core::handle(const lost_request& lost) {
+  if (lost.about.group == state_.group && lost.about.from == state_.self && lost.number != 0 && raft_.is_leader()
+      && raft_.leadership()->is_current(lost.about.to, lost.about.term, lost.incarnation))
+    peer_.emit(to_replicator{lost.about.to, lost});
+}
+
+/// A large message is under way, and replies wait behind it. The follower has this leader; no more is proven.
+void peer_core::note_contact(peer_id follower) {
+  if (!raft_.is_leader() || !raft_.leadership()->followers().contains(follower) || !state_.history.hears(follower))
+    return;
+  const auto& one = raft_.leadership()->followers().at(follower);
+  run_raft(follower_heard{follower, state_.term(), one.incarnation, one.match, 0, peer_.now, one.is_disk_full});
+}
+
+// -- forwarded requests. A link makes up an empty one while a large one comes in. ------------------------------------
+
+void peer_core::handle(const forward& request) {
+  const auto from = request.about.from;
+  if (request.block.count == 0)
+    return note_contact(from);
+  const awaiting who{others_.at(from), request.number, request.block.count, {state_.group, state_.self, from, {}}};
+  const auto first = first_entry(request.block);
+  if (first.kind != entry_kind::configuration)
+    return requests_.handle(request, who);
+  if (const auto change = decode_change_request(first.content)) {
+    answer_list answer;
+    answer.add(encode(*run_raft(*change).change));
+    peer_.emit(client_reply{who, std::move(answer)});
+  }
+}
+
+void peer_core::handle(forward_reply&& reply) {
+  if (reply.count == 0 && reply.refused == 0) {
+    append_entries heartbeat; // It claims nothing. The real ones wait behind the large answer.
+    heartbeat.about = {state_.group, state_.leader, state_.self, state_.term()};
+    if (reply.about.from == state_.leader)
+      run_raft(heartbeat);
+  } else if (const auto asker = reply.number - change_numbers_; changes_.has(asker)) {
+    const change_step unreached{.why = "the leader cannot be reached"};
+    pass_on(changes_.step(asker, reply.refused != 0 ? unreached : decode_change_step(reply.answers)));
+  } else if (const auto entry = requests_.handle(std::move(reply))) {
+    run_raft(raft_event::committed{*entry});
+  }
+}
+
+// -- members ---------------------------------------------------------------------------------------------------------
+
+void peer_core::handle(const linked_members& linked) {
+  told_version_.reset(); // The founders' disks become known without a new version.
+  run_raft(linked);
+}
+
+void peer_core::handle(change_asked&& asked) {
+  if (const auto at_once = answer_without_leader(asked.request, state_.self, state_.leader, state_.history))
+    return peer_.emit(change_ended{asked.asker, *at_once});
+  asked.request.index = state_.commit;
+  // Who waits for members wants to hear soon which one lags.
+  const bool only_waits = asked.request.what == change_request::kind::catch_up;
+  const auto patience = only_waits ? state_.options.times.election_timeout_min : state_.options.client_deadline;
+  changes_.add(asked.asker, std::move(asked.request), peer_.now + patience);
+  ask_for_changes();
+}
+
+void peer_core::ask_for_changes() {
+  changes_due_ = peer_.now + state_.options.times.heartbeat / 4;
+  pass_on(changes_.step(state_.leader, state_.history.committed(), raft_.is_stopped() ? instant::max() : peer_.now));
+}
+
+// A request travels to the leader as the one entry of a `forward`, of the kind `configuration`.
+void peer_core::pass_on(const pending_changes::output& out) {
+  for (const auto& [asker, outcome] : out.ended)
+    peer_.emit(change_ended{asker, outcome});
+  const envelope to_leader{state_.group, state_.self, state_.leader, {}};
+  for (const auto& [asker, request] : out.ask)
+    if (raft_.is_leader())
+      pass_on(changes_.step(asker, *run_raft(request).change));
+    else
+      peer_.emit(forward{to_leader, change_numbers_ + asker, operation::command,
+                         single_entry(entry_kind::configuration, encode(request))});
+}
+
+// -- the state machine and its snapshots -----------------------------------------------------------------------------
+
+// Now and then the leader has everyone hash the state. The entry also tells its own hash of the time before.
+void peer_core::handle(const applied& report) {
+  feed_.handle(report);
+  snapshots_.handle(report);
+  if (report.hashed && report.hashed->index > hashed_.index)
+    hashed_ = *report.hashed;
+  const auto every = state_.options.state_hash_entries;
+  if (is_state_hashed_ && every > 0 && raft_.is_leader() && report.up_to >= hash_due_) {
+    hash_due_ = report.up_to + every;
+    run_raft(raft_event::propose{single_entry(entry_kind::state_hash, encode(hashed_))});
+  }
+}
+
+void peer_core::handle(const take_snapshot& offer) {
+  if (offer.index <= feed_.fed_index())
+    snapshots_.handle(offer);
+}
+
+void peer_core::handle(const snapshot_written& report) {
+  if (report.trouble.empty())
+    run_raft(report);
+  compact(snapshots_.handle(report));
+}
+
+void peer_core::compact(snapshot_schedule::compaction plan) {
+  if (plan)
+    run_raft(*plan);
+  snapshots_.look();
+}
+
+peer_state peer_core::describe(instant now) const {
+  const auto& members = state_.history.is_behind() ? state_.history.committed() : state_.history.newest();
+  const auto snapshot = state_.snapshot.value_or(snapshot_mark{});
+  peer_state told;
+  told.id = state_.self;
+  told.is_leader = raft_.is_leader();
+  told.role = raft_.is_stopped() ? "stopped"
+      : told.is_leader           ? "leader"
+      : raft_.is_candidate()     ? "candidate"
+                                 : "follower";
+  told.term = state_.term();
+  told.leader = state_.leader;
+  told.commit = state_.commit;
+  told.applied = feed_.applied_index();
+  told.last = state_.log.last_index();
+  told.last_term = state_.log.last_position().term;
+  told.log_window_bytes = state_.log.window_bytes();
+  told.log_start = state_.log.base().index;
+  told.snapshot = snapshot.at.index;
+  told.snapshot_bytes = snapshot.size_bytes;
+  told.is_disk_full = state_.is_disk_full;
+  told.has_say = state_.can_vote();
+  told.waits_for = waits_for_;
+  told.members = members.listed();
+  told.members_version = members.version;
+  if (const auto at = raft_.up_to_date_at(now))
+    told.leader_heard_ago = now - *at;
+  told.stale_replies_dropped = state_.counters.stale_replies_dropped + requests_.stale_replies();
+  told.elections_started = state_.counters.elections_started;
+  told.leader_changes = state_.counters.leader_changes;
+  told.longest_leader_silence = told.is_leader ? duration{} : state_.counters.longest_leader_silence;
+  told.longest_pause = state_.counters.longest_pause;
+  if (told.is_leader)
+    for (const auto& [id, one] : raft_.leadership()->followers())
+      told.followers.push_back(
+          {id, one.match, now - one.sent_at < state_.options.times.election_timeout_max, one.can_vote});
+  return told;
+}
+
+} // namespace troupe

@@ -1,0 +1,128 @@
+/// \file
+/// All decisions of a peer: Raft, and what connects it with clients, applier, disk and replicators.
+#pragma once
+
+#include "actors/peer/apply_feed.hpp"
+#include "actors/peer/snapshot_schedule.hpp"
+#include "messages/founding.hpp"
+
+namespace troupe {
+
+struct peer_core_parts {
+  peer_id self;
+  group_id group;
+  recovered_members members;
+  peer_options options;
+  recovered_group recovered;
+  bool has_state_views = false; ///< Its state machine can be asked for snapshots. Otherwise a service offers them.
+  bool is_state_hashed = false; ///< Its state machine has a checksum of its state.
+};
+
+/// That member is reached at a new address. The peer ignores members that have none.
+struct member_introduced {
+  peer_id id;
+  actor_address address;
+};
+
+/// Ends with `change_ended`. Askers are counted from 1.
+struct change_asked {
+  std::uint64_t asker;
+  change_request request;
+};
+
+class peer_core {
+public:
+  peer_core(const peer_core_parts& parts, instant now);
+
+  /// `event` is anything that has a `handle` below, or is an event of `raft`.
+  template <class Event>
+  [[nodiscard]] peer_output step(Event& event, instant now) {
+    peer_.now = now;
+    if (is_for_this_peer(event))
+      handle(std::move(event));
+    return finish_step();
+  }
+
+  [[nodiscard]] peer_state describe(instant now) const;
+  [[nodiscard]] const membership& members() const { return state_.history.committed(); }
+  [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
+
+private:
+  /// Links carry the messages of every group.
+  template <class Event>
+  [[nodiscard]] bool is_for_this_peer(const Event& event) const {
+    if constexpr (std::is_constructible_v<peer_message, Event>)
+      return event.about.group == state_.group && event.about.to == state_.self && others_.contains(event.about.from);
+    return true;
+  }
+
+  void handle(const auto& event) { run_raft(event); }
+  void handle(raft_event::begin event);
+  void handle(raft_event::stop event);
+  void handle(raft_event::flush event);
+  void handle(const deadline_due& timer);
+  void handle(const member_introduced& member);
+  void handle(const link_sighting& seen);
+  void handle(const linked_members& linked);
+  void handle(const hand_over& request) { peer_.out.why_not = run_raft(request).why_not; }
+  void handle(change_asked&& asked);
+  void handle(const founding_news& news) { waits_for_ = news.waits_for; }
+
+  void handle(client_batch&& batch) { requests_.handle(std::move(batch)); }
+  void handle(const start& request) { peer_.out.started = requests_.handle(request); }
+  void handle(keep_operations event) { requests_.handle(event); }
+  void handle(const forward& request);
+  void handle(forward_reply&& reply);
+
+  void handle(const append_reply& reply);
+  void handle(const snapshot_reply& reply);
+  void handle(const lost_request& lost);
+  void handle(const fetch_entries& request) { feed_.handle(request); }
+  void handle(const log_read& read) { feed_.handle(read); }
+  void handle(const applied& report);
+
+  void handle(const take_snapshot& offer);
+  void handle(const state_view_taken& taken) { snapshots_.handle(taken); }
+  void handle(const snapshot_written& report);
+  void handle(const snapshot_checked& report) { compact(snapshots_.handle(report)); }
+  void handle(const fetch_piece& request) { snapshots_.handle(request); }
+  void handle(const piece_read& read) { snapshots_.handle(read); }
+
+  raft_output run_raft(const auto& event) {
+    auto out = raft_.step(event, peer_.now);
+    pass_on(out);
+    return out;
+  }
+  void pass_on(raft_output& out);
+  void pass_on(const pending_changes::output& out);
+  [[nodiscard]] peer_output finish_step();
+  void match_replicators();
+  void note_contact(peer_id follower);
+  void compact(snapshot_schedule::compaction plan);
+  void ask_for_changes();
+
+  raft raft_;
+  const raft_state& state_ = raft_.state();
+  peer_context peer_;
+  client_requests requests_{peer_};
+  apply_feed feed_{peer_, requests_};
+  snapshot_schedule snapshots_;
+  std::map<peer_id, actor_address> others_;
+  std::map<peer_id, std::pair<term_number, std::uint32_t>> replicators_; ///< Each one's term and incarnation.
+
+  bool is_state_hashed_;
+  hashed_place hashed_; ///< The newest hash of its own state,
+  log_index hash_due_;  ///< and when the leader asks for the next.
+
+  pending_changes changes_;
+  std::uint64_t change_numbers_ = requests_.numbers_for_others(); ///< An asker's forwards have this plus its count.
+  instant changes_due_{};
+  std::optional<std::uint64_t> told_version_; ///< Of the committed configuration.
+
+  std::string waits_for_; ///< Why its cluster is not founded yet.
+  bool is_flush_due_ = false;
+  instant timer_due_ = instant::max();
+  std::uint64_t timer_epoch_ = 0;
+};
+
+} // namespace troupe

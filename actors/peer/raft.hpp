@@ -1,0 +1,103 @@
+/// \file
+/// Raft (paper, Figure 2) as one function: `step(event, now) -> output`. It has no clock, no I/O and no CAF.
+#pragma once
+
+#include "actors/peer/candidate.hpp"
+#include "actors/peer/follower.hpp"
+#include "actors/peer/leader.hpp"
+#include "actors/peer/snapshot_receiver.hpp"
+
+namespace troupe {
+
+/// This class holds the rules for all servers: terms, votes, and the change of roles. The roles do the rest.
+/// A handler changes state, and says what each message rests on. `finish_step` writes, and then lets messages leave.
+class raft {
+public:
+  /// It does nothing until `raft_event::begin`.
+  raft(peer_id self, group_id group, const recovered_members& members, const recovered_group& recovered,
+       peer_options options)
+      : peer_{self, group, members, recovered, std::move(options)} {}
+  raft(const raft&) = delete;
+  raft& operator=(const raft&) = delete;
+
+  /// `event` is anything that has a `handle` below.
+  template <class Event>
+  [[nodiscard]] raft_output step(const Event& event, instant now) {
+    peer_.now = now;
+    if constexpr (requires { handle_always(event); })
+      handle_always(event);
+    else if (phase_ == phase::active)
+      handle(event);
+    return finish_step();
+  }
+
+  [[nodiscard]] const raft_state& state() const { return peer_; }
+  /// Null unless it leads.
+  [[nodiscard]] const role::leader* leadership() const { return std::get_if<role::leader>(&role_); }
+  [[nodiscard]] bool is_leader() const { return leadership() != nullptr; }
+  [[nodiscard]] bool is_candidate() const { return std::holds_alternative<role::candidate>(role_); }
+  [[nodiscard]] bool is_stopped() const { return phase_ == phase::stopped; }
+  [[nodiscard]] bool is_handing_over() const { return is_leader() && leadership()->is_handing_over(); }
+  /// Whether a request of that follower, term and incarnation comes from a present replicator.
+  [[nodiscard]] bool is_current(const auto& request) const {
+    return is_leader() && leadership()->is_current(request.follower, request.term, request.incarnation);
+  }
+  [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const {
+    return is_leader() ? leadership()->up_to_date_at(now) : peer_.up_to_date_at;
+  }
+  /// When `raft_event::tick` has something to do next.
+  [[nodiscard]] instant next_deadline() const;
+  /// Frees entries in memory that can be read back from the disk.
+  void trim_log() { peer_.log.trim(peer_.options.limits.log_window_bytes, peer_.disk.durable_last().next()); }
+
+private:
+  enum class phase { made, active, stopped };
+
+  void handle(const request_vote& request);
+  void handle(const vote_reply& reply);
+  void handle(const append_entries& request);
+  void handle(const install_snapshot& piece);
+  void handle(const append_reply& reply) { admit(reply.about, reply.incarnation, reply.lost); }
+  void handle(const snapshot_reply& reply) { admit(reply.about, reply.incarnation, reply.lost); }
+  void handle(const timeout_now& request);
+  void handle(const follower_heard& report);
+  void handle(const persisted& report);
+  void handle(const disk_room& report);
+  void handle(const piece_stored& report) { receiver_.handle(report); }
+  void handle(const reception_failed& report) { receiver_.handle(report); }
+  void handle(raft_event::tick event);
+  void handle(raft_event::flush);
+  void handle(raft_event::committed event);
+  void handle(raft_event::compact event);
+  void handle(raft_event::restart_replicator event);
+
+  // These also come before the peer begins, and after it has stopped.
+  void handle_always(raft_event::begin);
+  void handle_always(raft_event::stop);
+  void handle_always(const raft_event::propose& event);
+  void handle_always(const raft_event::read& event);
+  void handle_always(const hand_over& request);
+  void handle_always(const change_request& request);
+  void handle_always(const link_sighting& seen);
+  void handle_always(const linked_members& linked);
+  void handle_always(const snapshot_written& report) { peer_.note_snapshot(report.what); }
+
+  [[nodiscard]] raft_output finish_step();
+  void become(next_role next);
+  bool adopt_higher_term(const envelope& about);
+  [[nodiscard]] bool grant_vote(const request_vote& request);
+  [[nodiscard]] bool accept_leader(const envelope& about, bool is_well_formed);
+  void admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost);
+  [[nodiscard]] role::leader* leading() { return std::get_if<role::leader>(&role_); }
+  [[nodiscard]] bool serves() const { return is_leader() && !is_handing_over(); }
+  [[nodiscard]] refusal why_not_served() const { return is_stopped() ? refusal::stopped : refusal::no_leader; }
+
+  raft_state peer_;
+  std::variant<role::follower, role::candidate, role::leader> role_{role::follower{peer_}};
+  snapshot_receiver receiver_{peer_};
+  phase phase_ = phase::made;
+  unsigned deferred_elections_ = 0;            ///< In a row, while the disk is full.
+  std::pair<term_number, instant> last_heard_; ///< Of any leader. A pre-vote in between does not end its silence.
+};
+
+} // namespace troupe

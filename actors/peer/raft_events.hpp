@@ -1,0 +1,101 @@
+/// \file
+/// What goes into `raft::step` beside messages, and what comes out.
+#pragma once
+
+#include "actors/members/change.hpp"
+#include "actors/peer/read_index.hpp"
+#include "messages/persistence.hpp"
+#include "messages/replication.hpp"
+#include "messages/snapshots.hpp"
+#include "troupe/message_codec.hpp"
+
+namespace troupe {
+
+namespace raft_event {
+
+struct begin {};
+/// From here on the peer ignores all events, and sends nothing.
+struct stop {};
+/// Time has passed. If `due`, when the timer was to fire, is long ago, the process was paused.
+struct tick {
+  instant due;
+};
+/// Commands enter the leader's log at once. They reach disk and followers with the next `flush`.
+struct propose {
+  entry_block block;
+};
+/// A linearizable read. `for_follower` answers it from its own state, and so needs entries without delay.
+struct read {
+  std::uint64_t ticket = 0;
+  peer_id for_follower = nobody;
+};
+/// Writes and sends the entries that have gathered, and opens one round for the reads.
+struct flush {};
+/// A leader has named this entry as committed, in answer to a read.
+struct committed {
+  log_position entry;
+};
+/// Drops the log up to an index that the newest snapshot stands for, and older snapshots.
+struct compact {
+  log_index up_to;
+  log_index oldest_snapshot;
+};
+/// The follower needs a new replicator. Replies to the old one count no more.
+struct restart_replicator {
+  peer_id follower;
+};
+
+} // namespace raft_event
+
+/// Wants another to lead: `to`, or whoever can if that is `nobody`. The answer says why not, or is empty.
+struct hand_over {
+  peer_id to;
+};
+
+/// A line for the log. Cores never log: they return facts.
+struct fact {
+  enum class weight { debug, info, warn, error } how;
+  std::string what; ///< `key=value` pairs.
+
+  template <class... Parts>
+  [[nodiscard]] static fact of(weight how, const Parts&... parts) {
+    return {how, (std::string{} + ... + in_text(parts))};
+  }
+
+private:
+  static std::string in_text(std::string text) { return text; }
+  static std::string in_text(std::integral auto count) { return std::to_string(count); }
+  template <class Tag, class Value>
+  static std::string in_text(number<Tag, Value> count) {
+    return std::to_string(count.value());
+  }
+};
+
+/// A read whose wait is over without an answer.
+struct failed_read {
+  std::uint64_t ticket = 0;
+  refusal why = refusal::no_leader;
+};
+
+/// Its parts may be carried out in any order: a message that must wait for the disk is not in it.
+struct raft_output {
+  std::vector<peer_message> send;
+  std::vector<persist> writes;
+  std::vector<snapshot_piece> pieces; ///< Of a snapshot that is received, for the disk.
+  /// Leadership has ended at this commit index. The same step may commit another leader's entries behind it.
+  std::optional<log_index> leadership_ended;
+  bool followers_changed = false; ///< Replicators are wanted for exactly the leader's followers, in their incarnations.
+  std::optional<leader_news> news; ///< For every replicator.
+  bool commit_advanced = false;
+  std::optional<snapshot_mark> install; ///< The state machine goes on from this snapshot.
+  std::vector<confirmed_read> confirmed_reads;
+  std::vector<failed_read> failed_reads;
+  std::vector<fact> facts;
+
+  std::optional<refusal> refused;    ///< Of `propose` and `read`.
+  bool is_for_replicator = false;    ///< Of a follower's reply: it answers a present replicator.
+  std::string why_not;               ///< Of `hand_over`.
+  std::optional<change_step> change; ///< Of a `change_request`.
+};
+
+} // namespace troupe

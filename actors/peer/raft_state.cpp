@@ -1,0 +1,68 @@
+#include "actors/peer/raft_state.hpp"
+
+#include "messages/text.hpp"
+#include "troupe/assert.hpp"
+
+namespace troupe {
+
+raft_state::raft_state(peer_id self, group_id group, const recovered_members& members, const recovered_group& recovered,
+                       peer_options given)
+    : self{self}, group{group}, options{std::move(given)}, vote{recovered.vote}, log{recovered}, history{members},
+      disk{recovered.vote, recovered.last}, timer{options.times, options.seed}, watch{options.times.heartbeat},
+      vote_round{timer.draw()} {
+  TROUPE_ASSERT(members.known.find(self) != nullptr, "a peer belongs to its own group");
+  if (!recovered.snapshots.empty()) {
+    const auto& [at, time, size] = snapshot.emplace(recovered.snapshots.back());
+    // The peer may have written it while the disk still owed the vote of its term. Nobody has heard of that vote.
+    if (term() < at.term)
+      vote = {at.term, nobody, vote.lost};
+    history.commit(commit = at.index);
+    // A durable snapshot stands for the log, whatever that has: power may have gone between the two writes.
+    if (!log.has(at) || TROUPE_MUTANT(S2_start)) {
+      log.begin_behind(at, time);
+      disk = {recovered.vote, at.index};
+      disk.start_at({at, time, at.index});
+    }
+  }
+  TROUPE_ASSERT(commit >= log.base().index, "a snapshot stands for what the log has forgotten");
+  if (TROUPE_MUTANT(E4))
+    vote = {log.last_position().term, nobody};
+}
+
+void raft_state::append(const entry_batch& batch) {
+  log.append(batch);
+  history.append(batch);
+  disk.append(batch);
+}
+
+void raft_state::cut(log_index from) {
+  TROUPE_ASSERT(from > commit, "what is committed is never deleted",
+                "entry " + text(from) + " is to be, and all is committed up to " + text(commit));
+  info("event=log_cut from=", from, " to=", log.last_index(), " leader=", leader, " term=", term());
+  log.truncate_from(from);
+  history.truncate_from(from);
+  disk.cut(from);
+}
+
+void raft_state::set_commit(log_index index) {
+  if (index <= commit && !TROUPE_MUTANT(R14))
+    return;
+  TROUPE_ASSERT(index <= log.last_index(), "nothing is committed that is not in the log",
+                "entry " + text(index) + " is to be, and the log ends at " + text(log.last_index()));
+  history.commit(commit = index);
+  out.commit_advanced = true;
+}
+
+void raft_state::set_leader(peer_id id) {
+  if (std::exchange(leader, id) == id || id == nobody)
+    return;
+  ++counters.leader_changes;
+  info("event=leader leader=", id, " term=", term());
+}
+
+void raft_state::note_snapshot(const snapshot_mark& durable) {
+  if (!snapshot || snapshot->at.index <= durable.at.index)
+    snapshot = durable;
+}
+
+} // namespace troupe

@@ -1,0 +1,91 @@
+/// \file
+/// The state that a peer has in every role (paper, Figure 2).
+#pragma once
+
+#include "actors/members/history.hpp"
+#include "actors/peer/durability.hpp"
+#include "actors/peer/election_timer.hpp"
+#include "actors/peer/leader_watch.hpp"
+#include "actors/peer/log.hpp"
+#include "actors/peer/raft_events.hpp"
+
+namespace troupe {
+
+/// Since the peer was made.
+struct peer_counters {
+  std::uint64_t stale_replies_dropped = 0; ///< Of another term, phase, round or incarnation.
+  std::uint64_t malformed_dropped = 0;
+  std::uint64_t elections_started = 0;
+  std::uint64_t leader_changes = 0;
+  duration longest_leader_silence{}; ///< Between two messages of the leader last heard, in its term.
+  duration longest_pause{};          ///< By how much the peer's own timer was late.
+};
+
+enum class election_cause : std::uint8_t {
+  silence, ///< No leader was heard for an election timeout.
+  death,   ///< The leader's process has ended (leader_watch.hpp).
+  handover ///< The leader has asked for it (thesis 3.10).
+};
+
+/// A role never replaces itself. It returns this, and `raft` makes the change.
+struct next_role {
+  enum kind : std::uint8_t { same, follower, pre_candidate, candidate, leader } what = same;
+  election_cause cause = election_cause::silence;
+};
+
+struct raft_state {
+  raft_state(peer_id self, group_id group, const recovered_members& members, const recovered_group& recovered,
+             peer_options given);
+
+  [[nodiscard]] term_number term() const { return vote.current_term; }
+  [[nodiscard]] const configuration& members() const { return history.ids(); }
+  [[nodiscard]] envelope to(peer_id receiver) const { return {group, self, receiver, term()}; }
+  /// Not while its log may lack what it has acknowledged (`hard_state::lost`).
+  [[nodiscard]] bool can_vote() const { return vote.lost == 0 || TROUPE_MUTANT(L1); }
+  [[nodiscard]] instant disk_stalls_at() const { return disk.stalls_at(options.times.election_timeout_min); }
+  /// A peer whose disk hangs could not record its own vote.
+  [[nodiscard]] bool can_run() const { return history.may_run(self) && can_vote() && now < disk_stalls_at(); }
+
+  /// A refusal so far. It names the request, so that the leader knows what it proves.
+  template <class Reply>
+  [[nodiscard]] Reply reply_to(const auto& request) const {
+    Reply reply;
+    reply.about = to(request.about.from);
+    reply.incarnation = request.incarnation;
+    reply.number = request.number;
+    reply.read_round = request.read_round;
+    reply.lost = vote.lost;
+    return reply;
+  }
+
+  void append(const entry_batch& batch);
+  void cut(log_index from);
+  /// The commit index never goes back.
+  void set_commit(log_index index);
+  void set_leader(peer_id id);
+  void note_snapshot(const snapshot_mark& durable);
+  void info(const auto&... parts) { out.facts.push_back(fact::of(fact::weight::info, parts...)); }
+  void warn(const auto&... parts) { out.facts.push_back(fact::of(fact::weight::warn, parts...)); }
+
+  peer_id self;
+  group_id group;
+  peer_options options;
+  hard_state vote;
+  raft_log log;
+  log_index commit;
+  peer_id leader;
+  member_history history;
+  std::optional<snapshot_mark> snapshot; ///< The newest durable one.
+  durability disk;
+  bool is_disk_full = false;
+  election_timer timer;
+  leader_watch watch;
+  std::uint64_t vote_round;
+  std::optional<instant> up_to_date_at; ///< When it last heard a leader, and had all that this one had committed.
+  peer_counters counters;
+
+  instant now{};   ///< Of the present step,
+  raft_output out; ///< and what that has decided so far.
+};
+
+} // namespace troupe

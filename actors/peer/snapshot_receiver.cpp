@@ -1,0 +1,97 @@
+#include "actors/peer/snapshot_receiver.hpp"
+
+#include "messages/snapshot_content.hpp"
+
+namespace troupe {
+
+void snapshot_receiver::handle(const install_snapshot& piece) {
+  if (piece.at.index <= peer_.commit && !TROUPE_MUTANT(S4)) // It has nothing new, and both logs agree up to there.
+    return answer(piece, piece.size_bytes, std::min(piece.at.index, peer_.disk.durable_last()));
+  const snapshot_mark mark{piece.at, piece.time, piece.size_bytes};
+  if (!transfer_ || transfer_->from != piece.about.from || transfer_->what != mark) {
+    if (piece.offset != 0 || piece.bytes.empty())
+      return answer(piece, 0);
+    give_up();
+    transfer_ = transfer{piece.about.from, mark};
+  }
+  auto& open = *transfer_;
+  // The sender asks what became of a piece that is not stored yet. This question waits in that piece's place.
+  if (open.unanswered && piece.bytes.empty())
+    return answer(*std::exchange(open.unanswered, piece), open.stored_bytes);
+  if (open.unanswered || piece.offset != open.stored_bytes || piece.bytes.empty())
+    return answer(piece, open.stored_bytes);
+  open.unanswered.emplace(piece).bytes = {};
+  open.handed_bytes = piece.offset + piece.bytes.size();
+  open.head += piece.bytes.view().substr(0, most_head_bytes - open.head.size());
+  peer_.out.pieces.push_back({peer_.group, mark, piece.offset, piece.bytes});
+}
+
+void snapshot_receiver::handle(const piece_stored& report) {
+  if (!transfer_ || transfer_->what != report.what || (report.is_end && !transfer_->is_finishing))
+    return;
+  if (report.is_end)
+    return install(*std::exchange(transfer_, std::nullopt));
+  transfer_->stored_bytes = transfer_->handed_bytes;
+  if (transfer_->unanswered && transfer_->stored_bytes < report.what.size_bytes)
+    answer(*std::exchange(transfer_->unanswered, std::nullopt), transfer_->stored_bytes);
+}
+
+void snapshot_receiver::handle(const reception_failed& report) {
+  if (!transfer_ || transfer_->what != report.what)
+    return;
+  peer_.warn("event=snapshot_not_received index=", report.what.at.index, " why=\"", report.why, "\"");
+  give_up();
+}
+
+// The term becomes durable before the snapshot: a restart must find nothing of a later term than it remembers.
+void snapshot_receiver::finish_step() {
+  if (!transfer_)
+    return;
+  const auto& mark = transfer_->what;
+  if (peer_.leader == peer_.self || (peer_.out.commit_advanced && mark.at.index <= peer_.commit)) {
+    peer_.out.pieces.push_back({peer_.group, mark, 0, {}, false, true});
+    give_up();
+  } else if (transfer_->stored_bytes == mark.size_bytes && peer_.disk.is_durable(peer_.vote)
+             && !std::exchange(transfer_->is_finishing, true)) {
+    peer_.out.pieces.push_back({peer_.group, mark, mark.size_bytes, {}, true});
+  }
+}
+
+void snapshot_receiver::give_up() {
+  if (const auto over = std::exchange(transfer_, std::nullopt); over && over->unanswered)
+    answer(*over->unanswered, 0);
+}
+
+// The entries behind the snapshot stay if they continue it. Otherwise the whole log goes (Figure 13).
+void snapshot_receiver::install(const transfer& done) {
+  const auto& [at, time, size_bytes] = done.what;
+  peer_.note_snapshot(done.what);
+  if (at.index > peer_.commit || TROUPE_MUTANT(S4)) {
+    if ((peer_.log.has(at) && !TROUPE_MUTANT(S2)) || TROUPE_MUTANT(S3)) {
+      peer_.disk.start_at({at, time, at.index});
+      peer_.log.forget_up_to(at);
+    } else {
+      peer_.disk.start_at({at, time, at.index}, peer_.log.base().index.next());
+      peer_.log.begin_behind(at, time);
+      peer_.history.truncate_from(at.index.next());
+    }
+    peer_.history.install(at.index, membership_in(done.head));
+    peer_.set_commit(at.index);
+    peer_.out.install = done.what;
+    peer_.info("event=snapshot_installed index=", at.index, " bytes=", size_bytes);
+  }
+  if (done.unanswered)
+    answer(*done.unanswered, size_bytes, at.index, rests_on::all_writes());
+}
+
+void snapshot_receiver::answer(const install_snapshot& piece, std::uint64_t received_bytes,
+                               std::optional<log_index> match, rests_on what) {
+  auto reply = peer_.reply_to<snapshot_reply>(piece);
+  reply.at = piece.at;
+  reply.received_bytes = received_bytes;
+  reply.is_installed = match.has_value();
+  reply.match = match.value_or(log_index{});
+  peer_.disk.send(reply, what);
+}
+
+} // namespace troupe

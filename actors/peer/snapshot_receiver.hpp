@@ -1,0 +1,43 @@
+/// \file
+/// Receives a leader's snapshot piece by piece, and installs it (paper §7).
+#pragma once
+
+#include "actors/peer/raft_state.hpp"
+
+namespace troupe {
+
+/// A transfer outlasts a change of role. It is of one snapshot from one sender: another leader's may differ in its
+/// bytes. A piece is answered once it is stored, and the last one once the snapshot has durably replaced the log.
+class snapshot_receiver {
+public:
+  explicit snapshot_receiver(raft_state& peer) : peer_{peer} {}
+
+  /// Of the present leader.
+  void handle(const install_snapshot& piece);
+  void handle(const piece_stored& report);
+  void handle(const reception_failed& report);
+  /// Ends each step: drops a transfer that is needed no more, or has a whole one made durable.
+  void finish_step();
+  /// With `match`, the reply says that the snapshot is installed.
+  void answer(const install_snapshot& piece, std::uint64_t received_bytes, std::optional<log_index> match = {},
+              rests_on what = rests_on::term_and_vote());
+
+private:
+  struct transfer {
+    peer_id from;
+    snapshot_mark what;
+    std::uint64_t stored_bytes = 0;
+    std::uint64_t handed_bytes = 0; ///< To the disk.
+    std::string head = {};          ///< The first bytes, which name the members.
+    bool is_finishing = false;
+    std::optional<install_snapshot> unanswered = {};
+  };
+
+  void give_up();
+  void install(const transfer& done);
+
+  raft_state& peer_;
+  std::optional<transfer> transfer_;
+};
+
+} // namespace troupe

@@ -1,0 +1,152 @@
+#include "actors/peer/snapshot_schedule.hpp"
+
+#include "actors/log_quotes.hpp"
+#include "messages/snapshot_content.hpp"
+
+namespace troupe {
+
+constexpr auto snapshot_retry_after = std::chrono::seconds{1};
+
+void snapshot_schedule::look() {
+  since_.entries = applied_ > newest().at.index ? applied_ - newest().at.index : 0;
+  if (is_snapshot_due(peer_.state.options.snapshots, since_, newest().size_bytes))
+    ask_for_view();
+  if (const auto offer = is_busy_ ? std::nullopt : std::exchange(offered_, {});
+      offer && offer->index > newest().at.index)
+    write(offer->index, view_of(std::string{offer->state.view()}));
+}
+
+bool snapshot_schedule::ask_for_view() {
+  if (is_busy_ || !has_state_views_ || peer_.now < retries_at_)
+    return false;
+  peer_.emit(take_state_view{});
+  return is_busy_ = true;
+}
+
+void snapshot_schedule::handle(const applied& report) {
+  since_.bytes += report.bytes;
+  applied_ = report.up_to;
+  look();
+}
+
+void snapshot_schedule::handle(const take_snapshot& offer) {
+  if (!offered_ || offer.index > offered_->index)
+    offered_ = offer;
+  look();
+}
+
+void snapshot_schedule::handle(const state_view_taken& taken) {
+  write(taken.index, taken.view);
+}
+
+void snapshot_schedule::write(log_index index, std::shared_ptr<state_view> view) {
+  const auto& log = peer_.state.log;
+  is_busy_ =
+      view && index >= log.base().index && !peer_.core.is_stopped(); // A leader's snapshot may have come meanwhile.
+  if (!is_busy_)
+    return;
+  viewed_bytes_ = since_.bytes;
+  const auto& members = peer_.state.history.at(index);
+  const snapshot_head head{members.ids(), {}, 1, members.version > 0 ? std::optional{members} : std::nullopt};
+  peer_.emit(write_snapshot{
+      peer_.state.group, {{log.term_at(index), index}, log.last_time(), 0}, encode(head), std::move(view)});
+}
+
+snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& report) {
+  const auto index = report.what.at.index;
+  is_busy_ = false;
+  if (!report.trouble.empty()) {
+    peer_.log(fact::weight::warn, "event=snapshot_not_written index=", index, " why=", in_log_quotes(report.trouble));
+    retries_at_ = peer_.now + snapshot_retry_after;
+    return {};
+  }
+  peer_.log(fact::weight::info, "event=snapshot index=", index, " bytes=", report.what.size_bytes);
+  if (!known_.empty() && known_.back().at.index > index)
+    return {}; // One that was received meanwhile reaches further.
+  std::erase_if(known_, [&](const auto& each) { return each.at.index == index; }); // It replaces an unreadable one.
+  known_.push_back(report.what);
+  since_.bytes -= std::min(since_.bytes, viewed_bytes_);
+  const auto plan = plan_forgetting(peer_.state.options.snapshots, known_, viewed_bytes_, oldest_being_sent());
+  if (!plan)
+    return {};
+  // Old snapshots go also where the log stays. Its first entry must go then, so that the log's start can say so.
+  const auto base = peer_.state.log.base().index;
+  planned_ = *plan;
+  planned_.up_to = std::max({plan->up_to, base, log_index{1}});
+  if (planned_.up_to == base && oldest_needed_ >= planned_.oldest_snapshot)
+    return {};
+  if (planned_.oldest_snapshot >= index)
+    return compact();
+  is_busy_ = true; // An older snapshot will stand for the log alone, so it must read back first.
+  peer_.emit(check_snapshot{peer_.state.group, planned_.oldest_snapshot});
+  return {};
+}
+
+snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_checked& report) {
+  is_busy_ = false;
+  if (report.trouble.empty())
+    return compact();
+  // The log stays for another round, and goes when the next oldest snapshot is good.
+  peer_.log(fact::weight::error, "event=snapshot_damaged index=", report.index, " why=", in_log_quotes(report.trouble));
+  std::erase_if(known_, [&](const auto& each) { return each.at.index == report.index; });
+  return {};
+}
+
+snapshot_schedule::compaction snapshot_schedule::compact() {
+  oldest_needed_ = planned_.oldest_snapshot;
+  std::erase_if(known_, [&](const auto& each) { return each.at.index < oldest_needed_; });
+  return raft_event::compact{planned_.up_to, oldest_needed_};
+}
+
+void snapshot_schedule::note_installed(const snapshot_mark& what) {
+  std::erase_if(known_, [&](const auto& each) { return each.at.index <= what.at.index; });
+  known_.insert(known_.begin(), what);
+  since_ = {};
+}
+
+void snapshot_schedule::handle(const fetch_piece& request) {
+  if (!peer_.core.is_current(request))
+    return;
+  sending_[request.follower] = {request.index, request.term, peer_.now};
+  peer_.emit(request);
+}
+
+void snapshot_schedule::handle(const piece_read& read) {
+  const auto& request = read.for_whom;
+  if (!read.trouble.empty()) {
+    peer_.log(fact::weight::warn, "event=snapshot_not_readable index=", request.index, " follower=", request.follower,
+              " why=", in_log_quotes(read.trouble));
+    if (newest().at.index == request.index && ask_for_view()) // The state is still there to make another.
+      retries_at_ = peer_.now + snapshot_retry_after;
+  }
+  if (peer_.core.is_current(request))
+    peer_.emit(to_replicator{request.follower, piece_fetched{request.index, request.offset, read.bytes}});
+}
+
+void snapshot_schedule::handle(const snapshot_reply& reply) {
+  const auto found = sending_.find(reply.about.from);
+  if (found == sending_.end() || found->second.index != reply.at.index || found->second.term != reply.about.term)
+    return;
+  found->second.asked_at = peer_.now;
+  if (reply.is_installed)
+    peer_.log(fact::weight::info, "event=snapshot_sent index=", reply.at.index, " follower=", reply.about.from);
+}
+
+/// A follower counts while it answers, until it has an entry behind the snapshot.
+std::optional<log_index> snapshot_schedule::oldest_being_sent() {
+  const auto* leading = peer_.core.leadership();
+  std::optional<log_index> oldest;
+  std::erase_if(sending_, [&](const auto& each) {
+    const auto& [id, what] = each;
+    if (leading == nullptr || !leading->followers().contains(id) || what.term != peer_.state.term())
+      return true;
+    const auto match = leading->followers().at(id).match;
+    return peer_.now - what.asked_at > 10 * peer_.state.options.times.election_timeout_max || match > what.index
+        || match == peer_.state.log.last_index();
+  });
+  for (const auto& [id, what] : sending_)
+    oldest = std::min(what.index, oldest.value_or(what.index));
+  return oldest;
+}
+
+} // namespace troupe

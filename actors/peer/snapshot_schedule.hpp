@@ -1,0 +1,63 @@
+/// \file
+/// When a peer takes a snapshot, and how much of the log may go then (paper §7).
+#pragma once
+
+#include "actors/peer/peer_context.hpp"
+#include "actors/peer/snapshot_policy.hpp"
+
+namespace troupe {
+
+/// One snapshot is under way at a time. Where an older one is kept, that one is read back before the log goes.
+class snapshot_schedule {
+public:
+  using compaction = std::optional<raft_event::compact>;
+
+  /// Without `has_state_views` a service offers the snapshots.
+  snapshot_schedule(peer_context& peer, const recovered_group& recovered, bool has_state_views)
+      : peer_{peer}, has_state_views_{has_state_views}, known_{recovered.snapshots},
+        oldest_needed_{recovered.start.oldest_snapshot} {}
+
+  /// Begins a snapshot, if one is due or offered.
+  void look();
+  void handle(const applied& report);
+  /// While another snapshot is under way, the newest offer waits.
+  void handle(const take_snapshot& offer);
+  void handle(const state_view_taken& taken);
+  [[nodiscard]] compaction handle(const snapshot_written& report);
+  [[nodiscard]] compaction handle(const snapshot_checked& report);
+  /// A leader's snapshot replaces all older ones.
+  void note_installed(const snapshot_mark& what);
+
+  // A snapshot stays while a follower is being sent it.
+  void handle(const fetch_piece& request);
+  void handle(const piece_read& read);
+  void handle(const snapshot_reply& reply);
+
+private:
+  struct sending {
+    log_index index;
+    term_number term;
+    instant asked_at;
+  };
+
+  [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
+  bool ask_for_view();
+  void write(log_index index, std::shared_ptr<state_view> view);
+  [[nodiscard]] compaction compact();
+  [[nodiscard]] std::optional<log_index> oldest_being_sent();
+
+  peer_context& peer_;
+  bool has_state_views_;
+  std::vector<snapshot_mark> known_; ///< Durable, oldest first. After a start: the one it began with, and later ones.
+  log_index oldest_needed_;          ///< The disk removes older snapshots.
+  log_growth since_;                 ///< Since the newest snapshot.
+  log_index applied_;
+  std::size_t viewed_bytes_ = 0; ///< Of `since_`: what the snapshot that is being written stands for, or a little more.
+  bool is_busy_ = false;
+  forgetting planned_;
+  std::optional<take_snapshot> offered_;
+  instant retries_at_{};
+  std::map<peer_id, sending> sending_;
+};
+
+} // namespace troupe
