@@ -1,11 +1,13 @@
 #include "stage/scenario/fault.hpp"
 
 #include "messages/text.hpp"
+#include "stage/scenario/line_of_words.hpp"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <fstream>
+#include <tuple>
 #include <utility>
 
 namespace troupe {
@@ -20,17 +22,18 @@ struct kind_name {
   fault_kind what;
   std::string_view name;
   std::string_view family;
+  fault_target target = fault_target::node;
 };
 
 constexpr std::array kinds{
     kind_name{fault_kind::crash, "crash", "processes"},
     kind_name{fault_kind::kill, "kill", "processes"},
     kind_name{fault_kind::pause, "pause", "processes"},
-    kind_name{fault_kind::cut, "cut", "network"},
+    kind_name{fault_kind::cut, "cut", "network", fault_target::way},
     kind_name{fault_kind::isolate, "isolate", "network"},
-    kind_name{fault_kind::split, "split", "network"},
-    kind_name{fault_kind::network, "network", "network"},
-    kind_name{fault_kind::way, "way", "network"},
+    kind_name{fault_kind::split, "split", "network", fault_target::side},
+    kind_name{fault_kind::network, "network", "network", fault_target::cluster},
+    kind_name{fault_kind::way, "way", "network", fault_target::way},
     kind_name{fault_kind::reset, "reset", "network"},
     kind_name{fault_kind::stall, "stall", "disks"},
     kind_name{fault_kind::fail_sync, "fail-sync", "disks"},
@@ -45,7 +48,7 @@ constexpr std::array kinds{
     kind_name{fault_kind::remove, "remove", "members"},
     kind_name{fault_kind::replace, "replace", "members"},
     kind_name{fault_kind::transfer, "transfer", "members"},
-    kind_name{fault_kind::restore, "restore", "members"},
+    kind_name{fault_kind::restore, "restore", "members", fault_target::cluster},
     kind_name{fault_kind::clock, "clock", "clocks"},
 };
 
@@ -53,136 +56,59 @@ const kind_name& row_of(fault_kind what) {
   return *std::find_if(kinds.begin(), kinds.end(), [&](const kind_name& each) { return each.what == what; });
 }
 
-/// Words of a line, one by one.
-class words {
-public:
-  explicit words(std::string_view line) : rest_{line} {}
-
-  std::string_view next() {
-    const auto begin = std::min(rest_.find_first_not_of(" \t"), rest_.size());
-    rest_.remove_prefix(begin);
-    const auto word = rest_.substr(0, std::min(rest_.find_first_of(" \t"), rest_.size()));
-    rest_.remove_prefix(word.size());
-    return word;
-  }
-  [[nodiscard]] std::string_view peek() const {
-    auto copy = *this;
-    return copy.next();
-  }
-  /// Takes the next word if it is this one.
-  bool take(std::string_view word) {
-    if (peek() != word)
-      return false;
-    next();
-    return true;
-  }
-
-private:
-  std::string_view rest_;
-};
-
-std::optional<std::uint64_t> parse_number(std::string_view word) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), value);
-  if (word.empty() || error != std::errc{} || end != word.data() + word.size())
-    return std::nullopt;
-  return value;
+unsigned need_percent(line_of_words& line) {
+  const auto word = line.peek();
+  const auto value = word.ends_with('%') ? parse_number(word.substr(0, word.size() - 1)) : std::nullopt;
+  if (!value || *value > 100)
+    line.expected("a share such as 10%");
+  line.next();
+  return static_cast<unsigned>(*value);
 }
 
-std::optional<std::uint64_t> parse_percent(std::string_view word) {
-  if (!word.ends_with('%'))
-    return std::nullopt;
-  word.remove_suffix(1);
-  const auto value = parse_number(word);
-  return value && *value <= 100 ? value : std::nullopt;
-}
-
-/// What is missing or wrong in a line ends its reading.
-struct bad_line {
-  std::string why;
-};
-
-std::uint64_t need_number(words& line, std::string_view what) {
-  const auto word = line.next();
-  if (const auto value = parse_number(word))
-    return *value;
-  throw bad_line{"expected " + std::string{what} + ", found \"" + std::string{word} + '"'};
-}
-
-peer_id need_node(words& line) {
-  const auto value = need_number(line, "the number of a node");
+peer_id need_node(line_of_words& line) {
+  const auto value = line.need_number("the number of a node");
   if (value == 0)
-    throw bad_line{"nodes are counted from 1"};
+    wrong("nodes are counted from 1");
   return peer_id{value};
 }
 
-duration need_span(words& line, std::string_view what) {
-  const auto word = line.next();
-  if (const auto span = parse_span(word))
-    return *span;
-  throw bad_line{"expected " + std::string{what} + " such as 1.5s, 20ms or 300us, found \"" + std::string{word} + '"'};
-}
-
 /// `+1.5s` or `-20ms`.
-duration need_step(words& line) {
-  const auto word = line.next();
+duration need_step(line_of_words& line) {
+  const auto word = line.peek();
   const auto span = word.starts_with('+') || word.starts_with('-') ? parse_span(word.substr(1)) : std::nullopt;
   if (!span)
-    throw bad_line{"expected how far the clock jumps, such as +1.5s or -20ms, found \"" + std::string{word} + '"'};
-  return word.front() == '-' ? -*span : *span;
+    line.expected("how far the clock jumps, such as +1.5s or -20ms");
+  return line.next().front() == '-' ? -*span : *span;
 }
 
-void need(words& line, std::string_view word) {
-  const auto found = line.next();
-  if (found != word)
-    throw bad_line{"expected \"" + std::string{word} + "\", found \"" + std::string{found} + '"'};
-}
-
-std::vector<peer_id> need_side(words& line) {
+/// The list may end with a comma.
+std::vector<peer_id> need_side(line_of_words& line) {
+  if (line.is_over())
+    wrong("expected the nodes of one side, such as 1,2");
   std::vector<peer_id> side;
-  auto list = line.next();
-  while (!list.empty()) {
-    const auto comma = std::min(list.find(','), list.size());
-    const auto value = parse_number(list.substr(0, comma));
-    if (!value || *value == 0)
-      throw bad_line{"expected nodes such as 1,2, found \"" + std::string{list} + '"'};
-    side.emplace_back(*value);
-    list.remove_prefix(std::min(comma + 1, list.size()));
-  }
-  if (side.empty())
-    throw bad_line{"expected the nodes of one side, such as 1,2"};
+  do {
+    if (parse_number(line.peek()).value_or(0) == 0)
+      line.expected("nodes such as 1,2");
+    side.push_back(need_node(line));
+  } while (line.take(",") && !line.is_over() && line.peek() != "for");
   return side;
 }
 
-way_quality need_quality(words& line) {
+way_quality need_quality(line_of_words& line) {
   way_quality quality;
-  const auto need_percent = [&] {
-    const auto word = line.next();
-    if (const auto value = parse_percent(word))
-      return static_cast<unsigned>(*value);
-    throw bad_line{"expected a share such as 10%, found \"" + std::string{word} + '"'};
-  };
   while (true) {
     if (line.take("loss"))
-      quality.loss_percent = need_percent();
+      quality.loss_percent = need_percent(line);
     else if (line.take("duplicate"))
-      quality.duplicate_percent = need_percent();
+      quality.duplicate_percent = need_percent(line);
     else if (line.take("unordered"))
       quality.in_order = false;
     else if (line.take("rate"))
-      quality.bytes_per_second = need_number(line, "bytes per second");
-    else if (line.take("delay")) {
-      const auto range = line.next();
-      const auto dots = range.find("..");
-      const auto least = parse_span(range.substr(0, std::min(dots, range.size())));
-      const auto most = dots == range.npos ? least : parse_span(range.substr(dots + 2));
-      if (!least || !most || *most < *least)
-        throw bad_line{"expected a delay such as 0ms..50ms, found \"" + std::string{range} + '"'};
-      quality.least_delay = *least;
-      quality.most_delay = *most;
-    } else {
+      quality.bytes_per_second = line.need_number("bytes per second");
+    else if (line.take("delay"))
+      std::tie(quality.least_delay, quality.most_delay) = line.need_range("a delay such as 0ms..50ms");
+    else
       return quality;
-    }
   }
 }
 
@@ -200,56 +126,57 @@ std::string in_words(const way_quality& quality) {
   return line;
 }
 
-fault read_fault(words line) {
+fault read_fault(line_of_words line) {
   fault f;
-  need(line, "at");
-  f.at = need_span(line, "a time");
+  line.quote_missing_words();
+  line.need("at");
+  f.at = line.need_span();
   const auto verb = line.next();
-  const auto row = std::find_if(kinds.begin(), kinds.end(), [&](const kind_name& each) { return each.name == verb; });
-  if (row == kinds.end())
-    throw bad_line{"there is no fault called \"" + std::string{verb} + '"'};
-  f.what = row->what;
-  switch (f.what) {
-  case fault_kind::crash:
-  case fault_kind::kill:
+  const auto what = fault_named(verb);
+  if (!what)
+    wrong("there is no fault called \"" + std::string{verb} + '"');
+  f.what = *what;
+  const auto target = target_of(f.what);
+  if (target == fault_target::side)
+    f.side = need_side(line);
+  else if (target != fault_target::cluster)
     f.node = need_node(line);
-    if (line.take("after"))
-      f.amount = need_number(line, "a number of messages");
-    break;
-  case fault_kind::cut:
-  case fault_kind::way:
-    f.node = need_node(line);
-    need(line, "->");
+  if (target == fault_target::way) {
+    line.need("->");
     f.other = need_node(line);
-    if (f.what == fault_kind::way)
-      f.quality = need_quality(line);
-    break;
-  case fault_kind::split: f.side = need_side(line); break;
-  case fault_kind::network: f.quality = need_quality(line); break;
-  case fault_kind::slow_disk:
-    f.node = need_node(line);
-    f.amount = static_cast<std::uint64_t>(
-        std::chrono::duration_cast<microseconds>(need_span(line, "a time per sync")).count());
-    break;
-  case fault_kind::fill:
-    f.node = need_node(line);
-    f.amount = need_number(line, "bytes that are left");
-    break;
-  case fault_kind::clock:
-    f.node = need_node(line);
-    f.ahead = need_step(line);
-    break;
-  case fault_kind::restore: break;
-  default: f.node = need_node(line); break;
   }
-  if (line.take("for"))
-    f.lasts = line.take("good") ? for_good : need_span(line, "a time");
-  if (const auto more = line.next(); !more.empty())
-    throw bad_line{"nothing was expected behind it, found \"" + std::string{more} + '"'};
+  read_fault_arguments(line, f);
   return f;
 }
 
 } // namespace
+
+void read_fault_arguments(line_of_words& line, fault& f) {
+  line.quote_missing_words();
+  switch (f.what) {
+  case fault_kind::crash:
+  case fault_kind::kill: f.amount = line.take("after") ? line.need_number("a number of messages") : 0; break;
+  case fault_kind::way:
+  case fault_kind::network: f.quality = need_quality(line); break;
+  case fault_kind::slow_disk: f.amount = line.need_span("a time per sync") / microseconds{1}; break;
+  case fault_kind::fill: f.amount = line.need_number("bytes that are left"); break;
+  case fault_kind::clock: f.ahead = need_step(line); break;
+  default: break;
+  }
+  if (line.take("for"))
+    f.lasts = line.take("good") ? for_good : line.need_span();
+  if (!line.is_over())
+    wrong("nothing was expected behind it, found " + in_quotes(line.peek()));
+}
+
+fault_target target_of(fault_kind what) {
+  return row_of(what).target;
+}
+
+std::optional<fault_kind> fault_named(std::string_view name) {
+  const auto row = std::ranges::find(kinds, name, &kind_name::name);
+  return row == kinds.end() ? std::nullopt : std::optional{row->what};
+}
 
 std::optional<duration> parse_span(std::string_view text) {
   const auto unit_at = std::min(text.find_first_not_of("0123456789."), text.size());
@@ -299,7 +226,11 @@ std::string_view name_of(fault_kind what) {
 }
 
 std::string to_string(const fault& f) {
-  auto line = "at " + to_text(f.at) + ' ' + std::string{name_of(f.what)};
+  return "at " + to_text(f.at) + ' ' + describe(f);
+}
+
+std::string describe(const fault& f) {
+  auto line = std::string{name_of(f.what)};
   switch (f.what) {
   case fault_kind::crash:
   case fault_kind::kill:
@@ -339,7 +270,7 @@ std::string to_string(const fault_plan& plan) {
 
 std::variant<fault, std::string> parse_fault(std::string_view line) {
   try {
-    return read_fault(words{line});
+    return read_fault(line_of_words{line});
   } catch (const bad_line& failure) {
     return failure.why;
   }

@@ -64,6 +64,17 @@ struct fault {
 /// In order of their beginnings.
 using fault_plan = std::vector<fault>;
 
+/// The nodes that a fault names: none, `node`, `node` and `other`, or `side`.
+enum class fault_target : std::uint8_t { cluster, node, way, side };
+[[nodiscard]] fault_target target_of(fault_kind what);
+
+class line_of_words;
+
+/// Reads the rest of a line after the fault's nodes, in plans and scenarios. Throws `bad_line`.
+void read_fault_arguments(line_of_words& line, fault& f);
+
+/// A fault without its start time, such as `crash 2 for 800ms`.
+[[nodiscard]] std::string describe(const fault& f);
 /// One line without its end, such as `at 1.25s crash 2 after 17 for 800ms`.
 [[nodiscard]] std::string to_string(const fault& f);
 /// A line each.
@@ -84,6 +95,7 @@ using fault_plan = std::vector<fault>;
 [[nodiscard]] std::string to_text(duration span);
 
 [[nodiscard]] std::string_view name_of(fault_kind what);
+[[nodiscard]] std::optional<fault_kind> fault_named(std::string_view name);
 
 /// Kinds by their names, or by the names of families: `all`, `none`, `network`, `processes`, `disks`, `members`;
 /// separated by commas. Or what is wrong.

@@ -7,22 +7,12 @@
 #include <cctype>
 #include <functional>
 #include <set>
+#include <tuple>
 #include <utility>
 
 namespace troupe {
 
 namespace {
-
-const word_list& fault_names() {
-  static const auto names = [] {
-    word_list all;
-    const auto kinds = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
-    for (const auto kind : kinds)
-      all.emplace_back(name_of(kind));
-    return all;
-  }();
-  return names;
-}
 
 bool is_name(std::string_view word) {
   return !word.empty() && word.front() >= 'A' && word.front() <= 'Z'
@@ -111,7 +101,8 @@ private:
     else if (what == "client-deadline")
       peers.client_deadline = line_.need_span();
     else if (what == "election-timeout")
-      read_election_timeout();
+      std::tie(peers.times.election_timeout_min, peers.times.election_timeout_max) =
+          line_.need_range("times such as 500ms..1s");
     else if (what == "clients")
       read_clients();
     else if (what == "value-bytes")
@@ -126,19 +117,6 @@ private:
       peers.term_start_no_op = need_on_or_off();
     else
       read_past(what == "log");
-  }
-
-  void read_election_timeout() {
-    auto& times = story_.knobs.peers.times;
-    const auto range = line_.peek();
-    const auto dots = std::min(range.find(".."), range.size());
-    const auto least = parse_span(range.substr(0, dots));
-    const auto most = dots == range.size() ? least : parse_span(range.substr(dots + 2));
-    if (!least || !most || *most < *least)
-      wrong("expected times such as 500ms..1s, found " + in_quotes(range));
-    line_.next();
-    times.election_timeout_min = *least;
-    times.election_timeout_max = *most;
   }
 
   void read_clients() {
@@ -246,30 +224,26 @@ private:
   }
 
   scene_fault read_fault(const std::string& verb) {
-    if (std::find(fault_names().begin(), fault_names().end(), verb) == fault_names().end()) {
+    const auto what = fault_named(verb);
+    if (!what) {
       auto all = word_list{"expect", "write", "read", "start", "heal", "call"};
-      all.insert(all.end(), fault_names().begin(), fault_names().end());
+      for (std::size_t i = 0; i < fault_kinds; ++i)
+        all.emplace_back(name_of(static_cast<fault_kind>(i)));
       wrong("nothing is done by " + in_quotes(verb) + "; " + choices(verb, all));
     }
     scene_fault f;
-    f.verb = verb;
-    // With some node in each place it is a fault as fault.hpp has them.
-    auto sample = "at 0s " + verb;
-    if (verb == "cut" || verb == "way") {
-      f.nodes = need_nodes(line_, known());
+    f.pattern.what = *what;
+    if (target_of(*what) != fault_target::cluster)
+      f.nodes = need_nodes(line_, known(), what == fault_kind::fill);
+    if (target_of(*what) == fault_target::way) {
       f.both_ways = line_.take("<->");
       if (!f.both_ways)
         line_.need("->");
       f.others = need_nodes(line_, known());
-      sample += " 1 -> 2";
-    } else if (verb != "network" && verb != "restore") {
-      f.nodes = need_nodes(line_, known(), verb == "fill");
-      sample += " 1";
     }
-    if (!line_.is_over())
-      f.rest = ' ' + line_.rest();
-    if (const auto read = parse_fault(sample + f.rest); const auto* why = std::get_if<std::string>(&read))
-      wrong(*why);
+    read_fault_arguments(line_, f.pattern);
+    if (f.pattern.lasts == duration::zero())
+      f.pattern.lasts = for_good;
     return f;
   }
 

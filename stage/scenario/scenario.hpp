@@ -32,13 +32,12 @@ struct cast_member {
 };
 using cast_list = std::vector<cast_member>;
 
-/// A fault but for its nodes.
+/// A fault whose nodes and start time are filled in when it is played.
 struct scene_fault {
-  std::string verb;
+  fault pattern;
   cast_list nodes;
   cast_list others; ///< Of ways: their ends.
   bool both_ways = false;
-  std::string rest; ///< As in fault.hpp.
 };
 
 /// Ends faults.

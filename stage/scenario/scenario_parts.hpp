@@ -2,8 +2,8 @@
 /// Parts of a scenario's lines that have a grammar of their own: who is meant, the terms of a log, what is expected.
 #pragma once
 
+#include "stage/scenario/line_of_words.hpp"
 #include "stage/scenario/scenario.hpp"
-#include "stage/scenario/scenario_words.hpp"
 
 #include <cstdint>
 #include <functional>

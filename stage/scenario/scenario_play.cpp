@@ -153,29 +153,24 @@ private:
 
   // -- what is done --------------------------------------------------------------------------------------------------
 
-  void strike(const std::string& nodes, const scene_fault& f) {
-    auto read = std::get<fault>(parse_fault("at 0s " + f.verb + nodes + f.rest));
-    read.at = now();
-    if (read.lasts == duration::zero())
-      read.lasts = for_good;
-    world_.strike(read);
+  void strike(fault f, peer_id node, peer_id other = nobody, std::vector<peer_id> side = {}) {
+    f.at = now();
+    f.node = node;
+    f.other = other;
+    f.side = std::move(side);
+    world_.strike(f);
   }
 
   void carry_out(const scene_fault& f) {
     // Who that is, before any of it befalls.
     const auto nodes = find(f.nodes);
     const auto others = find(f.others);
-    if (f.verb == "network" || f.verb == "restore")
-      return strike("", f);
-    if (f.verb == "split") {
-      std::string side;
+    const auto target = target_of(f.pattern.what);
+    if (target == fault_target::cluster || target == fault_target::side)
+      return strike(f.pattern, nobody, nobody, nodes);
+    if (target == fault_target::node) {
       for (const auto id : nodes)
-        side += (side.empty() ? " " : ",") + text(id);
-      return strike(side, f);
-    }
-    if (f.others.empty()) {
-      for (const auto id : nodes)
-        strike(' ' + text(id), f);
+        strike(f.pattern, id);
       return;
     }
     std::set<std::pair<peer_id, peer_id>> ways;
@@ -187,7 +182,7 @@ private:
             ways.emplace(other, one);
         }
     for (const auto& [from, to] : ways)
-      strike(' ' + text(from) + " -> " + text(to), f);
+      strike(f.pattern, from, to);
   }
 
   void carry_out(const scene_healing& healing) {

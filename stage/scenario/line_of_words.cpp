@@ -1,4 +1,4 @@
-#include "stage/scenario/scenario_words.hpp"
+#include "stage/scenario/line_of_words.hpp"
 
 #include "stage/scenario/fault.hpp"
 
@@ -106,7 +106,7 @@ bool line_of_words::take(std::string_view word) {
 
 void line_of_words::need(std::string_view word) {
   if (!take(word))
-    wrong("expected " + in_quotes(word) + ", found " + in_quotes(peek()));
+    expected(in_quotes(word));
 }
 
 void line_of_words::need_end() const {
@@ -117,7 +117,7 @@ void line_of_words::need_end() const {
 std::uint64_t line_of_words::need_number(const std::string& what) {
   const auto value = parse_number(peek());
   if (!value)
-    wrong("expected " + what + ", found " + in_quotes(peek()));
+    expected(what);
   ++at_;
   return *value;
 }
@@ -126,14 +126,14 @@ std::uint64_t line_of_words::need_number(const std::string& what, std::uint64_t 
   const auto value = need_number(what);
   if (value < least || value > most)
     wrong("expected " + what + " from " + std::to_string(least) + " to " + std::to_string(most) + ", found "
-                   + std::to_string(value));
+          + std::to_string(value));
   return value;
 }
 
-duration line_of_words::need_span() {
+duration line_of_words::need_span(const std::string& what) {
   const auto span = parse_span(peek());
   if (!span)
-    wrong("expected a time such as 1.5s, 20ms or 300us, found " + in_quotes(peek()));
+    expected(what + " such as 1.5s, 20ms or 300us");
   ++at_;
   return *span;
 }
@@ -145,10 +145,19 @@ std::string line_of_words::peek_rest() const {
   return text;
 }
 
-std::string line_of_words::rest() {
-  auto text = peek_rest();
-  at_ = words_.size();
-  return text;
+std::pair<duration, duration> line_of_words::need_range(const std::string& what) {
+  const auto range = peek();
+  const auto dots = range.find("..");
+  const auto least = parse_span(range.substr(0, dots));
+  const auto most = dots == range.npos ? least : parse_span(range.substr(dots + 2));
+  if (!least || !most || *most < *least)
+    expected(what);
+  ++at_;
+  return {*least, *most};
+}
+
+void line_of_words::expected(const std::string& what) const {
+  wrong("expected " + what + ", found " + (quotes_missing_words_ && is_over() ? "\"\"" : in_quotes(peek())));
 }
 
 } // namespace troupe

@@ -1,5 +1,5 @@
 /// \file
-/// The words of a scenario's line, one after the other, and what to say of a wrong one.
+/// Reads one line of a plan or scenario word by word, and reports wrong words.
 #pragma once
 
 #include "troupe/types.hpp"
@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe {
@@ -45,14 +46,20 @@ public:
   void need_end() const;
   std::uint64_t need_number(const std::string& what);
   std::uint64_t need_number(const std::string& what, std::uint64_t least, std::uint64_t most);
-  duration need_span();
+  duration need_span(const std::string& what = "a time");
+  /// Reads `1ms..5ms`, or one time for both bounds.
+  std::pair<duration, duration> need_range(const std::string& what);
+  /// Throws an error that names `what` and the next word.
+  [[noreturn]] void expected(const std::string& what) const;
+  /// Later errors show a missing word as `""`, as all errors in faults do.
+  void quote_missing_words() { quotes_missing_words_ = true; }
   /// All words that are left, as a text.
   [[nodiscard]] std::string peek_rest() const;
-  std::string rest();
 
 private:
   word_list words_;
   std::size_t at_ = 0;
+  bool quotes_missing_words_ = false;
 };
 
 } // namespace troupe
