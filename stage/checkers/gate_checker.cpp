@@ -1,5 +1,7 @@
 #include "stage/checkers/gate_checker.hpp"
 
+#include "stage/cluster/trace_fields.hpp"
+
 #include "stage/report/transcript.hpp"
 
 #include <algorithm>
@@ -142,7 +144,9 @@ void gate_checker::lost(operation_id id) {
 }
 
 void gate_checker::note(trace_event::kind what, peer_id node, const std::function<std::string()>& words) {
-  around_.note(what, node, words);
+  // A gate names the operation only in its text.
+  if (auto* event = around_.note(what, node, words))
+    event->operation = number_after(event->words, what == trace_event::kind::asks ? "says " : "hears of ").value_or(0);
 }
 
 void gate_checker::broken(const std::string& words) {

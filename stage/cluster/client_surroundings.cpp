@@ -24,9 +24,12 @@ workload::request client_surroundings::next(unsigned client, peer_id node) const
   return asked.next(client, chance);
 }
 
-void client_surroundings::note(trace_event::kind what, peer_id node, const std::function<std::string()>& words,
-                               operation_id of) const {
-  trace.note({runtime.now() - runtime.started_at(), what, node, nobody, {}, of.value(), {}}, words);
+trace_event* client_surroundings::note(trace_event::kind what, peer_id node, const std::function<std::string()>& words,
+                                       operation_id of) const {
+  auto* event = trace.note(runtime.now() - runtime.started_at(), what, node, nobody, {}, of.value(), words);
+  if (event != nullptr)
+    event->operation = of.value();
+  return event;
 }
 
 void client_surroundings::spread_answer(operation_id id, std::string_view words) const {

@@ -35,8 +35,8 @@ struct client_surroundings {
   /// What a client asks a node next.
   [[nodiscard]] workload::request next(unsigned client, peer_id node) const;
   /// Pairs what is said of an operation (stage/engine/trace.hpp), if it is one.
-  void note(trace_event::kind what, peer_id node, const std::function<std::string()>& words,
-            operation_id of = {}) const;
+  trace_event* note(trace_event::kind what, peer_id node, const std::function<std::string()>& words,
+                    operation_id of = {}) const;
   /// The ledger has been told that `id` is answered with `words`; now everybody else is.
   void spread_answer(operation_id id, std::string_view words) const;
   /// A client at `node` is told that `id` has no answer.

@@ -2,6 +2,7 @@
 
 #include "actors/link/dialer.hpp"
 #include "messages/text.hpp"
+#include "stage/cluster/trace_fields.hpp"
 #include "stage/engine/log_listener.hpp"
 #include "stage/report/state_words.hpp"
 
@@ -56,8 +57,9 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
   const auto tell = [this](trace_event::kind what, std::uint64_t number, const peer_message& message) {
     const auto& [group, from, to, term] = about(message);
     const bool at_receiver = what == trace_event::kind::hears;
-    trace_.note({now(), what, at_receiver ? to : from, at_receiver ? from : to, term, number, {}},
-                [&] { return describe(message); });
+    if (auto* event = trace_.note(now(), what, at_receiver ? to : from, at_receiver ? from : to, term, number,
+                                  [&] { return describe_body(message); }))
+      event->content = summarize(message);
   };
   network_.on_sent = [this, tell](std::uint64_t number, const peer_message& message) {
     observe(message); // Who rises says so with its first message, and has risen before.
@@ -100,20 +102,26 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
     if (runtime_.judge().failed())
       return; // The story ends with what broke the promise.
     at(node).applied = what.index;
-    note(
+    auto* event = note(
         trace_event::kind::applies, node,
         [&] {
           return "index " + std::to_string(what.index.value()) + ", operation " + std::to_string(id.value()) + ": "
               + one_line(workload_->in_words(answer));
         },
         what.term);
+    if (event != nullptr) {
+      event->applied = what.index;
+      event->operation = id.value();
+    }
   };
   ledger_.on_loaded = [this](peer_id node, std::uint64_t position) {
     at(node).applied = ledger_.index_at(position);
-    note(trace_event::kind::applies, node, [&] {
+    auto* event = note(trace_event::kind::applies, node, [&] {
       return "the state behind " + std::to_string(position) + " commands, the last at index "
           + std::to_string(at(node).applied.value());
     });
+    if (event != nullptr)
+      event->applied = at(node).applied;
   };
   const auto members = first_ids(nodes());
   nodes_.resize(nodes());
@@ -170,16 +178,20 @@ void stage_world::fail(const std::string& what) {
   throw story_failed{what};
 }
 
-void stage_world::note(trace_event::kind what, peer_id node, const std::function<std::string()>& words,
-                       term_number term) {
-  trace_.note({now(), what, node, nobody, term, 0, {}}, words);
+trace_event* stage_world::note(trace_event::kind what, peer_id node, const std::function<std::string()>& words,
+                               term_number term) {
+  return trace_.note(now(), what, node, nobody, term, 0, words);
 }
 
 void stage_world::overhear(std::string_view line) {
   const auto node = runtime_.player();
-  constexpr std::string_view event = "event=";
-  if (const auto at = line.find(event); node != nobody && at != line.npos) // The story says whose it is.
-    trace_.remark({now(), trace_event::kind::logs, node, nobody, {}, 0, std::string{line.substr(at)}});
+  const auto at = line.find("event="); // The text before it only names the node.
+  if (node == nobody || at == line.npos)
+    return;
+  trace_event event{now(), trace_event::kind::logs, node, nobody, {}, 0, std::string{line.substr(at)}};
+  if (const auto from = number_after(line, "event=log_cut from="))
+    event.cut_from = log_index{*from};
+  trace_.remark(std::move(event));
 }
 
 // -- lives -----------------------------------------------------------------------------------------------------------
@@ -435,7 +447,7 @@ run_result play(std::uint64_t seed, const world_options& options, const workload
   result.operations = world.ledger().tally();
   result.marks = world.marks();
   if (result.violation)
-    world.trace().note({result.virtual_time, trace_event::kind::breaks, breaker, nobody, {}, 0, {}},
+    world.trace().note(result.virtual_time, trace_event::kind::breaks, breaker, nobody, {}, 0,
                        [&] { return *result.violation; });
   if (options.tells) {
     result.details = world.runtime().judge().details();

@@ -165,7 +165,8 @@ private:
   [[nodiscard]] std::vector<peer_id> ids() const;
   [[nodiscard]] duration now() { return runtime_.now() - runtime_.started_at(); }
 
-  void note(trace_event::kind what, peer_id node, const std::function<std::string()>& words, term_number term = {});
+  trace_event* note(trace_event::kind what, peer_id node, const std::function<std::string()>& words,
+                    term_number term = {});
   void observe(const peer_message& message);
   void note_leader(peer_id id, term_number term);
   void note_write(peer_id id, const log_write& write);

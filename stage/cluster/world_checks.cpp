@@ -157,7 +157,7 @@ void stage_world::observe(const peer_message& message) {
 void stage_world::note_write(peer_id id, const log_write& write) {
   if (!write.vote && !write.truncate_from && !write.start)
     return;
-  note(
+  auto* event = note(
       trace_event::kind::writes, id,
       [&] {
         std::string words;
@@ -173,6 +173,8 @@ void stage_world::note_write(peer_id id, const log_write& write) {
         return words;
       },
       write.vote ? write.vote->current_term : term_number{});
+  if (event != nullptr)
+    event->cut_from = write.truncate_from;
 }
 
 void stage_world::note_leader(peer_id id, term_number term) {

@@ -6,16 +6,6 @@
 
 namespace troupe {
 
-namespace {
-
-/// A fault without its time.
-std::string in_words(const fault& f) {
-  const auto line = to_string(f);
-  return line.substr(line.find(' ', 3) + 1);
-}
-
-} // namespace
-
 void stage_world::follow(const fault_plan& plan) {
   for (const auto& f : plan)
     runtime_.after(f.at, [this, f, epoch = fault_epoch_] {
@@ -54,7 +44,8 @@ void stage_world::end_faults(const std::function<bool(const fault&)>& which) {
       over.push_back(f);
   std::erase_if(present_faults_, [&](const auto& each) { return which(each.second); });
   for (const auto& f : over) {
-    note(trace_event::kind::strikes, f.node, [&] { return in_words(f) + " is over"; });
+    if (auto* event = note(trace_event::kind::strikes, f.node, [&] { return describe(f) + " is over"; }))
+      event->fault = f.what;
     end_fault(f);
   }
 }
@@ -104,7 +95,8 @@ bool stage_world::all_have_seen_later(peer_id id, std::uint64_t boot) const {
 void stage_world::begin_fault(const fault& f) {
   if ((f.node != nobody && !exists(f.node)) || (f.other != nobody && !exists(f.other)))
     return;
-  note(trace_event::kind::strikes, f.node, [&] { return in_words(f); });
+  if (auto* event = note(trace_event::kind::strikes, f.node, [&] { return describe(f); }))
+    event->fault = f.what;
   auto* node = f.node == nobody ? nullptr : &at(f.node);
   switch (f.what) {
   case fault_kind::crash: go_down(f.node); break;

@@ -16,17 +16,16 @@ public:
   /// Words are made only while they are wanted.
   explicit trace_log(bool wants_words) : wants_words_{wants_words} {}
 
+  /// Hashes an event. A told run also stores and returns it, so the caller can fill its typed fields.
+  /// The pointer is valid until the next event. Other runs return null.
   template <class Words>
-  void note(trace_event event, const Words& words) {
-    fold(static_cast<std::uint64_t>(event.at.count()));
-    fold(static_cast<std::uint64_t>(event.what) << 48 ^ event.node.value() << 32 ^ event.other.value() << 16
-         ^ event.term.value());
-    fold(event.message);
+  trace_event* note(duration at, trace_event::kind what, peer_id node, peer_id other, term_number term,
+                    std::uint64_t message, const Words& words) {
+    fold(static_cast<std::uint64_t>(at.count()));
+    fold(static_cast<std::uint64_t>(what) << 48 ^ node.value() << 32 ^ other.value() << 16 ^ term.value());
+    fold(message);
     ++count_;
-    if (!wants_words_)
-      return;
-    event.words = words();
-    events_.push_back(std::move(event));
+    return wants_words_ ? &events_.emplace_back(trace_event{at, what, node, other, term, message, words()}) : nullptr;
   }
 
   /// What only stories have, and hashes do not: whoever does not want words has no such events.

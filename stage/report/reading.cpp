@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -13,53 +12,25 @@ namespace {
 
 using kind = trace_event::kind;
 
-bool drop_prefix(std::string_view& words, std::string_view prefix) {
-  if (!words.starts_with(prefix))
-    return false;
-  words.remove_prefix(prefix.size());
-  return true;
-}
-
-/// Without the names and the term that `describe` begins with, if they are the event's own.
-std::string_view bare(const trace_event& event, peer_id from, peer_id to) {
-  auto words = std::string_view{event.words};
-  drop_prefix(words, std::to_string(from.value()) + ">" + std::to_string(to.value()) + " ");
-  drop_prefix(words, "term=" + std::to_string(event.term.value()) + " ");
-  return words;
-}
-
-/// The number after the first `before` in some words.
-std::optional<std::uint64_t> number_after(std::string_view words, std::string_view before) {
-  const auto at = words.find(before);
-  if (at == words.npos)
-    return std::nullopt;
-  std::uint64_t number = 0;
-  const auto rest = words.substr(at + before.size());
-  if (std::from_chars(rest.data(), rest.data() + rest.size(), number).ec != std::errc{})
-    return std::nullopt;
-  return number;
-}
-
-topic topic_of(std::string_view words) {
-  const auto begins = [&](auto... with) { return (words.starts_with(with) || ...); };
-  if (begins("append #", "appended #", "refused #"))
-    return topic::entries;
-  if (begins("vote for me", "would you vote", "I do", "I would", "run for leader"))
-    return topic::votes;
-  if (begins("snapshot #", "installed #", "have #"))
-    return topic::snapshots;
-  if (begins("forward #", "forwarded #"))
-    return topic::forwards;
+topic topic_of(message_kind what) {
+  switch (what) {
+  case message_kind::append:
+  case message_kind::append_accepted:
+  case message_kind::append_refused: return topic::entries;
+  case message_kind::pre_vote:
+  case message_kind::vote:
+  case message_kind::timeout_now: return topic::votes;
+  case message_kind::snapshot:
+  case message_kind::snapshot_progress:
+  case message_kind::snapshot_installed: return topic::snapshots;
+  case message_kind::forward: return topic::forwards;
+  case message_kind::other: break;
+  }
   return topic::others;
 }
 
-/// A pre-vote names a term that its sender may never reach.
-bool is_hypothetical(std::string_view words) {
-  return words.starts_with("would you vote") || words.starts_with("I would");
-}
-
-bool speaks_as_leader(std::string_view words) {
-  return words.starts_with("append #") || words.starts_with("snapshot #") || words.starts_with("run for leader");
+bool speaks_as_leader(message_kind what) {
+  return what == message_kind::append || what == message_kind::snapshot || what == message_kind::timeout_now;
 }
 
 class reader {
@@ -156,12 +127,13 @@ void reader::take_end(event_number i) {
   const auto hears = event.what == kind::hears;
   const auto from = hears ? event.other : event.node;
   const auto to = hears ? event.node : event.other;
-  auto words = printable(bare(event, from, to));
+  auto words = printable(event.words);
   const auto open = event.message == 0 ? open_.end() : open_.find(event.message);
   auto at = open == open_.end() || event.what == kind::sends ? result_.passages.size() : open->second;
   if (at == result_.passages.size()) {
     passage fresh;
-    fresh.about = topic_of(words);
+    fresh.about = topic_of(event.content.kind);
+    fresh.content = event.content;
     fresh.from = from;
     fresh.to = to;
     fresh.term = event.term;
@@ -184,9 +156,9 @@ void reader::take_end(event_number i) {
 void reader::take_sending(event_number i) {
   auto& of = result_.passages[result_.passage_of[i]];
   of.sent = i;
-  if (!is_hypothetical(of.words))
+  if (of.content.kind != message_kind::pre_vote) // A pre-vote names a term that its sender may never reach.
     know_term(of.from, i, of.term);
-  if (const auto leads = leading_.find(of.from); leads != leading_.end() && speaks_as_leader(of.words))
+  if (const auto leads = leading_.find(of.from); leads != leading_.end() && speaks_as_leader(of.content.kind))
     if (auto& leadership = result_.leaderships[leads->second]; leadership.term == of.term)
       leadership.last_sign = i;
   find_answer(result_.passage_of[i]);
@@ -213,14 +185,11 @@ void reader::find_answer(std::size_t passage_number) {
   auto& now = result_.passages[passage_number];
   if (now.about != topic::entries)
     return;
-  const auto number = number_after(now.words, "#");
-  if (!number)
-    return;
-  if (now.words.starts_with("append #")) {
-    requests_.insert_or_assign({now.from, now.to, *number}, passage_number);
+  if (now.content.kind == message_kind::append) {
+    requests_.insert_or_assign({now.from, now.to, now.content.request}, passage_number);
     return;
   }
-  const auto request = requests_.find({now.to, now.from, *number});
+  const auto request = requests_.find({now.to, now.from, now.content.request});
   if (request == requests_.end())
     return;
   now.answers = request->second;
@@ -230,25 +199,20 @@ void reader::find_answer(std::size_t passage_number) {
 
 /// An AppendEntries without entries, from where the follower should be by now, with a commit index already told.
 bool reader::is_old_news(const passage& request) {
-  const auto previous = number_after(request.words, " after ");
-  const auto count = number_after(request.words, " +");
-  const auto commit = number_after(request.words, " commit=");
-  if (!previous || !count || !commit)
-    return false;
+  const auto& sent = request.content;
   const auto [at, is_first] = said_.try_emplace({request.from, request.to, request.term});
   auto& before = at->second;
-  const auto old = !is_first && *count == 0 && *commit == before.commit && *previous == before.next;
-  before = {*commit, *previous + *count};
+  const auto old = !is_first && sent.entries == 0 && sent.commit == before.commit && sent.index == before.next;
+  before = {sent.commit, sent.index + sent.entries};
   return old;
 }
 
 bool reader::is_old_news_answer(const passage& answer) {
-  const auto match = number_after(answer.words, " match=");
-  if (!answer.words.starts_with("appended #") || !match || answer.answers == no_event)
+  if (answer.content.kind != message_kind::append_accepted || answer.answers == no_event)
     return false;
   const auto [at, is_first] = acknowledged_.try_emplace({answer.from, answer.to, answer.term});
-  const auto old = !is_first && *match <= at->second;
-  at->second = std::max(at->second, *match);
+  const auto old = !is_first && answer.content.index <= at->second;
+  at->second = std::max(at->second, answer.content.index);
   return old;
 }
 
@@ -257,7 +221,8 @@ void reader::find_heartbeats() {
   for (std::size_t i = 0; i < result_.passages.size(); ++i) {
     const auto& now = result_.passages[i];
     if (now.about == topic::entries && now.sent != no_event)
-      old[i] = (now.words.starts_with("append #") ? is_old_news(now) : is_old_news_answer(now)) && !late_.contains(i);
+      old[i] =
+          (now.content.kind == message_kind::append ? is_old_news(now) : is_old_news_answer(now)) && !late_.contains(i);
   }
   // A heartbeat whose answer is news is told too, and so is the answer to what is news.
   for (std::size_t i = 0; i < result_.passages.size(); ++i) {

@@ -19,7 +19,7 @@ using event_number = std::size_t;
 
 inline constexpr event_number no_event = static_cast<event_number>(-1);
 
-/// What a message is about, by its words (messages/message_words.hpp).
+/// What a message is about.
 enum class topic : std::uint8_t {
   heartbeats, ///< AppendEntries with no entries and nothing new, and what answers it with nothing new.
   entries,    ///< Other AppendEntries, and their answers.
@@ -41,6 +41,7 @@ struct passage {
   std::vector<passage_end> heard; ///< More than one for a duplicate, none for a message lost or still on its way.
   std::vector<passage_end> lost;
   topic about = topic::others;
+  message_summary content;
   peer_id from;
   peer_id to;
   term_number term;

@@ -48,8 +48,8 @@ TEST_CASE("A page holds each event, message, life and leadership of its run") {
 
 TEST_CASE("A message of a page leads from its sending to its ends") {
   played run;
-  const auto heard = run.at(1).sends(1, 2, 3, "append #1 after 0@0 +1 commit=0");
-  const auto lost = run.sends(1, 3, 3, "append #1 after 0@0 +1 commit=0");
+  const auto heard = run.at(1).sends(1, 2, 3, played::append(1, 0, 0, 1, 0));
+  const auto lost = run.sends(1, 3, 3, played::append(1, 0, 0, 1, 0));
   run.at(2.5).hears(heard);
   run.at(3).loses(lost, "cut");
   const auto drawn = run_in(draw(run.events()));
@@ -74,7 +74,7 @@ TEST_CASE("No words of a run end its script, open another one or break its text"
       "</script><script>alert(\"1\")</script> <!-- ' \\ \t \x01 \n \xff \xe2\x80\xa8 &lt; \xc3\xa9";
   played run;
   run.add(kind::asks, 1, words);
-  run.sends(1, 2, 3, words);
+  run.sends(1, 2, 3, {words});
   diagram_options options;
   options.title = words;
   options.heading = {words};

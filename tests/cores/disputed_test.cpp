@@ -28,19 +28,19 @@ played a_disputed_entry() {
   played run;
   for (const std::uint64_t id : {1, 2, 3})
     run.add(kind::starts, id, "boot 1");
-  run.at(10).add(kind::asks, 1, "client 1 asks 41: k1 set \"a\"", 0, 0, 41);
-  run.add(kind::asks, 1, "client 1 asks 42: k1 set \"b\"", 0, 0, 42);
-  run.at(11).says(1, 2, 3, "append #8 after 3@2 +1 commit=3");
-  run.at(12).says(1, 2, 3, "append #9 after 4@3 +2 commit=4");
-  run.loses(run.sends(1, 3, 3, "append #4 after 4@3 +2 commit=4"));
-  run.at(13).says(2, 1, 3, "appended #9 match=6");
-  run.at(14).add(kind::applies, 1, "index 5, operation 41: ok");
-  run.add(kind::applies, 1, "index 6, operation 42: ok");
-  run.at(15).add(kind::tells, 1, "answers 41: ok", 0, 0, 41);
-  run.at(20).says(1, 2, 3, "append #10 after 6@3 +0 commit=6");
-  run.at(30).says(1, 2, 3, "append #11 after 6@3 +1 commit=6");
+  run.at(10).add(kind::asks, 1, "client 1 asks 41: k1 set \"a\"", 0, 0, 41).operation = 41;
+  run.add(kind::asks, 1, "client 1 asks 42: k1 set \"b\"", 0, 0, 42).operation = 42;
+  run.at(11).says(1, 2, 3, played::append(8, 3, 2, 1, 3));
+  run.at(12).says(1, 2, 3, played::append(9, 4, 3, 2, 4));
+  run.loses(run.sends(1, 3, 3, played::append(4, 4, 3, 2, 4)));
+  run.at(13).says(2, 1, 3, played::appended(9, 6));
+  run.at(14).applies(1, 5, 41);
+  run.applies(1, 6, 42);
+  run.at(15).add(kind::tells, 1, "answers 41: ok", 0, 0, 41).operation = 41;
+  run.at(20).says(1, 2, 3, played::append(10, 6, 3, 0, 6));
+  run.at(30).says(1, 2, 3, played::append(11, 6, 3, 1, 6));
   run.at(31).add(kind::crashes, 2, "");
-  run.at(40).says(1, 3, 3, "append #5 after 2@2 +0 commit=6");
+  run.at(40).says(1, 3, 3, played::append(5, 2, 2, 0, 6));
   run.at(41).add(kind::breaks, 3, "peer 3 delivers entry 5 of term 2, committed as one of term 3");
   return run;
 }
@@ -87,9 +87,9 @@ SCENARIO("of an entry is told who sent, acknowledged and applied it, what its cl
 TEST_CASE("What was lost is told once, and once more when it is heard after all") {
   played run;
   for (int i = 1; i <= 5; ++i)
-    run.at(i).loses(run.sends(1, 2, 3, "append #" + std::to_string(i) + " after 4@3 +1 commit=4"));
-  run.at(6).says(1, 2, 3, "append #6 after 4@3 +1 commit=4");
-  run.at(7).says(1, 2, 3, "append #7 after 4@3 +1 commit=4");
+    run.at(i).loses(run.sends(1, 2, 3, played::append(i, 4, 3, 1, 4)));
+  run.at(6).says(1, 2, 3, played::append(6, 4, 3, 1, 4));
+  run.at(7).says(1, 2, 3, played::append(7, 4, 3, 1, 4));
   run.at(8).add(kind::breaks, 2, "peer 2 delivers entry 5 twice");
   const auto section = section_of(tell(run.events()));
   CHECK(contains(section, "append #1 "));
@@ -101,12 +101,12 @@ TEST_CASE("What was lost is told once, and once more when it is heard after all"
 
 SCENARIO("of an election is told who asked, who voted, what became durable and who led") {
   played run;
-  run.at(1).says(1, 2, 6, "vote for me round=1 last=4@2");
+  run.at(1).says(1, 2, 6, {"vote for me round=1 last=4@2", {message_kind::vote}});
   run.at(2).add(kind::writes, 2, "term 6, vote for 1", 0, 6);
-  run.says(2, 1, 6, "I do round=1");
+  run.says(2, 1, 6, {"I do round=1", {message_kind::vote}});
   run.add(kind::rises, 1, "leads term 6", 0, 6);
-  run.at(3).says(1, 2, 6, "append #1 after 4@2 +1 commit=4");
-  run.at(4).says(3, 2, 7, "vote for me round=2 last=4@2");
+  run.at(3).says(1, 2, 6, played::append(1, 4, 2, 1, 4));
+  run.at(4).says(3, 2, 7, {"vote for me round=2 last=4@2", {message_kind::vote}});
   run.at(5).add(kind::breaks, 2, "peer 2 votes twice in term 6: for 1 and for 3", 0, 6);
   const auto section = section_of(tell(run.events()));
   CHECK(contains(section, "What the run says of term 6:"));
@@ -120,11 +120,11 @@ SCENARIO("of an election is told who asked, who voted, what became durable and w
 
 TEST_CASE("Of an entry is told when it was cut off and when that was durable, and not what else was cut off") {
   played run;
-  run.at(1).says(1, 2, 3, "append #1 after 4@3 +1 commit=4");
-  run.at(2).says(1, 2, 3, "append #2 after 4@3 +0 commit=4");
-  run.at(2).add(kind::logs, 2, "event=log_cut from=5 to=5 leader=1");
-  run.at(2).add(kind::logs, 3, "event=log_cut from=6 to=9 leader=1");
-  run.at(9).add(kind::writes, 2, "cut off from 5");
+  run.at(1).says(1, 2, 3, played::append(1, 4, 3, 1, 4));
+  run.at(2).says(1, 2, 3, played::append(2, 4, 3, 0, 4));
+  run.at(2).add(kind::logs, 2, "event=log_cut from=5 to=5 leader=1").cut_from = log_index{5};
+  run.at(2).add(kind::logs, 3, "event=log_cut from=6 to=9 leader=1").cut_from = log_index{6};
+  run.at(9).add(kind::writes, 2, "cut off from 5").cut_from = log_index{5};
   run.at(10).add(kind::breaks, 2, "peer 2 cuts off entry 5, which is committed");
   const auto section = section_of(tell(run.events()));
   CHECK(contains(section, "logs: event=log_cut from=5 to=5"));
@@ -135,7 +135,7 @@ TEST_CASE("Of an entry is told when it was cut off and when that was durable, an
 TEST_CASE("Of very much the beginning and the end are told") {
   played run;
   for (std::uint64_t term = 1; term <= 200; ++term)
-    run.at(static_cast<double>(term)).says(1, 2, term, "append #1 after 4@1 +1 commit=4");
+    run.at(static_cast<double>(term)).says(1, 2, term, played::append(1, 4, 1, 1, 4));
   run.add(kind::breaks, 2, "peer 2 delivers entry 5 twice");
   const auto section = section_of(tell(run.events()));
   CHECK(contains(section, "t1   append"));

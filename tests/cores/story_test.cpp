@@ -48,7 +48,7 @@ std::vector<std::string> events_of(const std::string& story) {
 
 TEST_CASE("A message and its hearing are one line, with the time between") {
   played run;
-  const auto message = run.at(10).sends(1, 3, 2, "append #7 after 4@2 +3 commit=4");
+  const auto message = run.at(10).sends(1, 3, 2, played::append(7, 4, 2, 3, 4));
   run.at(13.2).hears(message);
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 1);
@@ -58,7 +58,7 @@ TEST_CASE("A message and its hearing are one line, with the time between") {
 
 TEST_CASE("A message that is lost says so, and why") {
   played run;
-  run.loses(run.sends(1, 3, 2, "append #7 after 4@2 +3 commit=4"), "the way is cut");
+  run.loses(run.sends(1, 3, 2, played::append(7, 4, 2, 3, 4)), "the way is cut");
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 1);
   CHECK(contains(told[0], "(lost: the way is cut)"));
@@ -66,8 +66,8 @@ TEST_CASE("A message that is lost says so, and why") {
 
 TEST_CASE("The same words to several at once are one line, with the fate of each") {
   played run;
-  const auto to_2 = run.at(5).sends(1, 2, 2, "vote for me round=1 last=4@2");
-  const auto to_3 = run.sends(1, 3, 2, "vote for me round=1 last=4@2");
+  const auto to_2 = run.at(5).sends(1, 2, 2, {"vote for me round=1 last=4@2", {message_kind::vote}});
+  const auto to_3 = run.sends(1, 3, 2, {"vote for me round=1 last=4@2", {message_kind::vote}});
   run.loses(to_3);
   run.at(9).hears(to_2);
   const auto told = events_of(tell(run.events()));
@@ -78,7 +78,7 @@ TEST_CASE("The same words to several at once are one line, with the fate of each
 
 TEST_CASE("A message that is overtaken at its receiver is told again where it is heard") {
   played run;
-  const auto slow = run.at(10).sends(1, 2, 2, "append #7 after 4@2 +3 commit=4");
+  const auto slow = run.at(10).sends(1, 2, 2, played::append(7, 4, 2, 3, 4));
   run.at(20).add(kind::crashes, 2, "power lost");
   run.at(30).add(kind::starts, 2, "life 2");
   run.at(200).hears(slow);
@@ -91,10 +91,10 @@ TEST_CASE("A message that is overtaken at its receiver is told again where it is
 
 TEST_CASE("A duplicate is told as heard twice, and a message without an end as on its way") {
   played run;
-  const auto twice = run.at(10).sends(1, 2, 2, "append #7 after 4@2 +3 commit=4");
+  const auto twice = run.at(10).sends(1, 2, 2, played::append(7, 4, 2, 3, 4));
   run.at(11).hears(twice);
   run.at(12).hears(twice);
-  run.at(13).sends(1, 2, 2, "append #8 after 7@2 +1 commit=4");
+  run.at(13).sends(1, 2, 2, played::append(8, 7, 2, 1, 4));
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 2);
   CHECK(contains(told[0], "(heard +1 ms, heard +2 ms)"));
@@ -128,7 +128,7 @@ SCENARIO("heartbeats with nothing new are one line") {
     run.beats(1, 3, 3);
     for (int beat = 1; beat <= 4; ++beat) {
       run.at(50 * beat).beats(1, 2, 3);
-      run.loses(run.sends(1, 3, 3, "append #" + std::to_string(100 + beat) + " after 4@2 +0 commit=4"));
+      run.loses(run.sends(1, 3, 3, played::append(100 + beat, 4, 2, 0, 4)));
     }
     THEN("the line says who") {
       const auto folded = lines_with(tell(run.events()), "heartbeats");
@@ -140,8 +140,8 @@ SCENARIO("heartbeats with nothing new are one line") {
     played run;
     run.beats(1, 2, 3);
     run.beats(1, 2, 3);
-    run.says(1, 2, 3, "append #9 after 4@2 +0 commit=4");
-    run.says(2, 1, 4, "refused #9 last=4 conflict=0@0");
+    run.says(1, 2, 3, played::append(9, 4, 2, 0, 4));
+    run.says(2, 1, 4, {"refused #9 last=4 conflict=0@0", {message_kind::append_refused, 9}});
     THEN("it is told, and so is the refusal") {
       const auto story = tell(run.events());
       CHECK(lines_with(story, "1 heartbeat,").size() == 1);
@@ -152,7 +152,7 @@ SCENARIO("heartbeats with nothing new are one line") {
   GIVEN("a heartbeat that moves the commit index") {
     played run;
     run.beats(1, 2, 3);
-    run.says(1, 2, 3, "append #9 after 4@2 +0 commit=5");
+    run.says(1, 2, 3, played::append(9, 4, 2, 0, 5));
     THEN("it is told") {
       CHECK(contains(tell(run.events()), "append #9"));
     }
@@ -160,8 +160,8 @@ SCENARIO("heartbeats with nothing new are one line") {
   GIVEN("a heartbeat of an old leader that reaches a node in a new term") {
     played run;
     run.beats(1, 2, 3);
-    const auto late = run.sends(1, 2, 3, "append #9 after 4@2 +0 commit=4");
-    run.at(500).says(2, 3, 4, "vote for me round=2 last=4@2");
+    const auto late = run.sends(1, 2, 3, played::append(9, 4, 2, 0, 4));
+    run.at(500).says(2, 3, 4, {"vote for me round=2 last=4@2", {message_kind::vote}});
     run.at(700).hears(late);
     THEN("it is told") {
       CHECK(lines_with(tell(run.events()), "append #9 after 4@2 +0").size() >= 2);
@@ -172,11 +172,9 @@ SCENARIO("heartbeats with nothing new are one line") {
 TEST_CASE("Nothing that cannot be folded is lost, in whatever way a run is told") {
   const auto run = a_short_run();
   const auto story = tell(run.events());
-  for (const auto& event : run.events()) {
-    const auto words = event.words.substr(event.words.find(' ', event.words.find(' ') + 1) + 1);
-    if (event.what == kind::sends && words.find("append") == words.npos)
-      CHECK(contains(story, words));
-  }
+  for (const auto& event : run.events())
+    if (event.content.kind == message_kind::vote)
+      CHECK(contains(story, event.words));
   CHECK(lines_with(story, "STARTS: life 1").size() == 3);
   CHECK(lines_with(story, "CRASHES: power lost").size() == 1);
   CHECK(lines_with(story, "LEADS term 3").size() == 1);
@@ -297,8 +295,8 @@ TEST_CASE("A leader is known as one until its last word as leader, not longer") 
 
 TEST_CASE("A pre-vote does not put its sender into the term it names") {
   played run;
-  run.says(1, 2, 3, "I do round=1");
-  run.says(1, 2, 9, "would you vote round=2 last=4@2");
+  run.says(1, 2, 3, {"I do round=1", {message_kind::vote}});
+  run.says(1, 2, 9, {"would you vote round=2 last=4@2", {message_kind::pre_vote}});
   const auto known = read(run.events()).terms;
   REQUIRE(known.size() == 1);
   CHECK(known[0].term == term_number{3});
@@ -306,9 +304,8 @@ TEST_CASE("A pre-vote does not put its sender into the term it names") {
 
 TEST_CASE("A trace that begins late, or whose ends have no beginnings, is told all the same") {
   std::vector<trace_event> late;
-  late.push_back(
-      {5ms, kind::hears, peer_id{2}, peer_id{1}, term_number{3}, 77, "1>2 term=3 append #1 after 0@0 +0 commit=0"});
-  late.push_back({6ms, kind::loses, peer_id{2}, peer_id{1}, term_number{3}, 78, "2>1 term=3 appended #1 match=0"});
+  late.push_back({5ms, kind::hears, peer_id{2}, peer_id{1}, term_number{3}, 77, "append #1 after 0@0 +0 commit=0"});
+  late.push_back({6ms, kind::loses, peer_id{2}, peer_id{1}, term_number{3}, 78, "appended #1 match=0"});
   const auto told = events_of(tell(late));
   REQUIRE(told.size() == 2);
   CHECK(contains(told[0], "2 <- 1    t3   hears append #1 after 0@0 +0 commit=0"));

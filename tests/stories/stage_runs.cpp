@@ -173,7 +173,7 @@ TEST_CASE("How nodes stand when a run ends is what their disks and the run say")
       const auto last = std::find_if(told.events.rbegin(), told.events.rend(), [&](const trace_event& each) {
         return each.what == trace_event::kind::applies && each.node == node;
       });
-      return last == told.events.rend() ? std::string{} : last->words;
+      return last == told.events.rend() ? log_index{} : last->applied;
     };
     unsigned leaders = 0;
     for (const auto& node : told.standings) {
@@ -183,7 +183,7 @@ TEST_CASE("How nodes stand when a run ends is what their disks and the run say")
       CHECK(node.told_commit > log_index{});
       CHECK(node.applied > log_index{});
       CHECK(node.applied <= node.written.index);
-      CHECK(applied_last(node.node).find("index " + std::to_string(node.applied.value())) != std::string::npos);
+      CHECK(applied_last(node.node) == node.applied);
     }
     CHECK(leaders == 1);
   });
@@ -200,7 +200,7 @@ TEST_CASE("A story knows of votes that became durable, and of a leader before it
   REQUIRE(rises != told.end());
   CHECK(std::none_of(told.begin(), rises, [&](const trace_event& each) {
     return each.what == trace_event::kind::sends && each.term == rises->term
-        && each.words.find(" append #") != std::string::npos;
+        && each.content.kind == message_kind::append;
   }));
   const auto vote = "term " + std::to_string(rises->term.value()) + ", vote for " + std::to_string(rises->node.value());
   CHECK(std::count_if(
@@ -221,7 +221,7 @@ TEST_CASE("What a node decides is told as its log says it, right behind the mess
     REQUIRE(told.violation.value_or("") == "");
     CHECK(told.hash == hash); // Listening changes nothing.
     for (auto logs = told.events.begin(); logs != told.events.end(); ++logs) {
-      if (logs->what != trace_event::kind::logs || !logs->words.starts_with("event=log_cut from="))
+      if (logs->what != trace_event::kind::logs || !logs->cut_from)
         continue;
       ++cuts;
       const auto heard = std::find_if(std::reverse_iterator{logs}, told.events.rend(), [&](const trace_event& each) {
@@ -229,7 +229,7 @@ TEST_CASE("What a node decides is told as its log says it, right behind the mess
       });
       REQUIRE(heard != told.events.rend());
       CHECK(heard->at == logs->at);
-      CHECK(heard->words.find("append #") != std::string::npos);
+      CHECK(heard->content.kind == message_kind::append);
     }
   });
   MESSAGE(cuts << " cuts of logs");
