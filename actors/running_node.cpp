@@ -23,8 +23,8 @@ constexpr auto end_after_removal = std::chrono::milliseconds{500};
 
 using keeper_actor = link_listener::extend<caf::reacts_to<members_committed>, caf::reacts_to<link_due>>;
 
-/// Keeps who the node has met, durably, and hears when the node itself is not believed. Detached: it writes to disk,
-/// once in each life of a peer.
+/// Records other nodes' identities durably, and learns when they refuse this node. Detached, because it writes to disk
+/// once per start of a peer.
 class identity_keeper : public keeper_actor::base {
 public:
   identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end,
@@ -77,7 +77,7 @@ private:
     on_end_({node_end::reason::bad_data, words});
   }
 
-  /// Of each peer only the last counts. What names nobody to answer to is our own: there may be room by now.
+  /// Only the last record of each peer counts. One without a reply address is our own retry after a full disk.
   void remember(const peer_identified& m) {
     if (m.to)
       unnoted_[m.peer] = m;
@@ -300,9 +300,9 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   link.tls = options.tls;
   link.credentials = options.credentials;
   link.seed = options.peer.seed;
-  // All that may be under way to one node fits, each kind within its own bound: a window of requests, the one that
-  // closes it included, and as much again as one for what passes it; clients' operations; and answers to them. Whoever
-  // waits for what a link has dropped waits until the loss is noticed.
+  // A link's queue holds all that may be in flight to one node, each kind within its own bound. That is a window of
+  // requests, including the one that fills it, and one request's size for messages that overtake. Clients' operations
+  // and their answers come on top. A dropped message makes its sender wait until the loss is noticed.
   const auto& limits = options.peer.limits;
   const auto largest_request = std::max(limits.request_bytes, limits.proposal_bytes);
   link.queue_bytes = std::max(link.queue_bytes, limits.in_flight_bytes + 2 * largest_request + limits.forwarded_bytes

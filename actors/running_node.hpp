@@ -42,24 +42,23 @@ struct node_options {
   std::size_t segment_bytes = std::size_t{64} << 20;
   peer_options peer;
   placements where = placements::beside_links();
-  /// Names this life of the node, and the data directory if this is its first use. Drawn anew for each start, by the
-  /// caller: nothing here is random by itself.
+  /// Gives the start id, and on first use the data directory's identity. The caller draws it anew for each start:
+  /// nothing here draws random numbers.
   uuid fresh_uuid;
   /// Is told when all members are known to run newer releases than 022c53a. May be null.
   std::shared_ptr<known_releases> releases;
 };
 
-/// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls` is
-/// off. Throws `tls_error`.
+/// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls`
+/// is off. Throws `tls_error`.
 [[nodiscard]] tls::shared_credentials load_credentials(const tls_files& files, tls_mode tls, const std::string& cluster,
                                                        peer_id self);
 
 class running_node {
 public:
-  /// Opens the data directory, recovers, spawns all actors, listens, and begins; with a new disk, as soon as the cluster
-  /// is founded. Throws `storage_error`, `io_error` or
-  /// `listen_error`; then nothing is left running. `system` must have I/O (`node_system_config`), and like `files` must
-  /// outlive this.
+  /// Opens the data directory, recovers, spawns all actors, listens, and begins; with a new disk, as soon as the
+  /// cluster is founded. Throws `storage_error`, `io_error` or `listen_error`; then nothing is left running. `system`
+  /// must have I/O (`node_system_config`), and like `files` must outlive this.
   running_node(caf::actor_system& system, file_system& files, node_options options,
                std::shared_ptr<state_machine> machine, node_end_handler on_end);
   ~running_node();
@@ -80,8 +79,7 @@ public:
   /// Stops peer and links; idempotent. Writes that were not answered are as after a crash: lost or not.
   void stop();
 
-  /// After `stop`: waits until every actor of the node has ended, and its files are closed. As long as a disk that
-  /// hangs, if it does.
+  /// After `stop`: waits until all the node's actors have ended and its files are closed. Blocks while a disk hangs.
   void await_end();
 
 private:

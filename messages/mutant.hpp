@@ -1,8 +1,8 @@
 /// \file
-/// Historic bugs of Raft systems, each built in as one line that is asleep: the simulator must find every one of them.
+/// Historic bugs of Raft systems, each built in as one disabled line. The simulator must find all of them.
 ///
-/// Only in a build with TROUPE_MUTANTS (preset `mutants`), where one of them can be woken up before anything runs. In
-/// every other build `TROUPE_MUTANT(R1)` is the constant `false`, and nothing of all this is in the binary.
+/// A build with TROUPE_MUTANTS (preset `mutants`) can enable one of them before anything runs. In every other build
+/// `TROUPE_MUTANT(name)` is the constant `false`, and the binary contains none of this.
 #pragma once
 
 #ifndef TROUPE_MUTANTS

@@ -22,7 +22,7 @@ bool may_have_started(std::uint64_t boot, const recent_start_ids& start_ids, std
   const auto back = boot - met_in;
   if (met == 0)
     return true;
-  // Whoever has forgotten no life yet must know all of them.
+  // A disk that has dropped no start id yet must know all of them.
   return back < start_ids.size() ? start_ids[back] == met : start_ids.size() >= start_ids_kept;
 }
 

@@ -22,7 +22,7 @@ namespace {
 
 constexpr std::string_view first_line = "troupe data directory, format ";
 constexpr std::string_view format = "1";
-/// Of a directory that says how far its cluster is founded: programs that do not know what that means refuse it.
+/// The format of a directory that records founding progress. Older programs refuse it.
 constexpr std::string_view founding_format = "2";
 /// Of a directory whose log may have configuration entries, which older programs would ignore.
 constexpr std::string_view members_format = "3";
@@ -92,7 +92,7 @@ std::string_view take_part(std::string_view& text, char separator) {
   return part;
 }
 
-/// ID:UUID, and of BOOT, LIFE and REFUSED what was noted.
+/// ID:UUID, then BOOT, START_ID and REFUSED as far as they were recorded.
 bool take_peer(data_directory::content& content, std::string_view text) {
   const auto peer = parse_number(take_part(text, ':'));
   const auto disk = parse_uuid(take_part(text, ':'));
@@ -168,8 +168,7 @@ bool is_known_format(std::string_view text) {
           || line.substr(first_line.size()) == members_format);
 }
 
-/// Nothing unless the text is, byte by byte, what `encode` makes of some content; behind it zeros up to the end of the
-/// block that was set aside, if it was written there.
+/// Returns nothing unless the text is exactly what `encode` writes. In the reserved block, zeros follow up to its end.
 std::optional<data_directory::content> decode(std::string_view text) {
   if (text.size() == room_bytes)
     text = text.substr(0, text.find_last_not_of('\0') + 1);
@@ -249,8 +248,8 @@ data_directory::data_directory(file_system& files, std::string path, std::string
   take_stock();
 }
 
-/// A fresh node has promised nothing, and nobody has noted it: whoever it is started as, it is. Its log, which is
-/// empty, bears the old name.
+/// A fresh node has promised nothing and no peer has recorded it, so it may take any identity. Its empty log still has
+/// the old name.
 void data_directory::become(std::string cluster, peer_id node, std::vector<peer_id> members,
                             const troupe::uuid& fresh_uuid) {
   const bool is_same = content_.cluster == cluster && content_.node == node;
@@ -457,7 +456,7 @@ bool data_directory::use_reserve(const std::string& text) {
   return true;
 }
 
-/// For the next time; from what the last identity has taken, if nothing else is free.
+/// Reserves a block for the next write. On a full disk it uses the space of the previous identity.
 void data_directory::set_room_aside() {
   const auto path = path_ + "/identity.room";
   if (files_.exists(path) && files_.open(path, open_mode::read)->is_overwritten_in_place())

@@ -13,21 +13,21 @@
 ///     uuid=8-4-4-4-12 hexadecimal digits, minted when the directory was first used
 ///     members=ID,ID,...           (of the cluster, in order)
 ///     boot=N                      (how often it was opened)
-///     lives=LIFE,LIFE,...         (16 hexadecimal digits each: the last 64 boots, the present one first)
-///     refused=yes                 (in the present life: the next start is not another one)
+///     lives=START_ID,...          (16 hexadecimal digits each: the last 64 boots, the present one first)
+///     refused=yes                 (under the current start id, which the next start keeps)
 ///     log=made                    (once there is a log: from then on it must be there)
 ///     founding=agreed             (on the disks below, to found the cluster; `founded` once all members have)
 ///     configuration=HEX           (the newest committed one that is known: messages/membership.hpp)
 ///     ticket=HEX                  (its secret, until that names this disk)
-///     peer=ID:UUID:BOOT:LIFE:REFUSED   (none or more; without those at the end that were never noted)
+///     peer=ID:UUID:BOOT:START_ID:REFUSED   (none or more; without those at the end that were never noted)
 ///     checksum=HHHHHHHH           (CRC-32C of all lines above, hexadecimal)
 ///
 /// With a line `configuration` the first line says format 3, and `members` are its voters.
-/// With a line `founding` the first line says format 2. Without one the node's cluster was founded before there was that
-/// line if the log holds a vote; else the node is fresh.
+/// With a line `founding` it says format 2. Without that line, a vote in the log means that an older release founded
+/// the cluster. With neither line nor vote, the node is fresh.
 ///
-/// Beside it `identity.room`: a block in which the next one is written where there is room for nothing else; behind such
-/// an identity there are zeros up to the end of the block.
+/// `identity.room` is a reserved block that takes the next identity when the disk is full. Zeros pad such an identity
+/// to the end of the block.
 #pragma once
 
 #include "messages/founding.hpp"
@@ -54,14 +54,15 @@ inline const std::string removed_from_cluster =
 /// A data directory in use. Locked until destroyed.
 class data_directory {
 public:
-  /// Opens the directory for one node of one cluster, and notes the boot durably, with the life that `fresh_uuid`
-  /// stands for; on first use makes it, with `fresh_uuid` as its identity. That is random, and drawn anew for each
-  /// opening. A life in which the node was refused is gone on with: a copy that is started again and again by whatever
-  /// looks after it would else have forgotten at last what those who were away would ask it. A node that is still fresh may
-  /// come back as another, or with other members: its directory is then made anew. Throws `storage_error`,
-  /// with what is there, what was asked for and what to do, if another process uses it, if it is another cluster's or
-  /// node's or was used with other members (a quorum of a smaller list need not have what a quorum of the larger one
-  /// was promised), or if its identity is missing or damaged. `members` is sorted and names the node.
+  /// Opens the directory for one node of one cluster. Records the boot durably, with the start id of `fresh_uuid`. On
+  /// first use, creates the directory with `fresh_uuid` as its identity. The caller draws that uuid at random each
+  /// time. `members` is sorted and includes the node.
+  /// A refused node keeps its start id. Otherwise a copy that a supervisor keeps restarting would drop the ids that
+  /// absent peers check. A node that is still fresh may return with another identity or other members; its directory is
+  /// then made anew.
+  /// Throws `storage_error` if the directory is in use or another cluster's or node's, or its identity is missing or
+  /// damaged. Also throws if it was used with other members: a quorum of fewer members may lack committed entries. The
+  /// text says what was found, what was expected and what to do.
   data_directory(file_system& files, std::string path, std::string cluster, peer_id node, std::vector<peer_id> members,
                  const troupe::uuid& fresh_uuid);
 
@@ -72,7 +73,7 @@ public:
   [[nodiscard]] const troupe::uuid& uuid() const { return content_.disk; }
   /// 1 on first use, then one more each time.
   [[nodiscard]] std::uint64_t boot() const { return content_.boot; }
-  /// The numbers of its last lives, the present one first.
+  /// Its latest start ids, the current one first.
   [[nodiscard]] const recent_start_ids& start_ids() const { return content_.start_ids; }
   /// Was it made just now?
   [[nodiscard]] bool is_new() const { return content_.boot == 1; }
@@ -81,8 +82,8 @@ public:
   struct known_disk {
     troupe::uuid uuid;
     std::uint64_t boot = 0;  ///< The latest the peer was seen in; 0 if that was never noted.
-    start_id_type start_id = 0;    ///< Which life that was.
-    start_id_type refused = 0; ///< That of an older copy, when it was refused last; 0 if none was.
+    start_id_type start_id = 0;    ///< The start id of that boot.
+    start_id_type refused = 0; ///< The start id of the last refused copy; 0 if there was none.
     friend bool operator==(const known_disk&, const known_disk&) = default;
   };
 
@@ -92,17 +93,17 @@ public:
   /// The disks of the peers met so far.
   [[nodiscard]] const std::map<peer_id, known_disk>& known_peers() const { return content_.peers; }
 
-  /// Whether the log was ever made. One that is missing later is damage, not a first use: a node without it has
-  /// forgotten its votes and what it has acknowledged, under a uuid that its peers believe.
+  /// Whether the log was ever created. If so, a missing log is damage, not a first use. The node would have lost its
+  /// votes and acknowledged entries, under a uuid that its peers accept.
   [[nodiscard]] bool has_log() const { return content_.has_log; }
   /// Remembers, durably when this returns, that the log is made.
   void remember_log();
 
-  /// Remembers a peer's disk, the latest of its lives, and that of a copy that was refused, durably when this returns.
-  /// A peer that is known with another disk is the caller's to refuse; asserted here.
+  /// Records a peer's disk, its latest start id, and that of a refused copy; durable on return. The caller must refuse
+  /// a peer that is known with another disk; this asserts it.
   void remember_peer(peer_id peer, const known_disk& disk);
 
-  /// Remembers, durably when this returns, that the node was told to end: it is no other life when it comes back.
+  /// Records that a peer's refusal ended this node; durable on return. The next start keeps the start id.
   void remember_refusal();
 
   /// Whether the cluster was founded with this disk. If not, the node must not take part in Raft yet.
@@ -118,8 +119,8 @@ public:
   [[nodiscard]] const membership& changed_members() const { return content_.changed_members; }
   /// The secret with which this disk joins; empty once it has.
   [[nodiscard]] const std::string& ticket() const { return content_.ticket; }
-  /// Notes a committed configuration, durably when this returns. If it has removed this disk, no node starts on it again.
-  /// With a `ticket`, a directory that has never been a member's now belongs to that cluster.
+  /// Notes a committed configuration, durably when this returns. If it has removed this disk, no node starts on it
+  /// again. With a `ticket`, a directory that has never been a member's now belongs to that cluster.
   void remember_members(const membership& committed, const std::string& ticket = {});
 
   /// What to write into the files below.

@@ -14,12 +14,12 @@
 
 namespace troupe {
 
-/// What a start would make of a data directory; from good to bad. It succeeds with the first two. Of what it refuses
-/// otherwise, it keeps the good part where bits of records went bad and others can repair the rest (loss.hpp).
+/// How a start would judge a data directory, from good to bad. It succeeds with the first two and refuses the others.
+/// One exception: if records are corrupt and other nodes can repair them, it keeps the good part (loss.hpp).
 enum class log_verdict {
   intact, ///< All is as it was written.
-  /// Not all is, and a start makes up for it; nothing is lost that anybody was told of. It undoes a write that a crash
-  /// cut short, rewrites a bad copy of votes or hint from the other, passes over a snapshot that it can do without.
+  /// A start repairs it and loses nothing acknowledged. It undoes a torn write, restores a bad copy of votes or hint,
+  /// or skips a snapshot that it does not need.
   torn,
   suspect, ///< No crash leaves it like this, and nothing tells whether what is bad had been durable.
   corrupt, ///< Something durable is lost or changed, or is not this node's.
@@ -61,7 +61,7 @@ struct inspected_end {
   bool is_whole = false;
 };
 
-/// A group that has lost something of its log, and has no say until a leader has repaired it.
+/// A group that has lost log entries, and cannot vote until a leader has repaired it.
 struct inspected_loss {
   group_id group;
   /// `hard_state::lost`.
@@ -77,11 +77,11 @@ struct log_inspection {
   std::vector<inspected_snapshot> snapshots;
   /// None if and only if the verdict is intact.
   std::vector<log_problem> problems;
-  /// By group. They say nothing about what is there: of that nothing is wrong.
+  /// By group. A loss does not mean that the remaining data are damaged.
   std::vector<inspected_loss> losses;
   /// By group; none of a group of which nothing can be read.
   std::vector<inspected_end> ends;
-  /// Each time that it was read, a running node changed it meanwhile: what seems damaged may not be.
+  /// A running node changed the directory during every read, so apparent damage may not be real.
   bool is_restless = false;
 };
 

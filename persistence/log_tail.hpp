@@ -4,8 +4,8 @@
 /// A record gets its lsn, its place in the chain and its place in the segment when it is added. It is in the file after
 /// the next `flush`, in one gathered write with those before, and durable after the next `sync`.
 ///
-/// The room for all of it was set aside, but where blocks are shared with a copy, or a quota or a server has a say,
-/// a write or a sync may find none. Then the records stay pending, and the next `flush` writes them in the same places.
+/// The space is preallocated. Still, shared blocks, a quota or a file server can make a write or sync run out of it.
+/// Then the records stay pending, and the next `flush` writes them in the same places.
 #pragma once
 
 #include "persistence/file_system.hpp"
@@ -70,7 +70,7 @@ private:
   std::unique_ptr<file> segment_;
   bool unsynced_ = false;
   std::uint64_t synced_upto_ = 0;
-  /// Where the records since the last sync begin in the segment, and where those that the file does not have.
+  /// Segment offsets of the first unsynced record and of the first unwritten one.
   std::uint64_t unsynced_at_ = segment_header_bytes;
   std::uint64_t pending_at_ = segment_header_bytes;
   /// Of the records since the last sync.

@@ -1,14 +1,13 @@
 /// \file
-/// Where a group's log begins anew, if what damage has left of it is no log.
+/// Where a group's log restarts if damage has left no usable part.
 ///
-/// Once a prefix of the log is gone, the group's entries do not reach back to index 1, and the record that says where
-/// they begin is behind them. If the damage is between the two, what is before it has entries without a beginning; or
-/// it begins where it once did, with a gap behind that. Nothing of it can be kept then: the group goes on as if a
-/// leader had sent it its newest whole snapshot, and nothing since. Without a snapshot, as if it were new.
+/// After compaction a group's entries no longer begin at index 1, and the start record comes after them. Damage between
+/// the two leaves entries without a start, or an old start followed by a gap. None of that can be kept. The group
+/// continues as if a leader had just sent it its newest intact snapshot. Without a snapshot it continues as a new
+/// group.
 ///
-/// Why that is safe: it is done only for a loss that is declared, so that the group has no say until a leader has sent
-/// all that it can have acknowledged. Its term and its vote, which it must not forget, are not in the log. A snapshot
-/// holds what was committed, and nothing else.
+/// This is safe because the loss is declared first. The group cannot vote until a leader has resent all that it may
+/// have acknowledged. Its term and vote are not in the log, so they survive. A snapshot holds only committed entries.
 #pragma once
 
 #include "persistence/group_log.hpp"

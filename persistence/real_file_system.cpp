@@ -57,8 +57,8 @@ descriptor open_descriptor(const char* purpose, const std::string& path, int fla
   return descriptor{number};
 }
 
-/// Has a new, empty file overwritten in place where the file system would else write elsewhere (btrfs): overwriting what
-/// is there must need no new room. Other file systems refuse the flag, and do not need it.
+/// Turns off copy-on-write for a new, empty file (btrfs), because overwriting must need no new space. Other file
+/// systems refuse the flag, and do not need it.
 void overwrite_in_place(const descriptor& handle) {
   int flags = 0;
   if (::ioctl(handle.number(), FS_IOC_GETFLAGS, &flags) != 0)
@@ -106,7 +106,7 @@ std::size_t skip(std::vector<iovec>& parts, std::size_t at, std::size_t done) {
   return at;
 }
 
-/// A call may write less than it is given: then the rest is written by another (P7).
+/// After a short write, further calls write the rest.
 void write_whole(const descriptor& handle, const std::string& path, std::uint64_t offset,
                  std::span<const std::string_view> parts) {
   std::vector<iovec> rest;
@@ -206,7 +206,7 @@ public:
     case open_mode::update: return std::make_unique<real_file>(path, open_descriptor("open", path, O_RDWR));
     case open_mode::create: break;
     }
-    // Never what has the name already: after half a rename that may be another's content, too.
+    // Never reuses an existing file: after an interrupted rename, another name may share its content.
     const auto create = [&path] {
       auto handle = open_descriptor("create", path, O_RDWR | O_CREAT | O_EXCL);
       overwrite_in_place(handle);

@@ -22,12 +22,12 @@
 /// Then the payload (of entries: see troupe/entry.hpp; of a start: u64, the index of the oldest snapshot that is
 /// needed; of a truncation: none), then 4 to 11 bytes of 5a up to a multiple of 8: the trailer.
 ///
-/// Why each part: the header checksum covers length and type, so nothing is allocated or skipped on the word of a
-/// damaged length. The chain and the lsn refuse records that were dropped, doubled or moved. The salt refuses records
-/// that an earlier use of the same disk blocks left behind; it is in no payload checksum, so a payload's
-/// checksum is computed once in its life, by the leader. "Synced up to" lets any later record prove that an earlier one
-/// was durable, which tells damage from a torn write. The trailer is never zero and what is behind the log's end always
-/// is, so a write cut short shows.
+/// Why each part: the header checksum covers length and type, so nothing is allocated or skipped because of a damaged
+/// length. The chain and the lsn refuse records that were dropped, doubled or moved. The salt refuses records that an
+/// earlier use of the same disk blocks left behind; it is in no payload checksum, so a payload's checksum is computed
+/// only once, by the leader. "Synced up to" lets any later record prove that an earlier one was durable, which tells
+/// damage from a torn write. The trailer is never zero and what is behind the log's end always is, so a write cut short
+/// shows.
 #pragma once
 
 #include "troupe/entry.hpp"
@@ -50,8 +50,7 @@ enum class record_type : std::uint8_t { entries = 1, truncation = 2, start = 3 }
 /// A record without its payload.
 struct record_header {
   record_type type = record_type::entries;
-  /// Of a start: whether it makes the log's entries so far void. Said, not left to be found out: once a prefix of the
-  /// log is gone, nobody could.
+  /// For a start record: whether it voids all earlier entries. Stored, because it cannot be derived after compaction.
   bool voids = false;
   group_id group;
   std::uint32_t payload_bytes = 0;

@@ -25,9 +25,9 @@ bool finds(file_system& files, const std::string& path, std::uint64_t size_bytes
   return false;
 }
 
-/// Has a file of zeros there. What an earlier life left is taken up if it is one: a bit that flipped in it since would
-/// look like a record; and one whose blocks are shared is no room set aside. If it is none only its name goes, and no byte of it is touched: where power went between the two
-/// halves of a rename, the name is the second one of a segment that is in use.
+/// Provides a file of zeros. Reuses an earlier run's file only if it is all zeros and shares no blocks. A flipped bit
+/// would look like a record, and shared blocks reserve no space. Any other file is unlinked, never overwritten: after a
+/// power loss during a rename, it may be a segment in use.
 bool provide_zeros(file_system& files, const std::string& path, std::uint64_t size_bytes) {
   if (files.exists(path)) {
     if (files.open(path, open_mode::read)->is_overwritten_in_place() && holds_only_zeros(files, path))

@@ -1,9 +1,8 @@
 /// \file
 /// Where the next segment of a log comes from, and whether there is room for one.
 ///
-/// A disk that is full is met here and nowhere else: when a file for a segment to come cannot be made. That is a state,
-/// not a failure, for nothing was begun that would now be cut short. Three things stand between it and a log that
-/// cannot go on: the spare, room that is still free, and the reserve, which is used for nothing else.
+/// A full disk shows here when the file for a future segment cannot be made. That is not fatal, because no write is cut
+/// short. The log has three sources of space: the spare, free disk space, and a dedicated reserve.
 #pragma once
 
 #include "persistence/file_system.hpp"
@@ -23,8 +22,8 @@ public:
   /// Segments of `segment_bytes`, unless a header says otherwise. `prewrite`: spares are made before they are needed.
   segment_supply(file_system& files, std::string directory, std::uint64_t segment_bytes, bool prewrite);
 
-  /// Looks for what an earlier life left, and finds out whether there is room where something is missing. What is
-  /// found is spare and reserve once the first chore has read it.
+  /// Looks for an earlier run's files, and checks whether there is room for missing ones. The files count as spare and
+  /// reserve once the first chore has read them.
   void take_stock();
 
   /// Makes the first segment of a new log, in which nobody waits yet. Nothing if there is no room.
@@ -37,7 +36,7 @@ public:
   /// Gives the room of the reserve to others. False if there was no reserve.
   bool give_up_reserve();
 
-  /// Was there no room when a file was to be made last? Until spare and reserve are there again.
+  /// Whether the last attempt to make a file found no room. Stays true until spare and reserve exist again.
   [[nodiscard]] bool lacks_room() const { return lacks_room_; }
   [[nodiscard]] bool has_spare() const { return has_spare_; }
   [[nodiscard]] bool has_reserve() const { return has_reserve_; }
@@ -46,8 +45,8 @@ public:
   /// reserve. After one that found no room there is none for a while, unless it `is_urgent`: then at the asker's pace.
   [[nodiscard]] std::optional<chore> next_chore(std::uint64_t used_bytes, bool is_urgent);
 
-  /// A chore that takes segments from `first` to before `behind` out of the log, in one step each, and then makes what
-  /// is missing of them, or removes them. Whatever instant it is cut short at, none of them may be missed.
+  /// A chore that takes segments [`first`, `behind`) out of the log, each atomically. It reuses them for a missing
+  /// spare or reserve, or removes them. It may be interrupted at any point, so the log must need none of them.
   [[nodiscard]] chore retire(std::uint32_t first, std::uint32_t behind);
 
   /// The chore that was given out is done.

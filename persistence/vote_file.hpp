@@ -2,11 +2,11 @@
 /// Terms and votes of all groups: one file, `votes`, beside the segments.
 ///
 /// The file is a header of 4096 bytes and then every slot twice, 512 bytes each: first copies of all slots, then second
-/// copies of all slots. A group has one slot for life. A changed vote goes to both copies, which one sync makes
-/// durable; of two copies that differ the one of the higher generation counts. So a crash leaves the vote before or the
-/// vote after, and nobody was told of the one after; and one sector that goes bad at any time, in a crash or by itself,
-/// has a twin in another block of the device. Every sector has a checksum from the day the file is made, so zeros are
-/// damage too. More slots come by a new file under the same name.
+/// copies of all slots. A group keeps its slot for ever. A changed vote goes to both copies, which one sync makes
+/// durable. Of two copies that differ the one of the higher generation counts. So a crash leaves the old vote or the
+/// new one, which nobody was told of yet. A sector that goes bad, in a crash or by itself, has a copy in another block
+/// of the device. Every sector has a checksum from the day the file is made, so zeros are damage too. More slots come
+/// by a new file under the same name.
 ///
 /// Header (format version 1, little-endian):
 ///
@@ -59,16 +59,17 @@ public:
   /// Remembers the state from now on; on disk with the next `flush`. Nothing is done if it is remembered already.
   void put(group_id group, const hard_state& state);
 
-  /// Every group's log may have lost what was acknowledged: gives each the number of this loss, greater than that of
-  /// any before, durably and in both copies when this returns. Heals first. Returns the number; 0 if there is no group,
-  /// and so nothing that was ever promised.
+  /// Records that every group may have lost acknowledged entries. Heals first. Gives each group a loss number above all
+  /// earlier ones, durable in both copies on return. Returns that number, or 0 if there is no group and so nothing was
+  /// promised.
   std::uint64_t declare_loss();
   /// The greatest number of a loss that some group has and that is not repaired. 0: there is none.
   [[nodiscard]] std::uint64_t newest_loss() const;
   /// Has every group that loss? Not if a crash cut short its declaration, nor once one is repaired.
   [[nodiscard]] bool have_all_lost(std::uint64_t number) const;
 
-  /// Hands what was put to the file system. Not durable yet. After an `io_error` for lack of room it may be tried again.
+  /// Hands what was put to the file system. Not durable yet. After an `io_error` for lack of room it may be tried
+  /// again.
   void flush();
 
   /// Was something put that `flush` has not written yet, or that must be written again?
@@ -77,8 +78,8 @@ public:
   /// Is there something that `sync` would make durable?
   [[nodiscard]] bool unsynced() const { return unsynced_; }
 
-  /// Makes what was flushed durable: one fdatasync for all groups. After an `io_error` for lack of room nobody knows what
-  /// the disk has: then `flush` writes all votes again.
+  /// Makes what was flushed durable: one fdatasync for all groups. After an `io_error` for lack of room nobody knows
+  /// what the disk has: then `flush` writes all votes again.
   void sync();
 
   /// At a start, once the log beside is trusted: writes every slot again, durably. What was read may not be on the
@@ -98,7 +99,7 @@ private:
     group_id group;
     std::uint64_t generation = 0;
     hard_state state;
-    bool used = false;    ///< Some group's, for life.
+    bool used = false;    ///< Belongs to a group, permanently.
     bool changed = false; ///< Put, not yet flushed.
   };
 

@@ -20,9 +20,9 @@ namespace troupe {
 
 namespace {
 
-/// The socket is given this much at a time: what it has, a heartbeat cannot pass any more.
+/// The socket gets this much at a time, because a heartbeat cannot overtake bytes in the socket.
 constexpr std::size_t most_socket_bytes = std::size_t{128} << 10;
-/// Votes, heartbeats and most answers are no longer. For them there is room when entries have filled the queue.
+/// Votes, heartbeats and most replies fit in this size. The queue takes them even when entries have filled it.
 constexpr std::size_t short_message_bytes = std::size_t{64} << 10;
 
 /// How far an attempt has come.
@@ -44,7 +44,7 @@ struct outward {
   instant ends_at = instant::max(); ///< Its member was removed.
 };
 
-/// What the other end has said instead of going on, until it is known whether that is who it says.
+/// A refusal from the other end, kept until that end's identity is checked.
 struct refused_us {
   std::uint64_t attempt = 0;
   refusal_notice notice;
@@ -93,8 +93,7 @@ private:
 
   // --- Messages on their way out -------------------------------------------------------------------------------------
 
-  /// Returns whether the message is on its way. If not it is dropped: Raft repeats what matters, and bytes of yesterday
-  /// help nobody.
+  /// Returns false if it drops the message. Raft resends what matters, and stale messages are useless.
   template <class Message>
   bool pass_on(const Message& m) {
     if (progress_ != progress::up)
@@ -111,8 +110,8 @@ private:
     return true;
   }
 
-  /// Clients' operations are not repeated. What has certainly not left is refused in the name of the remote node:
-  /// whoever waits need not wait for a deadline.
+  /// Nobody resends clients' operations. If one certainly was not sent, the dialer refuses it for the remote node. The
+  /// client then need not wait for its deadline.
   void pass_on_or_refuse(const forward& m) {
     const auto why = progress_ == progress::up ? refusal::busy : refusal::no_leader;
     if (pass_on(m) || !current_sender())
@@ -271,7 +270,7 @@ private:
     arm_timer(retry_at_);
   }
 
-  /// The remote node dials us: it lives, so waiting is over; and what a former boot of it held is gone.
+  /// The remote node has dialed us, so it is up and the backoff ends. A connection to its earlier boot is dead.
   void remote_start_ids(std::uint64_t boot) {
     if (progress_ == progress::up && link_->boot != boot)
       lose("the node has restarted");
@@ -291,8 +290,8 @@ private:
       begin_round();
   }
 
-  /// Behind it there is a `closing`, perhaps because we are refused. An older program has nothing more to say to whom it
-  /// believes: its answer to a ping shows that.
+  /// A `closing` follows, which may be a refusal. An older release sends nothing more to a node that it accepts; its
+  /// answer to a ping shows that.
   void hear_standing(const hello& words) {
     if (link_->said || words.magic != hello_magic || !is_spoken(words.version))
       return lose("malformed introduction");
@@ -403,7 +402,7 @@ private:
     lose("closed by the other end: " + notice->words);
   }
 
-  /// An older program is at that address, until it is replaced: the next call is in today's version again.
+  /// An older release runs at that address. It may be upgraded, so the attempt after this uses the current version.
   void ask_in_older_version() {
     next_version_ = link_->version - 1;
     dial_same_address(link_->socket->tls_session() == nullptr);
@@ -425,8 +424,8 @@ private:
     end_attempt();
   }
 
-  /// Whether whoever has refused us is the node that we mean is known now. Another at its address, of another cluster
-  /// of the same name, has no say in whether we go on.
+  /// The identity of the node that refused us is now checked. A node of another cluster with the same name and address
+  /// must not stop this node.
   void judge_refusal(const std::optional<refusal_notice>& of_them) {
     const auto told = *std::exchange(told_, std::nullopt);
     if (!of_them || !ends_node(told.notice.reason))
@@ -445,7 +444,7 @@ private:
     send(listener_, link_refused{remote_, notice.reason, notice.words});
   }
 
-  /// We do not believe the other end: it is told, and the connection ends once it is on its way.
+  /// Sends a refusal to the other end, and closes the connection once that is sent.
   void refuse(const refusal_notice& notice) {
     note_trouble("refused: " + notice.words);
     put(link_frame::closing, encode_closing(notice));
@@ -465,8 +464,7 @@ private:
     lose("cannot connect, or closed before an introduction");
   }
 
-  /// The other end has closed: whether anybody is still there is found out at once. Who closes each link as soon as it
-  /// is up is given time.
+  /// The other end has closed. Redials at once to learn whether it still runs. Backs off if it closes every new link.
   void dial_again() {
     const bool has_lasted = clock().now() - link_->begun >= options_.retry_least;
     tell_witness(link_sight::outward_closed);
@@ -488,7 +486,7 @@ private:
     if (!is_ours(by))
       return;
     link_->socket_bytes = by.unsent();
-    // A shrinking backlog is a sign of life. That a few bytes fit into the kernel's buffer is none.
+    // A shrinking backlog shows that the other end reads. A few bytes that fit into the kernel's buffer do not.
     if (queued_bytes() > 0)
       link_->heard = clock().now();
     feed_socket();
@@ -500,7 +498,7 @@ private:
 
   // --- Time ----------------------------------------------------------------------------------------------------------
 
-  /// One timer counts at a time; what an earlier one finds too soon is judged anew when it fires.
+  /// Only one timer is valid at a time. If it fires early, the deadlines are checked again.
   void arm_timer(instant at) {
     if (timer_at_ && *timer_at_ <= at)
       return;

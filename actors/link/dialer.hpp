@@ -23,7 +23,7 @@
 
 namespace troupe {
 
-/// A link's own timer: the one armed last counts, and is judged when it fires.
+/// A link's timer. Only the one armed last is valid; the link checks that when it fires.
 struct link_due {
   std::uint64_t epoch = 0;
 };
@@ -43,9 +43,9 @@ using acceptor_actor =
                      caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
                      caf::reacts_to<stop_link>>;
 
-/// What is known of `peer` has changed: it was met for the first time or in a later life, or an older copy of it was
-/// refused. Whoever hears this makes it durable and says so to `to`, with `peer_noted`; until then the peer is not
-/// listened to. So a wiped disk, or an older copy of one, is recognised after a restart of this node, too.
+/// The record of `peer` has changed: it is new, it has restarted, or an older copy of it was refused. The receiver
+/// makes the record durable and then sends `peer_noted` to `to`. Until then the node does not listen to that peer. So
+/// this node recognises a wiped disk, or an older copy, even after its own restart.
 struct peer_identified {
   peer_id peer;
   acquaintance met;
@@ -58,17 +58,17 @@ struct peer_noted {
   acquaintance met;
 };
 
-/// Hears how the node's links fare. Everything is about the outward half but `peer_identified`.
+/// Gets the node's link events. All but `peer_identified` are about outbound links.
 using link_listener = caf::typed_actor<caf::reacts_to<link_up>, caf::reacts_to<link_down>, caf::reacts_to<link_refused>,
                                        caf::reacts_to<peer_identified>>;
 
 /// Hears, while the cluster is not founded, what others say of it.
 using founding_listener = caf::typed_actor<caf::reacts_to<founding_answer>, caf::reacts_to<founding_call>>;
 
-/// Hears what links see of other nodes' processes: the peer, who judges whether its leader is dead.
+/// Gets what links observe of other nodes' processes. The peer uses it to decide whether its leader is dead.
 using link_witness = caf::typed_actor<caf::reacts_to<link_sighting>>;
 
-/// To an acceptor of a node whose cluster is not founded yet: what callers are told, and who hears what they say.
+/// Sent to the acceptor before the cluster is founded: what to answer callers, and who gets their hellos.
 struct founding_answer {
   founding_listener listener;
   founding_standing standing;
@@ -80,8 +80,7 @@ struct open_to_peers {
   std::map<peer_id, acquaintance> known;
 };
 
-/// Has a dialer say to the remote node how far this one is with founding the cluster, and ask the same, again and again
-/// until `begin_dialing`.
+/// Makes a dialer exchange founding progress with the remote node, repeatedly, until `begin_dialing`.
 struct ask_standing {
   founding_listener listener;
   founding_standing standing;
@@ -94,7 +93,7 @@ struct begin_dialing {
   link_witness witness;
 };
 
-/// The remote node has introduced itself at our door: it lives, in this boot.
+/// The remote node has sent its hello to our acceptor, so it is up, in this boot.
 struct dialed_by_peer {
   std::uint64_t boot = 0;
 };
@@ -122,7 +121,7 @@ using dialer_actor =
                        caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
                        caf::reacts_to<stop_link>>;
 
-/// Asks whether the node that answered a dialer is who it says, on the disk it is known by.
+/// Asks whether the node that answered a dialer has the expected id and disk.
 struct vouch_for {
   dialer_actor from;
   std::uint64_t attempt = 0;

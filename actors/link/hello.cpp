@@ -40,7 +40,7 @@ refusal_notice old_disk(const link_identity& me, const hello& theirs, std::uint6
                 " start, and is heard late, nothing is wrong.)"};
 }
 
-/// Nobody here can say which of the two was made of which.
+/// This node cannot tell which of the two disks is the copy.
 refusal_notice another_copy(const link_identity& me, const hello& theirs) {
   return {link_refusal::old_disk,
           node(theirs.from) + " was started on another copy of its data directory, which " + node(me.self)
@@ -64,7 +64,7 @@ void put(wire_writer& out, const founding_standing& standing) {
   }
 }
 
-/// False if it is none, or not in the one way to write it.
+/// False if the input is no standing, or not in canonical form.
 bool take(wire_reader& in, founding_standing& standing) {
   const auto step = in.take<std::uint8_t>();
   standing.step = static_cast<founding_step>(step);
@@ -82,7 +82,7 @@ bool take(wire_reader& in, founding_standing& standing) {
   return in.sound() && step <= static_cast<std::uint8_t>(founding_step::founded);
 }
 
-/// What configuration entries say of the node.
+/// Checks the node against the configuration.
 std::optional<refusal_notice> judge_membership(const link_identity& me, const hello& theirs) {
   if (theirs.members.version > me.members.version)
     return refusal_notice{link_refusal::unknown_node, node(theirs.from) + " knows newer members, and the disk of "
@@ -106,7 +106,7 @@ std::optional<refusal_notice> judge_membership(const link_identity& me, const he
   return std::nullopt;
 }
 
-/// What the disk says of the node, once all else fits.
+/// Checks the node's disk, after all other checks have passed.
 std::optional<refusal_notice> judge_disk(const link_identity& me, const acquaintances& known, const hello& theirs) {
   if (TROUPE_MUTANT(O2))
     return std::nullopt;
@@ -122,8 +122,8 @@ std::optional<refusal_notice> judge_disk(const link_identity& me, const acquaint
     return std::nullopt;
   if (theirs.boot < remembered->boot)
     return old_disk(me, theirs, remembered->boot);
-  // Boots alone would not do: an older copy is started as often one day. Nor would the last lives, if it is refused
-  // again and again, and has forgotten at last which life it should know: it is known by the one it was refused in.
+  // Boot counts are not enough: an older copy reaches the same count one day. Recent start ids are not enough either: a
+  // copy that restarts often drops the id to compare. So a copy is also known by the start id that it was refused with.
   const auto start_id = TROUPE_MUTANT(O3) ? 0 : remembered->start_id;
   const auto& start_ids = theirs.start_ids;
   const auto was_refused =
@@ -262,9 +262,9 @@ acquaintance met(const std::optional<acquaintance>& before, const hello& theirs)
 
 std::optional<acquaintance> refused(const std::optional<acquaintance>& before, const hello& theirs, link_refusal why) {
   auto after = before;
-  // Of an earlier boot: an older copy, or what the very node said before it was started anew, and is heard late (a host
-  // stood still, and both lives called it). The latter must not be held against it; the former is told from the disk
-  // when it has been started as often, and by then it lacks the life that was met.
+  // A hello of an earlier boot comes from an older copy, or is a late one from before a restart. (A host stood still,
+  // and both processes dialed it.) A late hello must not count against the node. A copy is detected once it reaches the
+  // same boot count, because it lacks the recorded start id.
   if (after && why == link_refusal::old_disk && (theirs.boot >= after->boot || TROUPE_MUTANT(O3_late)))
     after->refused = theirs.start_ids.front();
   return after;
@@ -308,7 +308,7 @@ std::optional<refusal_notice> judge(const link_identity& me, const acquaintances
                               + in_quotes(theirs.cluster)
                               + ": one of them was started with another cluster's name, or with an address of another"
                                 " cluster among its peers; until that is mended they do not hear each other"};
-  // Before the disks: those of another cluster do not show that anybody has forgotten anything.
+  // Checked before the disks: a different disk in another cluster is no sign of lost data.
   if (theirs.cluster_id != me.cluster_id && theirs.cluster_id != 0 && me.cluster_id != 0)
     return refusal_notice{link_refusal::wrong_cluster,
                           node(me.self) + " and the other end belong to two clusters that are both called "

@@ -35,7 +35,7 @@ struct link_options {
   duration retry_most = std::chrono::seconds{1};
   /// How long a node waits before it asks another again how far that is with founding the cluster.
   duration ask_every = std::chrono::milliseconds{100};
-  /// How often the dialing end asks for a sign of life.
+  /// How often the dialing end sends a ping.
   duration ping_every = std::chrono::milliseconds{500};
   /// A link is dead when nothing was heard, and no waiting bytes moved, for this long. At least three pings, and far
   /// more than any handler takes.
@@ -62,7 +62,7 @@ struct credentials_reloaded {
   tls::shared_credentials credentials;
 };
 
-/// The link to `peer` carries messages: it has introduced itself and is believed.
+/// The link to `peer` carries messages: its hello was accepted.
 struct link_up {
   peer_id peer;
   uuid disk;
@@ -76,10 +76,9 @@ struct link_down {
   std::string why;
 };
 
-/// `peer` refuses this node, in its own words. Reported when it begins and once a minute while it lasts;
-/// tried again without end.
-/// `link_refusal::changed_disk` and `old_disk` mean that this node must not take part: it has forgotten its votes. They
-/// are reported of a peer that is believed itself, only.
+/// `peer` refuses this node, with its own text. Reported at once and then once a minute; the dialer keeps retrying.
+/// `link_refusal::changed_disk` and `old_disk` mean that this node has lost its votes and must not take part. These two
+/// are reported only if the hello of `peer` was accepted.
 struct link_refused {
   peer_id peer;
   link_refusal reason = link_refusal::other;

@@ -45,9 +45,9 @@ struct listening_sockets {
 /// The kernel gives up on bytes that stay unacknowledged for three times `dead_after`.
 void bound_unacknowledged(int socket, const link_options& options);
 
-/// The kernel ends a connection whose other end has not answered for about `within`: it asks an idle one for a sign of
-/// life, and gives up on bytes that stay unacknowledged, or for which the other end makes no room, that long. For ends
-/// that Troupe does not speak its own pings with. `within` is at least 3 s.
+/// Makes the kernel close a connection whose other end is silent for about `within` (at least 3 s). An idle connection
+/// gets keepalive probes. The same limit holds for unacknowledged bytes and a full receive window. For connections
+/// without Troupe's own pings.
 void notice_vanished(int socket, duration within);
 
 /// Who is connected with a socket: a numeric address. Empty if that is not known any more.

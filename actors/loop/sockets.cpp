@@ -23,7 +23,7 @@ namespace troupe {
 
 namespace {
 
-/// A buffer that grew for much is not kept for the little behind it: thousands of connections may each have had much.
+/// A large buffer is not kept for a small remainder: thousands of connections may each have grown one.
 constexpr std::size_t kept_output_bytes = std::size_t{16} << 10;
 
 /// What one read brings during a handshake: thousands of them may wait in the queue.
@@ -187,7 +187,7 @@ void sockets::accept_from(const stream& door) {
   }
 }
 
-/// Without a descriptor for it a connection would stay at the door, and the door readable.
+/// With no descriptor free, a connection would stay in the backlog and keep the listener readable.
 void sockets::refuse_one(const stream& door) {
   if (spare_ >= 0)
     ::close(spare_);
@@ -287,7 +287,7 @@ void sockets::release(std::vector<char>& output) {
 }
 
 void sockets::note_sent(stream& to, std::ptrdiff_t result) {
-  // A failure only drops the output. epoll tells it, too, behind what the other end has said before it.
+  // A failure only drops the output. epoll reports it too, after the input that arrived before it.
   to.sent_ += is_failure(result) ? to.wire_bytes() : static_cast<std::size_t>(std::max<std::ptrdiff_t>(result, 0));
   to.is_full_ = to.wire_bytes() > 0;
   if (!to.is_full_) {

@@ -10,23 +10,24 @@
 
 namespace troupe {
 
-/// Whether a request could come from a correct leader at all: consecutive entries behind `previous`, terms that neither
-/// fall nor exceed the leader's (R6, I-5). What fails this is dropped before Raft sees it.
+/// Whether a correct leader could have sent the request. Entries must follow `previous` without gaps. Their terms must
+/// neither fall nor exceed the leader's. Other requests are dropped before Raft sees them.
 [[nodiscard]] bool is_well_formed(const append_entries& request);
 
 /// Where a follower's log and a request part ways (paper §5.3).
 struct append_plan {
   /// The log has an entry equal to the request's previous one (Log Matching holds up to there).
   bool consistent = false;
-  /// When not: what the refusal says (back-up by term, one round trip per conflicting term, N25).
+  /// If not consistent: the hint that lets the leader back up one whole term per round trip (paper §5.3).
   log_position conflict;
 
-  /// When consistent: entries from here on conflict with the request and go. Only a real conflict truncates, same index
-  /// and another term: a reordered shorter request never cuts the log (N22, R2).
+  /// If consistent: the follower deletes its entries from here on. Only a real conflict truncates: same index,
+  /// different term (paper §5.3). So a reordered shorter request never cuts the log.
   std::optional<log_index> truncate_from;
   /// The entries the log does not have yet.
   std::vector<entry_batch> fresh;
-  /// The last entry this request proves equal to the leader's; never the log's own last index (R3, R4).
+  /// The last entry that this request proves equal to the leader's. The acknowledgement and the new commit index are
+  /// bounded by this, not by the log's own last index (paper Figure 2).
   log_index proven;
 };
 

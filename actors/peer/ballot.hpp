@@ -9,8 +9,8 @@
 
 namespace troupe {
 
-/// Counts each voter of the configuration once per attempt (E10). An attempt is a (term, phase, round); its owner drops
-/// answers to any other before they get here (N18).
+/// Counts each voter of the configuration once per attempt. An attempt is a (term, phase, round). The owner drops
+/// replies to other attempts before they get here.
 class ballot {
 public:
   void record(peer_id voter, bool granted) {

@@ -9,8 +9,8 @@
 
 namespace troupe {
 
-/// Draws election timeouts, uniformly from [min, max], anew each time, from a seed (N7; paper §5.2). Only the first one
-/// after a start is shorter.
+/// Draws each election timeout uniformly from [min, max], from a seed, so that split votes are rare (paper §5.2). Only
+/// the first one after a start is shorter.
 class election_timer {
 public:
   election_timer(const timing& times, std::uint64_t seed) : times_{times}, rng_{seed} {}
@@ -19,7 +19,7 @@ public:
   void restart(instant now) { wait(now, times_.election_timeout_min, times_.election_timeout_max); }
 
   /// Begins the first wait after a start: from half of min to min. If all nodes have just started nobody leads, and
-  /// clients wait. A leader that lives is usually heard sooner. If not, those who hear it grant no pre-vote.
+  /// clients wait. A running leader is usually heard sooner. If not, those who hear it grant no pre-vote.
   void begin(instant now) { wait(now, times_.election_timeout_min / 2, times_.election_timeout_min); }
 
   [[nodiscard]] instant deadline() const { return deadline_; }

@@ -10,10 +10,10 @@
 
 namespace troupe {
 
-/// The replicated log (paper §5.3), 1-based. It begins behind its base, a position whose entry and all before it are
-/// forgotten: a snapshot stands for them (paper §7). Keeps the terms of all entries, run by run, and a bounded window
-/// of the newest batches; older entries are read back from disk by whoever needs them. Batches are immutable and
-/// shared: what was handed out stays what it was, whatever happens to the log afterwards (N23, N24).
+/// The replicated log (paper §5.3), 1-based. It begins after its base; a snapshot replaces the entries up to there
+/// (paper §7). Keeps the terms of all entries as runs, and a bounded window of the newest batches. Callers read older
+/// entries from disk. Batches are immutable and shared, so later changes to the log never affect one that was handed
+/// out.
 class raft_log {
 public:
   raft_log() = default;
@@ -31,8 +31,7 @@ public:
   /// The term of the entry at `index`, which must be neither past the end nor before the base; term 0 for index 0.
   [[nodiscard]] term_number term_at(log_index index) const;
 
-  /// The first index, behind the base, of the run of equal terms that `index` (behind the base, not past the end) lies
-  /// in.
+  /// The first index after the base with the same term as `index`. `index` must be after the base and within the log.
   [[nodiscard]] log_index first_of_run(log_index index) const;
 
   /// Whether the log has an entry (or its base) of that term at that index.
@@ -40,8 +39,8 @@ public:
     return base_.index <= position.index && position.index <= last_ && term_at(position.index) == position.term;
   }
 
-  /// Whether this log agrees with a leader's up to that position of the leader's: what is forgotten was committed, and
-  /// every leader has it (Leader Completeness).
+  /// Whether this log matches a leader's up to `position`. Compacted entries match: they were committed, so every
+  /// leader has them (Leader Completeness).
   [[nodiscard]] bool agrees_at(log_position position) const { return position.index <= base_.index || has(position); }
 
   /// The latest log time of any entry this log has held; a new entry's must not be before it. See
@@ -51,7 +50,7 @@ public:
   /// Adds a batch right behind the last entry; its term must not be below the last one's.
   void append(entry_batch batch);
 
-  /// Drops all entries from `from` on. The caller has asserted that none of them is committed (N21).
+  /// Drops all entries from `from` on. The caller has asserted that none of them is committed.
   void truncate_from(log_index from);
 
   /// Forgets the entries up to `base`, which the log must have.

@@ -20,10 +20,10 @@ struct confirmed_read {
 /// Reads a leader has accepted and not yet confirmed.
 ///
 /// A read may be answered from the state at the commit index of its arrival, once a quorum has acknowledged the leader
-/// in a request *sent after* the read arrived. Rounds say so: reads that arrive between two flushes share a fresh round
-/// number, every AppendEntries carries the newest one, and a follower echoes it. A round is never used twice, so an old
-/// answer cannot confirm a new read (Q3). Until an entry of the leader's own term is committed, its commit index may
-/// lag behind what clients were told: reads are held (Q2).
+/// in a request *sent after* the read arrived. Rounds prove that. Reads that arrive between two flushes share a fresh
+/// round number. Every AppendEntries carries the newest one, and a follower echoes it. A round is never used twice, so
+/// an old answer cannot confirm a new read. Until an entry of the leader's own term is committed, its commit index may
+/// lag behind what clients were told: reads are held (paper §8).
 class read_index {
 public:
   /// Takes a read in. It belongs to the round that the next `open_round` opens.

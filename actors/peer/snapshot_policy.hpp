@@ -35,11 +35,10 @@ struct forgetting {
   friend bool operator==(const forgetting&, const forgetting&) = default;
 };
 
-/// `snapshots` are durable, oldest first; `bytes_behind` is what the log has behind the oldest of those that are to be
-/// kept; `pinned` is the oldest one that a follower is being sent, whose log must go on behind it. Nothing, if all is
-/// to be kept. The log goes up to the oldest snapshot that is kept, at most: should the newer one turn out damaged, the
-/// older and the log are there (S6). Entries are kept for slow followers only if the log is short without them: large
-/// ones would fill the disk.
+/// Returns what may be dropped, or nothing. `snapshots` are durable, oldest first. `bytes_behind` is the size of the
+/// log after the oldest snapshot to keep. `pinned` is the oldest snapshot being sent to a follower, which needs the log
+/// after it. The log is dropped only up to the oldest kept snapshot, the fallback if a newer one is damaged. Entries
+/// stay for slow followers only if the log is short without them: large ones would fill the disk.
 [[nodiscard]] inline std::optional<forgetting> plan_forgetting(const snapshot_policy& policy,
                                                                const std::vector<snapshot_mark>& snapshots,
                                                                std::size_t bytes_behind,

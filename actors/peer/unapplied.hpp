@@ -10,8 +10,8 @@
 
 namespace troupe {
 
-/// Law 6 for a slow service: commits free the bound on what is uncommitted, so without this one a leader would accept
-/// for ever what its applier never catches up with.
+/// Bounds the backlog of a slow state machine. A commit frees room under the bound on uncommitted bytes. Without this
+/// second bound, a leader would keep accepting more than its applier can apply.
 class unapplied {
 public:
   void accept(log_index last, std::size_t bytes) {

@@ -41,7 +41,7 @@ struct receiving {
 struct finishing {
   std::unique_ptr<snapshot_sink> sink;
   std::optional<group_id> received_by; ///< Set if it came piece by piece.
-  /// Hears of it: `trouble` is empty, or says that there was no room.
+  /// Gets the result: `trouble` is empty, or says that the disk is full.
   std::function<void(const std::string& trouble)> tell;
 };
 
@@ -81,8 +81,7 @@ public:
   }
 
 private:
-  // -- a snapshot of our own, a chunk at a time: reads and chores get their turns in between
-  // ---------------------------
+  // -- a snapshot of our own, a chunk at a time: reads and chores get their turns in between --------------------------
 
   void begin(const carry_out_job& m, const write_snapshot& what) {
     snapshot_written report{what.group, what.what, {}};
@@ -182,8 +181,7 @@ private:
     ended.mapped().tell(trouble);
   }
 
-  // -- to and from other peers
-  // -----------------------------------------------------------------------------------------
+  // -- to and from other peers ----------------------------------------------------------------------------------------
 
   void begin(const carry_out_job& m, const fetch_piece& what) {
     piece_read report{what, {}, {}};
@@ -200,7 +198,7 @@ private:
       receptions_.erase(piece.group);
       this->send(m.job.from, reception_failed{piece.group, piece.what, why});
     };
-    // Of one group, one at a time is written.
+    // A group writes one snapshot at a time.
     if (piece.is_given_up || m.write)
       std::erase_if(finishing_, [&](const auto& each) { return each.second.received_by == piece.group; });
     if (piece.is_given_up) {

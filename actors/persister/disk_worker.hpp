@@ -1,7 +1,7 @@
 /// \file
-/// The disk worker: reads old entries, prepares segments, writes, checks, sends and receives snapshots beside the
-/// persister, so that no group commit waits for bulk I/O. Long work goes a chunk at a time, so that short work does not
-/// wait for it either; but building a state from a snapshot is one piece, for whoever needs it cannot go on anyway.
+/// The disk worker does the bulk I/O, so that no group commit waits for it. It reads old entries and prepares segments.
+/// It writes, checks, sends and receives snapshots. Long jobs run a chunk at a time, so that short ones need not wait.
+/// Building a state from a snapshot runs in one piece, because its requester cannot go on without it.
 #pragma once
 
 #include "actors/persister/persister.hpp"

@@ -102,7 +102,7 @@ private:
     return promise;
   }
 
-  /// A group that cannot be recovered is its peer's misfortune, told in the answer; the store serves the others.
+  /// If a group cannot be recovered, only its peer gets the error. The store still serves the other groups.
   void answer_recoveries() {
     const auto is_of = [](group_id group) { return [group](const promise& p) { return p.group == group; }; };
     std::erase_if(recoveries_, [&](recovery& each) {
@@ -120,7 +120,7 @@ private:
     });
   }
 
-  // The marker runs behind everything that is in the mailbox by now: all of it joins the group.
+  // `gather_due` queues behind all writes that are in the mailbox now, so they all join this group commit.
   void take_in(persist_request& m) {
     if (auto& writer = writers_[m.what.what.group]; writer != m.from) {
       writer = m.from;
@@ -154,7 +154,7 @@ private:
     is_busy_ = false;
     const auto done = std::exchange(submitted_, {});
     for (std::size_t i = 0; i < done.size(); ++i) {
-      // One report per group covers all before it; the last of a run of equals is enough.
+      // A report covers all earlier writes of its group. So only the last of a run from one writer is reported.
       const bool is_last = i + 1 == done.size() || done[i + 1].group != done[i].group || done[i + 1].to != done[i].to;
       if (is_last)
         this->send(done[i].to, persisted{done[i].group, done[i].id});
@@ -176,24 +176,24 @@ private:
       this->send(disk_worker_, carry_out_chore{persister_actor{this}, std::exchange(postponed_, nullptr)});
   }
 
-  /// A chore may read or write hundreds of MiB. Behind a start that would delay the first votes, and the log's way back
-  /// from the disk into the state machine, without which nobody is served. Many writes show that this is over.
+  /// A chore may read or write hundreds of MiB. At startup that would delay the first votes and the log replay, which
+  /// all clients wait for. Many writes show that startup is over.
   [[nodiscard]] bool waits_for_start() const { return is_starting_ && epoch_ < writes_of_start && !store_->is_full(); }
 
   void finish_chore() {
     is_chore_running_ = false;
     store_->chore_done();
     notice_room();
-    // Where there is no room, trying at once again is of no use.
+    // On a full disk an immediate retry is useless.
     if (!is_full_)
       begin_chore();
   }
 
-  // -- a disk without room
-  // ---------------------------------------------------------------------------------------------
+  // -- a disk without room --------------------------------------------------------------------------------------------
 
   void notice_room() {
-    // Whoever hears that there is room must have heard that what was held is written: finish_group comes here, too.
+    // Writers must learn that their held writes are durable before they learn of free space. finish_group calls this
+    // again.
     if (is_full_ && is_busy_ && !store_->is_full())
       return;
     if (std::exchange(is_full_, store_->is_full()) != is_full_)
@@ -208,8 +208,7 @@ private:
     notice_room();
   }
 
-  // -- pauses
-  // ----------------------------------------------------------------------------------------------------------
+  // -- pauses ---------------------------------------------------------------------------------------------------------
 
   void await_pause() {
     if (!is_busy_ && !std::exchange(is_pause_armed_, true))
@@ -224,8 +223,7 @@ private:
       this->send(disk_worker_, carry_out_quietly{std::move(*work)});
   }
 
-  // -- snapshots
-  // -------------------------------------------------------------------------------------------------------
+  // -- snapshots ------------------------------------------------------------------------------------------------------
 
   void find_way(snapshot_job& m) {
     if (!store_->keeps_snapshots())
@@ -266,7 +264,7 @@ private:
     this->send(disk_worker_, carry_out_read{m.from, m.what.range.group, m.what.ticket, store_->plan_read(m.what.range)});
   }
 
-  // A disk that failed once is not asked again (fsyncgate): the node ends.
+  // A failed disk operation is never retried (fsyncgate): the node ends.
   template <class F>
   void guarded(F&& work) {
     try {
@@ -286,22 +284,22 @@ private:
   std::vector<log_write> writes_;
   std::vector<promise> submitted_;
   std::vector<recovery> recoveries_; ///< Of groups with writes under way.
-  std::set<group_id> taken_;         ///< Groups of peers that live, on a shared disk.
+  std::set<group_id> taken_;         ///< Groups of running peers, on a shared disk.
   bool is_gathering_ = false;
   bool is_busy_ = false;
   bool is_chore_running_ = false;
-  /// How soon a full disk is looked at again, and what counts as a pause.
+  /// How often a full disk is checked, and how long without writes counts as a pause.
   static constexpr auto look_again = std::chrono::milliseconds{500};
   static constexpr auto pause = std::chrono::milliseconds{5};
-  /// A start is over when one of these is.
+  /// Startup ends after this time or this many writes, whichever comes first.
   static constexpr auto start_takes = std::chrono::seconds{1};
   static constexpr std::uint64_t writes_of_start = 64;
-  bool is_starting_; ///< A new log is not waited for: its reserve has to be there when the disk is full.
+  bool is_starting_; ///< False for a new log: its reserve must exist before the disk fills up.
   chore postponed_;                              ///< Until the start is over.
   std::map<group_id, log_writer_actor> writers_; ///< Who is told when there is no room.
   bool is_full_ = false;
   bool is_room_due_ = false;
-  std::uint64_t epoch_ = 0; ///< Counts submits: tells a pause from a moment between two.
+  std::uint64_t epoch_ = 0; ///< Counts submits. If it has not changed, the store was idle.
   bool is_pause_armed_ = false;
 };
 

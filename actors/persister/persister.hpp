@@ -1,5 +1,5 @@
 /// \file
-/// The persister: the only one who writes the disk. Group commit: all writes that wait cost one sync together.
+/// The persister writes the log and the votes. Group commit: waiting writes share one sync.
 #pragma once
 
 #include "actors/placement.hpp"
@@ -10,8 +10,8 @@
 
 namespace troupe {
 
-/// Makes a persister over `store`, which no one else may use. Serves any number of groups. `has_log`: a log was recovered
-/// from it already, so that the store's chores can wait until the start is over.
+/// Makes a persister over `store`, which no one else may use. Serves any number of groups. `has_log`: the store already
+/// holds a recovered log, so its chores can wait until startup is over.
 [[nodiscard]] persister_actor spawn_persister(caf::actor_system& system, placement where,
                                               std::shared_ptr<storage> store, disk_worker_actor disk_worker,
                                               fatal_handler on_fatal, bool has_log = false);

@@ -58,7 +58,7 @@ private:
     caller who;
   };
 
-  /// All operations are one client's to the book; each waits under its number.
+  /// The batcher sees all operations as one client's. Each waits under its own number.
   static constexpr std::uint64_t everyone = 1;
   /// So many do not wait for the rest of the mailbox: disks and followers work on them meanwhile.
   static constexpr std::size_t enough_operations = 512;

@@ -172,7 +172,7 @@ private:
     if (found == submitted_.end())
       return;
     TROUPE_ASSERT(!offset || *offset == found->second.answered, "the parts of a lot's answers come in order");
-    // Out of the book while it is walked: whoever hears an answer may add operations.
+    // Taken out of the batcher during the walk, because the receiver of an answer may add operations.
     auto batch = std::move(found->second);
     submitted_.erase(found);
     batch.take(count, each);

@@ -9,8 +9,8 @@
 
 namespace troupe::commands {
 
-/// What is changed while this lives wakes no client that waits for the stream: only new entries do, and a stream or a
-/// group that comes or goes.
+/// Changes made while this object exists wake no client that waits for the stream. Clients wake only for new entries,
+/// or when a stream or group is created or deleted.
 class quiet_change {
 public:
   explicit quiet_change(call& c) : touched_{c.all.clock().touched}, before_{touched_.size()} {}

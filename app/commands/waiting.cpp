@@ -12,7 +12,7 @@ namespace troupe::commands {
 
 namespace {
 
-/// So many starts of a node are remembered: entries of earlier ones are long gone.
+/// The number of starts remembered per node. No entries of earlier starts are still in flight.
 constexpr std::size_t most_starts = 8;
 
 constexpr std::string_view unblocked_words = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
@@ -42,8 +42,7 @@ std::size_t bucket_of(unsigned database, std::string_view key) {
 
 } // namespace
 
-// -- what nodes ask
-// ----------------------------------------------------------------------------------------------------
+// -- what nodes ask ---------------------------------------------------------------------------------------------------
 
 bool waiting_clients::wait(kv::databases& all, std::string_view content, std::string& out) {
   const auto asked = wait_of(content);
@@ -148,8 +147,7 @@ void waiting_clients::answer(const client_key& who, client& one, std::string rep
   note_change(who, one);
 }
 
-// -- the queue
-// -----------------------------------------------------------------------------------------------------------
+// -- the queue --------------------------------------------------------------------------------------------------------
 
 /// False, and nothing done, if it waits for nothing, or another client has its place.
 bool waiting_clients::enqueue(kv::databases& all, const client_key& who, client& one) {
@@ -213,7 +211,7 @@ void waiting_clients::forget(kv::databases& all, clients::iterator who) {
   all_.erase(who);
 }
 
-/// Whether this is how the node was started last. If nobody knew of that start, the one before is over.
+/// Whether this is the node's latest start. An unknown start ends the previous one.
 bool waiting_clients::is_present(kv::databases& all, const node_start& home) {
   auto& starts = starts_[home.node];
   if (!starts.empty() && starts.back() == home.start)
@@ -228,7 +226,7 @@ bool waiting_clients::is_present(kv::databases& all, const node_start& home) {
   return true;
 }
 
-/// Its clients are to be asked about: if it lives after all, it queues them again.
+/// The node is told to ask about its clients. If it is still running, it queues them again.
 void waiting_clients::forget_start(kv::databases& all, const node_start& home) {
   take_for_dead(all, home);
   for (auto at = all_.lower_bound({home, 0}); at != all_.end() && at->first.first == home;)
@@ -242,7 +240,7 @@ void waiting_clients::take_for_dead(kv::databases& all, const node_start& home) 
       changed_.push_back({home, at->first.second, at->second.number});
       dead.push_back(at);
     }
-  // Who came last was served last: its elements go back first, and all stand as they did.
+  // Elements go back in reverse order of serving, which restores their original order.
   std::sort(dead.begin(), dead.end(), [](auto a, auto b) { return a->second.since > b->second.since; });
   for (const auto each : dead)
     forget(all, each);
@@ -311,8 +309,7 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
   note_change(who, one);
 }
 
-// -- snapshots
-// ---------------------------------------------------------------------------------------------------------
+// -- snapshots --------------------------------------------------------------------------------------------------------
 
 std::string waiting_clients::words_of(std::uint64_t node, const std::vector<std::uint64_t>& starts) {
   std::string numbers;

@@ -18,13 +18,13 @@ namespace troupe::commands {
 
 /// Who waits, in which order, and what was taken for them. Deterministic, as all of the state machine.
 ///
-/// A client that was served without waiting, or whose node has taken what it was served with, is remembered with that
-/// reply until its next command that may wait, or its end: a node that lost sight of its entry asks again, and neither
-/// loses nor doubles an element. A large reply is given up earlier, when the node says that it has it.
+/// The state keeps a client's reply if it was served at once, or if its node has fetched the reply. The reply stays
+/// until the client's next blocking command, or its end. So a node that lost track of its entry can ask again, and no
+/// element is lost or doubled. A large reply is dropped earlier, when the node confirms that it has it.
 class waiting_clients {
 public:
-  /// How long what a client was served with is held for its node. Behind it the node is taken for dead: its clients no
-  /// longer wait, and elements go back. A node that lives queues them again.
+  /// How long a served client's elements are held for its node. After that the node counts as dead: its clients stop
+  /// waiting, and the elements go back. A node that still runs queues its clients again.
   static constexpr std::int64_t held_ms = 2000;
 
   /// Carry out the contents of `opcode::wait` and `opcode::end_wait`, and append one answer. False, and nothing done,

@@ -54,8 +54,8 @@ inline constexpr std::size_t large_reply_bytes = std::size_t{4} << 10;
 
 /// The answer to an entry whose client is queued: this, the milliseconds it waits at most (0: for ever), and CR LF.
 inline constexpr std::string_view still_waits = "?wait ";
-/// The answer to `opcode::end_wait` if the client is not known (any more): it must be queued anew. To `opcode::wait`:
-/// the node was started anew since, as the log has it. If it lives all the same, it must give itself another start.
+/// As the answer to `opcode::end_wait`: the client is unknown and must be queued again. As the answer to
+/// `opcode::wait`: the log shows a later start of the node. If the node still runs, it must take a new start number.
 inline constexpr std::string_view not_waiting = "?gone\r\n";
 
 /// Whether a command that is sent like this waits if nothing is there.

@@ -24,7 +24,7 @@ bool is_unwritable(const io_error& failure) {
   return failure.number() == EROFS || failure.number() == EACCES || failure.number() == EPERM;
 }
 
-/// Nobody uses the old directories as long as this lives.
+/// Keeps the old directories locked while this object exists.
 class locked_directories {
 public:
   locked_directories(file_system& files, const std::vector<std::string>& old) {
@@ -48,12 +48,12 @@ private:
   std::vector<std::string> unwritable_;
 };
 
-/// Where a member's identity is until all is there: no node starts without one.
+/// Holds a member's identity until its data are complete. No node starts without an identity.
 std::string draft_in(const std::string& directory) {
   return directory + "/unfinished";
 }
 
-/// What root makes is for whoever `model` belongs to: its node has to read it.
+/// Gives what root creates to the owner of `model`, whose node has to read it.
 void give_to_owner_of(const std::string& model, const std::string& path) {
   struct stat facts {};
   if (::geteuid() != 0 || ::stat(model.c_str(), &facts) != 0)

@@ -39,10 +39,10 @@ struct tracking_words {
 [[nodiscard]] tracking_words read_tracking(std::span<const std::string_view> given, const tracking_mode* present,
                                            const std::function<bool(std::uint64_t)>& is_there);
 
-/// It is registered in the node's table as long as it lives.
+/// The object is registered in the node's table until it is destroyed.
 ///
-/// What is told comes at once; but behind the reply if the client has changed the key itself, or if its read is still
-/// under way, and the old value may yet come.
+/// An invalidation is sent at once, with two exceptions in which it follows the reply. Either the client changed the
+/// key itself, or its read is still under way and may return the old value.
 class caching_client {
 public:
   caching_client(std::shared_ptr<tracking_table> table, std::uint64_t id, tracking_mode mode,

@@ -38,7 +38,7 @@ private:
   std::map<std::string, latency_history, std::less<>> events_;
 };
 
-/// The view of LATENCY GRAPH: a bar for each sample, and below how long ago it was.
+/// The chart of LATENCY GRAPH: a bar for each sample, with its age below.
 [[nodiscard]] std::string latency_graph(std::string_view event, const latency_history& history, std::int64_t now);
 
 /// What LATENCY DOCTOR says.

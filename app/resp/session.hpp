@@ -36,7 +36,7 @@ public:
   [[nodiscard]] virtual node_records& records() = 0;
   /// A line for the node's log.
   virtual void log(std::string_view) {}
-  /// A client has said a command of administration. Its secrets are left out already.
+  /// A client has sent an administrative command. Its secrets are already removed.
   virtual void audit(const session&, std::span<const std::string_view> /*command*/, bool /*is_allowed*/) {}
   virtual void log_failed_login(const session&) {}
   /// CONFIG SET has changed something.
@@ -52,7 +52,7 @@ public:
   /// Why the cluster is not founded yet, and so has no leader; empty once it is.
   [[nodiscard]] virtual std::string_view waits_for() const { return {}; }
 
-  // Other clients. Whatever is done to them is done when the present one has been heard.
+  // Other clients. Actions on them take effect after the current client's input is handled.
 
   /// A line for each that fits, as CLIENT LIST shows them, in order of id.
   [[nodiscard]] virtual std::string client_list(const client_filter& which) const = 0;
@@ -70,7 +70,7 @@ public:
 
 /// A connection, as its node knows it.
 struct client_identity {
-  std::uint64_t id = 0;      ///< Unique within the life of the node; rises.
+  std::uint64_t id = 0;      ///< Rises; unique until the node restarts.
   std::string address;       ///< `host:port` of the client.
   std::string local_address; ///< `host:port` it came to.
   instant since;             ///< When it came.

@@ -147,7 +147,7 @@ void data_history::answered(operation_id id, std::string_view answer, event_ordi
     return forget(id);
   call.returned = at;
   call.answer = answer;
-  // How long a key still lives nobody knows here; that it has a deadline counts.
+  // The remaining time to live is unknown here. Only whether the key has a deadline counts.
   if (call.request.what == kind::command && call.request.commands[0][0].ends_with("TTL") && !answer.starts_with(":-"))
     call.answer = ":0\r\n";
 }

@@ -7,8 +7,8 @@
 
 namespace troupe {
 
-/// Prints to stderr: a bar on a terminal, a line every ten seconds elsewhere. Reads the real clock: nothing on the
-/// stage depends on it.
+/// Prints to stderr: a bar on a terminal, a line every ten seconds elsewhere. Reads the real clock: nothing in the
+/// simulator depends on it.
 class sim_progress {
 public:
   sim_progress(std::uint64_t seeds, bool is_quiet);

@@ -158,7 +158,7 @@ private:
     return limits;
   }
 
-  /// Batches no larger than those of clients that submit themselves, numbers included; room for some operations at least.
+  /// Batches are no larger than those of direct clients, numbers included, but hold at least a few operations.
   gather_limits draw_gather() {
     gather_limits gather;
     gather.lot_bytes = knobs_.most_in_a_batch * (knobs_.value_bytes + 100) / 2;

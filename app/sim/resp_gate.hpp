@@ -8,10 +8,10 @@
 
 namespace troupe {
 
-/// Connections to doors (resp_gateway.hpp), for operations of the key-value workload. Requests are pipelined, bytes come
-/// in pieces of any size, and now and then a client says what has nothing to do with the store, ends its input, says
-/// QUIT or hangs up. Checked: every request gets one reply, in the order of the requests, or the connection ends, and
-/// it does not end by itself before that.
+/// Connections to simulated gateways (resp_gateway.hpp), for the key-value workload. Requests are pipelined, and bytes
+/// come in pieces of any size. Sometimes a client sends an unrelated command, ends its input, sends QUIT or hangs up.
+/// Checks that every request gets one reply, in order, unless the connection ends. The gateway must not end it early by
+/// itself.
 [[nodiscard]] std::unique_ptr<client_gate> make_resp_gate(gate_parts parts);
 
 } // namespace troupe

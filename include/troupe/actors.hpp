@@ -2,8 +2,8 @@
 /// The typed handles through which CAF actors speak with a peer: as another peer, as its client, as its service.
 ///
 /// Messages are local: they carry shared memory and actor handles, and CAF never serialises one. What leaves the
-/// process is encoded by message_codec.hpp. Compile with CAF_ENABLE_TYPE_ID_CHECKS (the package's target says so): then
-/// a message that CAF does not know is a compile error; without it, one compiles and vanishes.
+/// process is encoded by message_codec.hpp. Compile with CAF_ENABLE_TYPE_ID_CHECKS (the package's target sets it). Then
+/// a message type unknown to CAF is a compile error. Without it, such a message is silently lost.
 #pragma once
 
 #include "troupe/client_messages.hpp"
@@ -16,8 +16,8 @@
 
 namespace troupe {
 
-/// Whoever may be told what a peer says to another: the other peer itself, a link to it, a transport of your own, a
-/// simulated link. Only told, never asked: nobody waits for a reply.
+/// A receiver of Raft messages: another peer, a link to it, your own transport, or a simulated link. Messages are
+/// one-way: nobody waits for a reply.
 using raft_actor =
     caf::typed_actor<caf::reacts_to<request_vote>, caf::reacts_to<vote_reply>, caf::reacts_to<append_entries>,
                      caf::reacts_to<append_reply>, caf::reacts_to<install_snapshot>, caf::reacts_to<snapshot_reply>,
@@ -27,22 +27,21 @@ using raft_actor =
 using client_actor = caf::typed_actor<caf::reacts_to<submission_accepted>, caf::reacts_to<submission_answered>,
                                       caf::reacts_to<submission_refused>>;
 
-/// Operations for the replicated state machine. `from` hears of them under `number`; numbers of one client only rise.
+/// Operations for the replicated state machine. `from` gets the results under `number`. A client's numbers must rise.
 struct submit {
   client_actor from;
   std::uint64_t number = 0;
   operation what = operation::command;
   entry_block block;
-  read_policy reads = {}; ///< Of queries. A node that lags has the leader answer.
+  read_policy reads = {}; ///< For queries. If this node lags, the leader answers.
 };
 
-/// The bare service: gets each committed command once per life, in order, and, in the same stream, the snapshots that
-/// replace a run of them. The peer hands over more only as the service gets through what it has (law 6).
+/// The bare service. It gets each committed command in order, once per start of the peer. Snapshots that replace
+/// commands come in the same stream. The peer sends more only as the service catches up, so its mailbox stays bounded.
 using service_actor = caf::typed_actor<caf::reacts_to<applied_command>, caf::reacts_to<installed_snapshot>>;
 
-/// Sets a peer going, that was made complete and has been silent until now (N5). Peers that could not be named when
-/// this one was made, since each wants the others' handles, are named here. Sent again, it tells the handles of others
-/// that have been made anew.
+/// Starts a peer, which sends nothing before this message. Peers need each other's handles, so pass here those that did
+/// not exist when it was made. Send it again to pass the handles of peers that were made anew.
 struct begin {
   std::map<peer_id, raft_actor> others = {};
 };
@@ -53,8 +52,8 @@ using peer_handle =
                        caf::replies_to<ask_state>::with<peer_state>, caf::reacts_to<take_snapshot>,
                        caf::reacts_to<stop_peer>>;
 
-/// A port: single operations in, their outcomes back, gathered into batches on the way. Ask it with CAF's `request`; with
-/// a timeout of your own if you like, the port answers in any case by the peer's `client_deadline`.
+/// A port gathers single operations into batches and returns their outcomes. Use CAF's `request`. A timeout is
+/// optional: the port always answers by the peer's `client_deadline`.
 using port_actor = caf::typed_actor<caf::replies_to<carry_out>::with<outcome>, caf::replies_to<look_up>::with<outcome>>;
 
 } // namespace troupe

@@ -12,15 +12,14 @@ namespace troupe {
 struct failed_assertion {
   const char* why;       ///< In words, what ought to be true.
   const char* condition; ///< As it stands in the code.
-  std::string values;    ///< What was there instead, in words; empty if nobody says.
+  std::string values;    ///< The actual values as text; empty if none were given.
   const char* file;
   int line;
 };
 
-/// What is to happen when an assertion fails, instead of the end of the process. It must not return. Set by simulators
-/// alone, for whom a node that stops is one node of many, and its bug a finding to be told with its seed and its story;
-/// a real process has nothing better to do than to end. A variable of the program for want of a way to reach every
-/// assertion; set before anything plays, on the one thread that plays.
+/// Called when an assertion fails, instead of ending the process. It must not return. Only simulators set it, to report
+/// one node's bug with its seed and trace. It is global because every assertion must reach it. Set it before the
+/// simulation starts, on the simulator's thread.
 inline void (*on_failed_assertion)(const failed_assertion& what) = nullptr;
 
 [[nodiscard]] inline std::string to_string(const failed_assertion& what) {
@@ -37,8 +36,8 @@ inline void (*on_failed_assertion)(const failed_assertion& what) = nullptr;
 
 } // namespace troupe
 
-/// Ends the process if `condition` does not hold. `why` says in words what ought to be true. A third argument makes a
-/// string of what is there instead, and is looked at in that case only.
+/// Ends the process if `condition` is false. `why` says what ought to be true. An optional third argument gives the
+/// actual values as a string, and is evaluated only on failure.
 #define TROUPE_ASSERT(condition, why, ...)                                                                             \
   do {                                                                                                                 \
     if (!(condition)) [[unlikely]]                                                                                     \

@@ -1,5 +1,5 @@
 /// \file
-/// What clients, owners and services say to a peer, and what they hear. Plain structs; the handles are in actors.hpp.
+/// Messages between a peer and its clients, owner and service. Plain structs; the handles are in actors.hpp.
 #pragma once
 
 #include "troupe/members.hpp"
@@ -32,9 +32,8 @@ struct read_policy {
   friend bool operator==(const read_policy&, const read_policy&) = default;
 };
 
-/// Hears of the operations of a batch that was submitted under `number`: first `submission_accepted` or
-/// `submission_refused`; then, if accepted, answers in one or several parts, in order, until every operation of the batch
-/// is answered or refused.
+/// The submitter of batch `number` first gets `submission_accepted` or `submission_refused`. After acceptance the
+/// answers follow in order, in one or more parts, until every operation is answered or refused.
 struct submission_accepted {
   std::uint64_t number = 0;
 };
@@ -46,7 +45,7 @@ struct submission_answered {
   std::shared_ptr<const answer_list> answers;
 };
 
-/// Operations `offset`.. of batch `number` (all that are not answered yet) end with this.
+/// Refuses all unanswered operations of batch `number`, from `offset` on.
 struct submission_refused {
   std::uint64_t number = 0;
   std::uint32_t offset = 0;
@@ -90,8 +89,8 @@ struct follower_state {
   log_index match;
   /// Heard of within the last election timeout.
   bool connected = false;
-  /// False from its word that its log lost something (see `repair`) until its word that it is repaired. What was said
-  /// to leaders before does not count: true until it has answered this one.
+  /// Whether the follower can vote. False from its report of lost entries (see `repair`) until it reports the repair.
+  /// Reports to earlier leaders do not count: true until it has answered this one.
   bool has_say = true;
 };
 
@@ -105,24 +104,24 @@ struct peer_state {
   log_index commit;
   log_index applied;
   log_index last;
-  log_index log_start;                   ///< Entries up to here are forgotten: a snapshot stands for them.
+  log_index log_start;                   ///< A snapshot has replaced the entries up to here.
   log_index snapshot;                    ///< The newest snapshot; 0 if there is none.
   std::uint64_t snapshot_bytes = 0;      ///< Its size.
   bool is_disk_full = false;             ///< Commands are refused for lack of room; reads go on.
-  bool has_say = true;                   ///< False: its log was damaged, and no leader has repaired it yet; it neither
-                                         ///< votes nor leads (`hard_state::lost`).
+  bool has_say = true;                   ///< Whether it can vote and lead. False while its damaged log
+                                         ///< waits for a leader's repair (`hard_state::lost`).
   std::vector<follower_state> followers; ///< Only while leading.
   std::uint64_t stale_replies_dropped = 0;
   std::uint64_t elections_started = 0;
   std::uint64_t leader_changes = 0;
-  /// The longest that the leader of this term was not heard, between two of its messages; beside the election timeout
-  /// it tells how near a follower was to running itself. 0 while leading.
+  /// The longest gap between two messages of this term's leader. Compare it with the election timeout to see how close
+  /// an election was. 0 while leading.
   duration longest_leader_silence{};
-  /// The longest that the process stood still since its start (SIGSTOP, a machine that slept or had no processor left),
-  /// as the peer's late timer tells it. 0: never for half of the least election timeout.
+  /// The longest pause of the process since its start (SIGSTOP, a suspended or overloaded machine), measured by the
+  /// peer's timer. 0 if no pause reached half the minimum election timeout.
   duration longest_pause{};
-  /// Of a managed node: why its cluster is not founded yet, in words for people: which members it waits for, or who
-  /// disagrees, by address. Empty once it is founded.
+  /// For a managed node: why its cluster is not founded yet. The text gives the addresses of members that are missing
+  /// or disagree. Empty once the cluster is founded.
   std::string waits_for;
   /// The term of the entry at `last`, or of the snapshot's last entry if the log is empty behind it; 0 before any. With
   /// `last` it tells which of two logs is more up to date (paper §5.4.1).
@@ -132,13 +131,13 @@ struct peer_state {
   /// The newest configuration that it knows, committed or not, and how many configuration entries have led to it.
   std::vector<member_info> members = {};
   std::uint64_t members_version = 0;
-  /// How long ago it heard a leader, and had all that this one had committed. A leader: how long ago a quorum heard it.
-  /// Nothing if that has not happened since its start.
+  /// The time since it last heard a leader and had all that leader's committed entries. On a leader: the time since a
+  /// quorum heard it. Nothing if that has not happened since its start.
   std::optional<duration> leader_heard_ago = {};
 };
 
-/// Names a request of a peer's own that was lost on its way, or whose reply was. Made of the request itself, and small
-/// enough to be kept while that is under way. See `report_lost`.
+/// Identifies a request that was lost, or whose reply was. Built from the request, and small enough to keep while that
+/// is in flight. See `report_lost`.
 struct lost_request {
   envelope about;
   std::uint32_t incarnation = 0;
@@ -153,7 +152,7 @@ struct lost_request {
 /// Stops a peer for good: it says nothing more, its actors end, its files are closed (the course's Kill()).
 struct stop_peer {};
 
-/// A committed entry as the bare interface delivers it: exactly once per life, in order, without gaps (N3).
+/// A committed entry as the bare interface delivers it: exactly once per start of the peer, in order, without gaps.
 struct applied_command {
   peer_id peer; ///< Whose service this is.
   log_index index;
@@ -161,9 +160,9 @@ struct applied_command {
   shared_bytes command;
 };
 
-/// A state that replaces everything delivered so far: the next command has index `index + 1`. Comes in the same ordered
-/// stream as the commands: first of all after a restart, if the peer has a snapshot, and when a leader sent one because
-/// this peer had fallen too far behind.
+/// A state that replaces everything delivered so far: the next command has index `index + 1`. It comes in order with
+/// the commands. It comes first after a restart, if the peer has a snapshot. It also comes when a leader sends one to a
+/// peer that is too far behind.
 struct installed_snapshot {
   peer_id peer; ///< Whose service this is.
   log_index index;
@@ -171,10 +170,10 @@ struct installed_snapshot {
   shared_bytes state;
 };
 
-/// The bare service's word that `state` holds the effect of every command up to `index`, which was delivered to it: the
-/// peer keeps it as its snapshot and forgets its log up to there (the course's Snapshot()). Nobody waits for anything:
-/// deliveries go on meanwhile. Ignored if `index` is not behind the newest snapshot, or was not delivered yet. While
-/// one is being written, the newest that came meanwhile waits.
+/// The bare service reports that `state` includes every command up to `index` (the course's Snapshot()). The peer
+/// stores it as its snapshot and drops its log up to there. Deliveries go on meanwhile. Ignored if `index` is not after
+/// the newest snapshot, or was not delivered yet. While one snapshot is being written, only the newest further one
+/// waits.
 struct take_snapshot {
   log_index index;
   shared_bytes state;
@@ -193,8 +192,8 @@ struct look_up {
 
 /// What became of one operation.
 struct outcome {
-  /// Why there is no answer. `refusal::uncertain`: it may have been carried out, or may yet be; everything else: it
-  /// certainly was not. Nothing: it was, and `answer` is the answer.
+  /// Why there is no answer. With `refusal::uncertain` the operation may have been carried out, or may yet be. With any
+  /// other refusal it certainly was not. If empty, it was carried out and `answer` is valid.
   std::optional<refusal> refused;
   std::string answer;
 

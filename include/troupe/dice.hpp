@@ -22,8 +22,8 @@ public:
     return x ^ (x >> 31);
   }
 
-  /// Uniform in 0 .. `bound` - 1; 0 if there is nothing to choose. The bias of the remainder is far below what any
-  /// story could notice.
+  /// Uniform in 0 .. `bound` - 1; 0 if there is nothing to choose. The bias of the remainder is far below what any run
+  /// could notice.
   std::uint64_t below(std::uint64_t bound) { return bound == 0 ? 0 : roll() % bound; }
 
   /// True in `percent` of 100 cases.

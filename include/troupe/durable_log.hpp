@@ -12,17 +12,17 @@
 
 namespace troupe {
 
-/// Whose the log is. It is opened only for the same cluster, node and members again.
+/// The owner of a log. The log reopens only for the same cluster, node and members.
 struct durable_log_owner {
   std::string cluster = "troupe";
   peer_id node;
   std::vector<peer_id> members; ///< Sorted; names `node`.
 };
 
-/// Opens a data directory on the local file system, making it on first use: an append-only log of segments with
-/// checksums, one fdatasync per group of writes, for any number of groups. The directory stays locked for as long as
-/// the store lives. Throws `std::runtime_error`, with what is there, what was asked for and what to do, if the
-/// directory is in use, another's, damaged, or cannot be read.
+/// Opens a local data directory, and creates it on first use. It holds an append-only log of checksummed segments for
+/// any number of groups. Each group commit costs one fdatasync. The directory stays locked until the store is
+/// destroyed. Throws `std::runtime_error` if the directory is in use, has another owner, is damaged, or cannot be read.
+/// The text says what was found, what was expected and what to do.
 [[nodiscard]] std::shared_ptr<storage> open_durable_log(std::string directory, const durable_log_owner& owner,
                                                         std::size_t segment_bytes = std::size_t{64} << 20);
 

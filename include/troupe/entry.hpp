@@ -1,9 +1,9 @@
 /// \file
 /// Log entries as they are proposed, stored, sent and applied: encoded once, shared by all.
 ///
-/// One encoding serves everyone. What a client hands over is an `entry_block`; the leader stamps it with term, first
-/// index and time and so makes it an `entry_batch`; the same payload bytes, under the same payload checksum, then go to
-/// the log on disk and to every follower. Nobody copies an entry on the way.
+/// A client hands over an `entry_block`. The leader stamps it with term, first index and time, which makes it an
+/// `entry_batch`. The same payload bytes and checksum then go to the disk and to every follower. Nobody copies an entry
+/// on the way.
 ///
 /// Payload, per entry (little-endian, packed):
 ///
@@ -54,7 +54,7 @@ class entry_block_builder {
 public:
   void add(entry_kind kind, std::string_view content);
 
-  /// Begins an entry whose content the caller appends to `payload()` himself; `end_entry` closes it.
+  /// Begins an entry. The caller appends its content to `payload()` and then calls `end_entry`.
   void begin_entry(entry_kind kind);
   void end_entry();
   [[nodiscard]] std::string& payload() { return payload_; }
@@ -101,8 +101,8 @@ public:
   [[nodiscard]] static entry_batch stamp(entry_block block, term_number term, log_index first,
                                          std::int64_t leader_time);
 
-  /// Takes what was read from disk or network. Nothing, if the checksum does not match the payload or the payload is
-  /// not exactly `count` (at least one) well-formed entries: what this returns can be trusted.
+  /// Verifies a batch read from disk or network. Returns nothing unless the checksum matches and the payload is exactly
+  /// `count` (at least one) well-formed entries.
   [[nodiscard]] static std::optional<entry_batch> verify(term_number term, log_index first, std::uint32_t count,
                                                          std::int64_t leader_time, std::uint32_t checksum,
                                                          shared_bytes payload);
@@ -111,8 +111,8 @@ public:
   [[nodiscard]] log_index first() const { return first_; }
   [[nodiscard]] log_index last() const { return first_ + (count_ - 1); }
   [[nodiscard]] std::uint32_t count() const { return count_; }
-  /// Microseconds of log time: never decreases along the log. It moves with the leader's monotonic clock, and follows its
-  /// wall clock if `peer_options::wall_clock` is there.
+  /// Microseconds of log time: never decreases along the log. It moves with the leader's monotonic clock, and follows
+  /// its wall clock if `peer_options::wall_clock` is there.
   [[nodiscard]] std::int64_t leader_time() const { return leader_time_; }
   /// CRC-32C of the payload, computed by the leader that stamped it.
   [[nodiscard]] std::uint32_t checksum() const { return checksum_; }
@@ -123,8 +123,8 @@ public:
   [[nodiscard]] entry_iterator begin() const { return {payload_.view(), first_}; }
   [[nodiscard]] entry_iterator end() const { return {payload_.view().substr(payload_.size()), first_ + count_}; }
 
-  /// The entries from `from` to `to`, both included and both within the batch. Shares the payload bytes. A true part
-  /// gets a checksum of its own, computed from bytes that were verified when they came in.
+  /// The entries from `from` to `to`, both included and both within the batch. Shares the payload bytes. A smaller
+  /// slice gets a checksum of its own, computed from bytes that were verified when they came in.
   [[nodiscard]] entry_batch slice(log_index from, log_index to) const;
 
   /// The longest run of entries from the start that fits in `max_bytes`, but at least one entry.

@@ -1,10 +1,10 @@
 /// \file
-/// How peers' messages look on the wire. No CAF, no sockets: the production links and the simulator both go through here.
+/// How peers' messages look on the wire. No CAF, no sockets: the production links and the simulator both go through
+/// here.
 ///
-/// A message becomes a *head* (fixed-width little-endian fields, batch headers included) and a *tail*: the payloads of
-/// its batches, one behind the other, exactly the bytes that lie in the leader's log; or a piece of a snapshot. The
-/// frame around it (actors/link/frame.hpp) checksums the head; each payload carries the checksum its leader gave it, in
-/// the head, and so does a piece.
+/// A message is encoded as a *head* and a *tail*. The head has fixed-width little-endian fields, batch headers
+/// included. The tail is a piece of a snapshot, or the batches' payloads exactly as they are in the leader's log. The
+/// frame (actors/link/frame.hpp) checksums the head. The head holds the leader's checksum of each payload or piece.
 #pragma once
 
 #include "troupe/raft_messages.hpp"
@@ -59,9 +59,9 @@ struct encoded_message {
 [[nodiscard]] encoded_message encode(const forward&);
 [[nodiscard]] encoded_message encode(const forward_reply&);
 
-/// Reads a message back. `head` is checksummed already; `tail` is shared, not copied, by the batches read. Nothing, if
-/// a single byte is missing or left over, if a field is out of range, or if a payload does not match its checksum.
-/// Allocates no more than the bytes given warrant.
+/// Decodes a message. The caller has verified the checksum of `head`. The batches share `tail` without copying. Returns
+/// nothing if bytes are missing or left over, a field is out of range, or a payload's checksum is wrong. The input's
+/// size bounds what it allocates.
 [[nodiscard]] std::optional<peer_message> decode(message_type type, group_id group, std::string_view head,
                                                  const shared_bytes& tail);
 

@@ -33,19 +33,20 @@ namespace troupe {
 /// Why a running node must end.
 struct node_end {
   enum class reason {
-    failed,   ///< A disk failed, or an actor died that the node cannot live without.
+    failed,   ///< A disk failed, or an essential actor died.
     bad_data, ///< Its peers refuse it: its disk is not the one they know it by.
   } why = reason::failed;
   std::string words; ///< What happened and what to do; one line.
-  /// With `bad_data`: it was removed from its cluster. Only then may the handler return; have another thread stop the node.
+  /// With `bad_data`: it was removed from its cluster. Only then may the handler return; have another thread stop the
+  /// node.
   bool is_removed = false;
 };
 
-/// Called at most once per reason, from any of the node's threads. Must end the process, and not throw: nothing may be
-/// promised after.
+/// Called at most once per reason, from any of the node's threads. Must end the process and must not throw: the node
+/// may acknowledge nothing afterwards.
 using node_end_handler = std::function<void(const node_end&)>;
 
-/// The node cannot listen: the address is taken, foreign, or exposed without leave.
+/// The node cannot listen: the address is taken, foreign, or exposed without required TLS or `insecure`.
 struct listen_error : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
@@ -56,21 +57,21 @@ enum class applier_mode {
   thread, ///< On a thread of its own: for commands that compute much, when a core is free.
 };
 
-/// What a node is and where it lives.
+/// A node's identity, addresses and settings.
 struct node_config {
   /// Which of `peers` this is; from 1.
   peer_id id;
   /// The founders of the cluster and where the others reach each, `HOST:PORT` or `[V6]:PORT`; the same everywhere. Once
   /// members have changed, it only says where to look first.
   std::map<peer_id, std::string> peers;
-  /// Where this node keeps what it must not forget. Made if missing; locked while in use; never shared between nodes.
+  /// Holds the node's durable state. Created if missing; locked while in use; never shared between nodes.
   std::string data_directory;
 
   /// A node takes part only in the cluster of its name.
   std::string cluster = "troupe";
   /// Where to listen for the others, if that is not this node's address in `peers` (say, `0.0.0.0:7101`).
   std::string listen = {};
-  /// Allows addresses that other machines reach, though `tls` is not `require`: whoever reaches them can be a member.
+  /// Allows addresses that other machines reach even if `tls` is not `require`. Anyone there can then pose as a member.
   bool insecure = false;
   /// Size of a file of the log.
   std::size_t segment_bytes = std::size_t{64} << 20;
@@ -79,32 +80,32 @@ struct node_config {
   bool keep_seed = false;
   /// Bounds of what waits between `submit` and the peer.
   gather_limits gather = {};
-  /// What to do when the node cannot go on. If empty: the words go to stderr and the process ends at once with code 1,
-  /// running no destructors.
+  /// Called when the node cannot go on. If empty, the reason goes to stderr and the process exits at once with code 1,
+  /// without destructors.
   node_end_handler on_end = {};
   /// Where the state machine runs.
   applier_mode applier = applier_mode::loop;
   /// Whether links to the other nodes are encrypted and authenticated, and by which files. Give both or neither.
   tls_mode tls = tls_mode::off;
   tls_files certificates = {};
-  /// Of `change_members`: this node joins that cluster, and founds none. `id`, `cluster` and `peers` may then be left
-  /// out. Keep it for later starts, or give those three.
+  /// A ticket from `change_members`: this node joins that cluster instead of founding one. `id`, `cluster` and `peers`
+  /// are then optional. Later starts need either the ticket or those three.
   std::string ticket = {};
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
 ///
-/// Logs warnings to stderr, unless logging.hpp is told otherwise. The node's threads: one for sockets, Raft
-/// and the state machine, one that takes over from it during long commands, two for the disk, one that remembers peers,
-/// and two workers of CAF (not in an actor system of yours). `applier_mode::thread` adds one, and so does a name lookup.
+/// Logs warnings to stderr by default (see logging.hpp). One thread runs sockets, Raft and the state machine; a second
+/// takes over during long commands. Two threads use the disk, and one records peers' identities. CAF adds two workers,
+/// unless you supply the actor system. `applier_mode::thread` adds one thread, and so does a name lookup.
 class node {
 public:
-  /// Starts a node in an actor system of its own: recovers what the data directory holds, listens, and takes part from
-  /// then on; in a new cluster once all its members have met, and until then operations are refused as `no_leader`, and
-  /// `state().waits_for` says whom it waits for. Throws `std::invalid_argument` if the configuration makes no sense, `listen_error` if it cannot listen,
-  /// `tls_error` if its certificates cannot be used,
-  /// and another `std::runtime_error` if the data directory is in use, not ours, damaged, or cannot be read; `what()`
-  /// says what to do. Then nothing is left running.
+  /// Starts a node in its own actor system: recovers the data directory, listens, and takes part in Raft. A new cluster
+  /// first waits until all its members have met. Until then the node refuses operations as `no_leader`, and
+  /// `state().waits_for` says who is missing.
+  /// Throws `std::invalid_argument` for a bad configuration, `listen_error` if it cannot listen, and `tls_error` for
+  /// unusable certificates. Throws another `std::runtime_error` if the data directory is in use, foreign, damaged or
+  /// unreadable. `what()` says what to do. After a throw nothing is left running.
   node(node_config config, std::shared_ptr<state_machine> machine);
 
   /// The same in an actor system of yours, which must outlive the node. Set
@@ -117,12 +118,12 @@ public:
   node(const node&) = delete;
   node& operator=(const node&) = delete;
 
-  /// Has the cluster carry out one command; from any node, the leader is found. The outcome is there at the latest by
-  /// `options.client_deadline` or so. When it is answered, the command is durable on a majority and applied. Never
-  /// retried: an uncertain outcome is yours to resolve.
+  /// Submits one command; any node forwards it to the leader. The outcome arrives within about
+  /// `options.client_deadline`. An answered command is durable on a majority and applied. The node never retries an
+  /// uncertain outcome: you must resolve it.
   [[nodiscard]] std::future<outcome> submit(std::string command);
-  /// The same; `then` is called once, and must not block. On a thread of the node's, which may submit more; but on the
-  /// caller's own, before this returns, if the node has stopped.
+  /// The same with a callback. `then` is called once, on one of the node's threads. It may submit more, and must not
+  /// block. If the node has stopped, `then` runs on the caller's thread before this returns.
   void submit(std::string command, std::function<void(outcome)> then);
 
   /// Asks the state machine one query, linearizably: the answer reflects every command whose outcome was known before
@@ -140,13 +141,13 @@ public:
   /// Where peers are accepted, with the port that was bound.
   [[nodiscard]] std::string listening_at() const;
 
-  /// Reads `node_config::certificates` again. New links use them; links whose certificate is now revoked, or whose CA is
-  /// gone, end. Throws `tls_error`, and then changes nothing. Does nothing if TLS is off.
+  /// Reads `node_config::certificates` again, for new links. Closes links whose certificate is now revoked or whose CA
+  /// is gone. If it throws `tls_error`, nothing changes. Does nothing if TLS is off.
   void reload_certificates();
 
   /// Stops taking part and closes everything; idempotent. Operations that have no outcome by then get `stopped` or
-  /// `uncertain`. May be called by several threads. When it returns, no actor and no file of the node is left, and no
-  /// thread but one that looks up a name; with an actor system of its own, the destructor waits for that one, too.
+  /// `uncertain`. May be called by several threads. When it returns, no actor and no file of the node is left. Only a
+  /// name lookup's thread may remain. If the node owns its actor system, the destructor waits for that thread.
   void stop();
 
   /// What node_port.hpp's `port_of` hands out.

@@ -1,7 +1,6 @@
 /// \file
-/// The bare interface: one Raft peer in an actor system of yours, with a transport and a store of yours if you like
-/// (the course's Make, Start, GetState and Kill). docs/embedding.md shows it at work. Most users want node.hpp instead:
-/// a whole durable node.
+/// The bare interface: one Raft peer in your actor system (the course's Make, Start, GetState and Kill). You may supply
+/// the transport and the store. docs/embedding.md has examples. Most users want a whole durable node instead: node.hpp.
 #pragma once
 
 #include "troupe/actors.hpp"
@@ -32,7 +31,7 @@ struct placements {
   placement peer = placement::scheduled;
   placement replicator = placement::scheduled;
   placement persister = placement::detached;
-  placement archivist = placement::detached;
+  placement archivist = placement::detached; ///< The disk worker: old entries, segments and snapshots.
   placement applier = placement::scheduled;
 
   /// Workers for everything, but a thread each for the two that touch the disk.
@@ -44,16 +43,15 @@ struct placements {
   [[nodiscard]] static placements beside_links();
 };
 
-/// Called once with the words of a failure that nothing can go on after: a store that failed, a state machine that
-/// threw, an actor that died. From any thread. Whoever gives one must end the peer's process, or at least never serve
-/// from this peer again; it must not throw.
+/// Called once, from any thread, with the text of a fatal failure: a store failed, a state machine threw, or an actor
+/// died. The handler must end the process, or at least never serve from this peer again. It must not throw.
 using fatal_handler = std::function<void(const std::string&)>;
 
-/// Persister and disk worker over one store, for any number of peers, each of a group of its own (N5): a thousand peers
-/// then need two threads, and writes that wait together cost one sync, whichever groups they are of.
+/// A persister and a disk worker over one store, shared by any number of peers of different groups. A thousand peers
+/// then need two threads, and waiting writes of all groups share one sync.
 struct shared_disk {
   caf::actor persister;
-  caf::actor archivist;
+  caf::actor archivist; ///< The disk worker.
 
   explicit operator bool() const { return persister && archivist; }
 };
@@ -63,15 +61,15 @@ struct shared_disk {
                                     placement persister = placement::detached,
                                     placement archivist = placement::detached, fatal_handler on_fatal = {});
 
-/// Ends a shared disk and closes its store, soon after this returns. Stop its peers first: one that still lives stops
-/// by itself.
+/// Ends a shared disk and closes its store, soon after this returns. Stop its peers first: one that still runs stops by
+/// itself.
 void close_disk(const shared_disk& disk);
 
 /// What one peer is made of.
 struct peer_parts {
   peer_id self;
-  /// Peers of one cluster have one group; one process may hold peers of many. On a shared disk each peer needs one of
-  /// its own: a second peer of a group is refused while the first lives.
+  /// Peers of one cluster have the same group; one process may hold peers of many groups. A shared disk refuses a
+  /// second peer of a group while the first runs.
   group_id group;
   /// Who votes; names `self`.
   configuration members;
@@ -79,41 +77,41 @@ struct peer_parts {
   /// Handles of the other members: links, a transport of yours, or the peers themselves. May be named in `begin`.
   std::map<peer_id, raft_actor> others;
 
-  /// Where the peer keeps what it must not forget: a store of its own,
+  /// Where the peer keeps its durable state: a store of its own,
   std::shared_ptr<storage> store;
   /// or one that it shares.
   shared_disk disk;
 
   /// What committed commands go to: a state machine that answers,
   std::shared_ptr<state_machine> machine;
-  /// or an actor that is told them, one after the other. It is handed more only as it gets through what it has. A peer
-  /// whose service has ended stops; if it was by an exception, that is fatal.
+  /// or an actor that receives them in order, and gets more only as it catches up. The peer stops when its service
+  /// ends. A service that ends by an exception is a fatal failure.
   service_actor service;
 
   placements where = placements::workers();
-  /// If empty: the words go to stderr and the process aborts.
+  /// If empty, the reason goes to stderr and the process aborts.
   fatal_handler on_fatal;
 };
 
-/// Makes a peer of what its store remembers; it is complete, and silent until `begin` is sent to it (N5).
+/// Makes a peer from the state in its store. The peer is fully built, but sends nothing until it gets `begin`.
 ///
 /// Equal seeds do no harm: `self` and `group` are mixed into the seed.
 ///
-/// To the handle you may send `begin`, `submit`, `stop_peer` and what other peers say; request `start` (answers index,
-/// term and whether it leads, at once, in every role: N2) and `ask_state`. After `stop_peer` it says nothing more to
-/// anyone (N8), and is not to be ended otherwise; when its end is reported to those who monitor it, none of its actors,
-/// threads or files is left (of a shared disk: none but the disk).
+/// You may send the handle `begin`, `submit`, `stop_peer` and other peers' messages. You may request `ask_state` and
+/// `start`. `start` answers at once, in every role, with index, term and whether the peer leads. End a peer only with
+/// `stop_peer`; it sends nothing afterwards. When monitors learn of its end, its actors, threads and files are gone,
+/// except for a shared disk.
 ///
-/// With a shared disk this waits for the disk's persister; so not from a handler of an actor that runs on the one
-/// worker that the persister needs. Throws `std::invalid_argument`, with words, if the parts do not fit together, and
-/// what the store throws if it cannot be trusted. Never throws later.
+/// With a shared disk this blocks on the persister. So do not call it from an actor on the only worker that the
+/// persister can use. Throws `std::invalid_argument` if the parts do not fit together, and the store's exception if
+/// recovery fails. Never throws later.
 [[nodiscard]] peer_handle make(caf::actor_system& system, peer_parts parts);
 
-/// For a transport that hears when a call fails: tells `sender` that its request, or the reply to it, was lost. A
-/// leader then sends entries and pieces of snapshots again at once; after a second loss in a row, once a heartbeat is
-/// answered. Votes are asked for again with each heartbeat anyway.
+/// For a transport that detects failed calls: tells `sender` that its request, or the reply, was lost. A leader then
+/// resends entries and snapshot pieces at once. After a second loss in a row it first waits for a heartbeat's reply.
+/// Vote requests are resent at each heartbeat anyway.
 ///
-/// Never needed, and harmless if it is wrong: a reply that comes all the same still counts. From any thread.
+/// Optional, and harmless if wrong: a reply that still arrives counts. Call it from any thread.
 void report_lost(const peer_handle& sender, const lost_request& what);
 
 /// Bounds of a port.
@@ -122,12 +120,13 @@ struct port_options {
   gather_limits limits;
 };
 
-/// Makes a port to a peer: operations that arrive together travel together. It ends with the peer, and answers
-/// everything before.
+/// Makes a port, which batches operations that arrive together. When the peer ends, the port answers all open
+/// operations and ends too.
 [[nodiscard]] port_actor open_port(caf::actor_system& system, const peer_handle& peer, placement where,
                                    port_options options = {});
 
-/// What is wrong with these options, in words that name the member, its value and what would do; empty if nothing is.
+/// Validates the options. Returns a text that names the bad field, its value and what is allowed; empty if all is
+/// valid.
 [[nodiscard]] std::string misfit(const peer_options& options);
 
 } // namespace troupe

@@ -1,9 +1,9 @@
 /// \file
 /// What peers say to each other: the paper's RPCs as pairs of one-way messages.
 ///
-/// Between peers there are only tells. A request carries a number (a round, for votes) and gets exactly one reply that
-/// echoes it, unless the peer that heard it is stopped; a reply may come seconds late, in any order, or never. Nobody
-/// waits for one. A reply proves only what its request carried.
+/// A request carries a number (for votes, a round). Unless the receiver is stopped, it sends exactly one reply that
+/// echoes the number. A reply may come seconds late, in any order, or never. Nobody waits for one. A reply proves only
+/// what its request carried.
 #pragma once
 
 #include "troupe/entry.hpp"
@@ -14,8 +14,8 @@
 
 namespace troupe {
 
-/// Who says it to whom, and in which term the sender is. No message carries a term that is not durable at its sender,
-/// but for a pre-vote's hypothetical one.
+/// Sender, receiver and the sender's term. A peer sends a term only once it is durable, except a pre-vote's
+/// hypothetical term.
 struct envelope {
   group_id group;
   peer_id from;
@@ -43,15 +43,14 @@ struct vote_reply {
   bool granted = false;
 };
 
-/// A leader's answer to a follower that says that its log lost what it may have acknowledged (`hard_state::lost`).
+/// A leader's answer to a follower that has lost entries which it may have acknowledged (`hard_state::lost`).
 ///
-/// Up to `until`, where the leader's log ended when it heard of the loss, is all that the follower can have
-/// acknowledged to anybody who may still count on it: to leaders before, for this one has all that they committed; and
-/// to this one, who forgets the acknowledgements themselves. So once the follower has that much again, durably, and it
-/// is committed, it lacks nothing. (An entry of the leader's own term alone would not do: what was acknowledged may lie
-/// behind it.)
+/// `until` is the leader's last index when it learned of the loss. It covers every acknowledgement that still matters.
+/// This leader has all that earlier leaders committed, and it discards the acknowledgements that it got itself. The
+/// follower is repaired once its log up to `until` is durable and committed. One entry of the leader's term would not
+/// be enough: acknowledged entries may come after it.
 struct repair {
-  std::uint64_t lost = 0; ///< Which loss; 0: of none that the leader knows.
+  std::uint64_t lost = 0; ///< Identifies the loss; 0 if the leader knows of none.
   log_index until;
   friend bool operator==(const repair&, const repair&) = default;
 };
@@ -82,14 +81,13 @@ struct append_reply {
   bool success = false;
   /// On success: up to here the follower's log equals the leader's, durably, as far as this request proved.
   log_index match;
-  /// On refusal: where the follower's log ends, and, if it has an entry at the request's previous index, the term of
-  /// that entry and the first index of that term's run (back-up by term, paper §5.3). Term 0: the log is too short.
+  /// On refusal: the follower's last index. If it has an entry at the request's previous index, also that entry's term
+  /// and the term's first index. The leader then backs up by term (paper §5.3). Term 0: the log is too short.
   log_index last;
   log_position conflict;
-  /// The follower's disk is so full that it takes no commands: on a refusal, ask again at the next heartbeat, not at
-  /// once.
+  /// The follower's disk is too full for commands. After a refusal the leader retries only at the next heartbeat.
   bool is_full = false;
-  /// Not 0: names a loss that is not repaired, as far as the follower knows. What it proved before counts no longer.
+  /// If not 0, identifies a loss that the follower considers unrepaired. Its earlier acknowledgements no longer count.
   std::uint64_t lost = 0;
 };
 
@@ -109,8 +107,8 @@ struct install_snapshot {
   shared_bytes bytes;
 };
 
-/// Answers `install_snapshot`, when the piece is stored; for the last piece, when the whole is verified and durable and
-/// has taken the log's place.
+/// Answers `install_snapshot` once the piece is stored. The last reply waits until the snapshot is verified, durable
+/// and installed.
 struct snapshot_reply {
   envelope about;
   std::uint32_t incarnation = 0; ///< Echoed, as are the next two.
@@ -119,7 +117,7 @@ struct snapshot_reply {
   log_position at; ///< Echoed.
   /// Bytes of that snapshot the follower has, from the start on: where the next piece begins.
   std::uint64_t received_bytes = 0;
-  /// It has taken the log's place; or is not needed, because the follower has committed as much itself.
+  /// The snapshot has replaced the log, or the follower has already committed that far.
   bool is_installed = false;
   /// As in `append_reply`: the logs are durably equal up to here. 0 unless installed.
   log_index match;
@@ -142,13 +140,13 @@ enum class refusal : std::uint8_t {
   no_leader = 1, ///< Not accepted by anybody: certainly not carried out.
   busy = 2,      ///< A bound is reached: certainly not carried out.
   too_large = 3, ///< Over the size limit of a proposal: certainly not carried out.
-  uncertain = 4, ///< Accepted or passed on, then lost sight of: may or may not have been, or yet be, carried out.
+  uncertain = 4, ///< Accepted or forwarded, with an unknown outcome: it may have been carried out, or may yet be.
   not_ready = 5, ///< A read whose deadline passed before it could be confirmed: certainly not answered.
   stopped = 6,   ///< The peer is stopping: certainly not carried out.
 };
 
-/// A follower passes a client's operations to the leader: one hop at most. Every other message may come twice; this one
-/// and its answers must come once or never, as over a TCP connection: what comes twice is carried out twice.
+/// A follower passes a client's operations to the leader: one hop at most. The transport must deliver this message and
+/// its replies at most once, as TCP does. A duplicate would be carried out twice. All other messages may be duplicated.
 struct forward {
   envelope about;
   /// Names the forwarded batch; the answer echoes it. Unique per sending peer and boot.

@@ -10,8 +10,8 @@
 
 namespace troupe {
 
-/// A view into bytes that never change, together with a share in whatever keeps them alive: a buffer of its own, the
-/// frame they arrived in, a block read from disk. Copying shares; nothing is ever copied or written.
+/// A view of immutable bytes that shares ownership of their buffer, network frame or disk block. Copies share the
+/// bytes; nothing copies or changes them.
 class shared_bytes {
 public:
   shared_bytes() = default;

@@ -1,8 +1,8 @@
 /// \file
-/// What a service or a state machine gave for a snapshot, taken out of what a store keeps of it.
+/// Extracts the state of a service or state machine from a stored snapshot.
 ///
-/// A store keeps more than the state: the members, and a checksum. Whoever wants the state alone, to look at it or to
-/// hand it to a service that starts without a peer, takes it out with one of these. Needs no CAF.
+/// A stored snapshot also holds the members and a checksum. Use these functions to inspect the state alone, or to start
+/// a service without a peer. Needs no CAF.
 #pragma once
 
 #include "troupe/state_machine.hpp"
@@ -15,12 +15,12 @@
 namespace troupe {
 
 /// The state in a snapshot that a store has opened (`storage::plan_snapshot_read`), chunk by chunk; `read_all` makes
-/// one string of it. Throws `std::runtime_error`, here or with a later chunk, if the snapshot is not whole: use nothing
-/// of it before the last chunk, the empty one, has come.
+/// one string of it. Throws `std::runtime_error`, here or with a later chunk, if the snapshot is damaged or incomplete.
+/// Use none of it before the final, empty chunk.
 [[nodiscard]] std::unique_ptr<chunk_source> state_of(std::shared_ptr<snapshot_reader> snapshot);
 
-/// The state in a snapshot's content, all that its sink was given: for a store that holds it in memory. Throws
-/// `std::runtime_error` if it is not whole.
+/// The same for a store in memory. `content` is all that the snapshot's sink was given. Throws `std::runtime_error` if
+/// it is damaged or incomplete.
 [[nodiscard]] std::string state_in(std::string_view content);
 
 } // namespace troupe

@@ -1,11 +1,10 @@
 /// \file
 /// The simulator, for state machines of your own: whole clusters on a virtual clock, with everything going wrong.
 ///
-/// Each seed is one run: a cluster of the very peers, logs, snapshots and recovery that a `node` has, around your state
-/// machine, with the clients of your workload, over a simulated network and simulated disks, in one thread. In its
-/// first phase anything may go wrong and no promise may be broken; in the second a connected quorum is healed, and must
-/// elect, serve and agree in time. Programs link to `troupe::stage`; docs/simulating-your-state-machine.md walks
-/// through one.
+/// Each seed is one run of a cluster with your state machine and your workload's clients. It uses the same peers, logs,
+/// snapshots and recovery as a `node`. Network and disks are simulated, all in one thread. The first phase injects
+/// faults and checks safety. The second heals a connected quorum, which must elect, serve and agree in time. Link to
+/// `troupe::stage`; docs/simulating-your-state-machine.md has an example.
 #pragma once
 
 #include "troupe/types.hpp"
@@ -21,45 +20,45 @@
 
 namespace troupe {
 
-/// What to play, and what to do with what is found.
+/// The simulator's options: what to run, and what to do with a violation.
 struct stage_options {
   std::uint64_t first_seed = 1;
-  /// Counted up from the first, until one breaks a promise.
+  /// How many consecutive seeds to run. Stops at the first violation.
   std::uint64_t seeds = 100;
-  /// Of the first phase of each, virtual. The second takes half a minute or so more.
+  /// Virtual length of each run's first phase. The second adds about half a minute.
   duration lasts = std::chrono::seconds{60};
   /// 1 to 9; 0: three or five, by the seed.
   std::uint64_t nodes = 0;
   /// What may go wrong, separated by commas, as `troupe sim --help` names it: `all`, `none`, families, single faults.
   std::string faults = "all";
   double faults_per_second = 1.5;
-  /// Bounds and timeouts as a `node` has them, rather than drawn by the seed. With these a snapshot is taken every
-  /// million commands, which is never.
+  /// Uses a `node`'s default bounds and timeouts instead of drawing them from the seed. A snapshot is then due every
+  /// million commands, so in practice never.
   bool plain_knobs = false;
-  /// A file of faults, a line each, that befall every seed instead of drawn ones; empty: none.
+  /// A file with one fault per line, used for every seed instead of random faults. Empty: no file.
   std::string plan_file;
-  /// Looks for a smaller plan that breaks the same promise: up to 300 more runs.
+  /// Looks for a smaller plan with the same violation: up to 300 more runs.
   bool shrinks = true;
-  /// Where plan, story and diagram of a broken promise are written; empty: nowhere.
+  /// Where a violation's plan, trace and diagram are written; empty: nowhere.
   std::string directory = ".";
-  /// Hears after each seed how many are done.
+  /// Called after each seed with the number of seeds done.
   std::function<void(std::uint64_t done)> progress;
 };
 
-/// A broken promise, and how it comes about.
+/// A violation that the simulator found, and how to reproduce it.
 struct stage_finding {
   std::uint64_t seed = 0;
   std::string violation; ///< One line.
-  duration at{};         ///< When, in the run that first broke it; virtual.
-  /// Whether it was broken again when the run was played again. If not, the run does not go by its seed alone: look for
-  /// a clock, randomness, addresses, and what outlives a run. All below is of the run that was played again.
+  duration at{};         ///< Its virtual time in the first failing run.
+  /// Whether a replay reproduced the violation. If not, the run depends on more than its seed: look for clocks,
+  /// randomness, addresses, or state left by earlier runs. The fields below describe the replay.
   bool comes_again = false;
-  std::string told_violation;   ///< How that one broke it: numbers differ where fewer faults befell.
+  std::string told_violation;   ///< The replay's violation. Numbers may differ with fewer faults.
   duration told_at{};           ///< When.
   std::string plan;             ///< The faults that are left, a line each.
   std::size_t faults = 0;       ///< How many these are.
   std::size_t faults_drawn = 0; ///< How many there were before.
-  std::string story;            ///< All that happened, a line each.
+  std::string story;            ///< The trace, one event per line.
   std::string end_of_story;     ///< The last lines, for a terminal.
   std::string diagram;          ///< A page for a browser.
   std::string plan_file, story_file, diagram_file;
@@ -72,23 +71,22 @@ struct stage_outcome {
   std::uint64_t answered = 0;  ///< Operations with an answer.
   std::uint64_t refused = 0;   ///< Certainly not carried out.
   std::uint64_t uncertain = 0; ///< Their clients were told so, or lost their node.
-  /// Of everything that happened: equal for equal options and programs.
+  /// A hash of all events: equal for equal options and programs.
   std::uint64_t trace = 0;
   std::optional<stage_finding> found;
 };
 
-/// Plays seeds until one breaks a promise, and shows how. `clients` makes the workload of each run anew.
+/// Runs seeds until one finds a violation, and reports it. `clients` makes a new workload for each run.
 ///
-/// No node and no peer may live in the process meanwhile. The library logs nothing: what nodes in the simulator write to
-/// their logs is in the story, as all that happens. Throws `std::invalid_argument` with words for
-/// a person if options make no sense, `std::runtime_error` if a file cannot be written.
+/// No node or peer may run in the process meanwhile. The library logs nothing: the simulated nodes' log lines go into
+/// the trace. Throws `std::invalid_argument` for bad options, and `std::runtime_error` if a file cannot be written.
 [[nodiscard]] stage_outcome simulate(const std::function<std::unique_ptr<workload>()>& clients,
                                      const stage_options& options = {});
 
-/// For a terminal: what was played and what came of it; of a broken promise the end of its story, and the files.
+/// A summary for a terminal. For a violation it includes the end of the trace and the names of the files.
 [[nodiscard]] std::string to_string(const stage_outcome& outcome);
 
-/// The story of the first seed, whether or not it breaks anything.
+/// The trace of the first seed, with or without a violation.
 [[nodiscard]] std::string tell_first_seed(const std::function<std::unique_ptr<workload>()>& clients,
                                           const stage_options& options = {});
 

@@ -1,5 +1,5 @@
 /// \file
-/// What a service gives to be replicated.
+/// The interface that a replicated service implements.
 #pragma once
 
 #include "troupe/assert.hpp"
@@ -35,7 +35,7 @@ struct answer_list {
     auto begin = i == 0 ? 0u : ends[i - 1];
     return std::string_view{bytes}.substr(begin, ends[i] - begin);
   }
-  /// More would be too much at once: what has gathered is to be sent first.
+  /// Whether the gathered answers should be sent before more are added.
   [[nodiscard]] bool is_full() const { return bytes.size() >= full_bytes; }
   static constexpr std::size_t full_bytes = std::size_t{1} << 20;
 
@@ -72,7 +72,7 @@ class state_view : public chunk_source {};
 class built_state {
 public:
   virtual ~built_state() = default;
-  /// Takes the present state's place, in one step. Called at most once, like `apply`.
+  /// Replaces the current state in one step. Called at most once, in the same way as `apply`.
   virtual void take_place() = 0;
 };
 
@@ -100,13 +100,13 @@ public:
   /// state takes long to build overrides `build` as well.
   virtual void load(chunk_source& chunks) = 0;
 
-  /// Builds the state that `chunks` describe beside the present one. Called on another thread while the present state
-  /// goes on answering, so it must not touch that. Throws if the chunks make no sense. As it is here, it gathers the
-  /// chunks, which `load` then reads when the built state takes its place.
+  /// Builds a second state from `chunks`. Runs on another thread while the current state serves, so it must not touch
+  /// that state. Throws if the chunks are invalid. The default gathers the chunks, and passes them to `load` in
+  /// `take_place`.
   [[nodiscard]] virtual std::unique_ptr<built_state> build(chunk_source& chunks);
 
-  /// A checksum of the state, equal for equal states, however they came about; must be quick. Replicas compare theirs
-  /// at agreed places of the log, and one that differs ends. Nothing: this state machine has none.
+  /// A checksum of the state. It must be quick, and equal for equal states whatever their history. Replicas compare
+  /// checksums at agreed log indices, and one that differs stops. Return nothing if there is no checksum.
   [[nodiscard]] virtual std::optional<std::uint64_t> state_hash() const { return std::nullopt; }
 
   /// A hint: `query` will probably be called with these next. A large state can have the processor load what they need

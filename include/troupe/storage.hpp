@@ -1,5 +1,5 @@
 /// \file
-/// What a peer asks of a store: the seam above Troupe's own log, so that a foreign store can take its place.
+/// The storage interface of a peer. Implement it to replace Troupe's own log.
 #pragma once
 
 #include "troupe/entry.hpp"
@@ -17,7 +17,7 @@
 
 namespace troupe {
 
-/// Where a log begins: behind a position whose entry, and all before it, a snapshot stands for (paper §7).
+/// Where a log begins. A snapshot replaces all entries up to and including this position (paper §7).
 struct log_start {
   /// The last entry that is forgotten; index 0, term 0: none is.
   log_position before;
@@ -29,7 +29,7 @@ struct log_start {
   friend bool operator==(const log_start&, const log_start&) = default;
 };
 
-/// A snapshot, as a store knows it: what its content means is the peer's business.
+/// Identifies a snapshot. The store does not interpret its content.
 struct snapshot_mark {
   /// The last entry whose effect is in it.
   log_position at;
@@ -45,11 +45,11 @@ struct log_write {
   std::optional<hard_state> vote;
   /// Entries from here on are void; never at or below the commit index.
   std::optional<log_index> truncate_from;
-  /// Consecutive, beginning behind the (truncated) log's last entry.
+  /// Consecutive, beginning after the (truncated) log's last entry.
   std::vector<entry_batch> append;
-  /// The log begins behind this position from now on: entries up to it are forgotten. If the log has no entry of that
-  /// term at that index, or never had, all its entries are void: it is empty, and goes on behind the position. Never
-  /// moves back. A snapshot that stands for what is forgotten is durable already.
+  /// The store drops all entries up to this position. If the log has no entry of that term at that index, the store
+  /// drops every entry. The log continues after the position, which never moves back. A snapshot that covers the
+  /// dropped entries is already durable.
   std::optional<log_start> start = {};
 };
 
@@ -64,9 +64,8 @@ struct term_run {
 struct recovered_group {
   hard_state vote;
   log_start start;
-  /// Snapshots that were read back whole, oldest first; none below `start.oldest_snapshot`, unless there is no other.
-  /// The newest may be beyond the log's last entry, or of a term that the log does not have there: power went while it
-  /// took the log's place.
+  /// Snapshots that were read back intact, oldest first. None is below `start.oldest_snapshot`, unless there is no
+  /// other. After a power loss during installation, the newest may lie beyond the log or differ from it in term.
   std::vector<snapshot_mark> snapshots;
   /// Terms of the whole log behind `start`, run by run, in order; empty for an empty log.
   std::vector<term_run> terms;
@@ -92,26 +91,26 @@ using read_plan = std::function<std::vector<entry_batch>()>;
 /// it fails.
 using chore = std::function<void()>;
 
-/// A snapshot that is being written. Used by one thread at a time, not the store's. Overrides `append` and one of the
-/// other two: `finish`, or `finish_later` if the store should not hold up a thread meanwhile.
+/// A snapshot that is being written. Used by one thread at a time, not the store's. Override `append`, and either
+/// `finish` or, to avoid blocking a thread, `finish_later`.
 class snapshot_sink {
 public:
-  /// Before the snapshot is finished: nothing is left of it. While `finish_later` is under way, when nobody wants the
-  /// snapshot any more: nothing is left, or the whole.
+  /// Destroying an unfinished sink leaves nothing of the snapshot. Destroying it during `finish_later` leaves either
+  /// nothing or the whole snapshot.
   virtual ~snapshot_sink() = default;
 
   /// Adds to the content. Throws if it fails; `out_of_space` if for lack of room.
   virtual void append(std::string_view bytes) = 0;
 
-  /// Makes the snapshot durable, and only then one that `recover` and `plan_snapshot_read` know. Nothing may be
-  /// appended after. Throws as `append` does.
+  /// Makes the snapshot durable, and only then visible to `recover` and `plan_snapshot_read`. Nothing may be appended
+  /// afterwards. Throws as `append` does.
   virtual void finish();
 
-  /// Hears how it ended: null if the snapshot is durable, else what `finish` would have thrown.
+  /// Gets the result: null if the snapshot is durable, else what `finish` would have thrown.
   using finished = std::function<void(std::exception_ptr failure)>;
 
-  /// Does what `finish` does, and may return before that. Calls `done` once, on any thread, or throws. This is what a
-  /// peer calls; as it is here, it calls `finish` and then `done`.
+  /// Like `finish`, but may return early. Calls `done` once, on any thread, or throws. A peer always calls this one.
+  /// The default calls `finish` and then `done`.
   virtual void finish_later(finished done);
 };
 
@@ -127,13 +126,13 @@ public:
   [[nodiscard]] virtual std::string read(std::uint64_t offset, std::size_t max_bytes) = 0;
 };
 
-/// Opens a snapshot for writing; run it on another thread than the store's, as long as the store lives.
+/// Opens a snapshot for writing. Run it on another thread than the store's, while the store exists.
 using snapshot_write_plan = std::function<std::unique_ptr<snapshot_sink>()>;
 
 /// Opens a snapshot for reading, likewise. Throws if it is not there, or its head cannot be trusted.
 using snapshot_read_plan = std::function<std::unique_ptr<snapshot_reader>()>;
 
-/// There is no room for a write that can be tried again: a state, not a failure. Thrown by snapshot sinks only.
+/// The disk is full. This is not fatal: the write can be retried. Only snapshot sinks throw it.
 class out_of_space : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;
@@ -141,8 +140,8 @@ public:
 
 /// A durable store for the logs of one or more groups. Every call comes from one thread (the persister's).
 ///
-/// Durability: when `submit`'s completion is called, everything in it, and in every write before it, survives a crash
-/// of process and machine. A store that cannot keep the promise calls nothing and throws: the node then ends.
+/// Durability: once `submit` calls `done`, those writes and all earlier ones survive a crash of process or machine. A
+/// store that cannot ensure this throws without calling `done`. The node then ends.
 class storage {
 public:
   virtual ~storage() = default;
@@ -157,28 +156,27 @@ public:
   /// A way to read back part of what was submitted.
   [[nodiscard]] virtual read_plan plan_read(const log_range& range) = 0;
 
-  /// The next chore, if one is due; asked for after each submit, and, while the store is full, twice a second. One at a
-  /// time: the next only after `chore_done`.
+  /// The next chore, if one is due. The persister asks after each submit, and twice a second while the store is full.
+  /// After it gets a chore, it asks again only after `chore_done`.
   [[nodiscard]] virtual std::optional<chore> next_chore() { return std::nullopt; }
   virtual void chore_done() {}
 
   /// Whether this store keeps snapshots. If not, logs only grow, and the rest of this is never called.
   [[nodiscard]] virtual bool keeps_snapshots() const { return false; }
 
-  /// A way to write a snapshot of `group` at `at` (its size is not known yet, and left out). One that is there already
-  /// is replaced. Several may be under way, of several groups; of one group, one.
+  /// A plan that writes a snapshot of `group` at `at`, whose size is not set yet. It replaces an existing one there.
+  /// Several groups may write at once, each one snapshot at a time.
   [[nodiscard]] virtual snapshot_write_plan plan_snapshot(group_id group, const snapshot_mark& at);
 
   /// A way to read the group's snapshot at `index`.
   [[nodiscard]] virtual snapshot_read_plan plan_snapshot_read(group_id group, log_index index);
 
-  /// Whether the disk is so full that commands should not be appended any more. What was submitted is unharmed, though
-  /// it may not complete before there is room again; votes in it are durable all the same. Asked after each
-  /// completion and chore.
+  /// Whether the disk is too full for more commands. Submitted writes are kept, but may not complete until there is
+  /// room. Votes in them are durable even so. The persister asks after each completion and chore.
   [[nodiscard]] virtual bool is_full() const { return false; }
 
-  /// No submit is under way and none has come for some milliseconds: time for what may wait for that. Returns work for
-  /// another thread, like a chore, that nobody waits for; asked once per pause.
+  /// Called once per pause, after some milliseconds without a submit under way. May return work for another thread,
+  /// like a chore, that nobody waits for.
   [[nodiscard]] virtual std::optional<chore> when_idle() { return std::nullopt; }
 };
 

@@ -1,5 +1,5 @@
 /// \file
-/// The contract of `storage` as checks that anyone can run against a store of his own, in any test framework.
+/// The contract of `storage` as checks that you can run against your own store, in any test framework.
 ///
 ///     troupe::storage_under_test mine;
 ///     mine.fresh = [&] { remove_all(directory); };
@@ -10,9 +10,9 @@
 /// Link with the library's persistence part. Needs no CAF. A framework that wants one test per check takes the names
 /// from `storage_checks` and runs each with `run_storage_check`.
 ///
-/// What is checked is what storage.hpp says, and nothing of how a store does it: batches may come back cut or joined
-/// differently as long as each entry has its index, term, leader time, kind and bytes. Every call to the store is made
-/// by the calling thread; read plans, chores and snapshots also run on threads of the checks' own.
+/// The checks test only the contract in storage.hpp. A store may split or join batches, if each entry keeps its index,
+/// term, leader time, kind and bytes. The calling thread makes every call to the store. Read plans, chores and
+/// snapshots also run on the checks' own threads.
 ///
 /// For a store that keeps no snapshots (`storage::keeps_snapshots`) the checks of snapshots, and of where a log begins,
 /// are skipped.
@@ -31,23 +31,23 @@
 
 namespace troupe {
 
-/// A store to be checked, and what can be done to the place where it keeps what it is given.
+/// A store to check, and the operations on its medium.
 struct storage_under_test {
-  /// Opens the store on what the last one left; makes it if the place is empty. Never called while one is open.
+  /// Opens the store on the existing data, or creates it if there is none. Never called while a store is open.
   std::function<std::unique_ptr<storage>()> open;
 
-  /// Empties the place. Called while no store is open, before each check.
+  /// Deletes all data. Called while no store is open, before each check.
   std::function<void()> fresh;
 
-  /// Optional: drops what is not durable, as a machine does whose power goes. Called while the store is open; it is
-  /// destroyed right after, and what it still writes then must be lost too. Without this, stores are only closed and
-  /// opened again, and the checks that need more are skipped.
+  /// Optional: simulates a power loss by dropping all that is not durable. The store is open during the call and
+  /// destroyed right after; its last writes must be lost too. Without this, the checks only close and reopen stores,
+  /// and skip the rest.
   std::function<void()> lose_power = {};
 
-  /// Optional, with `lose_power` only: `steps` more steps of the medium (writes, syncs) are carried out, and then no
-  /// further one until this is called again. The checks call it, submit, and then lose the power or just close, as if
-  /// the process had been killed; the submit may throw or never be done; a snapshot's sink must throw. Before they open
-  /// again, they call it with the largest number there is: the medium works again.
+  /// Optional, only with `lose_power`: the medium does `steps` more writes or syncs, and then stops until the next
+  /// call. The checks call it, submit, and then cut the power or close the store as if killed. The submit may throw or
+  /// never complete; a snapshot's sink must throw. Before reopening, the checks pass the largest `std::size_t`, so the
+  /// medium works again.
   std::function<void(std::size_t steps)> stop_medium_after = {};
 };
 
@@ -81,13 +81,13 @@ struct storage_check_result {
 struct storage_conformance_report {
   std::vector<storage_check_result> results;
 
-  /// Did no check fail? Those that were skipped say nothing.
+  /// Whether no check failed. Skipped checks do not count.
   [[nodiscard]] bool conforms() const;
   /// One line per check, then one with the counts.
   [[nodiscard]] std::string text() const;
 };
 
-/// Hears of each check as it ends.
+/// Called with the result of each check.
 using storage_check_sink = std::function<void(const storage_check_result&)>;
 
 /// The names of all checks, in the order in which they run: simple ones first, so that the first failure is the one to
@@ -98,8 +98,8 @@ using storage_check_sink = std::function<void(const storage_check_result&)>;
 [[nodiscard]] storage_check_result run_storage_check(std::string_view check, const storage_under_test& subject,
                                                      const storage_check_options& options = {});
 
-/// Runs all checks. Exceptions of the store are failures with words, none gets out. A store that breaks its caller's
-/// process (an assertion, a data race) ends the run like any other program.
+/// Runs all checks. Catches the store's exceptions and reports them as failures. A store that crashes the process (an
+/// assertion, a data race) ends the run.
 [[nodiscard]] storage_conformance_report check_storage(const storage_under_test& subject,
                                                        const storage_check_options& options = {},
                                                        const storage_check_sink& sink = {});

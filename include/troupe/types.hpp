@@ -1,5 +1,5 @@
 /// \file
-/// The nouns every part of Troupe shares: terms, indices, identities, time.
+/// The types every part of Troupe shares: terms, indices, identities, time.
 ///
 /// They are distinct types on purpose. A term passed where an index belongs does not compile.
 #pragma once
@@ -57,11 +57,11 @@ using peer_id = number<struct peer_id_tag>;
 /// One of many Raft groups that may share a process, a disk and its links. 0 is the group of the `troupe` program.
 using group_id = number<struct group_tag, std::uint32_t>;
 
-/// Numbers the writes a peer hands to its persister, from 1. An index could not: a late answer for truncated entries
-/// must not vouch for their successors.
+/// Numbers the writes that a peer hands to its persister, from 1. A log index would not do: a late report for truncated
+/// entries must not confirm their replacements.
 using write_id = number<struct write_tag>;
 
-/// One thing that one client asked, in the simulator. Whoever plays clients gives each a number of its own, from 1.
+/// Identifies one client operation in the simulator. The code that simulates clients numbers them from 1.
 using operation_id = number<struct operation_id_tag>;
 
 /// No peer: an unknown leader, a vote not cast.
@@ -82,9 +82,9 @@ struct hard_state {
   term_number current_term;
   /// Whom this peer voted for in `current_term`, or `nobody`. Freed only by a higher term.
   peer_id voted_for;
-  /// Not 0: the log lost entries that this peer may have acknowledged, and they are not known to be back. Names the
-  /// loss; set by the storage that found it, before it lets go of anything. Such a peer has no say in elections until a
-  /// leader has repaired it (see `repair`), and then writes 0.
+  /// If not 0, identifies an unrepaired loss of entries that this peer may have acknowledged. The storage sets it
+  /// before it discards anything. The peer cannot vote or lead until a leader has repaired its log (see `repair`). Then
+  /// it writes 0.
   std::uint64_t lost = 0;
 
   friend constexpr bool operator==(const hard_state&, const hard_state&) = default;

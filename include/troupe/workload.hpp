@@ -1,6 +1,5 @@
 /// \file
-/// What is replicated in the simulator and what clients do with it: the part of a run that belongs to whoever tests his own
-/// state machine.
+/// Your part of a simulation: the state machine to replicate, and what clients ask of it.
 #pragma once
 
 #include "troupe/dice.hpp"
@@ -15,16 +14,16 @@
 
 namespace troupe {
 
-/// One run's workload. Linearizability is judged for any workload by places in the history, and so is the state
-/// machine's determinism; a workload may judge what answers mean besides. All is called from one thread.
+/// One run's workload. For every workload the simulator checks linearizability and determinism by positions in the
+/// history. A workload may also check the meaning of answers. One thread makes all calls.
 ///
-/// A run is to be the same whenever it is played: what a workload asks must come from `chance` and from what it has
-/// heard, never from a clock, from other randomness, from addresses, or from an earlier run.
+/// A run must be reproducible. Requests may depend only on `chance` and on what the workload was told in this run. Use
+/// no clock, other randomness or addresses.
 class workload {
 public:
   virtual ~workload() = default;
 
-  /// A fresh state machine, for one life of a node.
+  /// A fresh state machine, for each start of a node.
   [[nodiscard]] virtual std::shared_ptr<state_machine> machine() = 0;
 
   struct request {
@@ -37,7 +36,7 @@ public:
 
   // What becomes of it, in order.
   virtual void asked(operation_id, unsigned /*client*/, const request&) {}
-  /// A command takes its place in the history: once each, in the order of places, whichever node was first to apply it.
+  /// Called once per command, in history order, when the first node applies it.
   virtual void applied(operation_id, std::string_view /*content*/, std::string_view /*answer*/) {}
   virtual void answered(operation_id, std::string_view /*answer*/) {}
   /// Certainly not carried out.
@@ -45,12 +44,12 @@ public:
   /// Nobody knows.
   virtual void lost(operation_id) {}
 
-  /// What is wrong, once something is. Asked after each of the above.
+  /// The violation, if there is one. The simulator asks after each call above.
   [[nodiscard]] virtual std::optional<std::string> trouble() { return std::nullopt; }
-  /// The last word, at the end of a run.
+  /// The final check, at the end of a run.
   [[nodiscard]] virtual std::optional<std::string> final_trouble() { return std::nullopt; }
 
-  /// An answer in words, for a story.
+  /// An answer as text, for the trace.
   [[nodiscard]] virtual std::string in_words(std::string_view answer) const { return std::string{answer}; }
 };
 
