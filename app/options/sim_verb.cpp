@@ -34,7 +34,7 @@ what to play
   --knobs WORD      drawn: every bound and timeout by chance, small ones included; plain: the defaults of `troupe node`
                     (default drawn)
   --plan FILE       these faults, a line each, instead of drawn ones
-  --scenario FILE   a hand-written story instead (docs/scenarios.md; many in stage/scenarios), with the seed it names, or
+  --scenario FILE   a hand-written story instead (docs/simulator.md; many in stage/scenarios), with the seed it names, or
                     --seed and --seeds
   --mutant NAME     with this bug built in, in a build of the preset mutants (script/mutants --list)
 

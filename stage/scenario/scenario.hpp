@@ -1,5 +1,5 @@
 /// \file
-/// Stories written by hand, a line each (docs/scenarios.md): what a cluster is, what befalls it and when, and what is
+/// Stories written by hand, a line each (docs/simulator.md): what a cluster is, what befalls it and when, and what is
 /// expected of it.
 #pragma once
 
