@@ -29,6 +29,7 @@ inline constexpr std::size_t start_ids_kept = 64;
 [[nodiscard]] bool are_sound(std::uint64_t boot, const recent_start_ids& start_ids);
 
 /// Whether a node that reports `boot` and `start_ids` can have had the start id `met` in its boot `met_in`.
-[[nodiscard]] bool may_have_started(std::uint64_t boot, const recent_start_ids& start_ids, std::uint64_t met_in, start_id_type met);
+[[nodiscard]] bool may_have_started(std::uint64_t boot, const recent_start_ids& start_ids, std::uint64_t met_in,
+                                    start_id_type met);
 
 } // namespace troupe

@@ -93,7 +93,7 @@ private:
   /// Reads the log; if that fails, counts what is good before.
   recovered_log read() {
     try {
-      return read_log(files_, log_, owner_);
+      return read_whole_log(files_, log_, owner_);
     } catch (const std::runtime_error&) {
       found_.records = count_good_records(files_, log_, owner_);
       throw;

@@ -35,7 +35,7 @@ std::string made(file_system& files, std::string directory, bool must_exist) {
 
 recovered_log read(file_system& files, const std::string& directory, const log_options& options) {
   return options.may_lose ? read_log_or_good_part(files, directory, options.identity)
-                          : read_log(files, directory, options.identity);
+                          : read_whole_log(files, directory, options.identity);
 }
 
 } // namespace

@@ -95,7 +95,7 @@ recovered_log read_what_is_good(file_system& files, const std::string& directory
 
 recovered_log read_log_or_good_part(file_system& files, const std::string& directory, const disk_identity& owner) {
   try {
-    return read_log(files, directory, owner);
+    return read_whole_log(files, directory, owner);
   } catch (const storage_error& damaged) {
     if (damaged.kind() == damage::none)
       throw;

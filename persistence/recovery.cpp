@@ -6,7 +6,7 @@
 
 namespace troupe {
 
-recovered_log read_log(file_system& files, const std::string& directory, const disk_identity& owner) {
+recovered_log read_whole_log(file_system& files, const std::string& directory, const disk_identity& owner) {
   return log_reader{files, directory, owner}.read();
 }
 

@@ -116,7 +116,7 @@ struct recovered_log {
 /// What this cannot see, because nothing durable speaks of it: a whole sector of zeros, or zeros up to the end, in what
 /// was synced after the hint was synced last. That is at most some milliseconds of work, or 64 syncs, and only if the
 /// power went as well: else the hint is never behind.
-[[nodiscard]] recovered_log read_log(file_system& files, const std::string& directory, const disk_identity& owner);
+[[nodiscard]] recovered_log read_whole_log(file_system& files, const std::string& directory, const disk_identity& owner);
 
 /// Reads what `read_log` refuses, for `cause`, up to the first record that is bad or missing, and says so in
 /// `report.lost`. Changes nothing. `may_be_draft`: a start that was cut short may have left the segment with the damage

@@ -52,6 +52,10 @@ endfunction()
 
 troupe_tests(cores LINK troupe_cores nlohmann_json::nlohmann_json)
 if(TARGET cores_tests)
+  file(GLOB old_core cores/old/*.cpp)
+  add_executable(same_core_test ${old_core})
+  target_link_libraries(same_core_test PRIVATE troupe_cores)
+  add_test(NAME "Old and new core do the same" COMMAND same_core_test)
   # What tells and judges runs is the stage's, and as plain as a core.
   target_sources(cores_tests PRIVATE support/seeds.cpp)
   foreach(part report/reading report/story report/teller report/story_lines report/disputed report/standing report/diagram
@@ -88,7 +92,7 @@ if(TARGET troupe_app_cores)
 endif()
 troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
-troupe_tests(peer CAF LINK troupe_actors)
+troupe_tests(peer LINK troupe_cores)
 troupe_tests(embedding CAF LINK troupe_actors troupe_app_cores CAF::io) # The program's parts make certificates.
 # By hand, too: ninja -C build/dev idle_peers && build/dev/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)

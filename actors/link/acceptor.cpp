@@ -1,6 +1,7 @@
 #include "actors/link/acceptor.hpp"
 
 #include "actors/link/frame.hpp"
+#include "actors/link/identity_checks.hpp"
 #include "actors/link/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
@@ -34,8 +35,7 @@ struct inward {
   instant quiet_since; ///< Since then the peer has heard nothing of a long message that is coming in.
   peer_id peer; ///< `nobody` until it has introduced itself.
   std::uint64_t boot = 0;
-  /// Not 0: it has introduced itself, and waits until it is durably known. Of all links another.
-  std::uint64_t introduction = 0;
+  bool has_said_hello = false; ///< Until it has a `peer`, it then waits for `identity_checks`.
   std::size_t queued_bytes = 0;
   bool has_spoken = false;
   uuid disk;
@@ -47,24 +47,11 @@ struct inward {
   [[nodiscard]] bool is_pending() const { return peer == nobody && !leaving; }
 };
 
-/// Somebody who has introduced himself.
-struct arrival {
-  std::uint64_t connection = 0; ///< The id of its stream.
-  std::uint64_t introduction = 0;
-  hello words;
-};
-
-/// The last of each way who waits until what he said is durably known.
-struct waiting_for_note {
-  std::optional<vouch_for> dialer;
-  std::optional<arrival> inbound;
-};
-
 class acceptor : public on_loop_with_sockets<acceptor_actor::base> {
 public:
   acceptor(caf::actor_config& config, link_options options, acquaintances known,
            std::map<peer_id, dialer_actor> dialers, raft_actor local, link_listener listener, std::vector<int> sockets)
-      : on_loop_with_sockets<acceptor_actor::base>{config}, options_{std::move(options)}, known_{std::move(known)},
+      : on_loop_with_sockets<acceptor_actor::base>{config}, options_{std::move(options)}, checks_{options_.me, std::move(known)},
         dialers_{std::move(dialers)}, local_{std::move(local)}, witness_{caf::actor_cast<link_witness>(local_)},
         listener_{std::move(listener)},
         sockets_{std::move(sockets)} {}
@@ -79,11 +66,11 @@ private:
     return {
         [this](const founding_progress& m) { founding_ = m; },
         [this](const open_to_peers& m) { open(m); },
-        [this](const vouch_for& m) { vouch(m); },
-        [this](const peer_noted& m) { hear_noted(m); },
+        [this](const vouch_for& m) { carry_out(checks_.step(identity_checks::hello_heard{m.words, false, m.attempt})); },
+        [this](const peer_noted& m) { carry_out(checks_.step(identity_checks::record{m.peer, m.met})); },
         [this](link_due) { timer_fired(); },
         [this](const credentials_reloaded& m) { reload(m); },
-        [this](const members_committed& m) { adopt(m.members); },
+        [this](const members_committed& m) { carry_out(checks_.step(m.members)); },
         [this](stop_link) { stop(); },
     };
   }
@@ -105,9 +92,10 @@ private:
   void open(const open_to_peers& m) {
     options_.is_founded = true;
     options_.me.cluster_id = m.cluster_id;
+    auto known = checks_.known();
     for (const auto& [id, met] : m.known)
-      known_[id] = met;
-    noted_ = known_;
+      known[id] = met;
+    checks_ = {options_.me, std::move(known)};
     founding_.reset();
     begin_dialing_all();
   }
@@ -115,14 +103,11 @@ private:
   // --- Members -------------------------------------------------------------------------------------------------------
 
   /// The listener hears of it before it is asked to note any new member.
-  void adopt(const membership& members) {
-    if (members.version <= options_.me.members.version)
-      return;
-    const auto* before = options_.me.members.find(options_.me.self);
+  void follow_members(const membership& former) {
+    const auto& members = options_.me.members;
+    const auto* before = former.find(options_.me.self);
     if (const auto* own = members.find(options_.me.self); own && before && own->address != before->address)
       listen_also_at(own->address);
-    adopt_members(options_.me, known_, members);
-    adopt_members(options_.me, noted_, members);
     send(caf::actor_cast<members_listener>(listener_), members_committed{members});
     for (auto& [id, link] : connections_)
       if (link.peer != nobody && !link.removed_at
@@ -130,7 +115,7 @@ private:
         link.removed_at = clock().now();
     for (const auto& [id, dialer] : dialers_)
       send(dialer, members_committed{members});
-    for (const auto& [id, met] : known_)
+    for (const auto& [id, met] : checks_.known())
       if (const auto where = parse_endpoint(members.find(id)->address); where && !dialers_.contains(id)) {
         dialers_.merge(spawn_dialers(system(), options_, {{id, *where}}, listener_));
         send(dialers_.at(id), begin_dialing{caf::actor_cast<acceptor_actor>(this), options_.me.cluster_id, witness_});
@@ -157,7 +142,7 @@ private:
     if (members.version == 0) {
       members.cluster_id = options_.me.cluster_id;
       members.members.at(options_.me.self).disk = options_.me.disk;
-      for (const auto& [id, met] : known_) {
+      for (const auto& [id, met] : checks_.known()) {
         members.members.at(id).disk = met ? met->disk : uuid{};
         // The first release refuses the directories of a cluster that has an id.
         if (versions_.contains(id) ? versions_.at(id) < members_protocol_version : members.cluster_id == 0)
@@ -350,17 +335,18 @@ private:
         came.type == static_cast<std::uint16_t>(link_frame::hello) ? decode_hello(came.head) : std::nullopt;
     if (!words)
       return dismiss(link, {link_refusal::malformed, "a link begins with an introduction"});
-    if (link.introduction != 0)
+    if (link.has_said_hello)
       return dismiss(link, {link_refusal::malformed, "said more before it was answered"});
     if (words->magic != hello_magic || !is_spoken(words->version))
-      return dismiss(link, judge(options_.me, known_, *words).value());
+      return dismiss(link, judge(options_.me, checks_.known(), *words).value());
     if (const auto why = wrong_certificate(link, *words); !why.empty())
       return dismiss(link, {link_refusal::other, why});
     if (words->role == link_role::founder && words->version >= 2)
       return answer_founder(link, *words);
     if (!options_.is_founded)
       return turn_away(link, *words);
-    admit(link, *words);
+    link.has_said_hello = true;
+    carry_out(checks_.step(identity_checks::hello_heard{*words, true, link.socket->id()}));
   }
 
   /// Says how far the cluster is with being founded, and perhaps why the caller has no part in it.
@@ -374,7 +360,7 @@ private:
     append_frame(link.socket->output(), link_frame::hello_ack, encode(answer));
     auto as_peer = words;
     as_peer.role = link_role::peer;
-    const auto refused = options_.is_founded ? judge(options_.me, known_, as_peer) : std::nullopt;
+    const auto refused = options_.is_founded ? judge(options_.me, checks_.known(), as_peer) : std::nullopt;
     if (refused)
       return dismiss(link, *refused);
     leave(link);
@@ -402,15 +388,15 @@ private:
     if (!options_.is_founded)
       return std::nullopt;
     founding_standing standing{founding_step::founded, {{options_.me.self, options_.me.disk}}};
-    for (const auto& [id, met] : known_)
+    for (const auto& [id, met] : checks_.known())
       standing.disks[id] = met ? met->disk : uuid{};
     return standing;
   }
 
   static refusal_notice not_founded() { return {link_refusal::unfounded, "the cluster is not founded yet"}; }
 
-  void admit(inward& link, const hello& words) {
-    if (const auto notice = judged(words)) {
+  void answer_hello(inward& link, const hello& words, const std::optional<refusal_notice>& notice) {
+    if (notice) {
       if (notice->reason == link_refusal::joining)
         send(caf::actor_cast<member_changer>(local_),
              ticket_shown{{change_request::kind::join, words.from, {}, false, tls::hash_of(words.ticket), words.disk}});
@@ -423,11 +409,6 @@ private:
       if (const auto lost = judge_own_disk(options_.me, words))
         send(listener_, link_refused{words.from, lost->reason, lost->words});
       return dismiss(link, *notice);
-    }
-    if (!is_noted(words.from)) {
-      link.introduction = ++introductions_;
-      waiting_[words.from].inbound = arrival{link.socket->id(), link.introduction, words};
-      return;
     }
     replace_older(words.from);
     link.peer = words.from;
@@ -488,66 +469,27 @@ private:
 
   // --- Identities ----------------------------------------------------------------------------------------------------
 
-  void vouch(const vouch_for& m) {
-    auto notice = judged(m.words);
-    if (notice || is_noted(m.words.from))
-      send(m.from, vouched{m.attempt, std::move(notice)});
-    else
-      waiting_[m.words.from].dialer = m;
+  void carry_out(const identity_checks::output& out) {
+    if (out.former_members)
+      follow_members(*out.former_members);
+    for (const auto& [peer, met] : out.records) {
+      if (out.is_first_meeting)
+        logs().info("event=peer_identified peer={} disk={} boot={}", peer.value(), to_string(met.disk), met.boot);
+      send(listener_, peer_identified{peer, met, caf::actor_cast<acceptor_actor>(this)});
+      dismiss_earlier_start(peer, met.boot);
+    }
+    for (const auto& each : out.verdicts)
+      if (!each.is_inbound)
+        send(dialers_.at(each.words.from), vouched{each.link, each.refusal});
+      else if (auto* link = find(each.link); link != nullptr && !link->leaving)
+        answer_hello(*link, each.words, each.refusal);
   }
 
-  /// Judges, and has the listener remember what there is to be remembered.
-  std::optional<refusal_notice> judged(const hello& words) {
-    if (brings_newer_members(options_.me, words))
-      adopt(words.members);
-    auto notice = judge(options_.me, known_, words);
-    const auto place = known_.find(words.from);
-    if (place == known_.end())
-      return notice;
-    auto& known = place->second;
-    const auto after = notice ? refused(known, words, notice->reason) : met(known, words);
-    if (known == after)
-      return notice;
-    if (!known)
-      logs().info("event=peer_identified peer={} disk={} boot={}", words.from.value(), to_string(words.disk),
-                  words.boot);
-    known = after;
-    send(listener_, peer_identified{words.from, *after, caf::actor_cast<acceptor_actor>(this)});
-    if (!notice)
-      dismiss_earlier_start(words);
-    return notice;
-  }
-
-  /// Whom one met by a call of one's own need not call: what he said in an earlier life is over all the same.
-  void dismiss_earlier_start(const hello& words) {
+  /// Our own dialer may meet a restarted node first. The link that this node dialed before its restart ends then, too.
+  void dismiss_earlier_start(peer_id peer, std::uint64_t boot) {
     for (auto& [id, link] : connections_)
-      if (link.peer == words.from && link.boot < words.boot && !link.leaving)
+      if (link.peer == peer && link.boot < boot && !link.leaving)
         return dismiss(link, {link_refusal::replaced, "a later life of this node has come"});
-  }
-
-  /// Whether it is durable whom one has met. That a copy was refused may still be on its way to the disk: the node
-  /// itself does not wait for that.
-  [[nodiscard]] bool is_noted(peer_id peer) const {
-    const auto& noted = noted_.at(peer);
-    const auto& known = known_.at(peer);
-    return noted && known && noted->disk == known->disk && noted->boot == known->boot && noted->start_id == known->start_id;
-  }
-
-  /// Who was let wait for this is judged anew: what is known may be another life's by now.
-  void hear_noted(const peer_noted& m) {
-    if (!noted_.contains(m.peer))
-      return; // It was removed meanwhile.
-    noted_.at(m.peer) = m.met;
-    if (!is_noted(m.peer))
-      return;
-    const auto waiting = std::exchange(waiting_[m.peer], {});
-    if (waiting.dialer)
-      vouch(*waiting.dialer);
-    if (!waiting.inbound)
-      return;
-    auto& who = *waiting.inbound;
-    if (auto* link = find(who.connection); link && !link->leaving && link->introduction == who.introduction)
-      admit(*link, who.words);
   }
 
   /// Whoever is refused comes again every second: the log has it once a minute.
@@ -583,7 +525,7 @@ private:
   static std::string why_overdue(const inward& link) {
     if (link.peer != nobody)
       return link.removed_at ? "it is no member any more" : "no sign of life";
-    return link.introduction != 0 ? "it could not be noted here in time" : "no introduction in time";
+    return link.has_said_hello ? "it could not be noted here in time" : "no introduction in time";
   }
 
   void timer_fired() {
@@ -610,16 +552,13 @@ private:
   }
 
   link_options options_;
-  acquaintances known_;
+  identity_checks checks_;
   std::map<peer_id, dialer_actor> dialers_;
   raft_actor local_;
   link_witness witness_;
   link_listener listener_;
   std::vector<int> sockets_;
-  acquaintances noted_ = known_; ///< Durably; `known_` may be ahead of it.
-  std::map<peer_id, waiting_for_note> waiting_;
   std::map<peer_id, std::uint16_t> versions_; ///< Of the protocol, as each member spoke it last.
-  std::uint64_t introductions_ = 0;
   std::optional<founding_progress> founding_; ///< Until the cluster is founded.
   std::unordered_map<std::uint64_t, inward> connections_; ///< By the id of the stream.
   log_throttle said_;
@@ -638,14 +577,14 @@ std::variant<open_acceptor, std::string> spawn_acceptor(caf::actor_system& syste
   auto listening = listen_on(options.listen);
   if (auto* words = std::get_if<std::string>(&listening))
     return std::move(*words);
-  const auto& door = std::get<listening_sockets>(listening);
-  acquaintances book;
+  const auto& opened = std::get<listening_sockets>(listening);
+  acquaintances all;
   for (const auto& [id, met] : known)
-    book[id] = met;
+    all[id] = met;
   for (const auto& [id, dialer] : dialers)
-    book.try_emplace(id);
-  auto handle = spawn_on_loop<acceptor>(system, options, std::move(book), dialers, local, listener, door.sockets);
-  return open_acceptor{std::move(handle), {options.listen.host, door.port}};
+    all.try_emplace(id);
+  auto handle = spawn_on_loop<acceptor>(system, options, std::move(all), dialers, local, listener, opened.sockets);
+  return open_acceptor{std::move(handle), {options.listen.host, opened.port}};
 }
 
 void stop_links(const std::map<peer_id, dialer_actor>& dialers, const acceptor_actor& acceptor) {

@@ -352,7 +352,7 @@ private:
     link_->disk = words->disk;
     link_->boot = words->boot;
     progress_ = progress::vouching;
-    send(voucher_, vouch_for{caf::actor_cast<dialer_actor>(this), ++attempt_, *words});
+    send(voucher_, vouch_for{++attempt_, *words});
   }
 
   /// All that needs no memory of others; the acceptor has that.

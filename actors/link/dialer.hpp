@@ -123,7 +123,6 @@ using dialer_actor =
 
 /// Asks whether the node that answered a dialer has the expected id and disk.
 struct vouch_for {
-  dialer_actor from;
   std::uint64_t attempt = 0;
   hello words;
 };

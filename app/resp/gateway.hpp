@@ -5,8 +5,10 @@
 #include "actors/known_releases.hpp"
 #include "actors/link/dialer.hpp"
 #include "actors/port/request_batcher.hpp"
+#include "actors/tls/names.hpp"
 #include "app/commands/store_figures.hpp"
 #include "app/resp/limits.hpp"
+#include "app/resp/server_events.hpp"
 #include "app/resp/replica_news.hpp"
 #include "app/resp/server_settings.hpp"
 #include "messages/protocol.hpp"
@@ -55,22 +57,13 @@ struct gateway_options {
 
 /// A connection that was told its last word has had its time to read it.
 struct linger_over {
-  std::uint64_t client = 0;
+  std::uint64_t line = 0;
 };
 
 /// A connection has had its time for a TLS handshake.
 struct handshake_due {
-  std::uint64_t client = 0;
+  std::uint64_t line = 0;
 };
-
-/// Runs behind whatever the sockets have brought in this turn of the event loop: then it is time to submit.
-struct submit_due {};
-
-/// `server::look_at_waiting` has come due.
-struct look_due {};
-
-/// `server::wake` has come due.
-struct wake_due {};
 
 /// The node ends: nobody new is let in, and each connection ends behind the replies to what was read from it. Answered when
 /// all have ended, or within a second.
@@ -82,8 +75,8 @@ struct parted_due {};
 /// Hears what became of its submissions. An exit message stops it: it hangs up on everybody
 /// and ends.
 using gateway_actor =
-    client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<submit_due>, caf::reacts_to<look_due>,
-                         caf::reacts_to<wake_due>, caf::reacts_to<replica_news>, caf::reacts_to<founding_news>,
+    client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<server_due>,
+                         caf::reacts_to<replica_news>, caf::reacts_to<founding_news>,
                          caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
                          caf::reacts_to<members_committed>, caf::reacts_to<parted_due>,
                          caf::replies_to<part_from_clients>::with<bool>>;
@@ -103,8 +96,6 @@ struct open_gateway {
 
 TROUPE_LOCAL_MESSAGE(resp::linger_over)
 TROUPE_LOCAL_MESSAGE(resp::handshake_due)
-TROUPE_LOCAL_MESSAGE(resp::submit_due)
-TROUPE_LOCAL_MESSAGE(resp::look_due)
-TROUPE_LOCAL_MESSAGE(resp::wake_due)
+TROUPE_LOCAL_MESSAGE(resp::server_due)
 TROUPE_LOCAL_MESSAGE(resp::part_from_clients)
 TROUPE_LOCAL_MESSAGE(resp::parted_due)

@@ -1,6 +1,7 @@
 #include "app/resp/server.hpp"
 
 #include "app/kv/command.hpp"
+#include "app/resp/member_commands.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -15,18 +16,17 @@ constexpr auto farewell_again_after = std::chrono::seconds{1};
 
 } // namespace
 
-server::server(const server_limits& limits, outside& around)
-    : limits_{limits}, outside_{&around}, batcher_{limits.gather} {}
+void server::handle(server_due due) {
+  due.what == server_due::submit ? submit_gathered() : due.what == server_due::alarm ? wake() : look_at_slow_readers();
+}
 
 // -- connections -----------------------------------------------------------------------------------------------------
 
-client_connection& server::let_in(client_identity who, std::int64_t line) {
-  const auto id = who.id;
+void server::handle(const event::connected& client) {
   surroundings& around = *this;
   ++records_.seen.connections;
-  const auto [at, is_new] = connections_.try_emplace(id, std::move(who), line, limits_.each, batcher_, around);
-  TROUPE_ASSERT(is_new, "no two clients have the same id");
-  return at->second;
+  const auto made = connections_.try_emplace(client.who.id, client.who, client.line, limits_.each, batcher_, around);
+  TROUPE_ASSERT(made.second, "no two clients have the same id");
 }
 
 client_connection* server::find(std::uint64_t id) {
@@ -34,12 +34,13 @@ client_connection* server::find(std::uint64_t id) {
   return at == connections_.end() ? nullptr : &at->second;
 }
 
-void server::hear(client_connection& from, std::string_view bytes) {
+void server::handle(const event::received& input, client_connection& from) {
   if (from.leaving)
     return;
-  look_at_time();
-  records_.seen.input_bytes += bytes.size();
-  from.core.hear(bytes, from.replies.end());
+  if (input.has_certificate)
+    from.core.note_certificate();
+  records_.seen.input_bytes += input.bytes.size();
+  from.core.hear(input.bytes, from.replies.end());
   tend(from);
   // Whoever holds most makes room: commands that never end cannot keep out those that do.
   while (input_bytes_ > limits_.together.input_bytes)
@@ -48,17 +49,18 @@ void server::hear(client_connection& from, std::string_view bytes) {
   submit_soon();
 }
 
-void server::hear_taken(client_connection& by, std::size_t bytes) {
-  look_at_time();
-  records_.seen.output_bytes += bytes;
+void server::handle(event::written report, client_connection& by) {
+  records_.seen.output_bytes += report.bytes;
   by.has_taken = true;
-  by.replies.written(bytes);
-  by.core.taken(bytes, by.replies.end());
+  by.replies.written(report.bytes);
+  by.core.taken(report.bytes, by.replies.end());
   tend(by);
   submit_batches();
 }
 
-void server::look_at_waiting() {
+/// Some clients send all of their commands before they read. While such a one is not read from, neither side would go
+/// on. So its replies are kept, as long as those of all clients take less than half of their bound.
+void server::look_at_slow_readers() {
   const auto looked_at = std::exchange(watched_, {});
   for (const auto id : looked_at) {
     auto* one = find(id);
@@ -67,7 +69,7 @@ void server::look_at_waiting() {
     one->is_watched = false;
     if (one->leaving || !one->core.waits_for_its_reader())
       continue;
-    const auto is_stuck = !one->has_taken && !one->is_read && outside_->has_unread_input(*one);
+    const auto is_stuck = !one->has_taken && !one->is_read && gauges_->has_unread_input(one->line);
     if (is_stuck && output_bytes_ < limits_.together.output_bytes / 2)
       one->core.keep_more(one->replies.end());
     tend(*one); // Watches it again if it still waits.
@@ -75,27 +77,29 @@ void server::look_at_waiting() {
   submit_batches();
 }
 
-void server::hear_end(client_connection& of) {
+void server::handle(event::input_ended, client_connection& of) {
   of.silent = true;
   of.core.hear_end();
   tend(of);
 }
 
-void server::part_from_all() {
-  std::vector<std::uint64_t> ids;
-  for (const auto& [id, one] : connections_)
-    ids.push_back(id);
-  std::sort(ids.begin(), ids.end());
-  for (const auto id : ids)
+void server::handle(event::stop) {
+  for (const auto id : ids_of({}))
     if (auto* one = find(id)) {
       one->core.hear_end();
       tend(*one);
     }
 }
 
-void server::forget(const client_connection& whom) {
-  const auto id = whom.id();
-  auto& one = connections_.at(id);
+void server::handle(const event::hung_up& end, client_connection& one) {
+  log_end(one, end.trouble);
+  if (end.trouble.empty() && !one.leaving && one.core.output_bytes() > 0)
+    log_end(one, "it was gone before it took its replies", action::log::info);
+  forget(one);
+}
+
+void server::forget(client_connection& one) {
+  const auto id = one.id();
   count(one, 0, 0);
   if (one.alarm)
     alarms_.erase({*one.alarm, id});
@@ -117,7 +121,8 @@ void server::dismiss(client_connection& whom, std::string_view error) {
 void server::tend(client_connection& one) {
   one.touched = false;
   set_alarm(one);
-  outside_->say(one);
+  if (const auto from = out_.bytes.size(); one.replies.hand_over(out_.bytes))
+    emit(action::write{one.line, from, out_.bytes.size() - from});
   count(one, one.core.input_bytes(), one.core.output_bytes());
   if (output_bytes_ > limits_.together.output_bytes && !make_room(one))
     return;
@@ -132,7 +137,7 @@ void server::tend(client_connection& one) {
   if (one.core.wants_input() == one.is_read)
     return;
   one.is_read = !one.is_read;
-  outside_->listen(one, one.is_read);
+  emit(action::read{one.line, one.is_read});
 }
 
 void server::watch(client_connection& one) {
@@ -140,7 +145,7 @@ void server::watch(client_connection& one) {
     return;
   one.has_taken = false;
   if (watched_.empty())
-    outside_->look_later();
+    emit(action::set_timer{{server_due::slow_readers}, patience_with_readers});
   watched_.push_back(one.id());
 }
 
@@ -183,16 +188,17 @@ bool server::make_room(const client_connection& present) {
 }
 
 void server::take_leave(client_connection& one) {
-  if (!std::exchange(one.leaving, true))
-    outside_->last_word_said(one);
-  if (one.core.unsent_bytes() > 0)
-    return;
-  if (one.silent || !outside_->last_word_out(one))
-    part_from(one, "");
+  if (!std::exchange(one.leaving, true)) {
+    log_end(one, one.core.dismissal());
+    emit(action::last_reply{one.line, one.silent});
+  }
+  if (one.core.unsent_bytes() == 0)
+    one.silent || !limits_.lingers ? part_from(one, "") : emit(action::end_output{one.line});
 }
 
-void server::part_from(const client_connection& one, std::string_view why) {
-  outside_->part_from(one, why);
+void server::part_from(client_connection& one, std::string_view why) {
+  log_end(one, why);
+  emit(action::close{one.line, why});
   forget(one);
 }
 
@@ -206,7 +212,7 @@ void server::submit_soon() {
 
 void server::return_soon() {
   if (!std::exchange(submit_is_due_, true))
-    outside_->remind();
+    emit(action::set_timer{{server_due::submit}, {}});
 }
 
 void server::submit_gathered() {
@@ -214,7 +220,7 @@ void server::submit_gathered() {
   if (records_.tracked->is_over_limit())
     records_.tracked->shrink([this](std::uint64_t id, const invalidation& what) { tell_invalidation(id, what); });
   for (const auto id : std::exchange(ending_, {}))
-    if (const auto* one = find(id))
+    if (auto* one = find(id))
       part_from(*one, "");
   tend_touched();
   submit_batches();
@@ -227,7 +233,7 @@ void server::submit_batches() {
   submit_next(operation::command, commands_wait_until_, commands_alarm);
   submit_next(operation::query, queries_wait_until_, queries_alarm);
   if (auto stale = batcher_.next_stale())
-    outside_->hand_in(std::move(*stale));
+    emit(std::move(*stale));
 }
 
 void server::submit_next(operation what, instant& waits_until, std::uint64_t alarm) {
@@ -238,17 +244,16 @@ void server::submit_next(operation what, instant& waits_until, std::uint64_t ala
   if (auto next = batcher_.next(what)) {
     alarms_.erase({waits_until, alarm});
     waits_until = now() + limits_.batch_wait;
-    outside_->hand_in(std::move(*next));
+    emit(std::move(*next));
   }
 }
 
-void server::hear_accepted(const submission_accepted& m) {
+void server::handle(const submission_accepted& m) {
   batcher_.accepted(m.number);
   submit_batches();
 }
 
-void server::hear_answers(const submission_answered& m) {
-  look_at_time();
+void server::handle(const submission_answered& m) {
   batcher_.answered(m, [this](const request_batcher::delivery& part) {
     if (part.run.client == users_alarm) {
       records_.access.hear(users::read_answer(part.answers.at(part.first)).table, true);
@@ -266,8 +271,7 @@ void server::hear_answers(const submission_answered& m) {
   submit_batches();
 }
 
-void server::hear_refusal(const submission_refused& m) {
-  look_at_time();
+void server::handle(const submission_refused& m) {
   batcher_.refused(m, [this, &m](const operation_run& run) { refuse(run, m.why); });
   tend_touched();
   submit_batches();
@@ -312,11 +316,10 @@ void server::ask_for_alarm() {
   if (alarms_.empty() || (!wake_ups_.empty() && *wake_ups_.begin() <= alarms_.begin()->first))
     return; // It looks again when it is woken.
   wake_ups_.insert(alarms_.begin()->first);
-  outside_->wake_at(alarms_.begin()->first);
+  emit(action::set_timer{{server_due::alarm}, std::max(alarms_.begin()->first - now(), duration::zero())});
 }
 
 void server::wake() {
-  look_at_time();
   wake_ups_.erase(wake_ups_.begin(), wake_ups_.upper_bound(now()));
   while (!alarms_.empty() && alarms_.begin()->first <= now()) {
     const auto id = alarms_.begin()->second;
@@ -358,8 +361,7 @@ std::size_t server::waiting() const {
                                                 [](const auto& each) { return each.second.core.is_waiting(); }));
 }
 
-void server::hear_news(const commands::waiting_news& news) {
-  look_at_time();
+void server::handle(const commands::waiting_news& news) {
   records_.access.hear(news.users, false);
   follow_users();
   if (news.is_new_state || news.keys)
@@ -404,11 +406,10 @@ bool server::await_status(client_connection& one) {
 void server::ask_state() {
   is_asking_ = true;
   status_asked_ = std::exchange(status_wanted_, {});
-  outside_->ask_state();
+  emit(action::ask_state{});
 }
 
-void server::hear_status(const node_status& status) {
-  look_at_time();
+void server::handle(const node_status& status) {
   is_asking_ = false;
   records_.log_window_bytes = status.peer.log_window_bytes;
   hear_role(status.peer.role == "leader");
@@ -423,8 +424,7 @@ void server::hear_status(const node_status& status) {
     ask_state();
 }
 
-void server::hear_no_status() {
-  look_at_time();
+void server::handle(event::no_status) {
   is_asking_ = false;
   hear_role(false);
   tell_no_status(std::exchange(status_asked_, {}));
@@ -440,15 +440,19 @@ void server::tell_no_status(const std::vector<std::uint64_t>& whom) {
   submit_batches();
 }
 
-void server::hear_member_reply(std::uint64_t client, std::string_view reply) {
-  look_at_time();
-  if (auto* one = touch(client))
-    one->core.hear_member_reply(reply, one->replies.end());
-  tend_touched();
+bool server::change_members(std::uint64_t client, const member_command& command) {
+  if (has_peer_)
+    emit(action::change_members{client, std::make_shared<prepared_change>(command.asks)});
+  return has_peer_;
+}
+
+void server::handle(const event::member_reply& answer, client_connection& to) {
+  to.core.hear_member_reply(answer.reply, to.replies.end());
+  tend(to);
   submit_batches();
 }
 
-void server::lose_peer() {
+void server::handle(event::peer_lost) {
   has_peer_ = false;
   tell_no_status(std::exchange(status_wanted_, {}));
   abandon_batches();

@@ -3,10 +3,11 @@
 /// CAF, no sockets, no clock.
 #pragma once
 
+#include "actors/link/log_throttle.hpp"
 #include "app/resp/clock_entries.hpp"
 #include "app/resp/conversation.hpp"
 #include "app/resp/outbox.hpp"
-#include "app/resp/outside.hpp"
+#include "app/resp/server_events.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -36,17 +37,19 @@ struct server_limits {
   /// A small batch waits for the answer to the batch before it, at most this long after that one left. Each batch costs
   /// messages and a sync on every node, so fewer of them serve more clients. With nothing under way, none waits.
   duration batch_wait{};
+  /// A connection stays open behind its last reply: closing it on unread bytes would reset it, and lose that reply.
+  bool lingers = true;
 };
 
 /// A client that is there.
 struct client_connection {
-  client_connection(client_identity who, std::int64_t at, const client_limits& limits, request_batcher& book,
+  client_connection(client_identity who, std::uint64_t at, const client_limits& limits, request_batcher& batcher,
                     surroundings& around)
-      : line{at}, core{std::move(who), limits, book, around} {}
+      : line{at}, core{std::move(who), limits, batcher, around} {}
 
   [[nodiscard]] std::uint64_t id() const { return core.about().who.id; }
 
-  std::int64_t line; ///< What its connection is called outside.
+  std::uint64_t line; ///< What its connection is called outside.
   conversation core;
   outbox replies;
   std::size_t input_bytes = 0;  ///< Of its input, as counted in the sum of all.
@@ -60,93 +63,83 @@ struct client_connection {
   bool silent = false;          ///< It has ended its input.
 };
 
-/// The core of a gateway: conversations (conversation.hpp) over one book of batches. Production's gateway runs it over
-/// sockets, the simulator over bytes that come as chance has it.
+/// The core of a gateway: each client's conversation, and the batches that they fill together. Production runs it over
+/// sockets, the simulator over its own connections.
 ///
-/// Under load a batch is under way, and what comes gathers behind it; else it goes at once. Answers and refusals find
-/// their conversations, and each connection is tended once for all of them. A peer that is lost leaves what it was
-/// given uncertain; everything else, and all that comes later, is answered with an error at once.
+/// Under load a batch is under way, and new operations gather behind it; otherwise they go at once. Each connection is
+/// served once for all answers of a step. If the peer is lost, what it was given is uncertain, and all else is refused.
 class server final : private surroundings {
 public:
-  /// `around` must outlive it.
-  server(const server_limits& limits, outside& around);
+  /// `measures` must outlive it.
+  server(const server_limits& limits, const gauges& measures)
+      : limits_{limits}, gauges_{&measures}, batcher_{limits.gather} {}
   server(const server&) = delete;
   server& operator=(const server&) = delete;
 
-  // -- connections ---------------------------------------------------------------------------------------------------
-  // A connection may be gone when one of these returns.
+  /// `what` is anything that has a `handle` below. The next step reuses the output's memory.
+  [[nodiscard]] server_output& step(const auto& what, instant now) {
+    begin_step(now);
+    if constexpr (!requires { what.client; })
+      handle(what);
+    else if (auto* one = find(what.client))
+      handle(what, *one);
+    return out_;
+  }
 
-  /// A client has come on a connection that is called `line` outside. Its id must be new.
-  client_connection& let_in(client_identity who, std::int64_t line = 0);
-  /// Null if it is not there (any more).
+  /// Null if it is gone.
   [[nodiscard]] client_connection* find(std::uint64_t id);
-  /// Bytes of a client. Those of one that has been told its last word are dropped.
-  void hear(client_connection& from, std::string_view bytes);
-  /// Its connection has taken `bytes` of what it was handed.
-  void hear_taken(client_connection& by, std::size_t bytes);
-  /// Some clients send all of their commands before they read. While such a one is not read from, neither side would go
-  /// on: its replies are kept instead, as long as those of all clients take less than half of their bound.
-  void look_at_waiting();
-  /// No more bytes will come. It may still listen: what it has asked for is answered before its connection ends.
-  void hear_end(client_connection& of);
-  /// The node ends: each connection ends behind the replies to what the node has read from it.
-  void part_from_all();
-  /// It has hung up. What it has asked for keeps its place, and is answered to nobody.
-  void forget(const client_connection& whom);
-  /// Says an error, behind the replies that it waits for, and ends its connection.
-  void dismiss(client_connection& whom, std::string_view error);
-  /// `outside::wake_at` has come due.
-  void wake();
-  /// Ends the command of a client that waits for elements, as if its time were over or with an error. False if no such
-  /// client waits.
-  bool unblock(std::uint64_t id, bool with_error) override;
   /// How many clients wait for elements.
   [[nodiscard]] std::size_t waiting() const;
-  /// From now on the log is told whether memory is full: for nodes that can tell how much they take up.
-  void watch_memory();
   /// The node's settings, and what it has counted.
   [[nodiscard]] node_records& records() override { return records_; }
   /// How many clients are there.
   [[nodiscard]] std::size_t size() const { return connections_.size(); }
-
-  // -- the peer ------------------------------------------------------------------------------------------------------
-
-  /// Submits what has gathered: `outside::remind` has come due.
-  void submit_gathered();
-  void hear_accepted(const submission_accepted& m);
-  void hear_answers(const submission_answered& m);
-  void hear_refusal(const submission_refused& m);
-  /// The peer's state, as far as clients may know it.
-  void hear_status(const node_status& status);
-  /// It was not told in time.
-  void hear_no_status();
-  /// Asks for the users until a leader has answered, so that no later client has to wait for that.
-  void learn_users();
-  void hear_member_reply(std::uint64_t client, std::string_view reply);
-  /// What the node's own replica says of clients that wait, and of entries that are wanted.
-  void hear_news(const commands::waiting_news& news);
-  /// Why the cluster is not founded yet; empty once it is.
-  void hear_of_founding(std::string waits_for) { waits_for_ = std::move(waits_for); }
-  /// There is no peer any more.
-  void lose_peer();
   /// Batches that the peer has and has not wholly answered.
   [[nodiscard]] std::size_t open_batches() const { return batcher_.open_batches(); }
 
 private:
-  [[nodiscard]] instant now() const override { return outside_->now(); }
-  [[nodiscard]] std::int64_t unix_time() const override { return outside_->unix_time(); }
-  [[nodiscard]] bool knows_all_commands() const override { return outside_->knows_all_commands(); }
-  [[nodiscard]] commands::node_start home() const override { return outside_->home(); }
-  [[nodiscard]] std::int64_t unix_microseconds() const override { return outside_->unix_microseconds(); }
-  bool change_members(std::uint64_t client, const member_command& command) override {
-    return has_peer_ && outside_->change_members(client, command);
-  }
-  void hand_over(peer_id to) override { outside_->hand_over(to); }
-  void log(std::string_view line) override { outside_->log(line); }
-  void audit(const session& of, std::span<const std::string_view> command, bool is_allowed) override {
-    outside_->audit(of, command, is_allowed);
-  }
-  void log_failed_login(const session& of) override { outside_->log_failed_login(of); }
+  void handle(const event::connected& client);
+  void handle(const event::received& input, client_connection& from);
+  void handle(event::written report, client_connection& by);
+  void handle(event::input_ended, client_connection& of);
+  void handle(const event::hung_up& end, client_connection& one);
+  void handle(const event::dismiss& order, client_connection& whom) { dismiss(whom, order.error); }
+  void handle(const event::member_reply& answer, client_connection& to);
+  void handle(event::founding news) { waits_for_ = news.waits_for; }
+  void handle(event::watch_memory);
+  void handle(event::learn_users);
+  void handle(event::no_status);
+  void handle(event::peer_lost);
+  void handle(event::stop);
+  void handle(server_due due);
+  void handle(const submission_accepted& m);
+  void handle(const submission_answered& m);
+  void handle(const submission_refused& m);
+  void handle(const node_status& status);
+  /// What the node's own replica says of clients that wait, and of entries that are wanted.
+  void handle(const commands::waiting_news& news);
+
+  void begin_step(instant now);
+  void emit(auto action) { out_.actions.emplace_back(std::move(action)); }
+  void look_at_slow_readers();
+  void wake();
+  void submit_gathered();
+  void forget(client_connection& one);
+  void dismiss(client_connection& whom, std::string_view error);
+  void log_end(const client_connection& one, std::string_view why, action::log::kind level = action::log::warn);
+
+  // What conversations ask for.
+  [[nodiscard]] instant now() const override { return records_.present; }
+  [[nodiscard]] std::int64_t unix_time() const override { return unix_microseconds() / 1000; }
+  [[nodiscard]] bool knows_all_commands() const override { return gauges_->knows_all_commands(); }
+  [[nodiscard]] commands::node_start home() const override { return gauges_->home(); }
+  [[nodiscard]] std::int64_t unix_microseconds() const override { return gauges_->unix_microseconds(); }
+  bool change_members(std::uint64_t client, const member_command& command) override;
+  void hand_over(peer_id to) override { emit(action::hand_over{to}); }
+  void log(std::string_view line) override;
+  void audit(const session& of, std::span<const std::string_view> command, bool is_allowed) override;
+  void log_failed_login(const session& of) override;
+  bool unblock(std::uint64_t id, bool with_error) override;
   void settings_changed() override;
   [[nodiscard]] std::string client_list(const client_filter& which) const override;
   std::size_t end_clients(const client_filter& which, std::uint64_t asker) override;
@@ -164,12 +157,11 @@ private:
   [[nodiscard]] client_connection& holder_of_most(std::size_t client_connection::*bytes);
   [[nodiscard]] bool make_room(const client_connection& present);
   void take_leave(client_connection& one);
-  void part_from(const client_connection& one, std::string_view why);
+  void part_from(client_connection& one, std::string_view why);
 
   [[nodiscard]] std::vector<std::uint64_t> ids_of(const client_filter& which) const;
   void tell_changes(const commands::waiting_news& news);
   void tell_invalidation(std::uint64_t id, const invalidation& what);
-  void look_at_time();
   void return_soon();
   void resume_all();
   void end_idle();
@@ -208,7 +200,10 @@ private:
   static constexpr auto memory_teller = pause_alarm;
 
   server_limits limits_;
-  outside* outside_;
+  const gauges* gauges_;
+  server_output out_;
+  log_throttle said_;
+  log_throttle refusals_said_; ///< Of administration.
   node_records records_;
   request_batcher batcher_;
   std::unordered_map<std::uint64_t, client_connection> connections_; ///< By id.

@@ -93,9 +93,9 @@ void server::resume_all() {
 }
 
 void server::settings_changed() {
-  outside_->settings_changed(records_.settings);
+  emit(action::apply_settings{});
   if (records_.settings.now().max_memory != records_.memory.most())
-    watch_memory();
+    handle(event::watch_memory{});
   records_.tracked->limit_keys(
       static_cast<std::uint64_t>(strict_integer(records_.settings.value_of("tracking-table-max-keys")).value_or(0)));
   std::erase_if(alarms_, [](const auto& each) { return each.second == idle_alarm; });
@@ -110,7 +110,7 @@ void server::end_idle() {
   if (most.count() == 0)
     return;
   for (const auto id : ids_of({})) {
-    const auto& one = connections_.at(id);
+    auto& one = connections_.at(id);
     const auto& core = one.core;
     if (!one.leaving && !core.is_waiting() && !core.about().is_monitor
         && now() - std::max(core.last_heard(), core.about().who.since) > most)
@@ -119,9 +119,12 @@ void server::end_idle() {
   alarms_.emplace(now() + between_idle_looks, idle_alarm);
 }
 
-/// Once for all that arrives together.
-void server::look_at_time() {
-  records_.present = now();
+void server::begin_step(instant now) {
+  out_.actions.clear();
+  out_.bytes.clear();
+  if (out_.bytes.capacity() > 128 * outbox::piece_bytes)
+    out_.bytes.shrink_to_fit();
+  records_.present = now;
   if (records_.present - counted_at_ < std::chrono::seconds{1})
     return;
   counted_at_ = records_.present;

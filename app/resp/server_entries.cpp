@@ -42,7 +42,7 @@ void server::hear_role(bool is_leader) {
   ask_for_alarm();
 }
 
-void server::watch_memory() {
+void server::handle(event::watch_memory) {
   records_.memory.allow(records_.settings.now().max_memory);
   look_at_memory();
 }
@@ -70,15 +70,16 @@ void server::tell_of_memory() {
   const bool log_says = records_.figures && records_.figures->is_full();
   if (!is_leader_ || !knows_all_commands() || (memory.most() == 0 && !log_says && !memory.is_new()))
     return;
-  const auto begin = now();
-  const auto all = outside_->memory_in_use(memory.most());
-  memory_cost_ = now() - begin;
+  const auto [all, took] = gauges_->memory_in_use(memory.most());
+  memory_cost_ = took;
   const auto used = all - std::min(all, records_.log_window_bytes);
   const auto wanted = memory.look(used, log_says);
   if (!wanted)
     return;
   memory.say(*wanted);
-  outside_->memory_changed(*wanted, used, memory.most());
+  emit(action::log{*wanted ? action::log::warn : action::log::info,
+                   std::string{*wanted ? "event=memory_full" : "event=memory_has_room"}
+                       + " used_bytes=" + std::to_string(used) + " max_bytes=" + std::to_string(memory.most())});
   auto& entry = batcher_.begin(operation::command, 3);
   kv::append_opcode(entry, kv::opcode::memory);
   kv::append_argument(entry, *wanted ? std::string_view{"\1", 1} : std::string_view{"\0", 1});

@@ -11,7 +11,7 @@ constexpr auto between_user_queries = std::chrono::seconds{1};
 
 } // namespace
 
-void server::learn_users() {
+void server::handle(event::learn_users) {
   polls_users_ = true;
   ask_for_users();
   submit_soon();

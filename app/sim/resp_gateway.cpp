@@ -17,115 +17,86 @@ namespace {
 
 /// What app/resp/gateway.cpp is, without sockets: production's server, of which the simulator is told what goes in and
 /// out.
-class door final : public resp::outside {
+class socketless_gateway final : public resp::gauges {
 public:
-  door(simulated_gateway::pointer self, peer_actor peer, const gateway_parts& parts)
+  socketless_gateway(simulated_gateway::pointer self, peer_actor peer, const gateway_parts& parts)
       : self_{self}, peer_{std::move(peer)}, parts_{parts},
-        server_{{parts.limits, {}, parts.gather, resp::usual_batch_wait}, *this} {
+        server_{{parts.limits, {}, parts.gather, resp::usual_batch_wait, false}, *this} {
     self_->send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
   }
 
   void hear(const client_bytes& m) {
-    if (!gone_.contains(m.client))
-      server_.hear(welcome(m.client), m.bytes);
+    if (seen_.insert(m.client).second)
+      hear(resp::event::connected{{m.client, "client:" + std::to_string(m.client), "node", now()}, m.client});
+    hear(resp::event::received{m.client, m.bytes});
   }
 
-  void hear(const client_took& m) {
-    if (auto* one = server_.find(m.client))
-      server_.hear_taken(*one, m.bytes);
-  }
+  void hear(const client_took& m) { hear(resp::event::written{m.client, m.bytes}); }
 
   void hear(const client_ended& m) {
-    auto* one = server_.find(m.client);
-    if (one == nullptr)
-      return;
-    if (!m.hangs_up)
-      return server_.hear_end(*one);
-    gone_.insert(m.client);
-    server_.forget(*one);
+    m.hangs_up ? hear(resp::event::hung_up{m.client}) : hear(resp::event::input_ended{m.client});
   }
 
-  void hear(door_submit_due) { server_.submit_gathered(); }
-
-  void hear(door_look_due) { server_.look_at_waiting(); }
-
-  void hear(door_wake_due) { server_.wake(); }
-
-  void hear(const submission_accepted& m) { server_.hear_accepted(m); }
-
-  void hear(const submission_answered& m) { server_.hear_answers(as_said(m)); }
+  void hear(const submission_answered& m) { carry_out_all(server_.step(as_said(m), now())); }
 
   void hear(const submission_refused& m) {
     names_.erase(m.number);
-    server_.hear_refusal(m);
+    carry_out_all(server_.step(m, now()));
+  }
+
+  template <class Event>
+  void hear(const Event& what) {
+    carry_out_all(server_.step(what, now()));
   }
 
   void lose_peer() {
     peer_ = nullptr;
     names_.clear();
-    server_.lose_peer();
+    hear(resp::event::peer_lost{});
   }
 
 private:
-  resp::client_connection& welcome(std::uint64_t client) {
-    if (auto* there = server_.find(client))
-      return *there;
-    return server_.let_in({client, "client:" + std::to_string(client), "node", now()});
-  }
-
-  // -- connections ---------------------------------------------------------------------------------------------------
-
-  [[nodiscard]] instant now() const override { return parts_.runtime.now(); }
+  [[nodiscard]] instant now() const { return parts_.runtime.now(); }
   /// The judges of strings know the short forms of commands alone.
   [[nodiscard]] bool knows_all_commands() const override { return parts_.knows_all_commands; }
-  std::int64_t unix_time() const override {
+  [[nodiscard]] bool has_unread_input(std::uint64_t line) const override { return parts_.has_unread_input(line); }
+  [[nodiscard]] std::int64_t unix_microseconds() const override {
     constexpr auto beginning = std::chrono::seconds{1'700'000'000}; // 0 would be no time.
-    return std::chrono::duration_cast<std::chrono::milliseconds>(beginning + now().time_since_epoch()).count();
+    return (beginning + now().time_since_epoch()) / std::chrono::microseconds{1};
   }
 
-  void say(resp::client_connection& to) override {
-    std::vector<char> wire;
-    if (to.replies.hand_over(wire))
-      parts_.says(to.id(), {wire.begin(), wire.end()});
+  void carry_out_all(const resp::server_output& out) {
+    for (const auto& each : out.actions)
+      if (const auto* part = std::get_if<resp::action::write>(&each))
+        parts_.says(part->line, std::string{out.bytes_of(*part)});
+      else
+        std::visit([this](const auto& one) { carry_out(one); }, each);
   }
 
-  void listen(const resp::client_connection& to, bool wanted) override { parts_.reads(to.id(), wanted); }
+  /// Simulated clients administer nothing, and nobody reads this log.
+  static void carry_out(const auto&) {}
+  void carry_out(resp::action::read order) { parts_.reads(order.line, order.is_wanted); }
+  void carry_out(resp::action::last_reply to) { parts_.reads(to.line, false); }
+  void carry_out(resp::action::close order) { parts_.closes(order.line); }
 
-  bool has_unread_input(const resp::client_connection& of) override { return parts_.has_unread_input(of.id()); }
-
-  void wake_at(instant when) override {
-    self_->delayed_send(self_, std::max(when - now(), duration{0}), door_wake_due{});
+  void carry_out(resp::action::set_timer timer) {
+    timer.due.what == resp::server_due::submit ? self_->send(self_, timer.due)
+                                               : self_->delayed_send(self_, timer.after, timer.due);
   }
 
-  void look_later() override { self_->delayed_send(self_, resp::patience_with_readers, door_look_due{}); }
-
-  void last_word_said(const resp::client_connection& to) override { parts_.reads(to.id(), false); }
-
-  /// There are no unread bytes here that could reset a connection.
-  bool last_word_out(const resp::client_connection&) override { return false; }
-
-  void part_from(const resp::client_connection& whom, std::string_view) override {
-    gone_.insert(whom.id());
-    parts_.closes(whom.id());
-  }
-
-  // -- the peer ------------------------------------------------------------------------------------------------------
-
-  void hand_in(request_batcher::submission batch) override {
+  void carry_out(const request_batcher::submission& batch) {
     self_->send(
         peer_,
         submit{caf::actor_cast<client_actor>(self_), batch.number, batch.what, as_submitted(batch), batch.reads});
   }
 
-  void remind() override { self_->send(self_, door_submit_due{}); }
-
-  void ask_state() override {
+  void carry_out(resp::action::ask_state) {
     self_->request(peer_, resp::status_deadline, troupe::ask_state{})
         .then(
             [this](const peer_state& state) {
-              server_.hear_status({state, server_.size(), server_.size(), 0, {}, 1});
+              hear(resp::node_status{state, server_.size(), server_.size(), 0, {}, 1});
             },
-            [this](const caf::error&) { server_.hear_no_status(); });
+            [this](const caf::error&) { hear(resp::event::no_status{}); });
   }
 
   /// A batch as the simulator wants to see it: each operation with its number.
@@ -150,7 +121,7 @@ private:
   submission_answered as_said(const submission_answered& m) {
     const auto found = names_.find(m.number);
     if (found == names_.end())
-      return m; // The book knows nothing of it either.
+      return m; // The batcher knows nothing of it either.
     auto said = std::make_shared<answer_list>();
     for (std::size_t i = 0; i < m.answers->count(); ++i)
       said->add(as_said(found->second.at(m.offset + i), m.answers->at(i)));
@@ -176,12 +147,12 @@ private:
   resp::server server_;
   std::map<std::uint64_t, std::vector<operation_id>> names_; ///< By batch.
   std::map<operation_id, std::string> queries_;              ///< As they were submitted.
-  std::set<std::uint64_t> gone_;
+  std::set<std::uint64_t> seen_;
 };
 
-simulated_gateway::behavior_type play_door(simulated_gateway::pointer self, const peer_actor& peer,
-                                           std::shared_ptr<const std::optional<gateway_parts>> parts) {
-  const auto core = std::make_shared<door>(self, peer, **parts);
+simulated_gateway::behavior_type run_gateway(simulated_gateway::pointer self, const peer_actor& peer,
+                                             std::shared_ptr<const std::optional<gateway_parts>> parts) {
+  const auto core = std::make_shared<socketless_gateway>(self, peer, **parts);
   const auto hears = [parts, core](const auto& m) {
     if (parts->has_value())
       core->hear(m);
@@ -195,8 +166,7 @@ simulated_gateway::behavior_type play_door(simulated_gateway::pointer self, cons
       [hears](const submission_accepted& m) { hears(m); }, [hears](const submission_answered& m) { hears(m); },
       [hears](const submission_refused& m) { hears(m); },  [hears](const client_bytes& m) { hears(m); },
       [hears](const client_took& m) { hears(m); },         [hears](const client_ended& m) { hears(m); },
-      [hears](const door_submit_due& m) { hears(m); },     [hears](const door_look_due& m) { hears(m); },
-      [hears](const door_wake_due& m) { hears(m); },
+      [hears](const resp::server_due& m) { hears(m); },
   };
 }
 
@@ -204,7 +174,7 @@ simulated_gateway::behavior_type play_door(simulated_gateway::pointer self, cons
 
 simulated_gateway open_door(caf::actor_system& system, const peer_actor& peer,
                             std::shared_ptr<const std::optional<gateway_parts>> parts) {
-  return system.spawn(play_door, peer, std::move(parts));
+  return system.spawn(run_gateway, peer, std::move(parts));
 }
 
 } // namespace troupe

@@ -2,7 +2,7 @@
 /// The gateway of a node in the simulator: production's server in a scheduled actor, without sockets.
 #pragma once
 
-#include "app/resp/limits.hpp"
+#include "app/resp/gateway.hpp"
 #include "stage/cluster/gate.hpp"
 
 #include <cstdint>
@@ -31,18 +31,9 @@ struct client_ended {
   bool hangs_up = false;
 };
 
-/// Runs behind what else has arrived by now: then it is time to submit.
-struct door_submit_due {};
-
-/// Clients that do not take their replies are to be looked at.
-struct door_look_due {};
-
-/// Clients that wait are to be looked at.
-struct door_wake_due {};
-
 using simulated_gateway =
     client_actor::extend<caf::reacts_to<client_bytes>, caf::reacts_to<client_took>, caf::reacts_to<client_ended>,
-                         caf::reacts_to<door_submit_due>, caf::reacts_to<door_look_due>, caf::reacts_to<door_wake_due>>;
+                         caf::reacts_to<resp::server_due>>;
 
 /// Where a door's connections lead, and what it may take up.
 struct gateway_parts {
@@ -71,6 +62,3 @@ struct gateway_parts {
 TROUPE_LOCAL_MESSAGE(client_bytes)
 TROUPE_LOCAL_MESSAGE(client_took)
 TROUPE_LOCAL_MESSAGE(client_ended)
-TROUPE_LOCAL_MESSAGE(door_submit_due)
-TROUPE_LOCAL_MESSAGE(door_look_due)
-TROUPE_LOCAL_MESSAGE(door_wake_due)

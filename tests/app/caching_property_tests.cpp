@@ -191,7 +191,7 @@ private:
     if (fate < 2)
       house.refuses(next->first, refusal::uncertain);
     else
-      house.core.hear_answers({next->first, 0, answers});
+      house.step(submission_answered{next->first, 0, answers});
     hear(at);
   }
 
@@ -219,7 +219,7 @@ private:
 
   void hear_news(node& at) {
     for (const auto& each : std::exchange(at.house.news, {}))
-      at.house.core.hear_news({{}, each.is_new_state, {}, each.keys});
+      at.house.step(commands::waiting_news{{}, each.is_new_state, {}, each.keys});
     hear(at);
   }
 

@@ -32,8 +32,8 @@ struct caching_house : waiting_room {
     const auto batch = batches.rbegin()->first;
     const auto answers = carried_out(batches.at(batch), store);
     for (const auto& each : std::exchange(news, {}))
-      core.hear_news(each);
-    core.hear_answers({answered = batch, 0, answers});
+      step(each);
+    step(submission_answered{answered = batch, 0, answers});
     settles();
     return hears(reader);
   }
@@ -92,7 +92,7 @@ TEST_CASE("A change that comes while the read is under way is told behind its re
   const auto answer = carried_out(house.batches.at(read), house.store);
   house.answered = read; // It is on its way, with the old value.
   CHECK_EQ(house.hears_of("SET k 1"), "");
-  house.core.hear_answers({read, 0, answer});
+  house.step(submission_answered{read, 0, answer});
   CHECK_EQ(house.hears(house.reader), "_\r\n" + changed("k") + "_\r\n");
   CHECK_EQ(house.hears_of("SET k 2"), "");
 }

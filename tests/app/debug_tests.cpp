@@ -97,7 +97,7 @@ SCENARIO("that a client is gone is said until the log has it, whatever else it l
   house.answers(1);
   house.refuses(2, troupe::refusal::uncertain);
   house.passed += std::chrono::seconds{1};
-  house.core.wake();
+  house.wakes();
   house.turn_ends();
   CHECK(house.batches.size() == 3);
 }

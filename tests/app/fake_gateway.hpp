@@ -15,14 +15,14 @@
 
 namespace troupe::resp {
 
-class fake_gateway : public outside {
+class fake_gateway : public gauges {
 public:
   struct connection {
     std::string wire; ///< Out, and not taken yet.
     bool is_read = true;
     bool has_unread_input = false;
-    bool is_told_all = false;         ///< `last_word_said`
-    bool is_shut = false;             ///< `last_word_out`
+    bool is_told_all = false;         ///< `action::last_reply`
+    bool is_shut = false;             ///< `action::end_output`
     int pieces = 0;                   ///< How often it was handed something.
     std::optional<std::string> ended; ///< Why; empty if nothing is wrong.
   };
@@ -34,15 +34,15 @@ public:
   std::uint64_t client_comes() {
     const auto id = ++last_client;
     connections.try_emplace(id);
-    core.let_in({id, "127.0.0.1:9", "127.0.0.1:7001", now()}, static_cast<std::int64_t>(id));
+    step(resp::event::connected{{id, "127.0.0.1:9", "127.0.0.1:7001", now()}, id});
     return id;
   }
 
   [[nodiscard]] bool is_there(std::uint64_t id) { return core.find(id) != nullptr; }
 
-  void says(std::uint64_t id, std::string_view bytes) { core.hear(*core.find(id), bytes); }
-  void ends_input(std::uint64_t id) { core.hear_end(*core.find(id)); }
-  void hangs_up(std::uint64_t id) { core.forget(*core.find(id)); }
+  void says(std::uint64_t id, std::string_view bytes) { step(event::received{id, bytes}); }
+  void ends_input(std::uint64_t id) { step(event::input_ended{id}); }
+  void hangs_up(std::uint64_t id) { step(event::hung_up{id}); }
 
   /// What has come to a client since it last took something; it takes it all.
   std::string hears(std::uint64_t id) {
@@ -51,8 +51,7 @@ public:
     while (!at.wire.empty()) {
       const auto piece = std::exchange(at.wire, {});
       text += piece;
-      if (auto* one = core.find(id))
-        core.hear_taken(*one, piece.size());
+      step(event::written{id, piece.size()});
     }
     return text;
   }
@@ -62,20 +61,20 @@ public:
   /// Everything that had arrived is heard.
   void turn_ends() {
     if (std::exchange(is_reminded, false))
-      core.submit_gathered();
+      step(server_due{server_due::submit});
   }
 
   /// Clients that take no replies are looked at, if that is due.
   void looks() {
     if (std::exchange(looks_due, 0) > 0)
-      core.look_at_waiting();
+      step(server_due{server_due::slow_readers});
   }
 
-  void accepts(std::uint64_t batch) { core.hear_accepted({batch}); }
+  void accepts(std::uint64_t batch) { step(submission_accepted{batch}); }
   void answers(std::uint64_t batch, std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
-    core.hear_answers({batch, from, carried_out(batches.at(batch), store, from, count)});
+    step(submission_answered{batch, from, carried_out(batches.at(batch), store, from, count)});
   }
-  void refuses(std::uint64_t batch, refusal why) { core.hear_refusal({batch, 0, why}); }
+  void refuses(std::uint64_t batch, refusal why) { step(submission_refused{batch, 0, why}); }
 
   /// Says something, has the peer answer all there is, and hears the replies.
   std::string asks(std::uint64_t id, std::string_view bytes) {
@@ -94,39 +93,50 @@ public:
     return all;
   }
 
-  // -- outside -------------------------------------------------------------------------------------------------------
+  /// As another client's CLIENT UNBLOCK does it.
+  bool unblocks(std::uint64_t id, bool with_error) {
+    const auto other = client_comes();
+    says(other, "CLIENT UNBLOCK " + std::to_string(id) + (with_error ? " ERROR\r\n" : "\r\n"));
+    const auto reply = hears(other);
+    hangs_up(other);
+    return reply == ":1\r\n";
+  }
 
-  instant now() const override { return instant{} + std::chrono::seconds{7} + passed; }
-  std::int64_t unix_time() const override {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(now().time_since_epoch()).count();
+  // -- the server's gauges and output --------------------------------------------------------------------------------
+
+  [[nodiscard]] instant now() const { return instant{} + std::chrono::seconds{7} + passed; }
+  [[nodiscard]] std::int64_t unix_time() const { return now().time_since_epoch() / std::chrono::milliseconds{1}; }
+  std::int64_t unix_microseconds() const override { return 1000 * unix_time(); }
+  bool has_unread_input(std::uint64_t line) const override { return connections.at(line).has_unread_input; }
+  std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const override { return {memory, {}}; }
+
+  template <class Event>
+  void step(const Event& what) {
+    const auto& out = core.step(what, now());
+    for (const auto& each : out.actions)
+      if (const auto* part = std::get_if<action::write>(&each)) {
+        connections.at(part->line).wire += out.bytes_of(*part);
+        ++connections.at(part->line).pieces;
+      } else {
+        std::visit([this](const auto& one) { note(one); }, each);
+      }
   }
-  void say(client_connection& to) override {
-    auto piece = std::vector<char>{};
-    if (!to.replies.hand_over(piece))
-      return;
-    auto& at = connections.at(to.id());
-    at.wire.append(piece.begin(), piece.end());
-    ++at.pieces;
+  void wakes() { step(server_due{server_due::alarm}); }
+
+  static void note(const auto&) {}
+  void note(action::read order) { connections.at(order.line).is_read = order.is_wanted; }
+  void note(action::last_reply to) { connections.at(to.line).is_told_all = true; }
+  void note(action::end_output of) { connections.at(of.line).is_shut = true; }
+  void note(action::close order) { connections.at(order.line).ended = order.why; }
+  void note(const request_batcher::submission& batch) { batches.emplace(batch.number, batch); }
+  void note(action::ask_state) { ++questions; }
+  virtual void note(const action::log&) {}
+  void note(action::set_timer timer) {
+    is_reminded = is_reminded || timer.due.what == server_due::submit;
+    looks_due += timer.due.what == server_due::slow_readers ? 1 : 0;
+    if (timer.due.what == server_due::alarm)
+      wake_ups.insert(wakes_at.emplace(now() + timer.after));
   }
-  void listen(const client_connection& to, bool wanted) override { connections.at(to.id()).is_read = wanted; }
-  bool has_unread_input(const client_connection& of) override { return connections.at(of.id()).has_unread_input; }
-  void look_later() override { ++looks_due; }
-  void wake_at(instant when) override {
-    wakes_at = when;
-    wake_ups.insert(when);
-  }
-  void last_word_said(const client_connection& to) override { connections.at(to.id()).is_told_all = true; }
-  bool last_word_out(const client_connection& to) override { return connections.at(to.id()).is_shut = true; }
-  void part_from(const client_connection& whom, std::string_view why) override {
-    connections.at(whom.id()).ended = why;
-  }
-  void hand_in(request_batcher::submission batch) override {
-    const auto number = batch.number;
-    batches.emplace(number, std::move(batch));
-  }
-  void remind() override { is_reminded = true; }
-  void ask_state() override { ++questions; }
-  std::uint64_t memory_in_use(std::uint64_t /*bound*/) override { return memory; }
 
   server core;
   duration passed{};               ///< Since the beginning.

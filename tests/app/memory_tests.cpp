@@ -19,20 +19,20 @@ struct bounded_node {
   explicit bounded_node(std::string_view role) {
     house.core.records().figures = house.figures;
     house.memory = 2000;
-    house.core.watch_memory();
+    house.step(resp::event::watch_memory{});
     tell(role);
   }
   void tell(std::string_view role) {
     auto status = node_status{};
     status.peer.role = role;
-    house.core.hear_status(status);
+    house.step(status);
   }
   string asks(const string& words) { return house.asks(client, words + "\r\n"); }
   /// Time passes, and the leader looks at its memory.
   void let_pass(troupe::duration time) {
     house.passed += time;
     house.wakes_at.reset();
-    house.core.wake();
+    house.wakes();
     tell("leader");
     asks("PING");
   }
@@ -85,7 +85,7 @@ TEST_CASE("what the log keeps in memory does not count") {
   auto status = node_status{};
   status.peer.role = "leader";
   status.peer.log_window_bytes = 1500;
-  at.house.core.hear_status(status);
+  at.house.step(status);
   CHECK(at.asks("CONFIG SET maxmemory 1000\r\nSET a 1") == "+OK\r\n+OK\r\n");
   CHECK(at.asks("CONFIG SET maxmemory 400\r\nSET a 1") == "+OK\r\n" + out_of_memory);
 }

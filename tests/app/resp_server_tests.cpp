@@ -236,13 +236,13 @@ SCENARIO("the peer is lost") {
     house.says(bob, "INFO\r\n");
     CHECK_EQ(house.questions, 1);
     CHECK_EQ(house.core.open_batches(), 1);
-    house.core.lose_peer();
+    house.step(resp::event::peer_lost{});
     THEN("the first is uncertain, and the others were certainly not carried out") {
       CHECK_EQ(codes(house.hears(ann)), words{"-UNCERTAIN", "-CLUSTERDOWN", "-CLUSTERDOWN"});
       CHECK_EQ(house.core.open_batches(), 0);
     }
     THEN("whoever waits for the state hears that nobody tells it when its time is over") {
-      house.core.hear_no_status();
+      house.step(resp::event::no_status{});
       CHECK_EQ(codes(house.hears(bob)), words{"-CLUSTERDOWN"});
     }
     THEN("an answer that comes late is nobody's") {
@@ -251,7 +251,7 @@ SCENARIO("the peer is lost") {
     }
   }
   GIVEN("no peer any more") {
-    house.core.lose_peer();
+    house.step(resp::event::peer_lost{});
     THEN("whatever is asked is answered with an error, and nothing is handed in") {
       CHECK_EQ(codes(house.asks(ann, "SET a 1\r\nGET a\r\nSET a 2\r\nINFO\r\nPING\r\n")),
                words{"-CLUSTERDOWN", "-CLUSTERDOWN", "-CLUSTERDOWN", "-CLUSTERDOWN", "+PONG"});
@@ -266,7 +266,7 @@ TEST_CASE("a client that may not be told even that there is no peer is parted fr
   limits.each.output_bytes = 10;
   auto house = fake_gateway{limits};
   const auto ann = house.client_comes();
-  house.core.lose_peer();
+  house.step(resp::event::peer_lost{});
   house.says(ann, "INFO\r\n");
   CHECK_EQ(house.connections.at(ann).ended, "it does not take its replies");
   CHECK_FALSE(house.is_there(ann));
@@ -283,30 +283,30 @@ SCENARIO("the peer's state is asked for once, whoever wants to know") {
     house.says(eve, "INFO cluster\r\n");
     CHECK_EQ(house.questions, 1);
     WHEN("the state is told") {
-      house.core.hear_status({});
+      house.step(resp::node_status{});
       THEN("the first hears it, and it is asked for anew: the others asked later than this state was") {
         CHECK(house.hears(ann).starts_with("$"));
         CHECK_EQ(house.hears(bob), "");
         CHECK_EQ(house.questions, 2);
-        house.core.hear_status({});
+        house.step(resp::node_status{});
         CHECK(house.hears(bob).starts_with("$"));
         CHECK(house.hears(eve).starts_with("$"));
         CHECK_EQ(house.questions, 2);
       }
     }
     WHEN("it is not told in time") {
-      house.core.hear_no_status();
+      house.step(resp::event::no_status{});
       THEN("the first hears that, and for the others, who asked later, the question is put again") {
         CHECK_EQ(codes(house.hears(ann)), words{"-CLUSTERDOWN"});
         CHECK_EQ(house.questions, 2);
         CHECK_EQ(house.hears(bob), "");
-        house.core.hear_no_status();
+        house.step(resp::event::no_status{});
         CHECK_EQ(codes(house.hears(bob)), words{"-CLUSTERDOWN"});
         CHECK_EQ(codes(house.hears(eve)), words{"-CLUSTERDOWN"});
         CHECK_EQ(house.questions, 2);
         house.says(ann, "INFO cluster\r\n");
         CHECK_EQ(house.questions, 3);
-        house.core.hear_status({});
+        house.step(resp::node_status{});
         CHECK(house.hears(ann).starts_with("$"));
       }
     }
@@ -318,7 +318,7 @@ TEST_CASE("an answer that waits for the peer's state keeps its place between oth
   const auto ann = house.client_comes();
   house.says(ann, "SET a 1\r\nTROUPE STATUS\r\nPING\r\n");
   house.turn_ends();
-  house.core.hear_no_status();
+  house.step(resp::event::no_status{});
   CHECK_EQ(house.hears(ann), "");
   house.answers(1);
   CHECK_EQ(codes(house.hears(ann)), words{"+OK", "-CLUSTERDOWN", "+PONG"});
@@ -432,7 +432,7 @@ SCENARIO("a few commands wait a moment for the answer to the batch before them")
   WHEN("no answer comes") {
     house.passed += usual_batch_wait;
     CHECK(house.wake_ups.contains(house.now()));
-    house.core.wake();
+    house.wakes();
     CHECK_EQ(house.handed_in(), (words{"command 1", "command 2"}));
   }
   WHEN("many more come") {

@@ -18,7 +18,7 @@ void let_pass(fake_gateway& house, troupe::duration time) {
   house.passed += time;
   if (house.wakes_at && *house.wakes_at <= house.now()) {
     house.wakes_at.reset();
-    house.core.wake();
+    house.wakes();
   }
   house.turn_ends();
 }
@@ -30,7 +30,7 @@ void tell_status(fake_gateway& house, std::uint64_t commit, std::initializer_lis
   status.peer.commit = troupe::log_index{commit};
   for (const auto match : followers)
     status.peer.followers.push_back({troupe::peer_id{2}, troupe::log_index{match}, true});
-  house.core.hear_status(status);
+  house.step(status);
 }
 
 } // namespace
@@ -150,7 +150,7 @@ SCENARIO("SLOWLOG shows the arguments of each command of a pipeline, however it 
 SCENARIO("Clients that wait for a short time leave no timers behind") {
   auto house = fake_gateway{};
   house.core.records().settings = server_settings{{{"enable-debug-command", "yes"}}};
-  house.core.watch_memory(); // It asks to be woken again and again.
+  house.step(resp::event::watch_memory{}); // It asks to be woken again and again.
   const auto ann = house.client_comes();
   for (int i = 0; i < 300; ++i) {
     house.says(ann, "DEBUG SLEEP 0.01\r\n");
@@ -158,7 +158,7 @@ SCENARIO("Clients that wait for a short time leave no timers behind") {
     for (const auto until = house.passed + 11ms; house.passed < until; house.passed += 1ms)
       while (!house.wake_ups.empty() && *house.wake_ups.begin() <= house.now()) {
         house.wake_ups.erase(house.wake_ups.begin());
-        house.core.wake();
+        house.wakes();
       }
     REQUIRE(house.hears(ann) == "+OK\r\n");
   }

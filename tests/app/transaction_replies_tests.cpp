@@ -18,7 +18,7 @@ SCENARIO("INFO, ROLE, WAIT and MONITOR keep their places in a transaction") {
   CHECK(house.questions == 1);
   auto status = node_status{};
   status.peer.commit = troupe::log_index{7};
-  house.core.hear_status(status);
+  house.step(status);
   const auto reply = house.asks(client, "");
   CHECK(reply.starts_with("*7\r\n+OK\r\n*3\r\n$6\r\nmaster\r\n:7\r\n*0\r\n:1\r\n"
                           "-ERR value is not an integer or out of range\r\n"
@@ -31,7 +31,7 @@ SCENARIO("a transaction is carried out though the peer cannot say what it is") {
   auto house = fake_gateway{};
   const auto client = house.client_comes();
   house.asks(client, "MULTI\r\nROLE\r\nSET a 1\r\nEXEC\r\n");
-  house.core.hear_no_status();
+  house.step(resp::event::no_status{});
   const auto reply = house.asks(client, "GET a\r\n");
   CHECK(reply.starts_with("*2\r\n-"));
   CHECK(reply.ends_with("+OK\r\n$1\r\n1\r\n"));
@@ -43,11 +43,11 @@ SCENARIO("a transaction tells what the peer is when it is carried out") {
   auto status = node_status{};
   status.peer.commit = troupe::log_index{6};
   house.asks(client, "ROLE\r\n");
-  house.core.hear_status(status);
+  house.step(status);
   CHECK(house.hears(client) == "*3\r\n$6\r\nmaster\r\n:6\r\n*0\r\n");
   house.asks(client, "MULTI\r\nROLE\r\nEXEC\r\n");
   status.peer.commit = troupe::log_index{9};
-  house.core.hear_status(status);
+  house.step(status);
   CHECK(house.asks(client, "").ends_with(":9\r\n*0\r\n"));
 }
 

@@ -37,10 +37,10 @@ TEST_CASE("A wait ends when its time is over, or when somebody ends it") {
   house.passes(100ms);
   CHECK_EQ(house.hears(worker), "*-1\r\n");
   house.does(worker, "BLPOP q 0\r\n");
-  CHECK(house.core.unblock(worker, true));
+  CHECK(house.unblocks(worker, true));
   house.settles();
   CHECK_EQ(house.hears(worker), "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
-  CHECK_FALSE(house.core.unblock(worker, true));
+  CHECK_FALSE(house.unblocks(worker, true));
 }
 
 TEST_CASE("An entry that was lost sight of takes no second element, and loses none") {
@@ -105,7 +105,7 @@ TEST_CASE("Without a leader a command that would wait is refused, and one that w
   CHECK(house.hears(worker).starts_with("-CLUSTERDOWN "));
   house.does(worker, "BLPOP q 1\r\n");
   house.passed += 1s;
-  house.core.wake();
+  house.wakes();
   house.turn_ends();
   house.refuses(house.answered = house.batches.rbegin()->first, refusal::no_leader);
   CHECK_EQ(house.hears(worker), "");
@@ -123,12 +123,12 @@ TEST_CASE("The node that leads writes an entry when keys are due and nobody writ
   house.passes(200ms);
   REQUIRE_EQ(house.questions, 1);
   SUBCASE("it leads") {
-    house.core.hear_status(leads);
+    house.step(leads);
     house.settles();
     CHECK_EQ(house.batches.size(), before + 1);
   }
   SUBCASE("it does not") {
-    house.core.hear_status({});
+    house.step(resp::node_status{});
     house.settles();
     CHECK_EQ(house.batches.size(), before);
   }

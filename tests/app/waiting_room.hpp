@@ -18,7 +18,7 @@ struct waiting_room : fake_gateway {
       for (auto next = batches.upper_bound(answered); next != batches.end(); next = batches.upper_bound(answered))
         answers(answered = next->first);
       for (const auto& each : std::exchange(news, {}))
-        core.hear_news(each);
+        step(each);
     } while (is_reminded || batches.upper_bound(answered) != batches.end() || !news.empty());
   }
   std::string does(std::uint64_t id, std::string_view bytes) {
@@ -30,7 +30,7 @@ struct waiting_room : fake_gateway {
     passed += time;
     if (wakes_at && now() >= *wakes_at) {
       wakes_at.reset();
-      core.wake();
+      wakes();
     }
     settles();
   }

@@ -143,7 +143,7 @@ SCENARIO("a follower whose leader's process has died") {
       const auto requests = peer.requests_for_votes();
       REQUIRE(requests.size() == 2);
       CHECK(requests[0].pre_vote);
-      CHECK(peer.core().leader() == leader);
+      CHECK(peer.state().leader == leader);
       CHECK(peer.term() == 3);
       AND_WHEN("the other still hears it") {
         peer.hears(answers(requests[1], false));
@@ -155,14 +155,14 @@ SCENARIO("a follower whose leader's process has died") {
           CHECK(again[1].about.to == peer_id{3});
           peer.hears(answers(again[1], true));
           CHECK(peer.term() == 4);
-          CHECK(peer.core().leader() == nobody);
+          CHECK(peer.state().leader == nobody);
           peer.disk_catches_up();
           CHECK_FALSE(peer.requests_for_votes().front().pre_vote);
         }
       }
       AND_WHEN("nobody grants it") {
         THEN("its election timeout comes when it would have come") {
-          while (peer.core().leader() != nobody && peer.now() < timeout + 1s)
+          while (peer.state().leader != nobody && peer.now() < timeout + 1s)
             peer.wait(10ms);
           CHECK(peer.now() >= timeout);
           CHECK(peer.now() < timeout + 10ms);
@@ -197,7 +197,7 @@ SCENARIO("a follower whose leader's process has died") {
     THEN("it protects it no more") {
       peer.hears(from_one(asks_whether_it_would(1, 4)));
       CHECK(peer.says<vote_reply>().granted);
-      CHECK(peer.core().leader() == leader);
+      CHECK(peer.state().leader == leader);
       CHECK(peer.term() == 3);
     }
     THEN("it runs if the first does not ask again") {

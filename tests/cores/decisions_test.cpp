@@ -198,14 +198,15 @@ TEST_CASE("a run that awaits answers is split where the entries are, and what is
 }
 
 TEST_CASE("C7 a forwarded lot takes its answers in order, and each once") {
-  forwarded_batches<int> batches;
-  forwarded_batch<int> batch;
-  batch.count = 3;
-  batch.bytes = 30;
-  batches.add(5, batch);
+  forwarded_batches batches;
+  forwarded_batch batch;
+  batch.number = 5;
+  batch.who.count = 3;
+  batch.block = single_entry(entry_kind::command, "some bytes");
+  batches.add(batch);
   CHECK_FALSE(batches.find(5, 1));
   REQUIRE(batches.find(5, 0));
-  batches.find(5, 0)->answered = 2;
+  batches.note_answered(*batches.find(5, 0), 2);
   CHECK_FALSE(batches.find(5, 0));
   CHECK(batches.find(5, 2));
   CHECK(batches.take_if([](const auto&) { return true; }).size() == 1);

@@ -1,6 +1,5 @@
 // A leader that hands over (thesis 3.10), and what happens to operations that come when nobody leads.
 #include "actors/peer/forwarded_batches.hpp"
-#include "actors/peer/kept_batches.hpp"
 #include "tests/cores/lone_peer.hpp"
 
 using namespace troupe;
@@ -10,19 +9,17 @@ namespace {
 
 std::string hands_over(lone_peer& peer, std::uint64_t to = 0) {
   peer.forgets_what_it_said();
-  peer_output out;
-  auto why_not = peer.core().hand_over(peer_id{to}, peer.now(), out);
+  const auto out = peer.hears(hand_over{peer_id{to}});
+  peer.forgets_what_it_said();
   if (!out.send.empty())
     CHECK(std::holds_alternative<timeout_now>(out.send.front()));
-  return why_not + (out.send.empty() ? "" : "asked " + std::to_string(about(out.send.front()).to.value()));
+  return out.why_not + (out.send.empty() ? "" : "asked " + std::to_string(about(out.send.front()).to.value()));
 }
 
-using batches = forwarded_batches<int>;
-
-batches::batch passed_on(operation what = operation::command) {
-  batches::batch one;
-  one.what = what;
-  one.count = 1;
+forwarded_batch passed_on(std::uint64_t number) {
+  forwarded_batch one;
+  one.number = number;
+  one.who.count = 1;
   return one;
 }
 
@@ -38,7 +35,7 @@ SCENARIO("a leader finishes what it took before it hands over, and takes nothing
   CHECK(hands_over(peer).empty()); // Nobody is asked yet.
   CHECK(peer.core().is_handing_over());
   CHECK(peer.proposes("y").why == refusal::no_leader);
-  CHECK(peer.core().begin_read(1, peer.now()) == refusal::no_leader);
+  CHECK(peer.begins_read(1) == refusal::no_leader);
   peer.disk_catches_up();
   peer.forgets_what_it_said();
   peer.hears_of_follower(3, 2);
@@ -111,43 +108,25 @@ SCENARIO("a leader says why it does not hand over") {
 }
 
 SCENARIO("what a leader has refused goes to the next one, but never behind a later operation that was taken") {
-  batches under_way;
+  forwarded_batches under_way;
   for (std::uint64_t number = 1; number <= 4; ++number)
-    under_way.add(number, passed_on());
-  under_way.note_refused(2);
-  under_way.note_refused(4);
-  CHECK(under_way.has_refused());
+    under_way.add(passed_on(number));
+  under_way.find(2, 0)->is_refused = true;
+  under_way.find(4, 0)->is_refused = true;
   CHECK(under_way.take_refused().empty()); // What became of 3 is open.
   WHEN("the one between them is refused, too") {
-    under_way.note_refused(3);
+    under_way.find(3, 0)->is_refused = true;
     CHECK(under_way.take_refused().size() == 3);
-    CHECK_FALSE(under_way.has_refused());
+    CHECK(under_way.take_refused().empty());
     CHECK(under_way.find(1, 0) != nullptr);
   }
   WHEN("the one between them was taken") {
     CHECK(under_way.take_refused_before(3).size() == 1);
-    under_way.erase(3);
+    under_way.erase(*under_way.find(3, 0));
     CHECK(under_way.take_refused().size() == 1);
   }
   WHEN("nobody knows what became of it") {
     CHECK(under_way.take_if([](const auto& each) { return !each.is_refused; }).size() == 2);
     CHECK(under_way.take_refused().size() == 2);
   }
-}
-
-SCENARIO("kept operations keep their order, and their deadlines") {
-  kept_batches<int> kept;
-  const instant then{1000s};
-  for (std::uint64_t number = 3; number <= 4; ++number)
-    kept.push_back({0, number, operation::command, {}, then + number * 1s});
-  kept.push_front({{0, 1, operation::command, {}, then + 9s}, {0, 2, operation::command, {}, then + 1s}});
-  const auto overdue = kept.take_overdue(then + 3s);
-  REQUIRE(overdue.size() == 2);
-  CHECK(overdue[0].number == 2);
-  CHECK(overdue[1].number == 3);
-  const auto left = kept.take_all();
-  REQUIRE(left.size() == 2);
-  CHECK(left[0].number == 1);
-  CHECK(left[1].number == 4);
-  CHECK(kept.empty());
 }

@@ -1,11 +1,14 @@
 /// \file
-/// One peer's core on a table: the test is its network, its disk and its clock.
+/// One peer's core by itself: the test is its network, its disk and its clock.
 #pragma once
 
-#include "actors/peer/consensus.hpp"
+#include "actors/peer/raft.hpp"
+#include "messages/single_entry.hpp"
 
 #include <doctest/doctest.h>
 
+#include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,28 +22,22 @@ class lone_peer {
 public:
   explicit lone_peer(std::uint64_t self = 1, std::uint64_t size = 3, recovered_group remembered = {},
                      peer_options options = {})
-      : self_{self}, size_{size}, options_{options}, durable_{remembered}, core_{peer_id{self},
-                                                                                 {},
-                                                                                 members(size),
-                                                                                 remembered,
-                                                                                 options} {
-    core_.begin(now_, out_);
-    take_out();
+      : self_{self}, size_{size}, options_{std::move(options)}, durable_{std::move(remembered)} {
+    lose_power();
   }
 
   // -- what happens to it --------------------------------------------------------------------------------------------
 
-  template <class Message>
-  void hears(const Message& message) {
-    core_.handle(message, now_, out_);
+  template <class Event>
+  const raft_output& hears(const Event& event) {
+    last_ = core_->step(event, now_);
     take_out();
+    return last_;
   }
 
-  bool admits(const append_reply& reply) {
-    const bool admitted = core_.admit(reply, now_, out_);
-    take_out();
-    return admitted;
-  }
+  bool admits(const append_reply& reply) { return hears(reply).is_for_replicator; }
+  std::optional<refusal> begins_read(std::uint64_t ticket) { return hears(raft_event::read{ticket}).refused; }
+  void flushes() { hears(raft_event::flush{}); }
 
   /// Everything written so far becomes durable.
   void disk_catches_up() {
@@ -61,24 +58,21 @@ public:
   void lose_power() {
     pending_.clear();
     said_.clear();
-    out_ = {};
-    core_ = consensus{peer_id{self_}, {}, members(size_), durable_, options_};
-    core_.begin(now_, out_);
-    take_out();
+    core_ = std::make_unique<raft>(peer_id{self_}, group_id{}, recovered_members{membership::of(members(size_))},
+                                   durable_, options_);
+    hears(raft_event::begin{});
   }
 
   void wait(duration span) {
     now_ += span;
-    core_.tick(now_, now_, out_);
-    take_out();
+    hears(raft_event::tick{now_});
   }
 
   /// Nothing of it runs for so long; then its timer is the first that does.
   void is_paused(duration span) {
-    const auto due = core_.next_deadline();
+    const auto due = core_->next_deadline();
     now_ += span;
-    core_.tick(due, now_, out_);
-    take_out();
+    hears(raft_event::tick{due});
   }
 
   /// Waits until its election timer has fired.
@@ -87,7 +81,7 @@ public:
   /// Elected by a quorum of the others, its disk keeping up.
   void becomes_leader() {
     waits_in_vain_for_a_leader();
-    while (core_.is_candidate()) {
+    while (core_->is_candidate()) {
       disk_catches_up();
       for (auto request : requests_for_votes()) {
         vote_reply yes;
@@ -97,23 +91,31 @@ public:
         yes.pre_vote = request.pre_vote;
         yes.granted = true;
         hears(yes);
-        if (core_.is_leader())
+        if (core_->is_leader())
           return;
       }
     }
   }
 
-  proposal_result proposes(const std::string& content) {
-    entry_block_builder block;
-    block.add(entry_kind::command, content);
-    const auto result = core_.propose(block.take(), now_);
-    core_.flush(now_, out_);
-    take_out();
+  struct proposal {
+    std::optional<log_position> first;
+    std::optional<refusal> why;
+  };
+
+  proposal proposes_without_flush(entry_block block) {
+    const log_position first{state().term(), state().log.last_index().next()};
+    const auto why = hears(raft_event::propose{std::move(block)}).refused;
+    return {why ? std::nullopt : std::optional{first}, why};
+  }
+
+  proposal proposes(const std::string& content) {
+    const auto result = proposes_without_flush(single_entry(entry_kind::command, content));
+    flushes();
     return result;
   }
 
   void hears_of_follower(std::uint64_t id, std::uint64_t match, std::uint64_t read_round = 0) {
-    hears(follower_heard{peer_id{id}, core_.current_term(), 1, log_index{match}, read_round, now_});
+    hears(follower_heard{peer_id{id}, state().term(), 1, log_index{match}, read_round, now_});
   }
 
   /// What it has of a snapshot is stored; the whole is durable, if it asked for that.
@@ -165,21 +167,26 @@ public:
 
   // -- what it is ----------------------------------------------------------------------------------------------------
 
-  consensus& core() { return core_; }
-  [[nodiscard]] std::uint64_t term() const { return core_.current_term().value(); }
-  [[nodiscard]] std::uint64_t commit() const { return core_.commit().value(); }
-  [[nodiscard]] std::uint64_t last() const { return core_.entries().last_index().value(); }
+  raft& core() { return *core_; }
+  [[nodiscard]] const raft_state& state() const { return core_->state(); }
+  [[nodiscard]] const role::follower_progress& follower(std::uint64_t id) const {
+    return core_->leadership()->followers().at(peer_id{id});
+  }
+  [[nodiscard]] std::uint64_t term() const { return state().term().value(); }
+  [[nodiscard]] std::uint64_t commit() const { return state().commit.value(); }
+  [[nodiscard]] std::uint64_t last() const { return state().log.last_index().value(); }
   [[nodiscard]] instant now() const { return now_; }
   [[nodiscard]] const recovered_group& durable() const { return durable_; }
   [[nodiscard]] std::size_t pending_writes() const { return pending_.size(); }
 
-  /// What the last event wanted done beside messages and writes.
-  [[nodiscard]] const peer_output& last_output() const { return last_; }
+  /// What the last event wanted done.
+  [[nodiscard]] const raft_output& last_output() const { return last_; }
   std::vector<confirmed_read> confirmed;
   std::vector<failed_read> failed;
   std::vector<snapshot_piece> pieces;
   std::vector<snapshot_mark> installed;
   bool leadership_ended = false;
+  std::function<void(const raft_output&)> on_output = [](const raft_output&) {};
 
 private:
   static configuration members(std::uint64_t size) {
@@ -192,17 +199,17 @@ private:
   static term_number term_before(const request_vote& request) { return request.about.term.before(); }
 
   void take_out() {
-    for (auto& message : out_.send)
-      said_.push_back(std::move(message));
-    for (auto& write : out_.writes)
-      pending_.push_back(std::move(write));
-    confirmed.insert(confirmed.end(), out_.confirmed_reads.begin(), out_.confirmed_reads.end());
-    failed.insert(failed.end(), out_.failed_reads.begin(), out_.failed_reads.end());
-    pieces.insert(pieces.end(), out_.pieces.begin(), out_.pieces.end());
-    if (out_.install)
-      installed.push_back(*out_.install);
-    leadership_ended = leadership_ended || out_.leadership_ended.has_value();
-    last_ = std::exchange(out_, {});
+    for (auto& message : last_.send)
+      said_.push_back(message);
+    for (auto& write : last_.writes)
+      pending_.push_back(write);
+    confirmed.insert(confirmed.end(), last_.confirmed_reads.begin(), last_.confirmed_reads.end());
+    failed.insert(failed.end(), last_.failed_reads.begin(), last_.failed_reads.end());
+    pieces.insert(pieces.end(), last_.pieces.begin(), last_.pieces.end());
+    if (last_.install)
+      installed.push_back(*last_.install);
+    on_output(last_);
+    leadership_ended = leadership_ended || last_.leadership_ended.has_value();
   }
 
   void apply(const log_write& write) {
@@ -234,12 +241,11 @@ private:
   std::uint64_t size_;
   peer_options options_;
   instant now_{1000s};
-  peer_output out_;
-  peer_output last_;
+  raft_output last_;
   recovered_group durable_;
   std::vector<persist> pending_;
   std::vector<peer_message> said_;
-  consensus core_;
+  std::unique_ptr<raft> core_;
 };
 
 // -- messages --------------------------------------------------------------------------------------------------------

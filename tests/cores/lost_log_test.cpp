@@ -24,7 +24,7 @@ append_entries speaks(std::uint64_t index, std::uint64_t commit, repair said, st
 
 SCENARIO("I14 who may lack what it acknowledged votes for nobody, and runs for nothing") {
   lone_peer peer{1, 3, damaged()};
-  CHECK_FALSE(peer.core().can_vote());
+  CHECK_FALSE(peer.state().can_vote());
   THEN("it refuses every candidate, as good as that one's log may be") {
     peer.hears(asks_for_vote(3, 8, at(7, 1000)));
     peer.disk_catches_up();
@@ -48,11 +48,11 @@ SCENARIO("I14 who may lack what it acknowledged votes for nobody, and runs for n
 SCENARIO("Who has no say does not go on naming a leader that it does not hear any more") {
   lone_peer peer{1, 3, damaged()};
   peer.hears(speaks(10, 10, {}));
-  REQUIRE(peer.core().leader() == peer_id{2});
+  REQUIRE(peer.state().leader == peer_id{2});
   peer.waits_in_vain_for_a_leader();
-  CHECK(peer.core().leader() == nobody);
+  CHECK(peer.state().leader == nobody);
   peer.hears(speaks(10, 10, {}));
-  CHECK(peer.core().leader() == peer_id{2});
+  CHECK(peer.state().leader == peer_id{2});
 }
 
 SCENARIO("I14 who lost something has its say again when all is back that it can have acknowledged") {
@@ -101,29 +101,29 @@ SCENARIO("I7 a leader forgets what a follower proved, once that one says that it
   const auto acknowledged = leader.last();
   (void)leader.proposes("b");
   append_reply reply;
-  reply.about = {{}, peer_id{2}, peer_id{1}, leader.core().current_term()};
+  reply.about = {{}, peer_id{2}, peer_id{1}, leader.state().term()};
   reply.incarnation = 1;
   reply.lost = 9;
   CHECK_FALSE(leader.admits(reply));
-  CHECK(leader.last_output().renew == peer_id{2});
-  CHECK(leader.core().leadership()->members.at(peer_id{2}).match == log_index{});
-  CHECK(leader.core().repair_of(peer_id{2}) == repair{9, log_index{leader.last()}});
+  CHECK(leader.last_output().followers_changed);
+  CHECK(leader.follower(2).match == log_index{});
+  CHECK(leader.follower(2).repair == repair{9, log_index{leader.last()}});
   CHECK(leader.last() > acknowledged);
   WHEN("the replicator was started anew") {
-    CHECK(leader.core().renew_incarnation(peer_id{2}) == 2);
+    CHECK(leader.follower(2).incarnation == 2);
     THEN("what was on its way before counts no more, and what comes now does") {
       reply.lost = 0;
       CHECK_FALSE(leader.admits(reply));
       reply.incarnation = 2;
       reply.lost = 9;
       CHECK(leader.admits(reply));
-      CHECK_FALSE(leader.last_output().renew);
+      CHECK_FALSE(leader.last_output().followers_changed);
     }
     THEN("another loss is another matter") {
       reply.incarnation = 2;
       reply.lost = 10;
       CHECK_FALSE(leader.admits(reply));
-      CHECK(leader.last_output().renew == peer_id{2});
+      CHECK(leader.last_output().followers_changed);
     }
   }
 }
@@ -133,14 +133,14 @@ SCENARIO("Z2 I14 a leader whose disk is full does not hand over to who has no sa
   leader.becomes_leader();
   leader.disk_catches_up();
   append_reply reply;
-  reply.about = {{}, peer_id{2}, peer_id{1}, leader.core().current_term()};
+  reply.about = {{}, peer_id{2}, peer_id{1}, leader.state().term()};
   reply.incarnation = 1;
   reply.lost = 9;
   CHECK_FALSE(leader.admits(reply));
-  reply.incarnation = leader.core().renew_incarnation(peer_id{2});
+  reply.incarnation = leader.follower(2).incarnation;
   const auto follower_has_all = [&] {
     REQUIRE(leader.admits(reply));
-    leader.hears(follower_heard{peer_id{2}, leader.core().current_term(), reply.incarnation, log_index{leader.last()},
+    leader.hears(follower_heard{peer_id{2}, leader.state().term(), reply.incarnation, log_index{leader.last()},
                                 0, leader.now()});
     leader.wait(100ms);
   };
@@ -156,15 +156,15 @@ SCENARIO("I14 a leader knows which follower has no say, from what that one says 
   lone_peer leader;
   leader.becomes_leader();
   leader.disk_catches_up();
-  const auto can_vote = [&] { return leader.core().leadership()->members.at(peer_id{2}).has_say; };
+  const auto can_vote = [&] { return leader.follower(2).can_vote; };
   append_reply reply;
-  reply.about = {{}, peer_id{2}, peer_id{1}, leader.core().current_term()};
+  reply.about = {{}, peer_id{2}, peer_id{1}, leader.state().term()};
   reply.incarnation = 1;
   CHECK(can_vote()); // It has not answered this leader.
   reply.lost = 9;
   CHECK_FALSE(leader.admits(reply));
   CHECK_FALSE(can_vote());
-  reply.incarnation = leader.core().renew_incarnation(peer_id{2});
+  reply.incarnation = leader.follower(2).incarnation;
   CHECK(leader.admits(reply));
   CHECK_FALSE(can_vote());
   WHEN("it says that it is repaired") {

@@ -112,7 +112,7 @@ SCENARIO("N18 E10 votes of another term, phase or round, and second votes of one
   yes.pre_vote = false;
   peer.hears(yes);
   CHECK(peer.term() == 0);
-  CHECK(peer.core().counters().stale_replies_dropped == 2);
+  CHECK(peer.state().counters.stale_replies_dropped == 2);
   yes.pre_vote = true;
   peer.hears(yes);
   CHECK(peer.term() == 1);
@@ -178,16 +178,16 @@ SCENARIO("N12 a higher term deposes a leader, in a request and in a reply") {
 SCENARIO("N4 replies of an old term or incarnation end at the peer, and are counted") {
   lone_peer peer;
   peer.becomes_leader();
-  const auto before = peer.core().counters().stale_replies_dropped;
+  const auto before = peer.state().counters.stale_replies_dropped;
   append_reply reply;
-  reply.about = {{}, peer_id{2}, peer_id{1}, peer.core().current_term()};
+  reply.about = {{}, peer_id{2}, peer_id{1}, peer.state().term()};
   reply.incarnation = 2;
   CHECK_FALSE(peer.admits(reply));
   reply.incarnation = 1;
   reply.about.term = term_number{0};
   CHECK_FALSE(peer.admits(reply));
-  CHECK(peer.core().counters().stale_replies_dropped == before + 2);
-  reply.about.term = peer.core().current_term();
+  CHECK(peer.state().counters.stale_replies_dropped == before + 2);
+  reply.about.term = peer.state().term();
   CHECK(peer.admits(reply));
 }
 
@@ -195,9 +195,9 @@ SCENARIO("N13 when an election is due, the leader is forgotten in the same trans
   lone_peer peer;
   peer.hears(sends_entries(2, 3, {}));
   peer.disk_catches_up();
-  CHECK(peer.core().leader() == peer_id{2});
+  CHECK(peer.state().leader == peer_id{2});
   peer.waits_in_vain_for_a_leader();
-  CHECK(peer.core().leader() == nobody);
+  CHECK(peer.state().leader == nobody);
   CHECK(peer.core().is_candidate());
   CHECK(peer.term() == 3); // A pre-vote raises no term.
 }
@@ -239,7 +239,7 @@ SCENARIO("law 1: a follower acknowledges entries when they are durable, and a he
 
 SCENARIO("a follower knows the longest silence of the leader of its term") {
   lone_peer peer;
-  const auto longest = [&] { return peer.core().counters().longest_leader_silence; };
+  const auto longest = [&] { return peer.state().counters.longest_leader_silence; };
   peer.wait(300ms);
   peer.hears(sends_entries(2, 5, {}));
   CHECK(longest() == 0ms); // Before its first word it was no leader.
@@ -286,12 +286,12 @@ SCENARIO("N21 an entry that conflicts is replaced with all behind it, and trunca
   peer.hears(sends_entries(2, 3, at(1, 2), {batch(3, 3, {"x"})}));
   CHECK(peer.last() == 3);
   CHECK(peer.is_silent());
-  CHECK(peer.core().durable_last() == log_index{2}); // What is about to go does not count.
+  CHECK(peer.state().disk.durable_last() == log_index{2}); // What is about to go does not count.
   peer.disk_catches_up();
   const auto reply = peer.says<append_reply>();
   CHECK(reply.success);
   CHECK(reply.match == log_index{3});
-  CHECK(peer.core().entries().term_at(log_index{3}) == term_number{3});
+  CHECK(peer.state().log.term_at(log_index{3}) == term_number{3});
 }
 
 SCENARIO("N25 a refusal names the conflicting term's first index, or the end of a log that is too short") {
@@ -364,7 +364,7 @@ SCENARIO("E8 a leader that hears of no quorum for an election timeout steps down
     peer.wait(100ms);
   CHECK(peer.core().is_leader());
   // An answer that comes now to a request of long ago is no sign of life.
-  peer.hears(follower_heard{peer_id{2}, peer.core().current_term(), 1, log_index{1}, 0, peer.now() - 950ms});
+  peer.hears(follower_heard{peer_id{2}, peer.state().term(), 1, log_index{1}, 0, peer.now() - 950ms});
   peer.wait(100ms);
   CHECK_FALSE(peer.core().is_leader());
   CHECK(peer.leadership_ended);
@@ -403,7 +403,7 @@ SCENARIO("law 5: a disk with much to write is given some at a time, and keeps it
   for (int i = 0; i < 5; ++i) {
     entry_block_builder block;
     block.add(entry_kind::command, std::string(5'000'000, 'x'));
-    REQUIRE(peer.core().propose(block.take(), peer.now()).first);
+    REQUIRE(peer.proposes_without_flush(block.take()).first);
   }
   (void)peer.proposes("the last of a burst");
   const auto writes = peer.last_output().writes;
@@ -419,7 +419,7 @@ SCENARIO("law 5: a disk with much to write is given some at a time, and keeps it
     REQUIRE(peer.core().is_leader());
     peer.disk_reports(write.id);
   }
-  CHECK(peer.core().durable_last().value() == peer.last());
+  CHECK(peer.state().disk.durable_last().value() == peer.last());
   (void)peer.proposes("never durable");
   hundreds_of_ms(5);
   CHECK_FALSE(peer.core().is_leader());
@@ -482,7 +482,7 @@ SCENARIO("a leader that was paused says so, and blames neither its disk nor the 
       peer.wait(100ms);
     }
     CHECK(said().find("event=step_down reason=disk_stalled") != std::string::npos);
-    CHECK(peer.core().counters().longest_pause == 0ms);
+    CHECK(peer.state().counters.longest_pause == 0ms);
   }
 }
 
@@ -506,10 +506,9 @@ SCENARIO("a group of one elects itself and commits by itself") {
   const auto first = peer.proposes("alone").first;
   peer.disk_catches_up();
   CHECK(peer.commit() == first->index.value());
-  CHECK_FALSE(peer.core().begin_read(1, peer.now()));
-  peer_output out;
-  peer.core().flush(peer.now(), out);
-  REQUIRE(out.confirmed_reads.size() == 1);
+  CHECK_FALSE(peer.begins_read(1));
+  peer.flushes();
+  REQUIRE(peer.confirmed.size() == 1);
 }
 
 SCENARIO("law 2: a command that waits for its flush reaches the followers although the disk reports first") {
@@ -517,8 +516,10 @@ SCENARIO("law 2: a command that waits for its flush reaches the followers althou
   peer.becomes_leader(); // Its no-op is being written.
   entry_block_builder block;
   block.add(entry_kind::command, "x");
-  REQUIRE(peer.core().propose(block.take(), peer.now()).first); // Its flush is queued behind the disk's report.
+  REQUIRE(peer.proposes_without_flush(block.take()).first); // Its flush is queued behind the disk's report.
   peer.disk_catches_up();
+  CHECK(peer.last_output().writes.empty());
+  peer.flushes();
   REQUIRE(peer.last_output().news);
   CHECK(peer.last_output().news->appended.size() == 1);
   CHECK(peer.last_output().news->last == log_index{2});
@@ -531,7 +532,7 @@ SCENARIO("N23 a leader deposed between a proposal and its flush writes what its 
   peer.disk_catches_up();
   entry_block_builder block;
   block.add(entry_kind::command, "old");
-  REQUIRE(peer.core().propose(block.take(), peer.now()).first); // Index 2; its flush is still to come.
+  REQUIRE(peer.proposes_without_flush(block.take()).first); // Index 2; its flush is still to come.
   peer.hears(sends_entries(2, 2, at(1, 1), {batch(2, 2, {"new"})}));
   peer.disk_catches_up(); // The model of the disk asserts that entries are consecutive; the real one does, too.
   CHECK(peer.durable().last == log_index{2});
@@ -553,8 +554,8 @@ SCENARIO("E13 strangers are neither followed nor counted, nor is their term adop
   lone_peer peer;
   WHEN("one sends entries") {
     peer.hears(sends_entries(9, 900, {}));
-    CHECK(peer.core().leader() == nobody);
-    CHECK(peer.core().counters().malformed_dropped == 1);
+    CHECK(peer.state().leader == nobody);
+    CHECK(peer.state().counters.malformed_dropped == 1);
   }
   WHEN("one answers a request for a vote") {
     peer.waits_in_vain_for_a_leader();
@@ -607,9 +608,9 @@ SCENARIO("law 6: reads beyond their bound are refused at once") {
   small.limits.waiting_reads = 2;
   lone_peer peer{1, 3, {}, small};
   peer.becomes_leader();
-  CHECK_FALSE(peer.core().begin_read(1, peer.now()));
-  CHECK_FALSE(peer.core().begin_read(2, peer.now()));
-  CHECK(peer.core().begin_read(3, peer.now()) == refusal::busy);
+  CHECK_FALSE(peer.begins_read(1));
+  CHECK_FALSE(peer.begins_read(2));
+  CHECK(peer.begins_read(3) == refusal::busy);
 }
 
 SCENARIO("a leader that is deposed and elected again has all its room for proposals") {
@@ -636,7 +637,7 @@ SCENARIO("log time goes on where the log before ended, and never back") {
   peer.becomes_leader();
   peer.wait(50ms);
   (void)peer.proposes("y");
-  const auto stamped = peer.core().entries().entries(log_index{3}, log_index{3}, 1000).front();
+  const auto stamped = peer.state().log.entries(log_index{3}, log_index{3}, 1000).front();
   CHECK(stamped.leader_time() == 9'050'000);
 }
 

@@ -1,6 +1,6 @@
 // A replicator's core: one follower, probed, streamed to, backed up.
-#include "actors/replicator/progress.hpp"
 #include "tests/cores/lone_peer.hpp"
+#include "tests/cores/progress_steps.hpp"
 
 #include <algorithm>
 
@@ -19,7 +19,7 @@ public:
     if (!appended.empty())
       last_ = appended.back().last();
     commit_ = std::max(commit_, log_index{commit});
-    core_.handle(leader_news{now_ + 500ms, commit_, last_, round, std::move(appended), spare}, now_, out_);
+    add_step(core_, leader_news{now_ + 500ms, commit_, last_, round, std::move(appended), spare}, now_, out_);
   }
 
   void answers(const append_entries& to, bool success, std::uint64_t match, log_position conflict = {},
@@ -33,18 +33,18 @@ public:
     reply.match = log_index{match};
     reply.conflict = conflict;
     reply.last = log_index{last};
-    core_.handle(reply, now_, out_);
+    add_step(core_, reply, now_, out_);
   }
 
-  void loses(const append_entries& request) { core_.handle(lost_request{request}, now_, out_); }
+  void loses(const append_entries& request) { add_step(core_, lost_request{request}, now_, out_); }
 
   void is_given(log_position previous, std::vector<entry_batch> batches) {
-    core_.handle(entries_fetched{previous, std::move(batches)}, now_, out_);
+    add_step(core_, entries_fetched{previous, std::move(batches)}, now_, out_);
   }
 
   void wait(duration span) {
     now_ += span;
-    core_.tick(now_, out_);
+    add_step(core_, beat_due{}, now_, out_);
   }
 
   std::vector<append_entries> sent() { return std::exchange(out_.send, {}); }

@@ -7,9 +7,8 @@ using namespace troupe::test;
 namespace {
 
 void reads(lone_peer& peer, std::uint64_t ticket) {
-  REQUIRE_FALSE(peer.core().begin_read(ticket, peer.now()));
-  peer_output out;
-  peer.core().flush(peer.now(), out);
+  REQUIRE_FALSE(peer.begins_read(ticket));
+  peer.flushes();
 }
 
 } // namespace
@@ -62,5 +61,5 @@ SCENARIO("Q1 a deposed leader answers no read") {
   REQUIRE(peer.failed.size() == 1);
   CHECK(peer.failed[0].why == refusal::no_leader);
   CHECK(peer.confirmed.empty());
-  CHECK(peer.core().begin_read(2, peer.now()) == refusal::no_leader);
+  CHECK(peer.begins_read(2) == refusal::no_leader);
 }

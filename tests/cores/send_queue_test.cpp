@@ -1,9 +1,9 @@
 // The order in which a link sends what waits for it.
 #include "actors/link/frame.hpp"
 #include "actors/link/send_queue.hpp"
-#include "actors/replicator/progress.hpp"
 #include "messages/envelope_codec.hpp"
 #include "tests/cores/lone_peer.hpp"
+#include "tests/cores/progress_steps.hpp"
 
 using namespace troupe;
 using namespace troupe::test;
@@ -43,8 +43,8 @@ public:
     for (auto ms = 0ms; ms < span; ms += 1ms) {
       follower.wait(1ms);
       const auto now = follower.now();
-      leader_.handle(leader_news{now + 500ms, {}, log_.back().last(), 0, {}}, now, out_);
-      leader_.tick(now, out_);
+      add_step(leader_, leader_news{now + 500ms, {}, log_.back().last(), 0, {}}, now, out_);
+      add_step(leader_, beat_due{}, now, out_);
       for (budget_ += 12'000; budget_ > 0 && carry_next();)
         ;
       budget_ = std::min<std::int64_t>(budget_, 0);
@@ -70,7 +70,7 @@ private:
     follower.hears(request);
     follower.disk_catches_up();
     for (const auto& reply : follower.said_now())
-      leader_.handle(std::get<append_reply>(reply), follower.now(), out_);
+      add_step(leader_, std::get<append_reply>(reply), follower.now(), out_);
     follower.forgets_what_it_said();
     return true;
   }
@@ -81,7 +81,7 @@ private:
     if (const auto wanted = std::exchange(out_.fetch, std::nullopt)) {
       const auto from = wanted->from.value();
       std::vector<entry_batch> rest{log_.begin() + static_cast<std::ptrdiff_t>(from - 2), log_.end()};
-      leader_.handle(entries_fetched{from == 2 ? at(1, 1) : at(5, from - 1), std::move(rest)}, follower.now(), out_);
+      add_step(leader_, entries_fetched{from == 2 ? at(1, 1) : at(5, from - 1), std::move(rest)}, follower.now(), out_);
     }
   }
 
@@ -223,7 +223,7 @@ TEST_CASE("A follower on a slow wire hears heartbeats while megabytes are on the
   wire.let_pass(2s);
   CHECK(wire.follower.last() < 31);
   CHECK(wire.heartbeats >= 15); // One each 100 ms, and a request takes most of that.
-  CHECK(wire.follower.core().counters().longest_leader_silence < 200ms);
+  CHECK(wire.follower.state().counters.longest_leader_silence < 200ms);
   wire.let_pass(2s);
   CHECK(wire.follower.last() == 31);
   CHECK(wire.carried_bytes < 32'000'000); // The first, which comes with the probe, may come twice.

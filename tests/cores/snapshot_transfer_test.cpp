@@ -1,6 +1,6 @@
 // A replicator whose follower needs entries that the leader's log has no more.
-#include "actors/replicator/progress.hpp"
 #include "tests/cores/lone_peer.hpp"
+#include "tests/cores/progress_steps.hpp"
 
 using namespace troupe;
 using namespace troupe::test;
@@ -15,15 +15,15 @@ class needs_snapshot {
 public:
   needs_snapshot() {
     renew();
-    core_.handle(entries_fetched{{}, {}, snapshot_mark{at(4, 50), 7, size_bytes}}, now_, out_);
+    add_step(core_, entries_fetched{{}, {}, snapshot_mark{at(4, 50), 7, size_bytes}}, now_, out_);
   }
 
-  void renew() { core_.handle(leader_news{now_ + 500ms, log_index{60}, log_index{60}, 0, {}}, now_, out_); }
+  void renew() { add_step(core_, leader_news{now_ + 500ms, log_index{60}, log_index{60}, 0, {}}, now_, out_); }
 
   void wait(duration span) {
     now_ += span;
     renew();
-    core_.tick(now_, out_);
+    add_step(core_, beat_due{}, now_, out_);
   }
 
   /// The piece it asked its leader for.
@@ -31,7 +31,7 @@ public:
     const auto wanted = asks_for();
     REQUIRE(wanted);
     const auto count = std::min<std::uint64_t>(wanted->max_bytes, size_bytes - wanted->offset);
-    core_.handle(piece_fetched{wanted->index, wanted->offset, shared_bytes{std::string(count, 's')}}, now_, out_);
+    add_step(core_, piece_fetched{wanted->index, wanted->offset, shared_bytes{std::string(count, 's')}}, now_, out_);
   }
 
   void answers(const install_snapshot& to, std::uint64_t received, bool installed = false) {
@@ -43,10 +43,10 @@ public:
     reply.received_bytes = received;
     reply.is_installed = installed;
     reply.match = installed ? to.at.index : log_index{};
-    core_.handle(reply, now_, out_);
+    add_step(core_, reply, now_, out_);
   }
 
-  void loses(const install_snapshot& piece) { core_.handle(lost_request{piece}, now_, out_); }
+  void loses(const install_snapshot& piece) { add_step(core_, lost_request{piece}, now_, out_); }
 
   std::optional<fetch_piece> asks_for() { return std::exchange(out_.fetch_piece, std::nullopt); }
   std::vector<install_snapshot> pieces() { return std::exchange(out_.send_pieces, {}); }
@@ -58,7 +58,7 @@ public:
   std::optional<fetch_entries> asks_for_entries() { return std::exchange(out_.fetch, std::nullopt); }
   progress& core() { return core_; }
   [[nodiscard]] instant now() const { return now_; }
-  void gone() { core_.handle(piece_fetched{log_index{50}, 0, {}}, now_, out_); }
+  void gone() { add_step(core_, piece_fetched{log_index{50}, 0, {}}, now_, out_); }
 
 private:
   instant now_{1000s};
@@ -220,19 +220,19 @@ TEST_CASE("A follower whose disk is full is asked again with each heartbeat, not
     reply.match = success ? to.previous.index : log_index{};
     reply.last = log_index{10};
     reply.is_full = full;
-    core.handle(reply, now, out);
+    add_step(core, reply, now, out);
   };
-  core.handle(leader_news{now + 500ms, {}, log_index{10}, 0, {}}, now, out);
+  add_step(core, leader_news{now + 500ms, {}, log_index{10}, 0, {}}, now, out);
   answer(std::exchange(out.send, {}).at(0), true, false);
-  core.handle(leader_news{now + 500ms, {}, log_index{11}, 0, {batch(5, 11, {"c"})}}, now, out);
+  add_step(core, leader_news{now + 500ms, {}, log_index{11}, 0, {batch(5, 11, {"c"})}}, now, out);
   answer(std::exchange(out.send, {}).at(0), false, true);
   CHECK(out.heard->is_disk_full);
   REQUIRE(out.fetch);
-  core.handle(entries_fetched{at(4, 10), {batch(5, 11, {"c"})}}, now, out);
+  add_step(core, entries_fetched{at(4, 10), {batch(5, 11, {"c"})}}, now, out);
   CHECK(out.send.empty());
   now += 100ms;
-  core.handle(leader_news{now + 500ms, {}, log_index{11}, 0, {}}, now, out);
-  core.tick(now, out);
+  add_step(core, leader_news{now + 500ms, {}, log_index{11}, 0, {}}, now, out);
+  add_step(core, beat_due{}, now, out);
   const auto again = std::exchange(out.send, {});
   REQUIRE(!again.empty());
   CHECK(again.front().batches.size() == 1);

@@ -1,6 +1,6 @@
 // What a hostile reading of snapshots and full disks has found, told as stories to the cores.
-#include "actors/replicator/progress.hpp"
 #include "tests/cores/lone_peer.hpp"
+#include "tests/cores/progress_steps.hpp"
 
 using namespace troupe;
 using namespace troupe::test;
@@ -16,20 +16,20 @@ TEST_CASE("A snapshot that rests goes on under steady reads, which send heartbea
     reply.incarnation = 1;
     reply.number = to.number;
     reply.at = to.at;
-    core.handle(reply, now, out);
+    add_step(core, reply, now, out);
   };
-  core.handle(leader_news{now + 500ms, log_index{60}, log_index{60}, round, {}}, now, out);
-  core.handle(entries_fetched{{}, {}, snapshot_mark{at(4, 50), 7, 300'000}}, now, out);
+  add_step(core, leader_news{now + 500ms, log_index{60}, log_index{60}, round, {}}, now, out);
+  add_step(core, entries_fetched{{}, {}, snapshot_mark{at(4, 50), 7, 300'000}}, now, out);
   answer(std::exchange(out.send_pieces, {}).at(0)); // asks
   REQUIRE(out.fetch_piece);
   out.fetch_piece.reset();
-  core.handle(piece_fetched{log_index{50}, 0, shared_bytes{std::string(65536, 's')}}, now, out);
+  add_step(core, piece_fetched{log_index{50}, 0, shared_bytes{std::string(65536, 's')}}, now, out);
   answer(std::exchange(out.send_pieces, {}).at(0)); // no room: rests
   CHECK_FALSE(out.fetch_piece);
   for (int i = 0; i < 1000; ++i) { // 50 s, one read each 50 ms
     now += 50ms;
-    core.handle(leader_news{now + 500ms, log_index{60}, log_index{60}, ++round, {}}, now, out);
-    core.tick(now, out);
+    add_step(core, leader_news{now + 500ms, log_index{60}, log_index{60}, ++round, {}}, now, out);
+    add_step(core, beat_due{}, now, out);
   }
   CHECK(out.fetch_piece);
 }
@@ -39,13 +39,13 @@ TEST_CASE("A lost piece of a snapshot is asked about under steady reads") {
   progress_output out;
   progress core{{{}, peer_id{1}, peer_id{2}, term_number{5}}, 1, at(5, 60), {}};
   std::uint64_t round = 0;
-  core.handle(leader_news{now + 500ms, log_index{60}, log_index{60}, round, {}}, now, out);
-  core.handle(entries_fetched{{}, {}, snapshot_mark{at(4, 50), 7, 300'000}}, now, out);
+  add_step(core, leader_news{now + 500ms, log_index{60}, log_index{60}, round, {}}, now, out);
+  add_step(core, entries_fetched{{}, {}, snapshot_mark{at(4, 50), 7, 300'000}}, now, out);
   REQUIRE(std::exchange(out.send_pieces, {}).size() == 1); // lost
   for (int i = 0; i < 1000; ++i) {
     now += 50ms;
-    core.handle(leader_news{now + 500ms, log_index{60}, log_index{60}, ++round, {}}, now, out);
-    core.tick(now, out);
+    add_step(core, leader_news{now + 500ms, log_index{60}, log_index{60}, ++round, {}}, now, out);
+    add_step(core, beat_due{}, now, out);
   }
   CHECK(out.send_pieces.size() > 0);
 }
@@ -64,18 +64,18 @@ TEST_CASE("Z1 a follower whose disk was full gets entries again under steady rea
     reply.match = success ? to.previous.index : log_index{};
     reply.last = log_index{10};
     reply.is_full = full;
-    core.handle(reply, now, out);
+    add_step(core, reply, now, out);
   };
-  core.handle(leader_news{now + 500ms, {}, log_index{10}, 0, {}}, now, out);
+  add_step(core, leader_news{now + 500ms, {}, log_index{10}, 0, {}}, now, out);
   answer(std::exchange(out.send, {}).at(0), true, false);
-  core.handle(leader_news{now + 500ms, {}, log_index{11}, 0, {batch(5, 11, {"c"})}}, now, out);
+  add_step(core, leader_news{now + 500ms, {}, log_index{11}, 0, {batch(5, 11, {"c"})}}, now, out);
   answer(std::exchange(out.send, {}).at(0), false, true);
-  core.handle(entries_fetched{at(4, 10), {batch(5, 11, {"c"})}}, now, out);
+  add_step(core, entries_fetched{at(4, 10), {batch(5, 11, {"c"})}}, now, out);
   bool sent = false;
   for (int i = 0; i < 1000; ++i) {
     now += 50ms;
-    core.handle(leader_news{now + 500ms, {}, log_index{11}, ++round, {}}, now, out);
-    core.tick(now, out);
+    add_step(core, leader_news{now + 500ms, {}, log_index{11}, ++round, {}}, now, out);
+    add_step(core, beat_due{}, now, out);
     for (auto& m : std::exchange(out.send, {})) {
       sent = sent || !m.batches.empty();
       answer(m, true, false); // It has room again.
@@ -88,23 +88,23 @@ TEST_CASE("A snapshot that cannot be read is not asked for again in the same ins
   instant now{1000s};
   progress_output out;
   progress core{{{}, peer_id{1}, peer_id{2}, term_number{5}}, 1, at(5, 60), {}};
-  core.handle(leader_news{now + 500ms, log_index{60}, log_index{60}, 0, {}}, now, out);
+  add_step(core, leader_news{now + 500ms, log_index{60}, log_index{60}, 0, {}}, now, out);
   int reads = 0;
   out.fetch = fetch_entries{};
   for (int step = 0; step < 1000; ++step) {
     if (std::exchange(out.fetch, std::nullopt))
-      core.handle(entries_fetched{{}, {}, snapshot_mark{at(4, 50), 7, 300'000}}, now, out);
+      add_step(core, entries_fetched{{}, {}, snapshot_mark{at(4, 50), 7, 300'000}}, now, out);
     for (auto& to : std::exchange(out.send_pieces, {})) {
       snapshot_reply reply;
       reply.about = {{}, peer_id{2}, peer_id{1}, term_number{5}};
       reply.incarnation = 1;
       reply.number = to.number;
       reply.at = to.at;
-      core.handle(reply, now, out);
+      add_step(core, reply, now, out);
     }
     if (std::exchange(out.fetch_piece, std::nullopt)) {
       ++reads;
-      core.handle(piece_fetched{log_index{50}, 0, {}}, now, out);
+      add_step(core, piece_fetched{log_index{50}, 0, {}}, now, out);
     }
   }
   CHECK(reads < 5);
@@ -151,7 +151,7 @@ TEST_CASE("A leader outlives the end of a reception it began as a follower") {
   peer.becomes_leader();
   entry_block_builder block;
   block.add(entry_kind::command, "c");
-  (void)peer.core().propose(block.take(), peer.now()); // not flushed yet
+  (void)peer.proposes_without_flush(block.take()); // not flushed yet
   peer.pieces = end;
   peer.stores_pieces();
   CHECK(peer.core().is_leader());

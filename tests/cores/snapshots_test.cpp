@@ -88,7 +88,7 @@ TEST_CASE("S2 a snapshot that became durable before its log did is the log's beg
     lone_peer peer{1, 3, group};
     THEN("that log is void") {
       CHECK(peer.last() == 2);
-      CHECK(peer.core().entries().last_position() == at(3, 2));
+      CHECK(peer.state().log.last_position() == at(3, 2));
     }
   }
 }
@@ -101,7 +101,7 @@ TEST_CASE("An AppendEntries from before the log's beginning is taken from there 
   CHECK(reply.success);
   CHECK(reply.match.value() == 22);
   CHECK(peer.last() == 22);
-  CHECK(peer.core().entries().base() == at(3, 20));
+  CHECK(peer.state().log.base() == at(3, 20));
 }
 
 TEST_CASE("A snapshot is received piece by piece, verified as a whole, and takes the log's place in one write") {
@@ -146,8 +146,8 @@ TEST_CASE("S2 what continues an installed snapshot is kept") {
   peer.disk_catches_up();
   CHECK(peer.says<snapshot_reply>().match.value() == 3);
   CHECK(peer.last() == 4);
-  CHECK(peer.core().entries().base() == at(2, 3));
-  CHECK(peer.core().durable_last().value() == 4);
+  CHECK(peer.state().log.base() == at(2, 3));
+  CHECK(peer.state().disk.durable_last().value() == 4);
 }
 
 TEST_CASE("S3 what conflicts with an installed snapshot goes, all of it") {
@@ -155,10 +155,10 @@ TEST_CASE("S3 what conflicts with an installed snapshot goes, all of it") {
   peer.hears(sends_piece(at(4, 3), 1, 0, 10));
   peer.stores_pieces();
   peer.stores_pieces();
-  CHECK(peer.core().durable_last().value() == 0); // Until the disk knows: what it has is void.
+  CHECK(peer.state().disk.durable_last().value() == 0); // Until the disk knows: what it has is void.
   peer.disk_catches_up();
   CHECK(peer.says<snapshot_reply>().match.value() == 3);
-  CHECK(peer.core().entries().last_position() == at(4, 3));
+  CHECK(peer.state().log.last_position() == at(4, 3));
   CHECK(peer.durable().tail.empty());
 }
 
@@ -296,13 +296,12 @@ TEST_CASE("A peer forgets its log up to a snapshot, and its disk does") {
     peer.proposes("c");
   peer.disk_catches_up();
   REQUIRE(peer.commit() == 10);
-  peer.core().note_snapshot({at(1, 8), 0, 100});
-  peer_output out;
-  peer.core().forget_up_to(log_index{6}, log_index{8}, peer.now(), out);
+  peer.hears(snapshot_written{{}, {at(1, 8), 0, 100}, {}});
+  const auto out = peer.hears(raft_event::compact{log_index{6}, log_index{8}});
   REQUIRE(out.writes.size() == 1);
   CHECK(out.writes.front().what.start->before == at(1, 6));
   CHECK(out.writes.front().what.start->oldest_snapshot.value() == 8);
-  CHECK(peer.core().entries().base() == at(1, 6));
+  CHECK(peer.state().log.base() == at(1, 6));
 }
 
 // -- a disk without room ---------------------------------------------------------------------------------------------
@@ -351,7 +350,7 @@ TEST_CASE("Z2 a leader whose disk is full refuses commands and hands over to who
   }
   GIVEN("followers that are all as full") {
     for (const std::uint64_t id : {2, 3})
-      peer.hears(follower_heard{peer_id{id}, peer.core().current_term(), 1, log_index{1}, 0, peer.now(), true});
+      peer.hears(follower_heard{peer_id{id}, peer.state().term(), 1, log_index{1}, 0, peer.now(), true});
     peer.hears(disk_room{true});
     peer.wait(100ms);
     THEN("it goes on leading: reads are still answered (Z3)") {
@@ -367,7 +366,7 @@ TEST_CASE("Z3 a leader whose full disk holds a write goes on for as long as nobo
   peer.disk_catches_up();
   const auto hears_of = [&](std::uint64_t follower, std::uint64_t match, bool is_full) {
     peer.hears(
-        follower_heard{peer_id{follower}, peer.core().current_term(), 1, log_index{match}, 0, peer.now(), is_full});
+        follower_heard{peer_id{follower}, peer.state().term(), 1, log_index{match}, 0, peer.now(), is_full});
   };
   REQUIRE(peer.proposes("held").first);
   peer.hears(disk_room{true});
@@ -389,12 +388,12 @@ TEST_CASE("Z3 a follower that is gone has no room for anything, once another's d
   peer.becomes_leader();
   peer.disk_catches_up();
   for (int heartbeat = 0; heartbeat < 50; ++heartbeat) {
-    peer.hears(follower_heard{peer_id{2}, peer.core().current_term(), 1, log_index{1}, 0, peer.now(), true});
+    peer.hears(follower_heard{peer_id{2}, peer.state().term(), 1, log_index{1}, 0, peer.now(), true});
     peer.wait(100ms);
   }
   CHECK(peer.core().is_leader());
   CHECK(peer.proposes("nobody would acknowledge it").why == refusal::busy);
-  peer.hears(follower_heard{peer_id{3}, peer.core().current_term(), 1, log_index{1}, 0, peer.now(), false});
+  peer.hears(follower_heard{peer_id{3}, peer.state().term(), 1, log_index{1}, 0, peer.now(), false});
   CHECK(peer.proposes("it is back").first);
 }
 
@@ -403,7 +402,7 @@ TEST_CASE("Z3 a leader takes commands only while the disks of a quorum have room
   peer.becomes_leader();
   peer.disk_catches_up();
   const auto hears_of_room = [&](std::uint64_t follower, bool is_full) {
-    peer.hears(follower_heard{peer_id{follower}, peer.core().current_term(), 1, log_index{1}, 0, peer.now(), is_full});
+    peer.hears(follower_heard{peer_id{follower}, peer.state().term(), 1, log_index{1}, 0, peer.now(), is_full});
   };
   hears_of_room(2, true);
   CHECK(peer.proposes("with two of three").first);

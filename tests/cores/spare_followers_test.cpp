@@ -10,7 +10,7 @@ using namespace troupe::test;
 namespace {
 
 spare_for spare_at(lone_peer& leader, std::uint64_t follower) {
-  return leader.core().news_for(peer_id{follower}, {}).spare;
+  return leader.follower(follower).spare;
 }
 
 } // namespace
@@ -53,7 +53,7 @@ TEST_CASE("in whatever order five nodes answer, a quorum is served at once, for 
     std::array<int, 2> most_spare{};
     for (int step = 0; step < 200; ++step) {
       if (chance.chance(30)) {
-        REQUIRE_FALSE(leader.core().begin_read(++round, leader.now()));
+        REQUIRE_FALSE(leader.begins_read(++round));
         REQUIRE(leader.proposes("x").first);
       }
       if (chance.chance(50))

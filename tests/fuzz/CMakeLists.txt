@@ -8,14 +8,15 @@ file(GLOB candidates CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PR
      ${PROJECT_SOURCE_DIR}/app/users/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
 set(looked_at)
 foreach(candidate ${candidates})
-  file(STRINGS ${candidate} actor REGEX "#include (<caf/|\"messages/protocol.hpp|\"actors/)")
+  file(STRINGS ${candidate} actor REGEX "#include (<caf/|\"messages/protocol.hpp|\"actors/(loop|logging))")
   if(NOT actor)
     list(APPEND looked_at ${candidate})
   endif()
 endforeach()
 add_library(troupe_looked_at STATIC ${looked_at} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
-            ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp
+            ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
+            ${PROJECT_SOURCE_DIR}/actors/link/endpoint.cpp
             ${PROJECT_SOURCE_DIR}/app/resp_reply.cpp ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(troupe_looked_at PUBLIC ${coverage})

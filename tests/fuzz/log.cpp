@@ -158,7 +158,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* input, std::size_t siz
   static_cast<void>(verify_log(disk, fuzz::data_directory));
   std::optional<recovered_log> log;
   try {
-    log = read_log(disk, fuzz::log_directory, fuzz::owner);
+    log = read_whole_log(disk, fuzz::log_directory, fuzz::owner);
   } catch (const storage_error& refused) {
     TROUPE_ASSERT(refused.file().starts_with(fuzz::log_directory), "a refusal names a file");
   }
@@ -172,7 +172,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* input, std::size_t siz
     make_durable(disk, fuzz::log_directory, *log);
   }
   disk.crash_losing_all();
-  const auto again = read_log(disk, fuzz::log_directory, fuzz::owner);
+  const auto again = read_whole_log(disk, fuzz::log_directory, fuzz::owner);
   TROUPE_ASSERT(!again.report.cut && facts_of(again) == facts_of(*log), "what was believed once is believed again");
   if (log->end)
     check_store(disk, *log);

@@ -44,7 +44,7 @@ struct long_log {
   }
 
   [[nodiscard]] std::size_t used() const { return disk.contents(segment_1).find_last_not_of('\0') + 1; }
-  [[nodiscard]] recovered_log read(file_system& files) const { return read_log(files, "d/log", owner); }
+  [[nodiscard]] recovered_log read(file_system& files) const { return read_whole_log(files, "d/log", owner); }
 };
 
 /// What a start is refused for.

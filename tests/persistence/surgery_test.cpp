@@ -79,7 +79,7 @@ struct patient {
       log.write(more);
       perform(whole, more);
     }
-    records = read_log(disk, "d/log", owner).report.records;
+    records = read_whole_log(disk, "d/log", owner).report.records;
     batch_ends = disk.contents(path(last_segment)).find_last_not_of('\0') + 1;
   }
 

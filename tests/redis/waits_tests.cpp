@@ -123,7 +123,7 @@ void play(const std::filesystem::path& file, bool resp3) {
       ours.erase(words[0][0]);
     } else if (words.size() > 1 && words[1] == "unblocked") {
       theirs.unblock(words[0][0], words.at(2));
-      static_cast<void>(house.core.unblock(ours.at(words[0][0]), words[2] == "error"));
+      static_cast<void>(house.unblocks(ours.at(words[0][0]), words[2] == "error"));
       house.settles();
     } else {
       const auto name = line.front();

@@ -15,16 +15,21 @@ const std::string ok = "+OK\r\n";
 
 struct gateway_with_users : resp::fake_gateway {
   std::vector<std::string> audited;
-  void audit(const resp::session& of, std::span<const std::string_view> command, bool is_allowed) override {
-    audited.push_back(of.as.user + (is_allowed ? " did " : " tried ")
-                      + users::joined(resp::words{command.begin(), command.end()}));
+  void note(const resp::action::log& line) override {
+    const auto quoted = [&](const std::string& key) {
+      const auto from = line.text.find(key) + key.size() + 1;
+      return line.text.substr(from, line.text.find('"', from) - from);
+    };
+    if (line.text.starts_with("event=admin"))
+      audited.push_back(quoted("user=") + (contains(line.text, "allowed=true") ? " did " : " tried ")
+                        + quoted("command="));
   }
 
   std::string ask(std::uint64_t client, const std::string& line) { return asks(client, line + "\r\n"); }
 
   std::uint64_t remote_client() {
     connections.try_emplace(++last_client);
-    core.let_in({last_client, "10.0.0.9:9", "10.0.0.1:7001", now(), {false}}, static_cast<std::int64_t>(last_client));
+    step(resp::event::connected{{last_client, "10.0.0.9:9", "10.0.0.1:7001", now(), {false}}, last_client});
     return last_client;
   }
 
@@ -129,7 +134,7 @@ TEST_CASE("users: a node whose replica lags asks the leader, at a login and ever
   CHECK(node.ask(client, "AUTH app secret\r\nPING") == ok + "+PONG\r\n");
   node.set_elsewhere("app", {"-ping"});
   node.passed += std::chrono::seconds{1};
-  node.core.wake();
+  node.wakes();
   node.answers(node.answered = node.batches.rbegin()->first);
   check_says(node.ask(client, "PING"), "-NOPERM");
 }
@@ -164,7 +169,7 @@ TEST_CASE("users: until a node has heard them, it admits only its own requirepas
   node.set_elsewhere("app", {"on", ">secret", "+@all", "~*"});
   node.set_elsewhere("default", {"off"});
   node.start_with("own");
-  node.core.hear_news(node.news.front()); // Its replica has an old state.
+  node.step(node.news.front()); // Its replica has an old state.
   const auto client = node.client_comes();
   check_says(node.ask_without_leader(client, "PING"), "-NOAUTH");
   check_says(node.ask_without_leader(client, "AUTH app secret"), "-LOADING");
@@ -219,6 +224,7 @@ TEST_CASE("users: administration needs its permission, default has it from loopb
   for (const std::string line : {"CONFIG SET timeout 0", "DEBUG SLEEP 0", "ACL LIST", "ACL SETUSER x",
                                  "TROUPE TRANSFER", "TROUPE BACKUP BEGIN"}) {
     node.audited.clear();
+    node.passed += std::chrono::minutes{2}; // Like refusals are logged once a minute.
     check_says(node.ask(ordinary, line), "-NOPERM");
     check_says(node.ask(remote, line), "from loopback only");
     CHECK(node.audited == resp::words{"app tried " + line, "default tried " + line});

@@ -1,5 +1,5 @@
 // What becomes of clients' operations while leaders come and go, links break, and answers come late or never.
-#include "actors/peer/client_desk.hpp"
+#include "actors/peer/client_requests.hpp"
 #include "tests/cores/lone_peer.hpp"
 
 #include <deque>
@@ -13,74 +13,47 @@ using namespace troupe::test;
 
 namespace {
 
-client_actor::behavior_type deaf_client(client_actor::pointer) {
-  return {[](const submission_accepted&) {}, [](const submission_answered&) {}, [](const submission_refused&) {}};
-}
-
 /// The number of the client's batch that was passed on.
 std::uint64_t batch_in(const forward& m) {
   return std::stoull(std::string{(*entry_iterator{m.block.payload.view(), {}}).content});
 }
 
-/// Node 1 with its desk. Nodes 2 and 3 get what it passes on, each over a link of its own.
-class desk_of_node_1 {
+/// Node 1 with its clients' requests. Nodes 2 and 3 get what it forwards, each over a link of its own.
+class node_with_clients {
 public:
-  desk_of_node_1() {
-    for (const std::uint64_t id : {2, 3})
-      parts_.others.try_emplace(peer_id{id});
-    desk_.keep_operations();
-    desk_.begin();
+  node_with_clients() {
+    core_.on_output = [this](const raft_output& out) {
+      peer_.now = core_.now();
+      requests_.handle(out);
+      settle();
+    };
+    requests_.handle(keep_operations{});
+    requests_.begin();
   }
-  ~desk_of_node_1() { caf::anon_send_exit(client_, caf::exit_reason::user_shutdown); }
 
-  // What the desk asks of its peer's shell.
-  template <class To, class Message>
-  void send(const To&, Message what) {
-    hear(std::move(what));
-  }
-  void delayed_send(desk_of_node_1*, duration after, forwards_due) { alarm_ = now() + after; }
-  struct watch {
-    instant at;
-    [[nodiscard]] instant now() const { return at; }
-  };
-  [[nodiscard]] watch clock() const { return {core_.now()}; }
-  [[nodiscard]] instant now() const { return core_.now(); }
-
-  // What happens to it.
   std::uint64_t submits(operation what) {
-    entry_block_builder block;
-    block.add(entry_kind::command, std::to_string(++submitted_));
-    submit batch{client_, submitted_, what, block.take()};
-    unaccepted_[what] = submitted_;
-    desk_.accept(batch);
+    unaccepted_[what] = ++submitted_;
+    const awaiting who{nullptr, submitted_, 1};
+    requests_.handle(client_batch{who, what, single_entry(entry_kind::command, std::to_string(submitted_))});
     settle();
     return submitted_;
   }
-  void hears_of_leader(std::uint64_t id, std::uint64_t term) {
-    core_.hears(sends_entries(id, term, {}));
-    settle();
-  }
+  void hears_of_leader(std::uint64_t id, std::uint64_t term) { core_.hears(sends_entries(id, term, {})); }
   void becomes_leader() {
+    core_.forgets_what_it_said();
     core_.becomes_leader();
-    settle();
   }
-  void begins_to_hand_over() {
-    peer_output out;
-    REQUIRE(core_.core().hand_over(nobody, now(), out).empty());
-  }
+  void begins_to_hand_over() { REQUIRE(core_.hears(hand_over{nobody}).why_not.empty()); }
   void waits(duration span) {
-    for (const auto until = now() + span; now() < until;) {
+    for (const auto until = core_.now() + span; core_.now() < until;) {
       core_.wait(20ms);
+      if (requests_.deadline() <= core_.now())
+        requests_.tick();
       settle();
-      if (alarm_ && *alarm_ <= now()) {
-        alarm_.reset();
-        desk_.expire_forwards();
-        settle();
-      }
     }
   }
   void sees(link_sight what, std::uint64_t of) {
-    desk_.note({peer_id{of}, what, {}});
+    requests_.handle(link_sighting{peer_id{of}, what, {}});
     settle();
   }
   void is_answered(const forward& batch, std::optional<refusal> why_not = {}) {
@@ -96,7 +69,7 @@ public:
       reply.answers = std::move(yes.bytes);
       reply.ends = std::move(yes.ends);
     }
-    desk_.pass_on_answers(reply);
+    requests_.handle(reply);
     settle();
   }
 
@@ -109,44 +82,41 @@ public:
   std::function<void(std::uint64_t)> on_done = [](auto) {}; ///< A command took effect at this node itself.
 
 private:
-  void hear(forward what) { links[what.about.to.value()].push_back(std::move(what)); }
-  void hear(const submission_accepted& m) {
-    std::erase_if(unaccepted_, [&](const auto& each) { return each.second == m.number; });
+  void accept(std::uint64_t number) {
+    std::erase_if(unaccepted_, [&](const auto& each) { return each.second == number; });
   }
-  void hear(const submission_answered& m) { tell(m.number, std::nullopt); }
-  void hear(const submission_refused& m) { tell(m.number, m.why); }
-  void hear(const answer_queries& m) { tell(m.who.number, std::nullopt); }
-  void hear(const forward_reply&) {}
 
   void tell(std::uint64_t number, std::optional<refusal> why_not) {
-    CHECK_MESSAGE(told.emplace(number, why_not).second, "lot ", number, " is answered once");
-    hear(submission_accepted{number});
+    CHECK_MESSAGE(told.emplace(number, why_not).second, "batch ", number, " is answered once");
+    accept(number);
   }
 
-  /// As the shell does behind each event. What this node takes as leader is committed at once.
+  void hear(const client_reply& reply) {
+    const auto* why_not = std::get_if<refusal>(&reply.what);
+    if (std::holds_alternative<std::monostate>(reply.what))
+      accept(reply.who.number);
+    else
+      tell(reply.who.number, why_not != nullptr ? std::optional{*why_not} : std::nullopt);
+  }
+
+  /// Carries the output out. What this node takes as leader is committed at once.
   void settle() {
-    for (const auto& read : std::exchange(core_.confirmed, {}))
-      desk_.answer(read);
-    desk_.fail(std::exchange(core_.failed, {}));
-    desk_.notice_leader();
-    for (const auto& run : desk_.take_up_to(core_.core().entries().last_index())) {
+    for (const auto& action : std::exchange(peer_.out.actions, {}))
+      if (const auto* message = std::get_if<peer_message>(&action))
+        links[about(*message).to.value()].push_back(std::get<forward>(*message));
+      else if (const auto* reply = std::get_if<client_reply>(&action))
+        hear(*reply);
+      else if (const auto* request = std::get_if<applier_request>(&action))
+        tell(std::get<answer_queries>(*request).who.number, std::nullopt);
+    for (const auto& run : requests_.take_up_to(core_.state().log.last_index())) {
       on_done(run.number);
       tell(run.number, std::nullopt);
     }
-    core_.forgets_what_it_said();
   }
 
-  caf::actor_system_config config_;
-  caf::actor_system system_{config_};
-  client_actor client_ = system_.spawn(deaf_client);
   lone_peer core_;
-  peer_actor_parts parts_ = [] {
-    peer_actor_parts parts;
-    parts.self = peer_id{1};
-    return parts;
-  }();
-  client_desk<desk_of_node_1> desk_{this, core_.core(), parts_};
-  std::optional<instant> alarm_;
+  peer_context peer_{core_.core(), core_.state(), core_.now()};
+  client_requests requests_{peer_};
   std::map<operation, std::uint64_t> unaccepted_;
   std::uint64_t submitted_ = 0;
 };
@@ -154,7 +124,7 @@ private:
 } // namespace
 
 SCENARIO("what a leader that is cut off may not have done goes to the next one") {
-  desk_of_node_1 node;
+  node_with_clients node;
   node.hears_of_leader(2, 1);
   const auto command = node.submits(operation::command);
   const auto refused = node.submits(operation::command);
@@ -176,7 +146,7 @@ SCENARIO("what a leader that is cut off may not have done goes to the next one")
 }
 
 SCENARIO("a query is not asked again once a later one was answered: its client would see time go back") {
-  desk_of_node_1 node;
+  node_with_clients node;
   node.hears_of_leader(2, 1);
   const auto lost = node.submits(operation::query);
   const auto later = node.submits(operation::query);
@@ -189,7 +159,7 @@ SCENARIO("a query is not asked again once a later one was answered: its client w
 }
 
 SCENARIO("a command that was sent back is not carried out behind a later one that may have been") {
-  desk_of_node_1 node;
+  node_with_clients node;
   node.hears_of_leader(2, 1);
   const auto first = node.submits(operation::command);
   const auto second = node.submits(operation::command);
@@ -207,7 +177,7 @@ SCENARIO("a command that was sent back is not carried out behind a later one tha
 }
 
 SCENARIO("queries that a deposed leader had taken go to the next one before those that came during its handover") {
-  desk_of_node_1 node;
+  node_with_clients node;
   node.becomes_leader();
   node.submits(operation::query);
   node.submits(operation::query);
@@ -220,7 +190,7 @@ SCENARIO("queries that a deposed leader had taken go to the next one before thos
 }
 
 SCENARIO("what a leader sends back waits for the next one as long as its client does") {
-  desk_of_node_1 node;
+  node_with_clients node;
   node.hears_of_leader(2, 1);
   const auto command = node.submits(operation::command);
   node.waits(1500ms); // Nobody leads.
@@ -246,7 +216,7 @@ TEST_CASE("Whatever leaders and links do, each operation is answered once, and c
     CAPTURE(seed);
     std::mt19937_64 dice{seed};
     const auto one_in = [&](unsigned many) { return dice() % many == 0; };
-    desk_of_node_1 node;
+    node_with_clients node;
     std::vector<std::uint64_t> done; ///< Commands, as they took effect.
     node.on_done = [&](std::uint64_t batch) { done.push_back(batch); };
     std::uint64_t leader = 2;

@@ -1,0 +1,54 @@
+// Committed entries reach the applier once and in order, from memory or from the disk.
+#include "actors/peer/apply_feed.hpp"
+#include "tests/peer/leader_parts.hpp"
+
+using namespace troupe;
+using namespace troupe::test;
+
+TEST_CASE("The applier gets no more entries until it has reported its backlog") {
+  peer_options options;
+  options.limits.apply_backlog_bytes = 1000;
+  leader_parts peer{options, 6, 600'000};
+  client_requests requests{peer.context};
+  apply_feed feed{peer.context, requests};
+  feed.feed();
+  int turns = 0;
+  for (applied report; report.up_to.value() < peer.leader.commit(); ++turns) {
+    feed.feed();
+    report.bytes = 0;
+    const auto given = std::get<apply_entries>(peer.only<applier_request>());
+    for (const auto& each : given.batches) {
+      CHECK(each.first() == std::exchange(report.up_to, each.last()).next());
+      report.bytes += each.size_bytes();
+    }
+    feed.handle(report);
+  }
+  CHECK(turns >= 3);
+  CHECK(feed.applied_index() == log_index{7});
+}
+
+SCENARIO("entries that have left memory are read back for a replicator") {
+  peer_options options;
+  options.limits.log_window_bytes = 1;
+  leader_parts peer{options, 4, 100};
+  peer.leader.core().trim_log();
+  client_requests requests{peer.context};
+  apply_feed feed{peer.context, requests};
+  feed.handle(fetch_entries{peer_id{3}, term_number{1}, 1, log_index{2}, 1000});
+  const log_read read{{}, peer.only<read_log>().ticket, {batch(1, 2, {"x"})}};
+  WHEN("they come") {
+    feed.handle(read);
+    CHECK(std::get<entries_fetched>(peer.only<to_replicator>().message).previous == at(1, 1));
+  }
+  WHEN("the replicator was replaced meanwhile") {
+    peer.leader.hears(raft_event::restart_replicator{peer_id{3}});
+    feed.handle(read);
+    CHECK(peer.actions() == 0);
+  }
+  WHEN("the log was compacted meanwhile") {
+    peer.leader.hears(snapshot_written{{}, {at(1, 4), 0, 10}, {}});
+    peer.leader.hears(raft_event::compact{log_index{4}, log_index{4}});
+    feed.handle(read);
+    CHECK(std::get<entries_fetched>(peer.only<to_replicator>().message).batches.empty());
+  }
+}
