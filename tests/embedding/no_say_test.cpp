@@ -74,7 +74,7 @@ TEST_CASE(
   const auto leader = world.await_leader();
   CHECK(world.start(world.peers[leader], "to be sent again").is_leader);
   (void)world.hear(2); // It is committed.
-  const auto has_say = [&] { return world.state(world.peers[damaged]).has_say; };
+  const auto can_vote = [&] { return world.state(world.peers[damaged]).has_say; };
   const auto leader_says_so = [&] {
     for (const auto& follower : world.state(world.peers[leader]).followers)
       if (follower.id == damaged)
@@ -87,6 +87,6 @@ TEST_CASE(
   CHECK(eventually([&] { return !leader_says_so(); }));
   CHECK_FALSE(can_vote());
   store->get_well();
-  CHECK(eventually(has_say));
+  CHECK(eventually(can_vote));
   CHECK(eventually(leader_says_so));
 }

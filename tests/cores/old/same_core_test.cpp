@@ -72,6 +72,8 @@ struct twins {
 
   template <class Message>
   void hear(const Message& m) {
+    if (std::is_same_v<Message, request_vote> || std::is_same_v<Message, disk_room>)
+      flush(); // The old leader writes its new entries with these; the new one waits for `flush`.
     if constexpr (requires { former->handle(m, fresh.now(), out); }) {
       former->handle(m, fresh.now(), out);
       fresh.hears(m);
