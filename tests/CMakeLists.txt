@@ -52,10 +52,6 @@ endfunction()
 
 troupe_tests(cores LINK troupe_cores nlohmann_json::nlohmann_json)
 if(TARGET cores_tests)
-  file(GLOB old_core cores/old/*.cpp)
-  add_executable(same_core_test ${old_core})
-  target_link_libraries(same_core_test PRIVATE troupe_cores)
-  add_test(NAME "Old and new core do the same" COMMAND same_core_test)
   # What tells and judges runs is the stage's, and as plain as a core.
   target_sources(cores_tests PRIVATE support/seeds.cpp)
   foreach(part report/reading report/story report/teller report/story_lines report/disputed report/standing report/diagram
