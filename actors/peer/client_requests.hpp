@@ -19,7 +19,7 @@ class client_requests {
 public:
   explicit client_requests(peer_context& peer);
 
-  void begin() { led_until_ = peer_.now; }
+  void begin() { led_until_ = led_until_ == instant{} ? peer_.now : led_until_; }
   void handle(keep_operations) { keeps_ = true; }
   [[nodiscard]] start_reply handle(const start& request);
   /// Of a client of this node.

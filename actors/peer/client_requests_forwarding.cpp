@@ -73,7 +73,8 @@ void client_requests::take_answers(forward_reply& reply) {
 void client_requests::answer_applied_reads() {
   bool waits = false;
   const auto is_ready = [&](const forwarded_batch& each) {
-    waits = waits || (each.index_asked_at && (each.is_refused || !each.index || *each.index > applied_));
+    waits = waits
+        || (each.index_asked_at && (each.is_refused || !each.index || (*each.index > applied_ && !TROUPE_MUTANT(Q5))));
     return each.index_asked_at && !waits;
   };
   for (auto& each : forwarded_.take_if(is_ready))

@@ -68,6 +68,8 @@ struct made_up_world {
   };
   if (of.name == "peers" && of.form == setting::shape::count) // The demo's.
     return {"4", "5", "6"};
+  if (of.name == "action" && of.value_name.starts_with("list")) // Of `troupe member`.
+    return {"list", "add", "remove"};
   if (auto found = special.find(of.name); found != special.end())
     return found->second;
   if (of.is_path)

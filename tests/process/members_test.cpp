@@ -188,6 +188,7 @@ TEST_CASE("members: two commands at once are made one after the other, and an un
   CHECK(add(5, 2).text.starts_with("troupe-ticket-"));
   CHECK(first.get().text.starts_with("troupe-ticket-"));
   const auto leader = all.await_leader();
+  all.set(leader, "k", "v"); // A node's first client makes it ask for the users, which needs a majority.
   for (auto& each : all.cluster.members())
     if (each.id != leader)
       freeze(*each.process);
