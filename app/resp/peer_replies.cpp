@@ -10,8 +10,8 @@ namespace troupe::resp {
 void tell_troupe_help(commands::reply_writer& reply) {
   const auto lines = {"BACKUP BEGIN | READ NAME NUMBER | END NAME",
                       "JOIN ID SECRET",
-                      "MEMBER LIST | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID [HOST:PORT] "
-                      "[LEARNER] | MOVE ID HOST:PORT",
+                      ("MEMBER LIST | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID [HOST:PORT] "
+                       "[LEARNER] | MOVE ID HOST:PORT"),
                       "READS LINEARIZABLE | STALE MILLISECONDS",
                       "STATUS",
                       "TRANSFER [ID]",

@@ -151,7 +151,7 @@ private:
 };
 
 simulated_gateway::behavior_type run_gateway(simulated_gateway::pointer self, const peer_actor& peer,
-                                             std::shared_ptr<const std::optional<gateway_parts>> parts) {
+                                             const std::shared_ptr<const std::optional<gateway_parts>>& parts) {
   const auto core = std::make_shared<socketless_gateway>(self, peer, **parts);
   const auto hears = [parts, core](const auto& m) {
     if (parts->has_value())

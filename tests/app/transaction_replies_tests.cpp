@@ -31,7 +31,7 @@ SCENARIO("a transaction is carried out though the peer cannot say what it is") {
   auto house = fake_gateway{};
   const auto client = house.client_comes();
   house.asks(client, "MULTI\r\nROLE\r\nSET a 1\r\nEXEC\r\n");
-  house.step(resp::event::no_status{});
+  house.step(troupe::resp::event::no_status{});
   const auto reply = house.asks(client, "GET a\r\n");
   CHECK(reply.starts_with("*2\r\n-"));
   CHECK(reply.ends_with("+OK\r\n$1\r\n1\r\n"));
