@@ -19,7 +19,7 @@ struct bounded_node {
   explicit bounded_node(std::string_view role) {
     house.core.records().figures = house.figures;
     house.memory = 2000;
-    house.step(resp::event::watch_memory{});
+    house.step(troupe::resp::event::watch_memory{});
     tell(role);
   }
   void tell(std::string_view role) {

@@ -150,7 +150,7 @@ SCENARIO("SLOWLOG shows the arguments of each command of a pipeline, however it 
 SCENARIO("Clients that wait for a short time leave no timers behind") {
   auto house = fake_gateway{};
   house.core.records().settings = server_settings{{{"enable-debug-command", "yes"}}};
-  house.step(resp::event::watch_memory{}); // It asks to be woken again and again.
+  house.step(troupe::resp::event::watch_memory{}); // It asks to be woken again and again.
   const auto ann = house.client_comes();
   for (int i = 0; i < 300; ++i) {
     house.says(ann, "DEBUG SLEEP 0.01\r\n");
