@@ -6,6 +6,10 @@ namespace troupe {
 
 namespace {
 
+std::string in_term(std::uint64_t request) {
+  return text(request % request_numbers_per_term);
+}
+
 std::string words(const request_vote& m) {
   return std::string{m.pre_vote ? "would you vote" : "vote for me"} + " round=" + text(m.round % 10000)
       + " last=" + text(m.last_log);
@@ -19,23 +23,23 @@ std::string words(const append_entries& m) {
   std::uint64_t entries = 0;
   for (const auto& batch : m.batches)
     entries += batch.count();
-  return "append #" + text(m.number) + " after " + text(m.previous) + " +" + text(entries)
+  return "append #" + in_term(m.number) + " after " + text(m.previous) + " +" + text(entries)
       + " commit=" + text(m.commit);
 }
 
 std::string words(const append_reply& m) {
   if (m.success)
-    return "appended #" + text(m.number) + " match=" + text(m.match);
-  return "refused #" + text(m.number) + " last=" + text(m.last) + " conflict=" + text(m.conflict);
+    return "appended #" + in_term(m.number) + " match=" + text(m.match);
+  return "refused #" + in_term(m.number) + " last=" + text(m.last) + " conflict=" + text(m.conflict);
 }
 
 std::string words(const install_snapshot& m) {
-  return "snapshot #" + text(m.number) + " of " + text(m.at) + " bytes " + text(m.offset) + "+" + text(m.bytes.size())
+  return "snapshot #" + in_term(m.number) + " of " + text(m.at) + " bytes " + text(m.offset) + "+" + text(m.bytes.size())
       + " of " + text(m.size_bytes);
 }
 
 std::string words(const snapshot_reply& m) {
-  return (m.is_installed ? "installed #" : "have #") + text(m.number) + " of " + text(m.at) + " bytes "
+  return (m.is_installed ? "installed #" : "have #") + in_term(m.number) + " of " + text(m.at) + " bytes "
       + text(m.received_bytes);
 }
 

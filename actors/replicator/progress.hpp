@@ -161,7 +161,7 @@ private:
   std::size_t in_flight_requests_ = 0; ///< With entries, like the two sums below.
   std::size_t in_flight_bytes_ = 0;
   std::size_t in_flight_entries_ = 0;
-  std::uint64_t number_ = 0;
+  std::uint64_t number_ = about_.term.value() * request_numbers_per_term;
   instant last_told_at_{};
   instant try_again_at_{}; ///< What was put off; not the next heartbeat: reads send some between.
   std::optional<instant> notice_due_;

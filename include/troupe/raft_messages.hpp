@@ -14,6 +14,10 @@
 
 namespace troupe {
 
+/// Each term has its own request numbers. A follower refuses an earlier term's request in its present term, and a
+/// re-elected leader must not take that for the reply to a present request.
+inline constexpr std::uint64_t request_numbers_per_term = std::uint64_t{1} << 40;
+
 /// Sender, receiver and the sender's term. A peer sends a term only once it is durable, except a pre-vote's
 /// hypothetical term.
 struct envelope {
@@ -60,7 +64,7 @@ struct append_entries {
   envelope about;
   /// Which replicator of this term asks: a replicator that was started anew has a higher one.
   std::uint32_t incarnation = 0;
-  /// Numbers the requests of one incarnation, from 1.
+  /// Numbers the requests of one incarnation, from `term * request_numbers_per_term + 1`.
   std::uint64_t number = 0;
   log_position previous;
   /// The leader's commit index.

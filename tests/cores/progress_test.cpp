@@ -12,8 +12,8 @@ namespace {
 /// A replicator's core for follower 2 of leader 1 in term 5, and its leader's log behind it.
 class lone_replicator {
 public:
-  explicit lone_replicator(log_position probe_from, peer_options options = {})
-      : core_{{{}, peer_id{1}, peer_id{2}, term_number{5}}, 1, probe_from, options}, last_{probe_from.index} {}
+  explicit lone_replicator(log_position probe_from, peer_options options = {}, std::uint64_t term = 5)
+      : core_{{{}, peer_id{1}, peer_id{2}, term_number{term}}, 1, probe_from, options}, last_{probe_from.index} {}
 
   void leads(std::uint64_t commit = 0, std::vector<entry_batch> appended = {}, std::uint64_t round = 0) {
     if (!appended.empty())
@@ -82,6 +82,21 @@ TEST_CASE("N20 a new leader probes at once, before there is anything to replicat
   const auto probe = r.sends_one();
   CHECK(probe.previous == at(4, 10));
   CHECK(probe.batches.empty());
+}
+
+TEST_CASE("A refusal of a request from the leader's earlier term confirms no read of its present term") {
+  lone_replicator earlier{at(4, 10), {}, 4};
+  earlier.leads(0, {}, 15);
+  const auto delayed = earlier.sends_one();
+  REQUIRE(delayed.read_round == 15);
+
+  lone_replicator present{at(4, 10)};
+  present.leads();
+  const auto probe = present.sends_one();
+  present.answers(delayed, false, 0); // A follower refuses in its own term, and echoes number and read round.
+  CHECK(present.reports().value_or(follower_heard{}).read_round == 0);
+  present.answers(probe, true, 10);
+  CHECK(present.core().is_streaming());
 }
 
 TEST_CASE("N6 an idle follower is told ten times a second that the leader lives") {
