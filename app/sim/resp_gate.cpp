@@ -172,7 +172,7 @@ private:
   // -- what clients say ----------------------------------------------------------------------------------------------
 
   void say(connection& on, const std::vector<std::string>& words, awaited reply) {
-    watch_.note(trace_event::kind::asks, on.node, [&] {
+    watch_.note(trace_event::kind::asks, on.node, reply.id, [&] {
       return "client " + std::to_string(on.client + 1) + " says "
           + (reply.id == operation_id{} ? "" : std::to_string(reply.id.value()) + ": ") + as_line(words);
     });
@@ -207,7 +207,7 @@ private:
     for (const auto& each : on.mapped().waits)
       if (each.id != operation_id{})
         watch_.lost(each.id);
-    watch_.note(trace_event::kind::tells, on.mapped().node, [&] {
+    watch_.note(trace_event::kind::tells, on.mapped().node, {}, [&] {
       return "client " + std::to_string(on.mapped().client + 1) + " has no connection any more, and waited for "
           + std::to_string(on.mapped().waits.size()) + " replies";
     });
@@ -349,7 +349,7 @@ private:
     const auto to = std::move(on.waits.front());
     on.waits.pop_front();
     queries_.erase(to.id);
-    watch_.note(trace_event::kind::tells, on.node, [&] {
+    watch_.note(trace_event::kind::tells, on.node, to.id, [&] {
       return "client " + std::to_string(on.client + 1) + " hears "
           + (to.id == operation_id{} ? "" : "of " + std::to_string(to.id.value()) + ": ") + as_line(words);
     });

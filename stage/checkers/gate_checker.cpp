@@ -1,7 +1,5 @@
 #include "stage/checkers/gate_checker.hpp"
 
-#include "stage/cluster/trace_fields.hpp"
-
 #include "stage/report/transcript.hpp"
 
 #include <algorithm>
@@ -143,10 +141,9 @@ void gate_checker::lost(operation_id id) {
   around_.look_at_workload();
 }
 
-void gate_checker::note(trace_event::kind what, peer_id node, const std::function<std::string()>& words) {
-  // A gate names the operation only in its text.
+void gate_checker::note(trace_event::kind what, peer_id node, operation_id id, const std::function<std::string()>& words) {
   if (auto* event = around_.note(what, node, words))
-    event->operation = number_after(event->words, what == trace_event::kind::asks ? "says " : "hears of ").value_or(0);
+    event->operation = id.value();
 }
 
 void gate_checker::broken(const std::string& words) {

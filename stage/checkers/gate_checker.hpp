@@ -33,7 +33,7 @@ public:
   void answered(operation_id id, std::string_view words) override;
   void refused(operation_id id, refusal why) override;
   void lost(operation_id id) override;
-  void note(trace_event::kind what, peer_id node, const std::function<std::string()>& words) override;
+  void note(trace_event::kind what, peer_id node, operation_id id, const std::function<std::string()>& words) override;
   void broken(const std::string& words) override;
 
 private:
