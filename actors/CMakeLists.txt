@@ -25,16 +25,10 @@ target_link_libraries(troupe_cores PUBLIC troupe_messages OpenSSL::SSL PRIVATE U
 set_source_files_properties(loop/socket_calls.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_precompile_headers(troupe_cores REUSE_FROM troupe_messages)
 
-set(present)
-foreach(actor ${actors})
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${actor})
-    list(APPEND present ${actor})
-  endif()
-endforeach()
-add_library(troupe_actors STATIC ${present})
+add_library(troupe_actors STATIC ${actors})
 target_link_libraries(troupe_actors PUBLIC troupe_cores troupe_persistence CAF::core spdlog::spdlog)
 target_compile_definitions(troupe_actors PUBLIC CAF_ENABLE_TYPE_ID_CHECKS SPDLOG_FMT_EXTERNAL)
 target_precompile_headers(troupe_actors PRIVATE <caf/all.hpp> <spdlog/spdlog.h>
                           ${PROJECT_SOURCE_DIR}/messages/protocol.hpp)
-# Each is large by itself: together they would be one long compile on one core.
-set_target_properties(troupe_actors PROPERTIES UNITY_BUILD OFF)
+# All files of each target share templates, and are compiled as one text.
+set_target_properties(troupe_cores troupe_actors PROPERTIES UNITY_BUILD_BATCH_SIZE 0)

@@ -1,5 +1,7 @@
 #include "app/child_process.hpp"
 
+#include "app/real_time.hpp"
+
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/prctl.h>
@@ -17,10 +19,6 @@
 namespace troupe {
 
 namespace {
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
 
 int milliseconds_until(instant deadline) {
   auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - now()).count();

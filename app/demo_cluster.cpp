@@ -1,5 +1,7 @@
 #include "app/demo_cluster.hpp"
 
+#include "app/real_time.hpp"
+
 #include <fstream>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -17,10 +19,6 @@ using namespace std::chrono_literals;
 
 constexpr std::uint16_t peer_port_offset = 100;
 constexpr duration status_patience = 200ms;
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
 
 bool is_free(std::uint16_t port) {
   int probe = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);

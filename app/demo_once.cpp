@@ -1,5 +1,7 @@
 #include "app/demo_once.hpp"
 
+#include "app/real_time.hpp"
+
 #include <algorithm>
 #include <iomanip>
 #include <iostream>
@@ -16,10 +18,6 @@ constexpr std::size_t key_count = 1000;
 constexpr std::size_t commands_at_once = 50;
 constexpr duration step_patience = 30s;
 constexpr duration reply_patience = 10s;
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
 
 using problem = std::optional<std::string>;
 

@@ -1,5 +1,7 @@
 #include "app/resp_client.hpp"
 
+#include "app/real_time.hpp"
+
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -15,10 +17,6 @@
 namespace troupe {
 
 namespace {
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
 
 std::string encode(const std::vector<std::string>& words) {
   auto result = "*" + std::to_string(words.size()) + "\r\n";

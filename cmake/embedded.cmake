@@ -6,8 +6,7 @@ set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
 # That project's warnings are for its own code: with -Werror among its options, Troupe's would end its build.
 add_compile_options(-w)
 
-# Several times quicker to build. Which files fit together was tried with groups of eight.
+# Several times quicker to build.
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)

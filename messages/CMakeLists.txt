@@ -7,3 +7,4 @@ target_link_libraries(troupe_messages PRIVATE ISAL::isal)
 target_precompile_headers(troupe_messages PRIVATE <algorithm> <chrono> <cstdint> <deque> <filesystem> <functional> <map>
                           <memory> <optional> <set> <span> <sstream> <string> <string_view> <tuple> <unordered_map>
                           <utility> <variant> <vector>)
+troupe_unity_by_folder(troupe_messages)

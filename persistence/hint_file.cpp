@@ -10,18 +10,18 @@ namespace troupe {
 
 namespace {
 
-constexpr std::string_view magic = "TROUPHNT";
-constexpr std::uint32_t format_version = 1;
+constexpr std::string_view hint_magic = "TROUPHNT";
+constexpr std::uint32_t hint_version = 1;
 constexpr std::size_t copy_bytes = 512;
-constexpr std::size_t checksum_at = copy_bytes - 4;
-constexpr std::size_t copies = 2;
+constexpr std::size_t hint_checksum_at = copy_bytes - 4;
+constexpr std::size_t hint_copies = 2;
 constexpr std::size_t distance_bytes = 4096;
 
 std::string encode(const log_hint& says, std::uint64_t generation, const disk_identity& owner) {
   std::string bytes(copy_bytes, '\0');
-  std::copy(magic.begin(), magic.end(), bytes.begin());
-  put_le(bytes.data() + 8, format_version);
-  put_le(bytes.data() + 12, format_version);
+  std::copy(hint_magic.begin(), hint_magic.end(), bytes.begin());
+  put_le(bytes.data() + 8, hint_version);
+  put_le(bytes.data() + 12, hint_version);
   put_le(bytes.data() + 16, generation);
   put_identity(bytes.data() + 24, owner);
   put_le(bytes.data() + 64, says.durable);
@@ -30,7 +30,7 @@ std::string encode(const log_hint& says, std::uint64_t generation, const disk_id
   put_le(bytes.data() + 88, says.cut_for);
   put_le(bytes.data() + 96, std::uint64_t{says.leaving});
   put_le(bytes.data() + 104, says.clearing);
-  put_le(bytes.data() + checksum_at, crc32c({bytes.data(), checksum_at}));
+  put_le(bytes.data() + hint_checksum_at, crc32c({bytes.data(), hint_checksum_at}));
   return bytes;
 }
 
@@ -38,13 +38,13 @@ std::string encode(const log_hint& says, std::uint64_t generation, const disk_id
 std::optional<found_hint> decode(const std::string& path, std::size_t offset, std::string_view bytes,
                                  const disk_identity& owner) {
   const auto* at = bytes.data();
-  if (bytes.size() < copy_bytes || !bytes.starts_with(magic)
-      || crc32c({at, checksum_at}) != get_le<std::uint32_t>(at + checksum_at))
+  if (bytes.size() < copy_bytes || !bytes.starts_with(hint_magic)
+      || crc32c({at, hint_checksum_at}) != get_le<std::uint32_t>(at + hint_checksum_at))
     return std::nullopt;
-  if (get_le<std::uint32_t>(at + 12) > format_version)
+  if (get_le<std::uint32_t>(at + 12) > hint_version)
     throw storage_error{path, offset,
                         "written in hint format " + std::to_string(get_le<std::uint32_t>(at + 8))
-                            + "; this program reads format " + std::to_string(format_version)
+                            + "; this program reads format " + std::to_string(hint_version)
                             + ": use the newer program",
                         damage::none};
   require_same_owner(path, get_identity(at + 24), owner);
@@ -62,9 +62,9 @@ std::optional<found_hint> decode(const std::string& path, std::size_t offset, st
 /// Puts a file in which both copies say the same, the newer one of `generation`, in the place of what is there.
 void replace(file_system& files, const std::string& path, const disk_identity& owner, const log_hint& says,
              std::uint64_t generation) {
-  std::string bytes(copies * distance_bytes, '\0');
+  std::string bytes(hint_copies * distance_bytes, '\0');
   for (const auto each : {generation - 1, generation})
-    bytes.replace(each % copies * distance_bytes, copy_bytes, encode(says, each, owner));
+    bytes.replace(each % hint_copies * distance_bytes, copy_bytes, encode(says, each, owner));
   replace_durably(files, path, bytes);
 }
 
@@ -81,7 +81,7 @@ std::optional<found_hint> find_hint(file_system& files, const std::string& direc
   const auto bytes = read_whole(files, path);
   std::optional<found_hint> newest;
   std::size_t bad = 0;
-  for (std::size_t copy = 0; copy < copies; ++copy) {
+  for (std::size_t copy = 0; copy < hint_copies; ++copy) {
     const auto offset = std::min(copy * distance_bytes, bytes.size());
     const auto found = decode(path, offset, std::string_view{bytes}.substr(offset, copy_bytes), owner);
     bad += found ? 0 : 1;
@@ -108,12 +108,12 @@ hint_file::hint_file(file_system& files, const std::string& directory, const dis
 
 void hint_file::note(const log_hint& says) {
   ++generation_;
-  file_->write_at(generation_ % copies * distance_bytes, encode(says, generation_, owner_));
+  file_->write_at(generation_ % hint_copies * distance_bytes, encode(says, generation_, owner_));
   ++unsynced_;
 }
 
 void hint_file::note_twice(const log_hint& says) {
-  for (std::size_t copy = 0; copy < copies; ++copy)
+  for (std::size_t copy = 0; copy < hint_copies; ++copy)
     note(says);
 }
 

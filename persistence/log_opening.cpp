@@ -104,7 +104,7 @@ void log_storage::judge(recovered_log& log) {
   } catch (const storage_error& besides) {
     if (!report_.lost)
       throw;
-    throw refusal(report_.lost->cause, besides);
+    throw combined_error(report_.lost->cause, besides);
   }
 }
 

@@ -86,7 +86,7 @@ recovered_log read_what_is_good(file_system& files, const std::string& directory
     if (is_unfinished || damaged.records())
       return read_good_part(files, directory, owner, damaged, is_unfinished);
   } catch (const storage_error& besides) {
-    throw refusal(damaged, besides);
+    throw combined_error(damaged, besides);
   }
   throw damaged;
 }
@@ -108,7 +108,7 @@ std::uint64_t unfinished_loss(const vote_file& votes, const std::optional<found_
   return hint && newest > hint->says.cut_for && votes.have_all_lost(newest) ? newest : 0;
 }
 
-storage_error refusal(const storage_error& damaged, const storage_error& besides) {
+storage_error combined_error(const storage_error& damaged, const storage_error& besides) {
   if (besides.kind() == damage::none)
     return {besides.file(), besides.offset(), besides.reason() + "; besides, " + damaged.what(), damage::none};
   return {damaged.file(), damaged.offset(),

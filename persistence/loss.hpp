@@ -34,7 +34,7 @@ namespace troupe {
 [[nodiscard]] std::uint64_t unfinished_loss(const vote_file& votes, const std::optional<found_hint>& hint);
 
 /// The same words, and that what is before the damage cannot be kept, for another reason.
-[[nodiscard]] storage_error refusal(const storage_error& damaged, const storage_error& besides);
+[[nodiscard]] storage_error combined_error(const storage_error& damaged, const storage_error& besides);
 
 /// Steps 2 to 4 for the loss `lost.loss`, which is declared durably; notes in `lost` what it set aside. What is set
 /// aside is called `damaged-N-...` (segment.hpp), N being the loss. A copy is made if there is room for it. Throws

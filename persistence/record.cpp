@@ -9,15 +9,15 @@ namespace troupe {
 
 namespace {
 
-constexpr std::uint32_t magic = 0x4c525254; // "TRRL"
-constexpr std::size_t checksum_at = record_header_bytes - 4;
+constexpr std::uint32_t record_magic = 0x4c525254; // "TRRL"
+constexpr std::size_t record_checksum_at = record_header_bytes - 4;
 constexpr std::uint8_t voids_flag = 1;
 
 } // namespace
 
 std::uint32_t encode_header(const record_header& header, std::uint32_t salt, char* into) {
   std::memset(into, 0, record_header_bytes);
-  put_le(into, magic);
+  put_le(into, record_magic);
   put_le(into + 4, static_cast<std::uint8_t>(header.type));
   put_le(into + 5, header.voids ? voids_flag : std::uint8_t{0});
   put_le(into + 8, header.payload_bytes);
@@ -30,17 +30,17 @@ std::uint32_t encode_header(const record_header& header, std::uint32_t salt, cha
   put_le(into + 56, header.count);
   put_le(into + 60, header.payload_checksum);
   put_le(into + 64, header.chain);
-  const auto checksum = crc32c({into, checksum_at}, salt);
-  put_le(into + checksum_at, checksum);
+  const auto checksum = crc32c({into, record_checksum_at}, salt);
+  put_le(into + record_checksum_at, checksum);
   return checksum;
 }
 
 std::optional<decoded_header> decode_header(std::string_view bytes, std::uint32_t salt) {
-  if (bytes.size() < record_header_bytes || get_le<std::uint32_t>(bytes.data()) != magic)
+  if (bytes.size() < record_header_bytes || get_le<std::uint32_t>(bytes.data()) != record_magic)
     return std::nullopt;
   const auto* at = bytes.data();
-  const auto checksum = get_le<std::uint32_t>(at + checksum_at);
-  if (crc32c({at, checksum_at}, salt) != checksum)
+  const auto checksum = get_le<std::uint32_t>(at + record_checksum_at);
+  if (crc32c({at, record_checksum_at}, salt) != checksum)
     return std::nullopt;
   record_header header;
   header.type = static_cast<record_type>(get_le<std::uint8_t>(at + 4));

@@ -14,10 +14,10 @@ namespace troupe {
 
 namespace {
 
-constexpr std::string_view magic = "TROUPLOG";
-constexpr std::string_view suffix = ".log";
-constexpr std::size_t checksum_at = segment_header_bytes - 4;
-constexpr std::size_t digits = 16;
+constexpr std::string_view segment_magic = "TROUPLOG";
+constexpr std::string_view segment_suffix = ".log";
+constexpr std::size_t segment_checksum_at = segment_header_bytes - 4;
+constexpr std::size_t segment_digits = 16;
 constexpr std::string_view retired = "retired-";
 constexpr std::string_view damaged = "damaged-";
 
@@ -56,7 +56,7 @@ bool make_draft(file_system& files, const std::string& draft, std::uint64_t size
 
 std::string encode_segment_header(const segment_header& header) {
   std::string bytes(segment_header_bytes, '\0');
-  std::copy(magic.begin(), magic.end(), bytes.begin());
+  std::copy(segment_magic.begin(), segment_magic.end(), bytes.begin());
   put_le(bytes.data() + 8, log_format_version);
   put_le(bytes.data() + 12, log_format_version);
   put_le(bytes.data() + 16, static_cast<std::uint32_t>(segment_header_bytes));
@@ -66,7 +66,7 @@ std::string encode_segment_header(const segment_header& header) {
   put_le(bytes.data() + 80, header.salt);
   put_le(bytes.data() + 84, header.chain);
   put_le(bytes.data() + 88, header.first_lsn);
-  put_le(bytes.data() + checksum_at, crc32c({bytes.data(), checksum_at}));
+  put_le(bytes.data() + segment_checksum_at, crc32c({bytes.data(), segment_checksum_at}));
   return bytes;
 }
 
@@ -76,8 +76,8 @@ segment_header decode_segment_header(const std::string& file, std::string_view b
   const auto* at = bytes.data();
   const auto version = get_le<std::uint32_t>(at + 8);
   const auto oldest_reader = get_le<std::uint32_t>(at + 12);
-  const auto is_whole = crc32c({at, checksum_at}) == get_le<std::uint32_t>(at + checksum_at);
-  if (!bytes.starts_with(magic) || !is_whole)
+  const auto is_whole = crc32c({at, segment_checksum_at}) == get_le<std::uint32_t>(at + segment_checksum_at);
+  if (!bytes.starts_with(segment_magic) || !is_whole)
     throw storage_error{file, 0, "damaged: the segment's header does not match its checksum"};
   if (oldest_reader > log_format_version)
     throw storage_error{file, 0,
@@ -103,18 +103,18 @@ std::uint32_t salt_of(const disk_identity& owner, std::uint32_t number) {
 }
 
 std::string segment_name(std::uint32_t number) {
-  char hex[digits];
-  const auto end = std::to_chars(hex, hex + digits, number, 16).ptr;
+  char hex[segment_digits];
+  const auto end = std::to_chars(hex, hex + segment_digits, number, 16).ptr;
   const auto used = static_cast<std::size_t>(end - hex);
-  return std::string(digits - used, '0') + std::string(hex, used) + std::string{suffix};
+  return std::string(segment_digits - used, '0') + std::string(hex, used) + std::string{segment_suffix};
 }
 
 std::optional<std::uint32_t> segment_number(const std::string& name) {
-  if (name.size() != digits + suffix.size() || !name.ends_with(suffix))
+  if (name.size() != segment_digits + segment_suffix.size() || !name.ends_with(segment_suffix))
     return std::nullopt;
   std::uint32_t number = 0;
-  const auto parsed = std::from_chars(name.data(), name.data() + digits, number, 16);
-  if (parsed.ec != std::errc{} || parsed.ptr != name.data() + digits || segment_name(number) != name)
+  const auto parsed = std::from_chars(name.data(), name.data() + segment_digits, number, 16);
+  if (parsed.ec != std::errc{} || parsed.ptr != name.data() + segment_digits || segment_name(number) != name)
     return std::nullopt;
   return number;
 }
@@ -141,11 +141,11 @@ std::string draft_of(const std::string& segment_path) {
 
 std::string retired_name(std::uint32_t number) {
   const auto name = segment_name(number);
-  return std::string{retired} + name.substr(0, digits);
+  return std::string{retired} + name.substr(0, segment_digits);
 }
 
 bool is_leftover(const std::string& name) {
-  return name.ends_with(".tmp") || (name.starts_with(retired) && name.size() == retired.size() + digits);
+  return name.ends_with(".tmp") || (name.starts_with(retired) && name.size() == retired.size() + segment_digits);
 }
 
 bool prepare_zeros(file_system& files, const std::string& path, std::uint64_t size_bytes) {

@@ -12,9 +12,9 @@ namespace troupe {
 
 namespace {
 
-constexpr std::string_view magic = "TROUPSNP";
+constexpr std::string_view snapshot_magic = "TROUPSNP";
 constexpr std::string_view footer_magic = "TROUPEND";
-constexpr std::size_t checksum_at = snapshot_header_bytes - 4;
+constexpr std::size_t snapshot_checksum_at = snapshot_header_bytes - 4;
 static_assert(snapshot_header_bytes == snapshot_footer_bytes);
 
 constexpr std::uint32_t smallest_chunk_bytes = 512;
@@ -28,7 +28,7 @@ constexpr std::size_t chunk_checksum_at = snapshot_chunk_header_bytes - 4;
 
 std::string encode(const snapshot_header& header) {
   std::string bytes(snapshot_header_bytes, '\0');
-  std::copy(magic.begin(), magic.end(), bytes.begin());
+  std::copy(snapshot_magic.begin(), snapshot_magic.end(), bytes.begin());
   put_le(bytes.data() + 8, snapshot_format_version);
   put_le(bytes.data() + 12, snapshot_format_version);
   put_le(bytes.data() + 16, static_cast<std::uint32_t>(snapshot_header_bytes));
@@ -38,7 +38,7 @@ std::string encode(const snapshot_header& header) {
   put_le(bytes.data() + 72, header.at.index.value());
   put_le(bytes.data() + 80, header.at.term.value());
   put_le(bytes.data() + 88, header.time);
-  put_le(bytes.data() + checksum_at, crc32c({bytes.data(), checksum_at}));
+  put_le(bytes.data() + snapshot_checksum_at, crc32c({bytes.data(), snapshot_checksum_at}));
   return bytes;
 }
 
@@ -66,7 +66,7 @@ class snapshot_writer final : public snapshot_sink {
 public:
   snapshot_writer(file_system& files, std::string path, std::string draft, const snapshot_header& header)
       : files_{files}, path_{std::move(path)}, draft_{std::move(draft)}, header_bytes_{encode(header)},
-        header_checksum_{get_le<std::uint32_t>(header_bytes_.data() + checksum_at)}, whole_checksum_{header_checksum_},
+        header_checksum_{get_le<std::uint32_t>(header_bytes_.data() + snapshot_checksum_at)}, whole_checksum_{header_checksum_},
         chunk_bytes_{header.chunk_bytes} {
     attempt([this] {
       file_ = files_.open(draft_, open_mode::create);
@@ -160,7 +160,7 @@ private:
     put_le(footer.data() + 8, content_bytes_);
     put_le(footer.data() + 16, chunks_);
     put_le(footer.data() + 24, whole_checksum_);
-    put_le(footer.data() + checksum_at, crc32c({footer.data(), checksum_at}, header_checksum_));
+    put_le(footer.data() + snapshot_checksum_at, crc32c({footer.data(), snapshot_checksum_at}, header_checksum_));
     put(std::array{std::string_view{footer}, std::string_view{header_bytes_}});
   }
 
@@ -196,7 +196,7 @@ private:
 
 } // namespace
 
-std::unique_ptr<snapshot_sink> write_snapshot(file_system& files, std::string path, std::string draft,
+std::unique_ptr<snapshot_sink> create_snapshot_file(file_system& files, std::string path, std::string draft,
                                               const snapshot_header& header) {
   TROUPE_ASSERT(header.chunk_bytes >= smallest_chunk_bytes && header.chunk_bytes <= largest_chunk_bytes,
                 "a chunk has 512 bytes to 1 MiB");
@@ -222,8 +222,8 @@ snapshot_file::snapshot_file(file_system& files, std::string path, const disk_id
 
 void snapshot_file::read_header(std::string_view bytes, const disk_identity& owner) {
   const auto* at = bytes.data();
-  header_checksum_ = get_le<std::uint32_t>(at + checksum_at);
-  if (!bytes.starts_with(magic) || crc32c({at, checksum_at}) != header_checksum_)
+  header_checksum_ = get_le<std::uint32_t>(at + snapshot_checksum_at);
+  if (!bytes.starts_with(snapshot_magic) || crc32c({at, snapshot_checksum_at}) != header_checksum_)
     throw damaged_snapshot{path_, 0, "damaged: the snapshot's header does not match its checksum"};
   if (get_le<std::uint32_t>(at + 12) > snapshot_format_version)
     throw storage_error{path_, 0,
@@ -247,7 +247,7 @@ void snapshot_file::read_header(std::string_view bytes, const disk_identity& own
 void snapshot_file::read_footer(std::string_view bytes, std::uint64_t at) {
   const auto* from = bytes.data();
   if (!bytes.starts_with(footer_magic)
-      || crc32c({from, checksum_at}, header_checksum_) != get_le<std::uint32_t>(from + checksum_at))
+      || crc32c({from, snapshot_checksum_at}, header_checksum_) != get_le<std::uint32_t>(from + snapshot_checksum_at))
     throw damaged_snapshot{path_, at,
                            "damaged: no footer of this snapshot is where it should end; the file was cut or extended, "
                            "or these bytes are not what was written"};

@@ -136,7 +136,7 @@ snapshot_write_plan snapshot_store::plan_write(group_id group, const snapshot_ma
   const auto path = directory_ + "/" + to_file_name({group, at.at});
   return
       [&files = files_, path, draft = path + "." + std::to_string(++drafts_) + std::string{draft_suffix},
-       header = snapshot_header{owner_, group, at.at, at.time}] { return write_snapshot(files, path, draft, header); };
+       header = snapshot_header{owner_, group, at.at, at.time}] { return create_snapshot_file(files, path, draft, header); };
 }
 
 snapshot_read_plan snapshot_store::plan_read(group_id group, log_index index) const {

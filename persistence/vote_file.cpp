@@ -13,25 +13,25 @@ namespace troupe {
 
 namespace {
 
-constexpr std::string_view magic = "TROUPVOT";
+constexpr std::string_view vote_magic = "TROUPVOT";
 constexpr std::uint32_t format_version = 1;
-constexpr std::size_t sector_bytes = 512;
-constexpr std::size_t checksum_at = sector_bytes - 4;
+constexpr std::size_t vote_sector_bytes = 512;
+constexpr std::size_t vote_checksum_at = vote_sector_bytes - 4;
 constexpr std::size_t copies = 2;
 /// The header takes a block, and so does any number of slots that is a multiple of `first_capacity`.
 constexpr std::size_t header_bytes = 4096;
-constexpr std::size_t first_capacity = header_bytes / sector_bytes;
+constexpr std::size_t first_capacity = header_bytes / vote_sector_bytes;
 
 void seal(std::string& sector) {
-  put_le(sector.data() + checksum_at, crc32c({sector.data(), checksum_at}));
+  put_le(sector.data() + vote_checksum_at, crc32c({sector.data(), vote_checksum_at}));
 }
 
 bool is_sealed(std::string_view sector) {
-  return crc32c(sector.substr(0, checksum_at)) == get_le<std::uint32_t>(sector.data() + checksum_at);
+  return crc32c(sector.substr(0, vote_checksum_at)) == get_le<std::uint32_t>(sector.data() + vote_checksum_at);
 }
 
 std::string encode_sector(std::uint32_t slot, std::uint64_t generation, group_id group, const hard_state& state) {
-  std::string sector(sector_bytes, '\0');
+  std::string sector(vote_sector_bytes, '\0');
   put_le(sector.data(), generation);
   put_le(sector.data() + 8, slot);
   put_le(sector.data() + 12, group.value());
@@ -227,12 +227,12 @@ void vote_file::sync() {
 }
 
 std::uint64_t vote_file::offset_of(std::uint32_t number, std::size_t copy) const {
-  return header_bytes + (copy * capacity_ + number) * sector_bytes;
+  return header_bytes + (copy * capacity_ + number) * vote_sector_bytes;
 }
 
 void vote_file::create(std::size_t capacity) {
-  std::string bytes(sector_bytes, '\0');
-  std::copy(magic.begin(), magic.end(), bytes.begin());
+  std::string bytes(vote_sector_bytes, '\0');
+  std::copy(vote_magic.begin(), vote_magic.end(), bytes.begin());
   put_le(bytes.data() + 8, format_version);
   put_le(bytes.data() + 12, format_version);
   put_le(bytes.data() + 16, static_cast<std::uint32_t>(capacity));
@@ -256,8 +256,8 @@ void vote_file::create(std::size_t capacity) {
 
 void vote_file::read() {
   const auto bytes = read_whole(files_, path());
-  if (bytes.size() < header_bytes || !bytes.starts_with(magic)
-      || !is_sealed(std::string_view{bytes}.substr(0, sector_bytes)))
+  if (bytes.size() < header_bytes || !bytes.starts_with(vote_magic)
+      || !is_sealed(std::string_view{bytes}.substr(0, vote_sector_bytes)))
     throw storage_error{path(), 0, "damaged: the header does not match its checksum"};
   if (get_le<std::uint32_t>(bytes.data() + 12) > format_version)
     throw storage_error{path(), 0,
@@ -289,7 +289,7 @@ void vote_file::read() {
 vote_file::slot vote_file::read_slot(std::string_view file_bytes, std::uint32_t number) {
   std::optional<sector_content> newest;
   for (std::size_t copy = 0; copy < copies; ++copy) {
-    const auto content = decode_sector(file_bytes.substr(offset_of(number, copy), sector_bytes), number);
+    const auto content = decode_sector(file_bytes.substr(offset_of(number, copy), vote_sector_bytes), number);
     if (content && (!newest || content->generation > newest->generation))
       newest = content;
   }
@@ -301,7 +301,7 @@ vote_file::slot vote_file::read_slot(std::string_view file_bytes, std::uint32_t 
   // From now on the vote may be told: it must not hang on one copy.
   const auto sector = encode_sector(number, newest->generation, newest->group, newest->state);
   for (std::size_t copy = 0; copy < copies; ++copy)
-    if (file_bytes.substr(offset_of(number, copy), sector_bytes) != sector)
+    if (file_bytes.substr(offset_of(number, copy), vote_sector_bytes) != sector)
       stale_.emplace_back(offset_of(number, copy), sector);
   return {newest->group, newest->generation, newest->state, newest->generation > 0, false};
 }

@@ -1,7 +1,8 @@
 include(doctest)
 
-# As above, of suites in which only few do.
+# These name their helpers like other files of their suites.
 set_source_files_properties(
+  persistence/failing_calls.cpp
   app/kv_replicas_tests.cpp app/kv_snapshot_tests.cpp app/kv_tests.cpp app/kv_trie_tests.cpp app/register_model_tests.cpp
   options/values_test.cpp stories/scenarios.cpp clients/hostile_requests_tests.cpp links/refused_forwards_test.cpp links/silence_test.cpp
   links/strangers_test.cpp cores/disputed_test.cpp cores/story_test.cpp cores/workload_test.cpp
@@ -30,9 +31,11 @@ function(troupe_tests name)
   else()
     target_precompile_headers(${name}_tests REUSE_FROM troupe_tests_main)
   endif()
-  if(name MATCHES "^(persistence|process|security)$")
-    # Their files name helpers of their own alike: each is compiled by itself.
-    set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF)
+  if(name MATCHES "^(persistence|process|redis|loop|options|clients|links)$")
+    troupe_unity_by_folder(${name}_tests)
+  endif()
+  if(name STREQUAL security)
+    set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF) # The library and the tests both have an `outcome`.
   endif()
   set(turns)
   if(name STREQUAL process)
@@ -75,9 +78,6 @@ if(TARGET troupe_app_cores)
   # The others share names with these.
   set_source_files_properties(redis/backup_files_tests.cpp redis/server_replies_tests.cpp redis/three_nodes.cpp
                               PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-  # The checkers' idea of the store is held against the store; and a new cluster is made while the power fails.
-  target_sources(app_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/checkers/register_model.cpp
-                                   ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
 endif()
 if(TARGET troupe_app_cores)
   # By hand: ninja -C build/release store_bench && build/release/bin/store_bench

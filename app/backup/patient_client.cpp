@@ -1,5 +1,7 @@
 #include "app/backup/patient_client.hpp"
 
+#include "app/real_time.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <thread>
@@ -12,10 +14,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr auto pause = 100ms;
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
 
 } // namespace
 

@@ -114,7 +114,7 @@ std::string steps(const measurement& of, const axis& across,
   return path;
 }
 
-std::string line(std::string_view kind, const std::string& path) {
+std::string svg_line(std::string_view kind, const std::string& path) {
   return "<path class=\"" + std::string{kind} + "\" d=\"" + path + "\"/>\n";
 }
 
@@ -141,7 +141,7 @@ std::string throughput_over_time(const measurement& of, double top) {
   });
   const auto ground = "V" + number(up.from) + "H" + number(left) + "Z";
   return frame("Answered requests per second, over time", across, seconds_words, up, count_words)
-      + (path.empty() ? "" : line("area", path + ground) + line("line", path));
+      + (path.empty() ? "" : svg_line("area", path + ground) + svg_line("line", path));
 }
 
 std::string latency_over_time(const measurement& of, double top) {
@@ -162,7 +162,7 @@ std::string latency_over_time(const measurement& of, double top) {
     const auto path = steps(of, across, [&](const time_slice& each, double) {
       return each.answered > 0 ? std::optional{up.place(microseconds(each.*which))} : std::nullopt;
     });
-    return line(kind, path) + text_at(right + 6, name_at + 4, "", "start", name);
+    return svg_line(kind, path) + text_at(right + 6, name_at + 4, "", "start", name);
   };
   const auto median_at = up.place(microseconds(last.median));
   const auto p99_at = std::min(up.place(microseconds(last.p99)), median_at - 15); // Their names must not overlap.
@@ -197,7 +197,7 @@ std::string latency_by_percentile(const latency_histogram& of, double top) {
   int decimals = -2;
   for (double one_in = 1; one_in <= rarest * 1.001; one_in *= 10)
     mark(one_in, std::max(0, decimals++));
-  return drawn + line("line", path);
+  return drawn + svg_line("line", path);
 }
 
 } // namespace

@@ -18,11 +18,11 @@ double thousandths(double number) {
   return std::round(number * 1000) / 1000;
 }
 
-double seconds(duration time) {
+double rounded_seconds(duration time) {
   return thousandths(std::chrono::duration<double>(time).count());
 }
 
-double microseconds(duration time) {
+double rounded_microseconds(duration time) {
   return thousandths(std::chrono::duration<double, std::micro>(time).count());
 }
 
@@ -81,7 +81,7 @@ std::string table_of(const result& of) {
   const auto percentile = [&](std::uint64_t of_a_million) { return latency_words(latencies.at(of_a_million)); };
   auto text = line("server", to_string(of.settings.at)) + line("asked", asked_words(of.settings))
       + line("answered",
-             std::to_string(latencies.count()) + " requests in " + fixed(seconds(measured.lasted()), 1) + " s")
+             std::to_string(latencies.count()) + " requests in " + fixed(rounded_seconds(measured.lasted()), 1) + " s")
       + line("throughput", fixed(measured.per_second(), 0) + " requests/s");
   if (latencies.count() > 0)
     text += line("p50", percentile(500'000)) + line("p90", percentile(900'000)) + line("p99", percentile(990'000))
@@ -101,7 +101,7 @@ std::string json_of(const result& of) {
   const auto& measured = of.measured;
   const auto& settings = of.settings;
   const auto& latencies = measured.latencies();
-  const auto percentile = [&](std::uint64_t of_a_million) { return microseconds(latencies.at(of_a_million)); };
+  const auto percentile = [&](std::uint64_t of_a_million) { return rounded_microseconds(latencies.at(of_a_million)); };
   nlohmann::ordered_json all;
   all["at"] = to_string(settings.at);
   all["workload"] = name_of(settings.workload);
@@ -115,15 +115,15 @@ std::string json_of(const result& of) {
     all["wanted_requests_per_s"] = settings.rate;
   all["kept_rate"] = of.kept_rate();
   all["ended_early"] = of.ended_early;
-  all["lasted_s"] = seconds(measured.lasted());
+  all["lasted_s"] = rounded_seconds(measured.lasted());
   all["answered_requests"] = latencies.count();
   all["requests_per_s"] = std::round(measured.per_second());
-  all["latency_us"] = {{"mean", microseconds(latencies.mean())},
+  all["latency_us"] = {{"mean", rounded_microseconds(latencies.mean())},
                        {"p50", percentile(500'000)},
                        {"p90", percentile(900'000)},
                        {"p99", percentile(990'000)},
                        {"p99_9", percentile(999'000)},
-                       {"max", microseconds(latencies.longest())}};
+                       {"max", rounded_microseconds(latencies.longest())}};
   all["missing_keys"] = measured.missing();
   all["never_asked_requests"] = of.never_asked;
   all["failed_requests"] = measured.errors().total();
@@ -131,13 +131,13 @@ std::string json_of(const result& of) {
   for (const auto& [words, requests] : measured.errors().sorted())
     errors.push_back({{"error", words}, {"requests", requests}});
   all["errors"] = std::move(errors);
-  all["slice_s"] = seconds(measured.slice_length());
+  all["slice_s"] = rounded_seconds(measured.slice_length());
   auto slices = nlohmann::ordered_json::array();
   for (const auto& each : measured.slices())
-    slices.push_back({{"end_s", seconds(each.end)},
+    slices.push_back({{"end_s", rounded_seconds(each.end)},
                       {"answered_requests", each.answered},
-                      {"p50_us", microseconds(each.median)},
-                      {"p99_us", microseconds(each.p99)}});
+                      {"p50_us", rounded_microseconds(each.median)},
+                      {"p99_us", rounded_microseconds(each.p99)}});
   all["slices"] = std::move(slices);
   return all.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }

@@ -183,7 +183,7 @@ void bitop(call& c) {
   c.reply.integer(static_cast<std::int64_t>(result.size()));
 }
 
-constexpr command all[] = {
+constexpr command bits_table[] = {
     {"bitcount", -2, "readonly", 1, 1, 1, runs::read, bitcount, "Count the bits of a string that are set"},
     {"bitfield", -2, "write denyoom", 1, 1, 1, runs::write, bitfield, "Read and write integers within a string"},
     {"bitfield_ro", -2, "readonly fast", 1, 1, 1, runs::read, bitfield_ro, "Read integers within a string"},
@@ -195,6 +195,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group bitmap_commands{"bitmap", all};
+const command_group bitmap_commands{"bitmap", bits_table};
 
 } // namespace troupe::commands

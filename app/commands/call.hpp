@@ -113,4 +113,13 @@ private:
   bool may_wait_;
 };
 
+inline void say(call& c, std::optional<std::string_view> value) {
+  if (value)
+    c.reply.bulk(*value);
+  else
+    c.reply.null();
+}
+
+inline constexpr std::string_view too_long = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
+
 } // namespace troupe::commands

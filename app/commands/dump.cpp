@@ -77,13 +77,13 @@ void restore(call& c) {
   c.reply.ok();
 }
 
-constexpr command all[] = {
+constexpr command dump_table[] = {
     {"dump", 2, "readonly", 1, 1, 1, runs::read, dump_key, "Get a value as bytes for RESTORE"},
     {"restore", -4, "write denyoom", 1, 1, 1, runs::write, restore, "Make a key of what DUMP gave"},
 };
 
 } // namespace
 
-const command_group dump_commands{"generic", all};
+const command_group dump_commands{"generic", dump_table};
 
 } // namespace troupe::commands

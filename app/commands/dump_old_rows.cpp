@@ -8,7 +8,7 @@ namespace troupe::commands::dump {
 
 namespace {
 
-constexpr unsigned end_mark = 0xff;
+constexpr unsigned old_end_mark = 0xff;
 constexpr unsigned in_4_bytes = 0xfe; // In the place of a length: it follows.
 
 /// Takes bytes of a row from `at` on.
@@ -28,14 +28,14 @@ std::uint64_t number(std::string_view bytes, std::size_t& at, std::size_t size) 
 
 namespace {
 
-constexpr std::size_t head_bytes = 10;
+constexpr std::size_t old_head_bytes = 10;
 
 // How an item begins, behind the size of the one before it.
-constexpr unsigned medium_text = 0x40; // 14 bits of length, the highest first; below it, 6.
-constexpr unsigned long_text = 0x80;   // Then 4 bytes, the highest first.
-constexpr unsigned number_of_2 = 0xc0;
+constexpr unsigned medium_text = 0x40;   // 14 bits of length, the highest first; below it, 6.
+constexpr unsigned old_long_text = 0x80; // Then 4 bytes, the highest first.
+constexpr unsigned old_number_of_2 = 0xc0;
 constexpr unsigned number_of_4 = 0xd0;
-constexpr unsigned number_of_8 = 0xe0;
+constexpr unsigned old_number_of_8 = 0xe0;
 constexpr unsigned number_of_3 = 0xf0;
 constexpr unsigned number_of_1 = 0xfe;
 constexpr unsigned first_small = 0xf1; // 0 to 12.
@@ -44,19 +44,19 @@ constexpr unsigned last_small = 0xfd;
 std::size_t size_of_number(unsigned head) {
   switch (head) {
   case number_of_1: return 1;
-  case number_of_2: return 2;
+  case old_number_of_2: return 2;
   case number_of_3: return 3;
   case number_of_4: return 4;
-  case number_of_8: return 8;
+  case old_number_of_8: return 8;
   default: refuse_format();
   }
 }
 
 } // namespace
 
-ziplist_reader::ziplist_reader(std::string_view bytes) : bytes_{bytes}, at_{head_bytes} {
-  require(bytes.size() > head_bytes && number_at(bytes, 0, 4) == bytes.size()
-          && static_cast<unsigned char>(bytes.back()) == end_mark);
+ziplist_reader::ziplist_reader(std::string_view bytes) : bytes_{bytes}, at_{old_head_bytes} {
+  require(bytes.size() > old_head_bytes && number_at(bytes, 0, 4) == bytes.size()
+          && static_cast<unsigned char>(bytes.back()) == old_end_mark);
   bytes_.remove_suffix(1);
 }
 
@@ -69,10 +69,10 @@ bool ziplist_reader::next(std::string& item) {
   const auto head = static_cast<unsigned>(number(bytes_, at_, 1));
   if (head < medium_text) {
     item = taken(bytes_, at_, head);
-  } else if (head < long_text) {
+  } else if (head < old_long_text) {
     const auto low = number(bytes_, at_, 1);
     item = taken(bytes_, at_, (head & 63) << 8 | low);
-  } else if (head == long_text) {
+  } else if (head == old_long_text) {
     std::uint64_t size = 0;
     for (int i = 0; i < 4; ++i)
       size = size << 8 | number(bytes_, at_, 1);
@@ -90,7 +90,7 @@ bool ziplist_reader::next(std::string& item) {
 // -- zipmaps: the number of fields, or something large; length and field, length, free bytes and value; 0xff ----------
 
 zipmap_reader::zipmap_reader(std::string_view bytes) : rest_{bytes} {
-  require(bytes.size() >= 2 && static_cast<unsigned char>(bytes.back()) == end_mark);
+  require(bytes.size() >= 2 && static_cast<unsigned char>(bytes.back()) == old_end_mark);
   rest_.remove_prefix(1);
   rest_.remove_suffix(1);
 }
@@ -100,7 +100,7 @@ bool zipmap_reader::next(std::string& item) {
     return false;
   std::size_t at = 0;
   auto size = number(rest_, at, 1);
-  require(size < end_mark);
+  require(size < old_end_mark);
   if (size == in_4_bytes)
     size = number(rest_, at, 4);
   const auto free = is_value_ ? number(rest_, at, 1) : 0;

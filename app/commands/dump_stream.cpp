@@ -156,7 +156,7 @@ stream_id ordered_id(std::string_view bytes) {
 }
 
 /// Times and counts are never negative.
-std::int64_t whole(std::uint64_t number) {
+std::int64_t as_signed(std::uint64_t number) {
   require(number <= std::numeric_limits<std::int64_t>::max());
   return static_cast<std::int64_t>(number);
 }
@@ -181,7 +181,9 @@ public:
     require(any());
     return found_number();
   }
-  [[nodiscard]] std::size_t count() { return static_cast<std::size_t>(whole(static_cast<std::uint64_t>(number()))); }
+  [[nodiscard]] std::size_t count() {
+    return static_cast<std::size_t>(as_signed(static_cast<std::uint64_t>(number())));
+  }
 
 private:
   listpack_reader items_;
@@ -266,8 +268,8 @@ std::vector<delivery> deliveries_from(reader& from) {
   std::vector<delivery> all;
   for (auto left = from.length(); left > 0; --left) {
     delivery each{ordered_id(from.bytes(id_bytes))};
-    each.time = whole(number_at(from.bytes(8), 0, 8));
-    each.count = static_cast<std::uint64_t>(whole(from.length()));
+    each.time = as_signed(number_at(from.bytes(8), 0, 8));
+    each.count = static_cast<std::uint64_t>(as_signed(from.length()));
     require(all.empty() || all.back().id < each.id);
     all.push_back(each);
   }
@@ -281,7 +283,7 @@ void add_group_from(reader& from, stream_form form, stream_value& stream, kv::ge
   if (form == stream_form::before_7)
     group.read = stream.added_up_to(group.last);
   else if (const auto read = from.length(); read != not_known)
-    group.read = whole(read);
+    group.read = as_signed(read);
   stream.put_group(now, group);
 
   auto deliveries = deliveries_from(from);
@@ -289,7 +291,7 @@ void add_group_from(reader& from, stream_form form, stream_value& stream, kv::ge
   for (auto consumers = from.length(); consumers > 0; --consumers) {
     const auto its_name = from.string();
     require(!stream.find_consumer(group.number, its_name));
-    stream_value::consumer consumer{its_name, whole(number_at(from.bytes(8), 0, 8))};
+    stream_value::consumer consumer{its_name, as_signed(number_at(from.bytes(8), 0, 8))};
     stream.put_consumer(now, group.number, consumer);
     if (form == stream_form::of_7_2)
       static_cast<void>(from.bytes(8)); // When it was given something last: Redis 7.0 does not keep that.
@@ -318,7 +320,7 @@ stream_value stream_from(reader& from, stream_form form, kv::generation now) {
   if (form != stream_form::before_7) {
     static_cast<void>(id_from(from)); // Of the first entry.
     stream.greatest_deleted = id_from(from);
-    stream.added = static_cast<std::uint64_t>(whole(from.length()));
+    stream.added = static_cast<std::uint64_t>(as_signed(from.length()));
     require(stream.added >= stream.size());
   }
   for (auto groups = from.length(); groups > 0; --groups)

@@ -96,7 +96,7 @@ void geopos(call& c) {
       c.reply.null_array();
 }
 
-constexpr command all[] = {
+constexpr command geo_table[] = {
     {"geoadd", -5, "write denyoom", 1, 1, 1, runs::write, geoadd, "Add places"},
     {"geodist", -4, "readonly", 1, 1, 1, runs::read, geodist, "Get the distance between two places"},
     {"geohash", -2, "readonly", 1, 1, 1, runs::read, geohash, "Get places as geohash.org writes them"},
@@ -151,6 +151,6 @@ void say_distance(call& c, double distance) {
   c.reply.bulk(printed("%.4f", distance));
 }
 
-const command_group geo_commands{"geo", all};
+const command_group geo_commands{"geo", geo_table};
 
 } // namespace troupe::commands

@@ -15,13 +15,13 @@ namespace {
 
 using kv::sorted_set_value;
 
-enum class order : std::uint8_t { as_found, nearest_first, farthest_first };
+enum class distance_order : std::uint8_t { as_found, nearest_first, farthest_first };
 
-struct search {
+struct area_search {
   std::optional<geo::position> center;
   std::optional<geo::shape> where; ///< Nothing only if there is no key to search in.
   double unit = 1;                 ///< Of distances in the reply, in metres.
-  order sorted = order::as_found;
+  distance_order sorted = distance_order::as_found;
   std::int64_t count = 0; ///< 0: all.
   bool takes_any = false; ///< COUNT ends the search, whatever else is nearer.
   bool says_position = false;
@@ -34,7 +34,7 @@ struct search {
 };
 
 /// Reads the options that all these commands have, and moves `i` to the option's end. Says whether it was one.
-bool take_option(const call& c, std::size_t& i, search& into) {
+bool take_option(const call& c, std::size_t& i, area_search& into) {
   if (c.is(i, "withdist"))
     into.says_distance = true;
   else if (c.is(i, "withhash"))
@@ -44,9 +44,9 @@ bool take_option(const call& c, std::size_t& i, search& into) {
   else if (c.is(i, "any"))
     into.takes_any = true;
   else if (c.is(i, "asc"))
-    into.sorted = order::nearest_first;
+    into.sorted = distance_order::nearest_first;
   else if (c.is(i, "desc"))
-    into.sorted = order::farthest_first;
+    into.sorted = distance_order::farthest_first;
   else if (c.is(i, "count") && i + 1 < c.size()) {
     into.count = c.integer(++i);
     if (into.count <= 0)
@@ -64,7 +64,7 @@ geo::position member_at(const call& c, std::size_t i, const sorted_set_value& in
 }
 
 /// Argument `i` as a radius, and the unit behind it.
-double radius_at(const call& c, std::size_t i, search& into) {
+double radius_at(const call& c, std::size_t i, area_search& into) {
   const double radius = c.real(i, "ERR need numeric radius");
   if (radius < 0)
     call::refuse("ERR radius cannot be negative");
@@ -82,7 +82,7 @@ struct place {
   double distance; ///< In the reply's unit.
 };
 
-std::vector<place> places_in(const sorted_set_value& set, const search& wanted) {
+std::vector<place> places_in(const sorted_set_value& set, const area_search& wanted) {
   std::vector<place> found;
   const auto is_enough = [&] { return wanted.takes_any && std::cmp_equal(found.size(), wanted.count); };
   for (const auto& range : geo::ranges_of(*wanted.where)) {
@@ -101,10 +101,10 @@ std::vector<place> places_in(const sorted_set_value& set, const search& wanted) 
   }
   // The nearest are wanted, if only some are.
   const bool is_limited = wanted.count != 0 && !wanted.takes_any;
-  if (wanted.sorted == order::farthest_first)
+  if (wanted.sorted == distance_order::farthest_first)
     std::stable_sort(found.begin(), found.end(),
                      [](const place& a, const place& b) { return a.distance > b.distance; });
-  else if (wanted.sorted == order::nearest_first || is_limited)
+  else if (wanted.sorted == distance_order::nearest_first || is_limited)
     std::stable_sort(found.begin(), found.end(),
                      [](const place& a, const place& b) { return a.distance < b.distance; });
   if (is_limited && std::cmp_greater(found.size(), wanted.count))
@@ -112,7 +112,7 @@ std::vector<place> places_in(const sorted_set_value& set, const search& wanted) 
   return found;
 }
 
-void store(call& c, const search& wanted, const std::vector<place>& found) {
+void store_places(call& c, const area_search& wanted, const std::vector<place>& found) {
   sorted_set_value made;
   for (const auto& each : found)
     made.put(c.db.now(), each.member, wanted.stores_distance ? each.distance : each.score);
@@ -120,12 +120,12 @@ void store(call& c, const search& wanted, const std::vector<place>& found) {
   c.reply.integer(static_cast<std::uint64_t>(found.size()));
 }
 
-void carry_out(call& c, const search& wanted, const sorted_set_value* set) {
+void carry_out(call& c, const area_search& wanted, const sorted_set_value* set) {
   if (wanted.takes_any && wanted.count == 0)
     call::refuse("ERR the ANY argument requires COUNT argument");
   const auto found = set != nullptr ? places_in(*set, wanted) : std::vector<place>{};
   if (wanted.store)
-    return store(c, wanted, found);
+    return store_places(c, wanted, found);
   c.reply.array(found.size());
   for (const auto& each : found) {
     if (wanted.says_more())
@@ -146,7 +146,7 @@ void carry_out(call& c, const search& wanted, const sorted_set_value* set) {
 void search_circle(call& c, bool by_member, bool may_store) {
   const auto* set = c.find<sorted_set_value>(c[1]);
   const std::size_t radius = by_member ? 3 : 4;
-  search wanted;
+  area_search wanted;
   if (!by_member)
     wanted.center = position_at(c, 2);
   else if (set != nullptr)
@@ -171,9 +171,9 @@ void search_circle(call& c, bool by_member, bool may_store) {
 // --------------------------------------------------------------------------------
 
 /// Reads from argument `i` on, which comes behind the key that `set` is.
-search search_of(const call& c, std::size_t i, const sorted_set_value* set, bool stores) {
+area_search search_of(const call& c, std::size_t i, const sorted_set_value* set, bool stores) {
   enum class by : std::uint8_t { nothing, member, position, radius, box };
-  search wanted;
+  area_search wanted;
   auto center = by::nothing;
   auto form = by::nothing;
   double radius = 0;

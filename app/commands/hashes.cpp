@@ -22,13 +22,6 @@ std::optional<std::string_view> field(const call& c, std::string_view name) {
   return hash != nullptr ? hash->fields.find(name) : std::nullopt;
 }
 
-void say(call& c, std::optional<std::string_view> value) {
-  if (value)
-    c.reply.bulk(*value);
-  else
-    c.reply.null();
-}
-
 std::int64_t set_fields(call& c, std::string_view name) {
   if (c.size() % 2 != 0)
     call::refuse(std::string{"ERR wrong number of arguments for '"}.append(name).append("' command"));
@@ -167,7 +160,7 @@ void hrandfield(call& c) {
   });
 }
 
-constexpr command all[] = {
+constexpr command hashes_table[] = {
     {"hdel", -3, "write fast", 1, 1, 1, runs::write, hdel, "Delete fields of a hash"},
     {"hexists", 3, "readonly fast", 1, 1, 1, runs::read, hexists, "Say whether a hash has a field"},
     {"hget", 3, "readonly fast", 1, 1, 1, runs::read, hget, "Get the value of a field"},
@@ -188,6 +181,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group hash_commands{"hash", all};
+const command_group hash_commands{"hash", hashes_table};
 
 } // namespace troupe::commands

@@ -118,7 +118,7 @@ void pfselftest(call& c) {
   c.reply.ok();
 }
 
-constexpr command all[] = {
+constexpr command hyperloglog_table[] = {
     {"pfadd", -2, "write denyoom fast", 1, 1, 1, runs::write, pfadd, "Add elements to a HyperLogLog"},
     {"pfcount", -2, "readonly", 1, -1, 1, runs::read, pfcount, "Estimate how many different elements were added"},
     {"pfdebug", 3, "write denyoom admin", 2, 2, 1, runs::write, pfdebug, "Look into a HyperLogLog"},
@@ -128,6 +128,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group hyperloglog_commands{"hyperloglog", all};
+const command_group hyperloglog_commands{"hyperloglog", hyperloglog_table};
 
 } // namespace troupe::commands

@@ -274,7 +274,7 @@ void randomkey(call& c) {
     c.reply.null();
 }
 
-constexpr command all[] = {
+constexpr command keys_table[] = {
     {"copy", -3, "write denyoom", 1, 2, 1, runs::write, copy, "Copy a key"},
     {"dbsize", 1, "readonly fast", 0, 0, 0, runs::read, dbsize, "Get the number of keys"},
     {"del", -2, "write", 1, -1, 1, runs::write, del, "Delete keys"},
@@ -305,6 +305,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group key_commands{"generic", all};
+const command_group key_commands{"generic", keys_table};
 
 } // namespace troupe::commands

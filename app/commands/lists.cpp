@@ -269,7 +269,7 @@ void lpos(call& c) {
   }
 }
 
-constexpr command all[] = {
+constexpr command lists_table[] = {
     {"blmove", 6, "write denyoom noscript blocking", 1, 2, 1, runs::write, pop_first_of,
      "Move an element to another list; wait for one"},
     {"blmpop", -5, "write blocking movablekeys", 0, 0, 0, runs::write, pop_first_of,
@@ -305,6 +305,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group list_commands{"list", all};
+const command_group list_commands{"list", lists_table};
 
 } // namespace troupe::commands

@@ -56,7 +56,7 @@ void memory(call& c) {
 }
 
 /// What another command says of the same database: the text of its reply, or nothing if that is an error.
-std::string text_of(call& c, std::span<const std::string_view> arguments) {
+std::string reply_text(call& c, std::span<const std::string_view> arguments) {
   auto reply = std::string{};
   try {
     call other{arguments, c.all, c.number, reply_writer{reply, false}, 0, false};
@@ -84,10 +84,10 @@ void describe(call& c) {
   const auto* found = c.db.find(c[2]);
   if (found == nullptr)
     call::refuse(no_such_key);
-  const auto dumped = text_of(c, std::array<std::string_view, 2>{"dump", c[2]});
+  const auto dumped = reply_text(c, std::array<std::string_view, 2>{"dump", c[2]});
   constexpr std::size_t frame_bytes = 11; // The type, the version and the checksum.
   c.reply.status("Value at:0x0 refcount:1 encoding:"
-                 + text_of(c, std::array<std::string_view, 3>{"object", "encoding", c[2]}) + " serializedlength:"
+                 + reply_text(c, std::array<std::string_view, 3>{"object", "encoding", c[2]}) + " serializedlength:"
                  + std::to_string(dumped.size() > frame_bytes ? dumped.size() - frame_bytes : bytes_of(*found))
                  + " lru:0 lru_seconds_idle:0");
 }
@@ -106,7 +106,7 @@ void debug(call& c) {
   }
 }
 
-constexpr command all[] = {
+constexpr command memory_usage_table[] = {
     {"memory", -2, "", 0, 0, 0, runs::read, memory, "Tell what keys and the process take up"},
     {"debug", -2, "admin noscript loading stale", 0, 0, 0, runs::read, debug,
      "Help to test clients, if --enable-debug-command allows it"},
@@ -114,6 +114,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group server_commands{"server", all};
+const command_group server_commands{"server", memory_usage_table};
 
 } // namespace troupe::commands

@@ -84,12 +84,12 @@ void object(call& c) {
   carry_out_one_of(c, "OBJECT", all, help);
 }
 
-constexpr command all[] = {
+constexpr command object_table[] = {
     {"object", -2, "", 0, 0, 0, runs::read, object, "Say how Redis would keep a value"},
 };
 
 } // namespace
 
-const command_group object_commands{"generic", all};
+const command_group object_commands{"generic", object_table};
 
 } // namespace troupe::commands

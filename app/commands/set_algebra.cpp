@@ -86,7 +86,7 @@ set_value difference_of(const call& c, call::words keys) {
 }
 
 /// Stores what was made under the key of argument 1, and replies with its size.
-void store(call& c, set_value made) {
+void store_set(call& c, set_value made) {
   const auto size = made.size();
   c.put(c[1], std::move(made));
   c.reply.integer(size);
@@ -104,7 +104,7 @@ void sunion(call& c) {
 }
 
 void sunionstore(call& c) {
-  store(c, union_of(c, c.arguments.subspan(2)));
+  store_set(c, union_of(c, c.arguments.subspan(2)));
 }
 
 void sdiff(call& c) {
@@ -112,7 +112,7 @@ void sdiff(call& c) {
 }
 
 void sdiffstore(call& c) {
-  store(c, difference_of(c, c.arguments.subspan(2)));
+  store_set(c, difference_of(c, c.arguments.subspan(2)));
 }
 
 void sinter(call& c) {
@@ -130,7 +130,7 @@ void sinterstore(call& c) {
   set_value made;
   walk_common(sets_of(c, c.arguments.subspan(2)),
               [&](std::string_view member) { return made.add(c.db.now(), member), true; });
-  store(c, std::move(made));
+  store_set(c, std::move(made));
 }
 
 void sintercard(call& c) {

@@ -156,7 +156,7 @@ void sscan(call& c) {
   say_scanned(c, next, count, found);
 }
 
-constexpr command all[] = {
+constexpr command sets_table[] = {
     {"sadd", -3, "write denyoom fast", 1, 1, 1, runs::write, sadd, "Add members to a set"},
     {"scard", 2, "readonly fast", 1, 1, 1, runs::read, scard, "Get the number of members of a set"},
     {"sdiff", -2, "readonly", 1, -1, 1, runs::read, sdiff, "Get the members of a set that others do not have"},
@@ -182,6 +182,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group set_commands{"set", all};
+const command_group set_commands{"set", sets_table};
 
 } // namespace troupe::commands

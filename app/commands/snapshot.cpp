@@ -31,7 +31,7 @@ namespace troupe::kv {
 namespace {
 
 constexpr std::string_view old_magic = "TKV2";
-constexpr std::string_view magic = "TKV3";
+constexpr std::string_view snapshot_magic = "TKV3";
 constexpr std::size_t number_bytes = 8;
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 
@@ -124,7 +124,7 @@ public:
       for (unsigned number = 1; number < databases::count; ++number)
         static_cast<void>(all.at(number).view()); // All are always of one generation, so that values can move.
     } else {
-      out() = magic;
+      out() = snapshot_magic;
       const auto clock = clock_words(all.clock());
       append_number(out(), checksum_of(state.state_hash(), clock));
       append_argument(out(), clock);
@@ -377,10 +377,10 @@ store_state read_all_of(chunk_source& chunks, const commands::store_figures* fig
   store_state made;
   if (figures != nullptr)
     made.all.clock().limits = figures->limits();
-  const std::string begins{parts.bytes(magic.size())};
+  const std::string begins{parts.bytes(snapshot_magic.size())};
   if (begins == old_magic)
     read_old(parts, made.all);
-  else if (begins == magic)
+  else if (begins == snapshot_magic)
     read_new(parts, made);
   else
     refuse("does not begin with TKV2 or TKV3");

@@ -237,7 +237,7 @@ void tell(call& c, std::vector<entry> made, bool with_scores) {
 }
 
 /// Stores what was made under the key of argument 1, and replies with its size.
-void store(call& c, std::vector<entry> made) {
+void store_sorted_set(call& c, std::vector<entry> made) {
   sorted_set_value value;
   for (const auto& each : sorted(std::move(made)))
     value.put(c.db.now(), each.member, each.score);
@@ -255,7 +255,7 @@ void zunion(call& c) {
 
 void zunionstore(call& c) {
   auto asked = request_of(c, 2, "zunionstore", {.weights = true});
-  store(c, union_of(asked));
+  store_sorted_set(c, union_of(asked));
 }
 
 void zinter(call& c) {
@@ -265,7 +265,7 @@ void zinter(call& c) {
 
 void zinterstore(call& c) {
   auto asked = request_of(c, 2, "zinterstore", {.weights = true});
-  store(c, intersection_of(asked));
+  store_sorted_set(c, intersection_of(asked));
 }
 
 void zintercard(call& c) {
@@ -280,7 +280,7 @@ void zdiff(call& c) {
 
 void zdiffstore(call& c) {
   auto asked = request_of(c, 2, "zdiffstore", {});
-  store(c, difference_of(asked));
+  store_sorted_set(c, difference_of(asked));
 }
 
 } // namespace troupe::commands

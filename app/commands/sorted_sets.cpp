@@ -203,7 +203,7 @@ void zscan(call& c) {
   say_scanned(c, next, count, found);
 }
 
-constexpr command all[] = {
+constexpr command sorted_sets_table[] = {
     {"bzmpop", -5, "write blocking movablekeys", 0, 0, 0, runs::write, pop_first_members,
      "Take members from the first sorted set that has any; wait for them"},
     {"bzpopmax", -3, "write noscript blocking fast", 1, -2, 1, runs::write, pop_first_members,
@@ -259,6 +259,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group sorted_set_commands{"sorted-set", all};
+const command_group sorted_set_commands{"sorted-set", sorted_sets_table};
 
 } // namespace troupe::commands

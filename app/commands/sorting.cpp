@@ -27,7 +27,7 @@ struct sort_options {
   bool is_alpha = false;
 };
 
-sort_options options_of(const call& c, bool may_store) {
+sort_options sort_options_of(const call& c, bool may_store) {
   sort_options options;
   for (std::size_t i = 2; i < c.size(); ++i) {
     const auto left = c.size() - i - 1;
@@ -195,14 +195,14 @@ void sort_with(call& c, sort_options options) {
 }
 
 void sort(call& c) {
-  sort_with(c, options_of(c, true));
+  sort_with(c, sort_options_of(c, true));
 }
 
 void sort_ro(call& c) {
-  sort_with(c, options_of(c, false));
+  sort_with(c, sort_options_of(c, false));
 }
 
-constexpr command all[] = {
+constexpr command sorting_table[] = {
     {"sort", -2, "write denyoom movablekeys", 1, 1, 1, runs::write, sort,
      "Put items in order, and store them if asked"},
     {"sort_ro", -2, "readonly movablekeys", 1, 1, 1, runs::read, sort_ro, "Put items in order"},
@@ -210,6 +210,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group sorting_commands{"generic", all};
+const command_group sorting_commands{"generic", sorting_table};
 
 } // namespace troupe::commands

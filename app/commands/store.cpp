@@ -22,7 +22,6 @@ namespace {
 constexpr std::string_view undecodable = "ERR command could not be decoded; nothing was done";
 constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 constexpr std::string_view would_overflow = "ERR increment or decrement would overflow";
-constexpr std::string_view too_long = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 constexpr std::string_view answer_too_long = "ERR reply would exceed the limit of 48 MiB; ask for fewer keys";
 
 /// One that has nothing else to do may remove more keys than other entries, in about a millisecond.
@@ -418,7 +417,7 @@ bool store::append(command_reader& arguments, std::string& out) {
   const auto old = value(key);
   const auto size = (old ? old->size() : 0) + suffix.size();
   if (size > max_value_bytes) {
-    reply::append_error(out, too_long);
+    reply::append_error(out, commands::too_long);
     return true;
   }
   values().append(key, suffix);

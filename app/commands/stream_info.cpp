@@ -16,7 +16,7 @@ namespace {
 using kv::stream_id;
 using kv::stream_value;
 
-const stream_value& stream_of(const call& c) {
+const stream_value& described_stream(const call& c) {
   const auto* stream = c.find<stream_value>(c[2]);
   if (stream == nullptr)
     call::refuse(no_such_key);
@@ -157,7 +157,7 @@ void tell_group(call& c, const stream_value& stream, const stream_value::group& 
 }
 
 void tell_stream(call& c) {
-  const auto& stream = stream_of(c);
+  const auto& stream = described_stream(c);
   if (c.size() == 3) {
     c.reply.map(10);
     tell_head(c, stream);
@@ -189,7 +189,7 @@ void tell_stream(call& c) {
 }
 
 void tell_groups(call& c) {
-  const auto& stream = stream_of(c);
+  const auto& stream = described_stream(c);
   c.reply.array(stream.group_count());
   stream.walk_groups([&](const stream_value::group& each) {
     c.reply.map(6);
@@ -206,7 +206,7 @@ void tell_groups(call& c) {
 }
 
 void tell_consumers(call& c) {
-  const auto& stream = stream_of(c);
+  const auto& stream = described_stream(c);
   const auto group = named_group(c, stream).number;
   c.reply.array(stream.consumer_count(group));
   stream.walk_consumers(group, [&](const stream_value::consumer& each) {

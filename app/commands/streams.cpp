@@ -229,7 +229,7 @@ void xsetid(call& c) {
   c.reply.ok();
 }
 
-constexpr command all[] = {
+constexpr command streams_table[] = {
     {"xack", -4, "write fast", 1, 1, 1, runs::write, quietly<xack>, "Say that entries were dealt with"},
     {"xadd", -5, "write denyoom fast", 1, 1, 1, runs::write, xadd, "Add an entry to a stream"},
     {"xautoclaim", -6, "write fast", 1, 1, 1, runs::write, quietly<xautoclaim>,
@@ -251,6 +251,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group stream_commands{"stream", all};
+const command_group stream_commands{"stream", streams_table};
 
 } // namespace troupe::commands

@@ -18,15 +18,6 @@ namespace troupe::commands {
 
 namespace {
 
-constexpr std::string_view too_long = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
-
-void say(call& c, std::optional<std::string_view> value) {
-  if (value)
-    c.reply.bulk(*value);
-  else
-    c.reply.null();
-}
-
 void get(call& c) {
   say(c, c.string(c[1]));
 }
@@ -244,7 +235,7 @@ void setrange(call& c) {
   c.reply.integer(std::max<std::uint64_t>(size, end));
 }
 
-constexpr command all[] = {
+constexpr command strings_table[] = {
     {"append", 3, "write denyoom fast", 1, 1, 1, runs::write, append, "Append a value to a key"},
     {"decr", 2, "write denyoom fast", 1, 1, 1, runs::write, decr, "Subtract one from an integer"},
     {"decrby", 3, "write denyoom fast", 1, 1, 1, runs::write, decrby, "Subtract from an integer"},
@@ -271,6 +262,6 @@ constexpr command all[] = {
 
 } // namespace
 
-const command_group string_commands{"string", all};
+const command_group string_commands{"string", strings_table};
 
 } // namespace troupe::commands

@@ -8,7 +8,7 @@ namespace troupe::commands {
 
 namespace {
 
-constexpr std::size_t id_bytes = 32;
+constexpr std::size_t waiter_id_bytes = 32;
 
 std::string words_of(const waiter_id& who) {
   std::string words;
@@ -59,7 +59,7 @@ void append_end_of_wait(std::string& out, const waiter_id& who, end_of_wait why)
 std::optional<read_wait> wait_of(std::string_view content) {
   auto parts = kv::command_reader{content};
   const auto words = parts.next();
-  if (!words || words->size() != id_bytes || !is_call(parts.rest()))
+  if (!words || words->size() != waiter_id_bytes || !is_call(parts.rest()))
     return std::nullopt;
   return read_wait{id_of(*words), parts.rest()};
 }
@@ -68,7 +68,7 @@ std::optional<read_end> end_of(std::string_view content) {
   auto parts = kv::command_reader{content};
   const auto words = parts.next();
   const auto why = parts.next();
-  if (!words || words->size() != id_bytes || !why || why->size() != 1 || !parts.ended())
+  if (!words || words->size() != waiter_id_bytes || !why || why->size() != 1 || !parts.ended())
     return std::nullopt;
   const auto code = static_cast<std::uint8_t>(why->front());
   if (code < static_cast<std::uint8_t>(end_of_wait::served) || code > static_cast<std::uint8_t>(end_of_wait::received))

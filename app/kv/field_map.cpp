@@ -12,12 +12,12 @@ namespace troupe::kv {
 
 namespace {
 
-constexpr std::size_t rank_bytes = 8;
+constexpr std::size_t field_rank_bytes = 8;
 
 /// An item: of a large map the field's hash first; then the field's length, the field and its value.
 std::string item_of(bool is_small, std::uint64_t hash, std::string_view field, std::string_view value) {
   std::string item;
-  item.reserve(rank_bytes + encoded_argument_bytes(field.size()) + value.size());
+  item.reserve(field_rank_bytes + encoded_argument_bytes(field.size()) + value.size());
   if (!is_small)
     append_ordered(item, hash);
   append_argument(item, field);
@@ -41,7 +41,7 @@ std::uint64_t link_before(const field_map& map, std::uint64_t place) {
 
 field_map::entry field_map::entry_of(std::string_view item) const {
   if (!is_small_)
-    item.remove_prefix(rank_bytes);
+    item.remove_prefix(field_rank_bytes);
   std::size_t length = 0;
   std::size_t at = 0;
   for (unsigned shift = 0;; shift += 7) {
@@ -128,12 +128,12 @@ field_map field_map::from_row(sequence items, bool is_small, std::uint16_t most_
   made.is_small_ = is_small;
   std::string last;
   const auto is_sound = items.walk(0, [&](std::string_view item) {
-    auto parts = command_reader{item.substr(is_small ? 0 : std::min(rank_bytes, item.size()))};
+    auto parts = command_reader{item.substr(is_small ? 0 : std::min(field_rank_bytes, item.size()))};
     const auto field = parts.next();
     if (!field)
       return false;
     const auto hash = key_hash(*field);
-    if (!is_small && (item.size() < rank_bytes || ordered_at(item) != hash))
+    if (!is_small && (item.size() < field_rank_bytes || ordered_at(item) != hash))
       return false;
     const auto each = made.entry_of(item);
     made.note_length(each);

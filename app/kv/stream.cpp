@@ -184,16 +184,16 @@ block block_in(std::string_view item) {
 }
 
 /// What an element of such a piece takes.
-std::uint64_t packed_bytes(std::int64_t number) {
+std::uint64_t listpack_bytes(std::int64_t number) {
   if (number >= 0 && number < 128)
     return 2;
   const auto bits = 65 - std::countl_zero(static_cast<std::uint64_t>(number < 0 ? ~number : number));
   return bits <= 13 ? 3 : bits <= 16 ? 4 : bits <= 24 ? 5 : bits <= 32 ? 6 : 10;
 }
 
-std::uint64_t packed_bytes(std::string_view text) {
+std::uint64_t listpack_bytes(std::string_view text) {
   if (const auto number = strict_integer(text))
-    return packed_bytes(*number);
+    return listpack_bytes(*number);
   const auto whole = text.size() + (text.size() < 64 ? 1 : text.size() < 4096 ? 2 : 5);
   return whole + (whole < 128 ? 1 : whole < 16383 ? 2 : whole < 2097151 ? 3 : 4);
 }
@@ -219,21 +219,21 @@ void stream_value::note_in_block(generation now, stream_id id, std::span<const s
   std::string fields;
   for (std::size_t i = 0; i < parts.size(); i += 2) {
     text_bytes += parts[i].size() + parts[i + 1].size();
-    field_bytes += packed_bytes(parts[i]);
-    value_bytes += packed_bytes(parts[i + 1]);
+    field_bytes += listpack_bytes(parts[i]);
+    value_bytes += listpack_bytes(parts[i + 1]);
     append_argument(fields, parts[i]);
   }
   auto its = blocks() > 0 ? block_in(rows_[block_starts].at(blocks() - 1)) : block{};
   const bool is_full = its.entries == 0 || its.entries >= most_in_block || its.bytes + text_bytes >= most_block_bytes;
   if (is_full)
-    its = {id, id, 0, 7 + 2 + 2 + packed_bytes(count) + field_bytes + 2, fields};
+    its = {id, id, 0, 7 + 2 + 2 + listpack_bytes(count) + field_bytes + 2, fields};
   const bool has_its_fields = its.fields == fields;
   its.last = id;
   ++its.entries;
-  its.bytes += 2 + packed_bytes(static_cast<std::int64_t>(id.ms - its.first.ms))
-      + packed_bytes(static_cast<std::int64_t>(id.seq - its.first.seq)) + value_bytes
-      + packed_bytes(has_its_fields ? count + 3 : 2 * count + 4)
-      + (has_its_fields ? 0 : packed_bytes(count) + field_bytes);
+  its.bytes += 2 + listpack_bytes(static_cast<std::int64_t>(id.ms - its.first.ms))
+      + listpack_bytes(static_cast<std::int64_t>(id.seq - its.first.seq)) + value_bytes
+      + listpack_bytes(has_its_fields ? count + 3 : 2 * count + 4)
+      + (has_its_fields ? 0 : listpack_bytes(count) + field_bytes);
   auto item = key_of(its.first);
   item += key_of(its.last);
   append_short(item, its.entries);

@@ -76,8 +76,8 @@ struct leaf_node : trie_node {
   }
 };
 
-struct inner_node : trie_node {
-  explicit inner_node(generation now) : trie_node{now, false} {}
+struct trie_branch : trie_node {
+  explicit trie_branch(generation now) : trie_node{now, false} {}
   std::size_t count = 0;                                 // Entries beneath.
   std::array<std::shared_ptr<trie_node>, ways> children; // Nothing where there is no entry.
 };
@@ -85,14 +85,14 @@ struct inner_node : trie_node {
 leaf_node& as_leaf(trie_node& node) {
   return static_cast<leaf_node&>(node);
 }
-inner_node& as_inner(trie_node& node) {
-  return static_cast<inner_node&>(node);
+trie_branch& as_inner(trie_node& node) {
+  return static_cast<trie_branch&>(node);
 }
 const leaf_node& as_leaf(const trie_node& node) {
   return static_cast<const leaf_node&>(node);
 }
-const inner_node& as_inner(const trie_node& node) {
-  return static_cast<const inner_node&>(node);
+const trie_branch& as_inner(const trie_node& node) {
+  return static_cast<const trie_branch&>(node);
 }
 
 /// The node, to be written to in generation `now`: itself or, if a view shows it, a copy in its place.
@@ -102,7 +102,7 @@ trie_node& writable(std::shared_ptr<trie_node>& link, generation now) {
       as_leaf(*link).prefetch_records(); // The copy counts one more owner in each.
       link = std::make_shared<leaf_node>(as_leaf(*link));
     } else {
-      link = std::make_shared<inner_node>(as_inner(*link));
+      link = std::make_shared<trie_branch>(as_inner(*link));
     }
     link->made = now;
   }
@@ -111,7 +111,7 @@ trie_node& writable(std::shared_ptr<trie_node>& link, generation now) {
 
 /// A leaf that has grown too large becomes an inner node over smaller ones; over one, if all its hashes go one way.
 std::shared_ptr<trie_node> split(leaf_node& leaf, std::size_t depth, generation now) {
-  auto inner = std::make_shared<inner_node>(now);
+  auto inner = std::make_shared<trie_branch>(now);
   inner->count = leaf.slots.size();
   for (auto& slot : leaf.slots) {
     auto& child = inner->children[way(slot.hash, depth)];
@@ -207,7 +207,7 @@ void trie::close(const record& opened, std::uint64_t hash) {
 
 template <class Make, class How>
 void trie::change(std::string_view key, std::uint64_t hash, const Make& make, const How& how) {
-  std::array<inner_node*, max_depth> path;
+  std::array<trie_branch*, max_depth> path;
   std::size_t depth = 0;
   auto* link = &root_;
   for (;; ++depth) {
@@ -328,7 +328,7 @@ void trie_prefetch::run() {
     for (auto& [node, hash] : all)
       if (node && !node->is_leaf) {
         node = as_inner(*node).children[way(hash, depth)].get();
-        prefetch_bytes(node, sizeof(inner_node));
+        prefetch_bytes(node, sizeof(trie_branch));
         descends = true;
       }
   for (const auto& [node, hash] : all)

@@ -9,7 +9,7 @@ namespace troupe {
 
 namespace {
 
-constexpr std::string_view about = R"(troupe log - look at a node's data directory, without touching it
+constexpr std::string_view about_log = R"(troupe log - look at a node's data directory, without touching it
 
 usage: troupe log verify DIR [--output table|json]
        troupe log dump DIR
@@ -49,7 +49,7 @@ examples
   troupe log dump /var/lib/troupe | grep kind=start
 )";
 
-early_end wrong(const std::string& words) {
+early_end log_usage_error(const std::string& words) {
   return {exit_code::usage, "troupe log: " + words + "\nSee troupe log --help\n"};
 }
 
@@ -67,12 +67,12 @@ std::variant<program_options, early_end> parse_log(const std::vector<std::string
                                                    const surroundings& world) {
   for (const auto& each : arguments)
     if (each == "--help" || each == "-h")
-      return early_end{exit_code::ok, std::string{about}};
+      return early_end{exit_code::ok, std::string{about_log}};
   if (arguments.empty())
-    return wrong("say what to do: verify or dump");
+    return log_usage_error("say what to do: verify or dump");
   const auto what = action_named(arguments[0]);
   if (!what)
-    return wrong(shown(arguments[0]) + " is nothing that can be done to a log; accepted: verify, dump");
+    return log_usage_error(shown(arguments[0]) + " is nothing that can be done to a log; accepted: verify, dump");
   log_settings settings;
   settings.what = *what;
   for (std::size_t at = 1; at < arguments.size(); ++at) {
@@ -80,27 +80,27 @@ std::variant<program_options, early_end> parse_log(const std::vector<std::string
     const auto is_glued = word.starts_with("--output=");
     if (settings.what == log_settings::action::verify && (word == "--output" || is_glued)) {
       if (!is_glued && at + 1 == arguments.size())
-        return wrong("--output: has no value; give --output table|json");
+        return log_usage_error("--output: has no value; give --output table|json");
       const auto given = is_glued ? word.substr(word.find('=') + 1) : arguments[++at];
       const auto value = as_meant(value_kind::words, given, world).text;
       if (value != "table" && value != "json")
-        return wrong("--output: " + shown(given) + " is no way to print it; accepted: table or json");
+        return log_usage_error("--output: " + shown(given) + " is no way to print it; accepted: table or json");
       settings.output = value == "json" ? output_format::json : output_format::table;
     } else if (word.starts_with("-") && word.size() > 1) {
-      return wrong(
+      return log_usage_error(
           shown(word) + ": no such flag"
           + (settings.what == log_settings::action::verify ? "; accepted: --output, --help" : "; accepted: --help"));
     } else if (!settings.directory.empty()) {
-      return wrong("two directories, " + shown(settings.directory) + " and " + shown(word) + "; name one");
+      return log_usage_error("two directories, " + shown(settings.directory) + " and " + shown(word) + "; name one");
     } else {
       auto meant = as_meant(value_kind::path, word, world);
       if (meant.wrong)
-        return wrong(shown(word) + " " + *meant.wrong);
+        return log_usage_error(shown(word) + " " + *meant.wrong);
       settings.directory = std::move(meant.text);
     }
   }
   if (settings.directory.empty())
-    return wrong("name the data directory of a node: troupe log " + arguments[0] + " DIR");
+    return log_usage_error("name the data directory of a node: troupe log " + arguments[0] + " DIR");
   return program_options{std::move(settings)};
 }
 

@@ -68,7 +68,7 @@ examples
   troupe recover --to /new/1 --to /new/2 --to /new/3 /mnt/node-1 /mnt/node-3
 )";
 
-early_end wrong(const std::string& words) {
+early_end recover_usage_error(const std::string& words) {
   return {exit_code::usage, "troupe recover: " + words + "\nSee troupe recover --help\n"};
 }
 
@@ -91,39 +91,41 @@ std::variant<program_options, early_end> parse_recover(const std::vector<std::st
       settings.accepts_loss = true;
     } else if (word == "--to" || is_to_glued) {
       if (!is_to_glued && at + 1 == arguments.size())
-        return wrong("--to: has no value; give the directory of a new member");
+        return recover_usage_error("--to: has no value; give the directory of a new member");
       const auto given = is_to_glued ? word.substr(word.find('=') + 1) : arguments[++at];
       auto meant = as_meant(value_kind::path, given, world);
       if (meant.wrong)
-        return wrong("--to: " + shown(given) + " " + *meant.wrong);
+        return recover_usage_error("--to: " + shown(given) + " " + *meant.wrong);
       settings.to.push_back(std::move(meant.text));
     } else if (word == "--output" || is_glued) {
       if (!is_glued && at + 1 == arguments.size())
-        return wrong("--output: has no value; give --output table|json");
+        return recover_usage_error("--output: has no value; give --output table|json");
       const auto given = is_glued ? word.substr(word.find('=') + 1) : arguments[++at];
       const auto value = as_meant(value_kind::words, given, world).text;
       if (value != "table" && value != "json")
-        return wrong("--output: " + shown(given) + " is no way to print it; accepted: table or json");
+        return recover_usage_error("--output: " + shown(given) + " is no way to print it; accepted: table or json");
       settings.output = value == "json" ? output_format::json : output_format::table;
     } else if (word.starts_with("-") && word.size() > 1) {
-      return wrong(shown(word) + ": no such flag; accepted: --dry-run, --to, --accept-loss, --output, --help");
+      return recover_usage_error(shown(word)
+                                 + ": no such flag; accepted: --dry-run, --to, --accept-loss, --output, --help");
     } else {
       auto meant = as_meant(value_kind::path, word, world);
       if (meant.wrong)
-        return wrong(shown(word) + " " + *meant.wrong);
+        return recover_usage_error(shown(word) + " " + *meant.wrong);
       settings.directories.push_back(std::move(meant.text));
     }
   }
   if (!is_dry && settings.to.empty())
-    return wrong("give --dry-run, which looks and changes nothing, or --to NEW for each member of a new cluster");
+    return recover_usage_error(
+        "give --dry-run, which looks and changes nothing, or --to NEW for each member of a new cluster");
   if (is_dry && !settings.to.empty())
-    return wrong("--dry-run changes nothing, and --to writes a new cluster: give one of them");
+    return recover_usage_error("--dry-run changes nothing, and --to writes a new cluster: give one of them");
   if (is_dry && settings.accepts_loss)
-    return wrong("--dry-run loses nothing: --accept-loss goes with --to");
+    return recover_usage_error("--dry-run loses nothing: --accept-loss goes with --to");
   if (!is_dry && settings.output == output_format::json)
-    return wrong("--output json goes with --dry-run");
+    return recover_usage_error("--output json goes with --dry-run");
   if (settings.directories.empty())
-    return wrong("name the data directories that are left of the cluster, DIR...");
+    return recover_usage_error("name the data directories that are left of the cluster, DIR...");
   return program_options{std::move(settings)};
 }
 

@@ -12,7 +12,7 @@ namespace troupe {
 
 namespace {
 
-constexpr std::string_view about =
+constexpr std::string_view about_sim =
     R"(troupe sim - play whole clusters on a virtual clock, with everything going wrong, and judge them
 
 usage: troupe sim [--seeds N] [--seed N] [--hours H] [--peers N] [--faults KINDS] ...
@@ -62,7 +62,7 @@ examples
   troupe sim --seed 42 --plan ./troupe-sim-42.plan
 )";
 
-early_end wrong(const std::string& words) {
+early_end sim_usage_error(const std::string& words) {
   return {exit_code::usage, "troupe sim: " + words + "\nSee troupe sim --help\n"};
 }
 
@@ -126,23 +126,23 @@ std::variant<program_options, early_end> parse_sim(const std::vector<std::string
   } catch (const CLI::ExtrasError&) {
     for (const auto& word : app.remaining()) {
       if (!word.starts_with("-"))
-        return wrong(shown(word) + " stands alone: every value belongs to a flag");
+        return sim_usage_error(shown(word) + " stands alone: every value belongs to a flag");
       const auto near = nearest(word, names_of(app));
-      return wrong(shown(word) + ": no such flag"
+      return sim_usage_error(shown(word) + ": no such flag"
                    + (near && near->is_close ? "; did you mean " + near->name + "?" : ""));
     }
-    return wrong("words that belong to no flag");
+    return sim_usage_error("words that belong to no flag");
   } catch (const CLI::ParseError& failure) {
-    return wrong(failure.what());
+    return sim_usage_error(failure.what());
   }
   if (help)
-    return early_end{exit_code::ok, std::string{about}};
+    return early_end{exit_code::ok, std::string{about_sim}};
   for (auto* words : {&hours, &knobs, &settings.faults, &settings.mutant})
     *words = as_meant(value_kind::words, *words, world).text;
   for (auto* path : {&settings.plan, &settings.scenario, &settings.out}) {
     const auto meant = as_meant(value_kind::path, *path, world);
     if (meant.wrong)
-      return wrong(shown(*path) + " " + *meant.wrong);
+      return sim_usage_error(shown(*path) + " " + *meant.wrong);
     *path = meant.text;
   }
   if (seed->count() > 0 && seeds->count() == 0)
@@ -152,22 +152,22 @@ std::variant<program_options, early_end> parse_sim(const std::vector<std::string
   if (scenario->count() > 0 && seeds->count() == 0)
     settings.seeds = 1;
   if (settings.seeds == 0)
-    return wrong("--seeds: 0 seeds show nothing; give at least 1");
+    return sim_usage_error("--seeds: 0 seeds show nothing; give at least 1");
   const auto span = milliseconds_of(hours);
   if (!span)
-    return wrong("--hours: " + shown(hours) + " is no virtual time; give hours (0.5) or a span (30s, 5m, 2h)");
+    return sim_usage_error("--hours: " + shown(hours) + " is no virtual time; give hours (0.5) or a span (30s, 5m, 2h)");
   settings.milliseconds = *span;
   if (settings.peers > 9)
-    return wrong("--peers: at most 9 nodes fit on the stage");
+    return sim_usage_error("--peers: at most 9 nodes fit on the stage");
   if (!(settings.rate >= 0 && settings.rate <= 1000))
-    return wrong("--rate: faults per second, from 0 to 1000");
+    return sim_usage_error("--rate: faults per second, from 0 to 1000");
   if (knobs != "drawn" && knobs != "plain")
-    return wrong("--knobs: " + shown(knobs) + " is neither drawn nor plain");
+    return sim_usage_error("--knobs: " + shown(knobs) + " is neither drawn nor plain");
   settings.plain_knobs = knobs == "plain";
   if (plan->count() > 0 && scenario->count() > 0)
-    return wrong("--plan and --scenario: give one of them");
+    return sim_usage_error("--plan and --scenario: give one of them");
   if (settings.tells && settings.seeds != 1)
-    return wrong("--tell: the story of one run is long enough; give one --seed");
+    return sim_usage_error("--tell: the story of one run is long enough; give one --seed");
   return program_options{std::move(settings)};
 }
 

@@ -1,5 +1,6 @@
 #include "app/recover/data_copy.hpp"
 
+#include "app/recover/disk_copy.hpp"
 #include "persistence/inspected_files.hpp"
 #include "persistence/log_storage.hpp"
 #include "persistence/loss.hpp"
@@ -13,7 +14,6 @@ namespace troupe {
 
 namespace {
 
-constexpr group_id its_group{}; // A node has one.
 constexpr std::size_t bytes_at_once = std::size_t{4} << 20;
 constexpr std::size_t segment_bytes = std::size_t{16} << 20; // Those that follow are as the node's settings say.
 

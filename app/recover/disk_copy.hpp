@@ -37,4 +37,6 @@ struct disk_copy {
   std::int64_t last_time = 0;
 };
 
+inline constexpr group_id its_group{}; // A node has one.
+
 } // namespace troupe

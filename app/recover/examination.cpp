@@ -1,5 +1,6 @@
 #include "app/recover/examination.hpp"
 
+#include "app/recover/disk_copy.hpp"
 #include "app/recover/lock_holder.hpp"
 #include "messages/founding.hpp"
 #include "persistence/errors.hpp"
@@ -15,7 +16,6 @@ namespace troupe {
 
 namespace {
 
-constexpr group_id its_group{}; // A node has one.
 /// Log time began at 0 in programs that knew no clock.
 constexpr std::int64_t earliest_clock = 1'000'000'000'000'000; // In September 2001.
 

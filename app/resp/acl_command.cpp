@@ -8,7 +8,7 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr std::string_view help[] = {
+constexpr std::string_view acl_help[] = {
     "CAT [<category>]",
     "    Name the categories, or the commands of one.",
     "DELUSER <username> [<username> ...]",
@@ -174,7 +174,7 @@ void carry_out_acl(node_call& c) {
     return c.reply.ok();
   if (c.is(1, "load"))
     return c.reply.error("ERR ACL LOAD is not supported: users are replicated, not read from a file; use ACL SETUSER");
-  say_help(c, "ACL", help);
+  say_help(c, "ACL", acl_help);
 }
 
 } // namespace troupe::resp

@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view bad_name = "ERR Client names cannot contain spaces, newlines or special characters.";
 
 /// Of all with a CLIENT HELP.
-constexpr std::string_view help[] = {
+constexpr std::string_view client_help[] = {
     "CACHING (YES|NO)",
     "    Track the keys of the next command, or not (see TRACKING's OPTIN and OPTOUT).",
     "GETNAME",
@@ -264,7 +264,7 @@ void carry_out_client(node_call& c) {
       {"caching", cache},
       {"getname", get_name},
       {"getredir", [](node_call& of) { of.reply.integer(redirect_of(of.client)); }},
-      {"help", [](node_call& of) { say_help(of, "CLIENT", help); }},
+      {"help", [](node_call& of) { say_help(of, "CLIENT", client_help); }},
       {"id", [](node_call& of) { of.reply.integer(of.client.who.id); }},
       {"info", info},
       {"kill", kill},

@@ -2,6 +2,7 @@
 
 #include "app/kv/integer.hpp"
 #include "app/resp/commands.hpp"
+#include "app/resp/node_call.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -12,9 +13,7 @@ namespace {
 
 using words = std::span<const std::string_view>;
 
-constexpr std::string_view syntax_error = "ERR syntax error";
-
-filter_words wrong(std::string_view why) {
+filter_words bad_filter(std::string_view why) {
   return {{}, std::string{why}};
 }
 
@@ -49,7 +48,7 @@ filter_words read_kill_filter(words given, std::uint64_t asker) {
     return found;
   }
   if (given.size() % 2 != 0)
-    return wrong(syntax_error);
+    return bad_filter(syntax_error);
   filter.spared = asker;
   for (std::size_t i = 0; i < given.size(); i += 2) {
     const auto name = given[i];
@@ -57,12 +56,12 @@ filter_words read_kill_filter(words given, std::uint64_t asker) {
     if (is_word(name, "id")) {
       const auto id = strict_integer(value);
       if (!id || *id < 1)
-        return wrong("ERR client-id should be greater than 0");
+        return bad_filter("ERR client-id should be greater than 0");
       filter.ids = {static_cast<std::uint64_t>(*id)};
     } else if (is_word(name, "type")) {
       filter.type = type_of(value);
       if (filter.type == client_type::any)
-        return wrong(quoted("ERR Unknown client type ", value));
+        return bad_filter(quoted("ERR Unknown client type ", value));
     } else if (is_word(name, "addr")) {
       filter.address = value;
     } else if (is_word(name, "laddr")) {
@@ -72,7 +71,7 @@ filter_words read_kill_filter(words given, std::uint64_t asker) {
     } else if (is_word(name, "skipme") && (is_word(value, "yes") || is_word(value, "no"))) {
       filter.spared = is_word(value, "yes") ? asker : 0;
     } else {
-      return wrong(syntax_error);
+      return bad_filter(syntax_error);
     }
   }
   return found;
@@ -84,14 +83,14 @@ filter_words read_list_filter(words given) {
     return found;
   if (given.size() == 2 && is_word(given[0], "type")) {
     found.filter.type = type_of(given[1]);
-    return found.filter.type == client_type::any ? wrong(quoted("ERR Unknown client type ", given[1])) : found;
+    return found.filter.type == client_type::any ? bad_filter(quoted("ERR Unknown client type ", given[1])) : found;
   }
   if (given.size() < 2 || !is_word(given[0], "id"))
-    return wrong(syntax_error);
+    return bad_filter(syntax_error);
   for (const auto each : given.subspan(1)) {
     const auto id = strict_integer(each);
     if (!id)
-      return wrong("ERR Invalid client ID");
+      return bad_filter("ERR Invalid client ID");
     found.filter.ids.push_back(static_cast<std::uint64_t>(*id));
   }
   return found;

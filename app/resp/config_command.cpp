@@ -5,7 +5,7 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr std::string_view help[] = {
+constexpr std::string_view config_help[] = {
     "GET <pattern> [<pattern> ...]",
     "    Return parameters matching the glob-like <pattern> and their values.",
     "SET <directive> <value> [<directive> <value> ...]",
@@ -58,7 +58,7 @@ void carry_out_config(node_call& c) {
     return reset_statistics(c);
   if (c.is(1, "rewrite"))
     return rewrite(c);
-  say_help(c, "CONFIG", help);
+  say_help(c, "CONFIG", config_help);
 }
 
 } // namespace troupe::resp

@@ -6,7 +6,7 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr std::string_view help[] = {
+constexpr std::string_view debug_help[] = {
     "DIGEST",
     "    Output a hex signature representing the current DB content.",
     "DIGEST-VALUE <key> [<key> ...]",
@@ -93,7 +93,7 @@ void show_protocol(node_call& c) {
 
 void carry_out_debug(node_call& c) {
   if (c.is(1, "help") && c.size() == 2)
-    return say_help(c, "DEBUG", help);
+    return say_help(c, "DEBUG", debug_help);
   if (c.is(1, "protocol") && c.size() == 3)
     return show_protocol(c);
   if (c.is(1, "error") && c.size() == 3)

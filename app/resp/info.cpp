@@ -48,7 +48,7 @@ struct teller {
   }
 };
 
-double share(std::uint64_t part, std::uint64_t whole) {
+double fraction(std::uint64_t part, std::uint64_t whole) {
   return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
 }
 
@@ -88,7 +88,7 @@ void memory(const teller& to) {
   to.bytes("used_memory", seen.used);
   to.bytes("used_memory_rss", seen.resident);
   to.bytes("used_memory_peak", peak);
-  to.line("used_memory_peak_perc", std::to_string(static_cast<int>(100 * share(seen.used, peak))) + ".00%");
+  to.line("used_memory_peak_perc", std::to_string(static_cast<int>(100 * fraction(seen.used, peak))) + ".00%");
   to.line("allocator_allocated", seen.used);
   to.line("allocator_active", seen.held);
   to.line("allocator_resident", seen.resident);
@@ -98,9 +98,9 @@ void memory(const teller& to) {
   to.line("mem_not_counted_for_evict", to.records.log_window_bytes);
   to.bytes("maxmemory", to.records.settings.now().max_memory);
   to.line("maxmemory_policy", to.records.settings.value_of("maxmemory-policy"));
-  to.real("allocator_frag_ratio", share(seen.held, seen.used));
-  to.real("allocator_rss_ratio", share(seen.resident, seen.held));
-  to.real("mem_fragmentation_ratio", share(seen.resident, seen.used));
+  to.real("allocator_frag_ratio", fraction(seen.held, seen.used));
+  to.real("allocator_rss_ratio", fraction(seen.resident, seen.held));
+  to.real("mem_fragmentation_ratio", fraction(seen.resident, seen.used));
   to.line("mem_fragmentation_bytes",
           std::to_string(static_cast<std::int64_t>(seen.resident) - static_cast<std::int64_t>(seen.used)));
   to.none({"mem_replication_backlog", "mem_clients_slaves", "mem_clients_normal", "mem_aof_buffer"});
@@ -200,7 +200,7 @@ void command_counts(const teller& to) {
     (void)std::snprintf(text.data(), text.size(),
                         "calls=%llu,usec=%llu,usec_per_call=%.2f,rejected_calls=%llu,failed_calls=%llu",
                         static_cast<unsigned long long>(one.calls), static_cast<unsigned long long>(one.microseconds),
-                        share(one.microseconds, one.calls), static_cast<unsigned long long>(one.rejected),
+                        fraction(one.microseconds, one.calls), static_cast<unsigned long long>(one.rejected),
                         static_cast<unsigned long long>(one.failed));
     to.line("cmdstat_" + name_of_number(i), std::string_view{text.data()});
   }

@@ -49,7 +49,7 @@ constexpr alike these(std::string_view names, Places... places) {
   return {names, {places...}, sizeof...(places)};
 }
 
-constexpr alike table[] = {
+constexpr alike key_table[] = {
     these("bitcount bitfield_ro bitpos getbit dump expiretime pexpiretime pttl ttl geodist geohash geopos georadius_ro "
           "georadiusbymember_ro geosearch hget hgetall hkeys hmget hrandfield hscan hvals lindex lpos lrange smembers "
           "smismember srandmember sscan zcount zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank "
@@ -134,7 +134,7 @@ std::string_view flags_of(std::string_view name, words arguments, const key_plac
 std::span<const key_place> key_places(std::string_view name) {
   static const auto by_name = [] {
     std::unordered_map<std::string_view, std::span<const key_place>> all;
-    for (const auto& each : table)
+    for (const auto& each : key_table)
       for (std::size_t at = 0; at < each.names.size();) {
         const auto end = std::min(each.names.find(' ', at), each.names.size());
         all.emplace(each.names.substr(at, end - at), std::span{each.places}.first(each.count));

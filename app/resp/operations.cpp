@@ -1,6 +1,7 @@
 #include "app/resp/operations.hpp"
 
 #include "app/kv/integer.hpp"
+#include "app/resp/node_call.hpp"
 #include "troupe/assert.hpp"
 
 #include <limits>
@@ -12,7 +13,6 @@ namespace {
 
 using planned = std::variant<operation_plan, std::string_view>;
 
-constexpr std::string_view syntax_error = "ERR syntax error";
 constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 
 /// The options of SET that have a key expire, each followed by a time.

@@ -12,14 +12,14 @@ namespace troupe::resp {
 
 namespace {
 
-using words = std::vector<std::string_view>;
+using word_list = std::vector<std::string_view>;
 
-read_value wrong(std::string_view why) {
+read_value bad_value(std::string_view why) {
   return {{}, std::string{why}};
 }
 
-words words_of(std::string_view text) {
-  auto all = words{};
+word_list words_of(std::string_view text) {
+  auto all = word_list{};
   while (!text.empty()) {
     const auto end = std::min(text.find(' '), text.size());
     if (end > 0)
@@ -63,9 +63,9 @@ std::string bounds_of(const parameter& of) {
 read_value read_number(const parameter& of, std::string_view given) {
   const auto number = strict_integer(given);
   if (!number)
-    return wrong("argument couldn't be parsed into an integer");
+    return bad_value("argument couldn't be parsed into an integer");
   if (*number < of.least || *number > of.most)
-    return wrong(bounds_of(of));
+    return bad_value(bounds_of(of));
   // As Redis does it, whatever was asked for.
   const auto taken = of.name == "hz" ? std::clamp<std::int64_t>(*number, 1, 500) : *number;
   return {std::to_string(taken), {}};
@@ -74,9 +74,9 @@ read_value read_number(const parameter& of, std::string_view given) {
 read_value read_size(const parameter& of, std::string_view given) {
   const auto size = size_of(given);
   if (!size)
-    return wrong("argument must be a memory value");
+    return bad_value("argument must be a memory value");
   if (*size < static_cast<std::uint64_t>(of.least) || *size > static_cast<std::uint64_t>(of.most))
-    return wrong(bounds_of(of));
+    return bad_value(bounds_of(of));
   constexpr std::uint64_t least_backlog = 16 << 10;
   return {std::to_string(of.name == "repl-backlog-size" ? std::max(*size, least_backlog) : *size), {}};
 }
@@ -86,7 +86,8 @@ read_value read_share(const parameter& of, std::string_view given) {
     if (const auto percent = strict_integer(given.substr(0, given.size() - 1)); percent && *percent >= 0)
       return {std::string{given}, {}};
   auto size = read_size(of, given);
-  return size.wrong == "argument must be a memory value" ? wrong("argument must be a memory or percent value") : size;
+  return size.wrong == "argument must be a memory value" ? bad_value("argument must be a memory or percent value")
+                                                         : size;
 }
 
 read_value read_choice(const parameter& of, std::string_view given) {
@@ -97,7 +98,7 @@ read_value read_choice(const parameter& of, std::string_view given) {
       return {std::string{each}, {}};
     list.append(list.empty() ? "" : ", ").append(each);
   }
-  return wrong("argument(s) must be one of the following: " + list);
+  return bad_value("argument(s) must be one of the following: " + list);
 }
 
 read_value read_save_points(std::string_view given) {
@@ -106,17 +107,17 @@ read_value read_save_points(std::string_view given) {
   for (std::size_t i = 0; i < all.size(); ++i) {
     const auto number = strict_integer(all[i]);
     if (!number || *number < (i % 2 == 0 ? 1 : 0))
-      return wrong("Invalid save parameters");
+      return bad_value("Invalid save parameters");
     taken.emplace_back(all[i]);
   }
-  return all.size() % 2 == 0 ? read_value{joined(taken), {}} : wrong("Invalid save parameters");
+  return all.size() % 2 == 0 ? read_value{joined(taken), {}} : bad_value("Invalid save parameters");
 }
 
 /// Classes that are not named keep their limits.
 read_value read_buffer_limits(std::string_view given, std::string_view present) {
   const auto all = words_of(given);
   if (all.empty() || all.size() % 4 != 0)
-    return wrong("Wrong number of arguments in buffer limit configuration.");
+    return bad_value("Wrong number of arguments in buffer limit configuration.");
   auto limits = std::vector<std::string>{};
   for (const auto each : words_of(present))
     limits.emplace_back(each);
@@ -124,12 +125,12 @@ read_value read_buffer_limits(std::string_view given, std::string_view present) 
     const auto name = is_word(all[i], "replica") ? std::string{"slave"} : lower_case(all[i]);
     const auto at = std::find(limits.begin(), limits.end(), name);
     if (at == limits.end() || name.find_first_of("0123456789") != std::string::npos)
-      return wrong("Invalid client class specified in buffer limit configuration.");
+      return bad_value("Invalid client class specified in buffer limit configuration.");
     const auto hard = size_of(all[i + 1]);
     const auto soft = size_of(all[i + 2]);
     const auto seconds = strict_integer(all[i + 3]);
     if (!hard || !soft || !seconds || *seconds < 0)
-      return wrong("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
+      return bad_value("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
     at[1] = std::to_string(*hard);
     at[2] = std::to_string(*soft);
     at[3] = std::to_string(*seconds);
@@ -140,12 +141,12 @@ read_value read_buffer_limits(std::string_view given, std::string_view present) 
 read_value read_scores(std::string_view given) {
   const auto all = words_of(given);
   if (all.size() != 3)
-    return wrong("wrong number of arguments");
+    return bad_value("wrong number of arguments");
   auto taken = std::vector<std::string>{};
   for (const auto each : all) {
     const auto number = strict_integer(each);
     if (!number || *number < -2000 || *number > 2000)
-      return wrong("Invalid oom-score-adj-values, elements must be between -2000 and 2000.");
+      return bad_value("Invalid oom-score-adj-values, elements must be between -2000 and 2000.");
     taken.emplace_back(each);
   }
   return {joined(taken), {}};
@@ -157,9 +158,9 @@ read_value read_percentiles(std::string_view given) {
     auto number = 0.0;
     const auto end = std::from_chars(each.data(), each.data() + each.size(), number);
     if (end.ec != std::errc{} || end.ptr != each.data() + each.size())
-      return wrong("Invalid latency-tracking-info-percentiles parameters");
+      return bad_value("Invalid latency-tracking-info-percentiles parameters");
     if (!(number >= 0 && number <= 100))
-      return wrong("latency-tracking-info-percentiles parameters should sit between [0.0,100.0]");
+      return bad_value("latency-tracking-info-percentiles parameters should sit between [0.0,100.0]");
     taken.emplace_back(each);
   }
   return {joined(taken), {}};
@@ -167,7 +168,7 @@ read_value read_percentiles(std::string_view given) {
 
 read_value read_events(std::string_view given) {
   if (given.find_first_not_of("Ag$lshzxeKEtmdn") != std::string_view::npos)
-    return wrong("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+    return bad_value("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
   return {std::string{given}, {}};
 }
 
@@ -178,7 +179,7 @@ read_value read_parameter(const parameter& of, std::string_view given, std::stri
   case value_kind::text: break;
   case value_kind::toggle:
     if (!is_word(given, "yes") && !is_word(given, "no"))
-      return wrong("argument must be 'yes' or 'no'");
+      return bad_value("argument must be 'yes' or 'no'");
     return {lower_case(given), {}};
   case value_kind::choice: return read_choice(of, given);
   case value_kind::number: return read_number(of, given);

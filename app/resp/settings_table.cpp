@@ -31,7 +31,7 @@ constexpr std::string_view keepalive = "start the node with --client-keepalive t
 constexpr std::string_view no_replicas = "a node of Troupe follows no Redis server; only \"\" can be set";
 constexpr std::string_view no_tls = "TLS is set when the node starts (--tls); SIGHUP reads its certificates again";
 
-constexpr parameter table[] = {
+constexpr parameter parameter_table[] = {
     {"acl-pubsub-default", "", "resetchannels", choice, kept, 0, 0, "allchannels resetchannels"},
     {"aclfile", "", "", text, fixed},
     {"acllog-max-len", "", "128", number, obeyed, 0, most},
@@ -213,7 +213,7 @@ constexpr parameter table[] = {
 } // namespace
 
 std::span<const parameter> all_parameters() {
-  return table;
+  return parameter_table;
 }
 
 } // namespace troupe::resp

@@ -8,7 +8,7 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr subcommand table[] = {
+constexpr subcommand subcommand_table[] = {
     {"acl", "cat", -2, "noscript loading stale"},
     {"acl", "deluser", -3, "admin noscript loading stale"},
     {"acl", "dryrun", -4, "admin noscript loading stale"},
@@ -118,13 +118,13 @@ constexpr subcommand table[] = {
 } // namespace
 
 std::span<const subcommand> all_subcommands() {
-  return table;
+  return subcommand_table;
 }
 
 std::span<const subcommand> subcommands_of(std::string_view container) {
   const auto is_its = [container](const subcommand& each) { return each.container == container; };
-  const auto* first = std::find_if(std::begin(table), std::end(table), is_its);
-  return {first, std::find_if_not(first, std::end(table), is_its)};
+  const auto* first = std::find_if(std::begin(subcommand_table), std::end(subcommand_table), is_its);
+  return {first, std::find_if_not(first, std::end(subcommand_table), is_its)};
 }
 
 const subcommand* find_subcommand(std::string_view container, std::string_view name) {

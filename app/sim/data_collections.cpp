@@ -203,7 +203,7 @@ std::string hincrby(model_step& c) {
   return reply;
 }
 
-constexpr std::array rows{
+constexpr std::array collection_rows{
     row{"LPUSH", false, 1, push},
     row{"RPUSH", false, 1, push},
     row{"LPOP", false, 1, pop},
@@ -235,7 +235,7 @@ constexpr std::array rows{
 } // namespace
 
 std::span<const row> of_collections() {
-  return rows;
+  return collection_rows;
 }
 
 } // namespace troupe::data_commands

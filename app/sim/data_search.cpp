@@ -10,7 +10,7 @@ namespace troupe {
 namespace {
 
 /// A search takes so many steps at most; one that needs more decides nothing.
-constexpr std::uint64_t most_steps = 10'000;
+constexpr std::uint64_t most_search_steps = 10'000;
 
 using kind = data_request::kind;
 
@@ -167,9 +167,9 @@ std::optional<std::string> data_history::trouble() const {
           {call.invoked, call.returned, {id, &call.request, call.answer, touched_by(call.request)}});
   }
   for (const auto& [group, history] : groups) {
-    auto found = linearize<data_search_model>(history, {}, most_steps);
+    auto found = linearize<data_search_model>(history, {}, most_search_steps);
     if (found.verdict == linearizable::no)
-      found = linearize<data_search_model>(history, {false}, 4 * most_steps);
+      found = linearize<data_search_model>(history, {false}, 4 * most_search_steps);
     if (found.verdict == linearizable::no)
       return "what clients saw of the keys of group " + std::to_string(group)
           + " is not linearizable: " + found.explanation;

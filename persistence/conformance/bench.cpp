@@ -11,7 +11,7 @@ namespace {
 /// A tail of this many bytes is the whole log.
 constexpr std::size_t without_limit = std::size_t{1} << 40;
 
-std::string words_of(group_id group) {
+std::string name_of(group_id group) {
   return "group " + std::to_string(group.value());
 }
 
@@ -207,7 +207,7 @@ bool bench::save_cut_short(group_id group, const snapshot_mark& at, std::string_
 }
 
 void bench::expect_no_snapshot(group_id group, log_index index) {
-  const auto where = words_of(group) + ": a snapshot at index " + std::to_string(index.value());
+  const auto where = name_of(group) + ": a snapshot at index " + std::to_string(index.value());
   for (const auto& each : recover(group, 0).snapshots)
     require(each.at.index != index, where + " that there should not be is recovered");
   auto plan = calling("plan_snapshot_read", [&] { return store_->plan_snapshot_read(group, index); });
@@ -221,7 +221,7 @@ void bench::expect_no_snapshot(group_id group, log_index index) {
 }
 
 snapshot_image bench::look_at_snapshot(group_id group, const snapshot_mark& mark) {
-  const auto where = words_of(group) + ": the snapshot at " + words_of(mark);
+  const auto where = name_of(group) + ": the snapshot at " + words_of(mark);
   const auto reader = open_snapshot(group, mark.at.index);
   require(reader->mark() == mark, where + " says of itself that it is at " + words_of(reader->mark()));
   snapshot_image image{mark, {}};
@@ -242,7 +242,7 @@ void bench::adopt_what_remains(const std::vector<log_write>& under_way) {
   for (auto& [group, held] : model_) {
     auto found = look(group);
     if (!may_remain(held, under_way, group, found))
-      throw nonconformance{words_of(group)
+      throw nonconformance{name_of(group)
                            + " is neither as before the write that was cut short, nor has it a beginning of it: "
                            + "against what was durable before, " + difference(held, found)};
     held = std::move(found);
@@ -260,7 +260,7 @@ read_plan bench::plan_read(const log_range& range) {
 }
 
 group_image bench::look(group_id group) {
-  const auto where = words_of(group);
+  const auto where = name_of(group);
   const auto found = recover(group, without_limit);
   group_image image;
   image.vote = found.vote;
@@ -301,7 +301,7 @@ group_image bench::look(group_id group) {
 
 void bench::expect_same(group_id group) {
   const auto words = difference(expected(group), look(group));
-  require(words.empty(), words_of(group) + ": " + words);
+  require(words.empty(), name_of(group) + ": " + words);
 }
 
 void bench::expect_all_same() {

@@ -7,7 +7,6 @@ namespace troupe::conformance {
 
 namespace {
 
-constexpr group_id g0{0};
 constexpr group_id g7{7};
 
 void empty_place(bench& place) {

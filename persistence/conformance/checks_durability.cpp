@@ -5,8 +5,6 @@ namespace troupe::conformance {
 
 namespace {
 
-constexpr group_id g0{0};
-constexpr group_id g1{1};
 constexpr std::uint32_t groups = 3;
 
 void done_once(bench& place) {

@@ -8,12 +8,8 @@ namespace troupe::conformance {
 
 namespace {
 
-constexpr group_id g0{0};
-constexpr group_id g1{1};
-constexpr std::size_t plenty = std::numeric_limits<std::size_t>::max();
-
 /// About 200 KiB in 60 batches of terms 1 to 4, with another group's entries between them.
-void begin(bench& place) {
+void write_many_batches(bench& place) {
   place.write({voting(g0, vote(4)), voting(g1, vote(1))});
   std::uint64_t next = 1;
   for (std::uint64_t i = 0; i < 60; ++i) {
@@ -26,7 +22,7 @@ void begin(bench& place) {
 }
 
 void any_range(bench& place) {
-  begin(place);
+  write_many_batches(place);
   chance luck{place.options().seed};
   for (const auto is_reopened : {false, true}) {
     if (is_reopened)
@@ -44,7 +40,7 @@ void any_range(bench& place) {
 }
 
 void bounded_reads(bench& place) {
-  begin(place);
+  write_many_batches(place);
   const auto last = place.expected(g0).last();
   // A store may read whole batches only, as they were written.
   constexpr std::size_t largest_batch = 7 * (20 + 60 * 30 + entry_overhead_bytes);
@@ -84,7 +80,7 @@ void read_before_truncation(bench& place) {
 }
 
 void read_elsewhere(bench& place) {
-  begin(place);
+  write_many_batches(place);
   const auto last = place.expected(g0).last();
   const auto before = place.expected(g0).entries;
   std::vector<std::future<std::vector<entry_image>>> readers;
@@ -107,7 +103,7 @@ void read_elsewhere(bench& place) {
 
 /// A batch shares its bytes with whoever made it: they must never change, whatever the store does next.
 void read_stays(bench& place) {
-  begin(place);
+  write_many_batches(place);
   const auto keep = calling("a read", place.plan_read({g0, log_index{1}, log_index{40}, plenty}));
   const auto tail = place.recover(g0, 20000).tail;
   const auto images = images_of(keep, log_index{1}, "a read");

@@ -9,12 +9,10 @@ namespace troupe::conformance {
 
 namespace {
 
-constexpr group_id g0{0};
-constexpr group_id g1{1};
 /// Sizes about those at which stores tend to cut.
-constexpr std::array<std::size_t, 7> sizes{1, 4095, 65'535, 65'536, 65'537, 200'000, 1'500'000};
+constexpr std::array<std::size_t, 7> snapshot_sizes{1, 4095, 65'535, 65'536, 65'537, 200'000, 1'500'000};
 
-void begin(bench& place) {
+void write_two_batches(bench& place) {
   for (const auto group : {g0, g1})
     place.write({{group, vote(2), std::nullopt, {filler(1, 1, 4, 30), filler(2, 5, 20, 30)}}});
 }
@@ -26,7 +24,7 @@ void compare_now_and_reopened(bench& place) {
 }
 
 void unknown_until_finished(bench& place) {
-  begin(place);
+  write_two_batches(place);
   place.save_snapshot(g0, mark_at(1, 3), snapshot_text(3, 1000));
   const auto expect_nothing_new = [&] {
     place.expect_no_snapshot(g0, log_index{6});
@@ -45,7 +43,7 @@ void unknown_until_finished(bench& place) {
 }
 
 void nothing_left_without_finish(bench& place) {
-  begin(place);
+  write_two_batches(place);
   place.save_snapshot(g0, mark_at(1, 3), snapshot_text(3, 1000));
   for (const std::size_t bytes : {0, 10, 300'000}) {
     {
@@ -65,10 +63,10 @@ void nothing_left_without_finish(bench& place) {
 }
 
 void whole_content(bench& place) {
-  begin(place);
+  write_two_batches(place);
   chance luck{place.options().seed};
   std::uint64_t index = 4;
-  for (const auto bytes : sizes) {
+  for (const auto bytes : snapshot_sizes) {
     ++index;
     const auto content = snapshot_text(index, bytes);
     place.save_snapshot(g0, mark_at(2, index), content);
@@ -102,7 +100,7 @@ void whole_content(bench& place) {
 }
 
 void replaced(bench& place) {
-  begin(place);
+  write_two_batches(place);
   place.save_snapshot(g0, mark_at(2, 6), snapshot_text(1, 90'000));
   place.save_snapshot(g0, mark_at(2, 6), snapshot_text(2, 70'000));
   compare_now_and_reopened(place);
@@ -111,7 +109,7 @@ void replaced(bench& place) {
 }
 
 void oldest_first(bench& place) {
-  begin(place);
+  write_two_batches(place);
   for (const std::uint64_t index : {5, 9, 16, 17, 24})
     place.save_snapshot(g0, mark_at(2, index), snapshot_text(index, 300));
   compare_now_and_reopened(place);
@@ -126,7 +124,7 @@ void oldest_first(bench& place) {
 }
 
 void read_while_removed(bench& place) {
-  begin(place);
+  write_two_batches(place);
   const auto content = snapshot_text(6, 200'000);
   place.save_snapshot(g0, mark_at(2, 6), content);
   const auto reader = place.open_snapshot(g0, log_index{6});
@@ -145,8 +143,8 @@ void read_while_removed(bench& place) {
   require(read == content, "a snapshot that is removed while it is read changes");
 }
 
-void groups_apart(bench& place) {
-  begin(place);
+void snapshot_groups_apart(bench& place) {
+  write_two_batches(place);
   place.save_snapshot(g0, mark_at(2, 6), snapshot_text(1, 300));
   place.save_snapshot(g1, mark_at(2, 6), snapshot_text(2, 400));
   place.save_snapshot(g1, mark_at(2, 8), snapshot_text(3, 400));
@@ -177,7 +175,7 @@ void groups_apart(bench& place) {
 
 /// What a leader sent may be ahead of the log; and power may go before it takes the log's place.
 void ahead_of_the_log(bench& place) {
-  begin(place);
+  write_two_batches(place);
   place.save_snapshot(g0, mark_at(2, 100), snapshot_text(100, 300));
   compare_now_and_reopened(place);
   place.write({appending(g0, {filler(2, 25, 1, 30)})});
@@ -187,7 +185,7 @@ void ahead_of_the_log(bench& place) {
 }
 
 void beside_submits(bench& place) {
-  begin(place);
+  write_two_batches(place);
   const auto content = snapshot_text(20, 400'000);
   auto sink = place.begin_snapshot(g0, mark_at(2, 20));
   // One submit comes between the snapshot's beginning and its end for certain, however the threads are scheduled; the
@@ -211,7 +209,7 @@ void beside_submits(bench& place) {
 }
 
 void finished_survives(bench& place) {
-  begin(place);
+  write_two_batches(place);
   const auto survives = [&](const snapshot_mark& at, const std::string& content) {
     place.save_snapshot(g0, at, content);
     place.lose_power_and_reopen();
@@ -232,8 +230,8 @@ void finished_survives(bench& place) {
 }
 
 /// At every step: a new one, one that replaces, and the log that begins behind.
-void cut_short(bench& place) {
-  begin(place);
+void snapshot_cut_short(bench& place) {
+  write_two_batches(place);
   place.save_snapshot(g0, mark_at(2, 6), snapshot_text(6, 60'000));
   for (std::size_t steps = 0; steps < 40; ++steps) {
     const auto how = steps % 2 == 0 ? ending::power_loss : ending::process_end;
@@ -257,12 +255,12 @@ std::vector<check> snapshot_checks() {
       {"a snapshot of the same place replaces the one before", replaced, needs::nothing, true},
       {"snapshots come oldest first, and none that a start has no use for", oldest_first, needs::nothing, true},
       {"a snapshot that is being read stays readable when it is removed", read_while_removed, needs::nothing, true},
-      {"snapshots of two groups are not mixed", groups_apart, needs::nothing, true},
+      {"snapshots of two groups are not mixed", snapshot_groups_apart, needs::nothing, true},
       {"a snapshot may be ahead of its log, and takes its place with a start", ahead_of_the_log, needs::nothing, true},
       {"a snapshot is written beside submits", beside_submits, needs::nothing, true},
       {"a finished snapshot survives a loss of power, and one under way harms nothing", finished_survives,
        needs::power_loss, true},
-      {"a snapshot cut short is there whole or not at all", cut_short, needs::stopping_medium, true},
+      {"a snapshot cut short is there whole or not at all", snapshot_cut_short, needs::stopping_medium, true},
   };
 }
 

@@ -7,17 +7,13 @@ namespace troupe::conformance {
 
 namespace {
 
-constexpr group_id g0{0};
-constexpr group_id g1{1};
-constexpr std::size_t plenty = std::numeric_limits<std::size_t>::max();
-
 /// Twelve entries in batches of several: 1 to 4 of term 1, 5 to 12 of term 2. Both groups have them.
-void begin(bench& place) {
+void write_three_batches(bench& place) {
   for (const auto group : {g0, g1})
     place.write({{group, vote(2), std::nullopt, {filler(1, 1, 4, 30), filler(2, 5, 3, 30), filler(2, 8, 5, 30)}}});
 }
 
-void compare_now_and_reopened(bench& place) {
+void read_now_and_reopened(bench& place) {
   for (const auto is_reopened : {false, true}) {
     if (is_reopened)
       place.reopen();
@@ -36,76 +32,76 @@ void forget(bench& place, std::uint64_t term, std::uint64_t index, group_id grou
 }
 
 void prefix_forgotten(bench& place) {
-  begin(place);
+  write_three_batches(place);
   forget(place, 1, 2); // Within a batch,
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   forget(place, 2, 7); // at the end of one,
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({appending(g0, {filler(2, 13, 2, 30)})});
   forget(place, 2, 13); // and one that came behind a start.
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
 }
 
 void all_forgotten(bench& place) {
-  begin(place);
+  write_three_batches(place);
   forget(place, 2, 12);
   const auto found = place.recover(g0, 1000);
   require(found.last == log_index{12} && found.terms.empty() && found.tail.empty(),
           "a log that begins behind its last entry, 12, has a last index of " + std::to_string(found.last.value())
               + ", terms or a tail");
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({{g0, vote(3, 1), std::nullopt, {filler(2, 13, 1, 30), filler(3, 14, 2, 30)}}});
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
 }
 
 void unknown_start(bench& place) {
-  begin(place);
+  write_three_batches(place);
   forget(place, 2, 20); // Beyond the end.
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({appending(g0, {filler(2, 21, 3, 30)})});
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({voting(g0, vote(4))});
   forget(place, 4, 22); // Another term there.
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({appending(g0, {filler(4, 23, 1, 30)})});
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
 }
 
 void started_afresh(bench& place) {
   place.write({voting(g0, vote(5, 2))});
   forget(place, 3, 1000);
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({appending(g0, {filler(4, 1001, 2, 30)})});
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
 }
 
 /// What moves the start is a start, and nothing else.
 void start_stays(bench& place) {
-  begin(place);
+  write_three_batches(place);
   place.save_snapshot(g0, mark_at(1, 3), snapshot_text(3, 50));
   place.save_snapshot(g0, mark_at(2, 8), snapshot_text(8, 50));
   place.write({starting(g0, behind(mark_at(2, 6), 3))}); // Further back than the newest: a trailing part is kept.
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({starting(g0, behind(mark_at(2, 6), 3))}); // Told again.
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({starting(g0, behind(mark_at(2, 6), 8))}); // The oldest snapshot moves alone.
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({{g0, vote(3, 1), log_index{7}, {}}}); // Truncated down to the start.
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   place.write({appending(g0, {filler(3, 7, 3, 30)})});
   place.write({voting(g0, vote(4)), truncating(g0, 9, {filler(4, 9, 1, 30)})});
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
 }
 
 void parts_in_order(bench& place) {
-  begin(place);
+  write_three_batches(place);
   place.save_snapshot(g0, mark_at(5, 20), snapshot_text(20, 50));
   // The start voids what is there; then come entries that go on behind it. And all of a term that the vote brings.
   auto write = starting(g0, behind(mark_at(5, 20), 20));
   write.vote = vote(5, 3);
   write.append = {filler(5, 21, 2, 30), filler(5, 23, 2, 30)};
   place.write({write});
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   // The start keeps a suffix; the truncation takes part of that; then the rest is new.
   place.save_snapshot(g0, mark_at(5, 21), snapshot_text(21, 50));
   write = starting(g0, behind(mark_at(5, 21), 21));
@@ -113,25 +109,25 @@ void parts_in_order(bench& place) {
   write.truncate_from = log_index{23};
   write.append = {filler(6, 23, 3, 30)};
   place.write({write});
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   // Several in one submit.
   place.save_snapshot(g0, mark_at(6, 27), snapshot_text(27, 50));
   place.write({appending(g0, {filler(6, 26, 2, 30)}), starting(g0, behind(mark_at(6, 27), 27)),
                appending(g0, {filler(6, 28, 1, 30)}), truncating(g0, 28, {filler(6, 28, 2, 40)})});
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
 }
 
 void groups_begin_apart(bench& place) {
-  begin(place);
+  write_three_batches(place);
   forget(place, 1, 3, g0);
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
   forget(place, 2, 9, g1);
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
 }
 
 /// Terms, tails and reads at each place where a start can cut.
 void anywhere(bench& place) {
-  begin(place);
+  write_three_batches(place);
   for (std::uint64_t index = 1; index <= 12; ++index) {
     forget(place, index <= 4 ? 1 : 2, index);
     for (const auto is_reopened : {false, true}) {
@@ -164,7 +160,7 @@ void anywhere(bench& place) {
 }
 
 void read_before_start(bench& place) {
-  begin(place);
+  write_three_batches(place);
   const auto before = place.expected(g0);
   const auto plan = place.plan_read({g0, log_index{2}, log_index{11}, plenty});
   forget(place, 2, 10);
@@ -182,7 +178,7 @@ void read_before_start(bench& place) {
   } catch (const std::exception&) {
     // Refused: what was asked for is forgotten.
   }
-  compare_now_and_reopened(place);
+  read_now_and_reopened(place);
 }
 
 void start_survives(bench& place) {
@@ -191,7 +187,7 @@ void start_survives(bench& place) {
     place.lose_power_and_reopen();
     place.expect_all_same();
   };
-  begin(place);
+  write_three_batches(place);
   place.save_snapshot(g0, mark_at(2, 6), snapshot_text(6, 300));
   survives(starting(g0, behind(mark_at(2, 6), 6)));
   survives(appending(g0, {filler(2, 13, 1, 300)}));
@@ -203,7 +199,7 @@ void start_survives(bench& place) {
 
 /// The write of a follower that has installed a snapshot, and of one that has taken one.
 void start_cut_short(bench& place) {
-  begin(place);
+  write_three_batches(place);
   for (std::size_t steps = 0; steps < 14; ++steps) {
     for (const auto is_known : {true, false}) {
       const auto& held = place.expected(g0);

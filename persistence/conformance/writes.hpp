@@ -81,4 +81,10 @@ struct draft {
   return text;
 }
 
+inline constexpr group_id g0{0};
+
+inline constexpr group_id g1{1};
+
+inline constexpr std::size_t plenty = std::numeric_limits<std::size_t>::max();
+
 } // namespace troupe::conformance

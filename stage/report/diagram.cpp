@@ -26,7 +26,7 @@ constexpr std::string_view page_end =
     ;
 
 /// As the script names them; the order is that of `trace_event::kind`.
-constexpr std::array<std::string_view, 14> kinds{"sends", "hears",   "loses",   "starts", "crashes",
+constexpr std::array<std::string_view, 14> event_names{"sends", "hears",   "loses",   "starts", "crashes",
                                                  "rises", "commits", "applies", "logs",   "writes",
                                                  "asks",  "tells",   "strikes", "breaks"};
 
@@ -117,7 +117,7 @@ public:
           to_.text(line);
       });
       to_.name("leftOut").number(static_cast<std::int64_t>(first_));
-      to_.name("kinds").array([&] { names(kinds); });
+      to_.name("kinds").array([&] { names(event_names); });
       to_.name("topics").array([&] { names(topics); });
       to_.name("nodes").array([&] {
         for (const auto id : read_.nodes)

@@ -19,9 +19,9 @@ bool is_name(std::string_view word) {
       && std::all_of(word.begin(), word.end(), [](unsigned char c) { return std::isalnum(c) || c == '-'; });
 }
 
-class reader {
+class scenario_reader {
 public:
-  explicit reader(std::string name) { story_.name = std::move(name); }
+  explicit scenario_reader(std::string name) { story_.name = std::move(name); }
 
   std::variant<scenario, scenario_error> read(std::string_view text) {
     story_.knobs.clients = 1; // Who asks what the story asks.
@@ -303,7 +303,7 @@ std::string to_string(const scenario_error& error) {
 }
 
 std::variant<scenario, scenario_error> parse_scenario(std::string_view text, std::string name) {
-  return reader{std::move(name)}.read(text);
+  return scenario_reader{std::move(name)}.read(text);
 }
 
 } // namespace troupe

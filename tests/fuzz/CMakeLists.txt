@@ -21,8 +21,7 @@ add_library(troupe_looked_at STATIC ${looked_at} ${PROJECT_SOURCE_DIR}/actors/li
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(troupe_looked_at PUBLIC ${coverage})
 target_link_libraries(troupe_looked_at PUBLIC ISAL::isal OpenSSL::SSL)
-# Its files name helpers of their own like others do.
-set_target_properties(troupe_looked_at PROPERTIES UNITY_BUILD OFF)
+troupe_unity_by_folder(troupe_looked_at)
 
 # troupe_fuzz(name [option...]): libFuzzer's options. A length that is believed shows as one allocation beyond
 # -malloc_limit_mb; the frame parser may reserve 2 MiB.

@@ -1,6 +1,7 @@
 // Real file systems that write elsewhere what is overwritten, or share blocks between copies: on a full disk the log
 // goes on, or holds what comes until there is room.
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -18,8 +19,7 @@ namespace troupe::test {
 
 namespace {
 
-constexpr group_id g0{0};
-constexpr std::size_t segment_bytes = std::size_t{1} << 20;
+constexpr std::size_t copied_segment_bytes = std::size_t{1} << 20;
 
 bool succeeds(const std::string& command) {
   return std::system((command + " >/dev/null 2>&1").c_str()) == 0;
@@ -69,7 +69,7 @@ void fill_and_go_on(const std::string& kind, bool is_shared) {
     return;
   }
   const auto files = real_file_system();
-  const auto options = small_segments(segment_bytes);
+  const auto options = small_segments(copied_segment_bytes);
   auto log = std::make_unique<log_storage>(*files, disk.path() + "/log", options);
   log->submit({voting(g0, 1)}, [] {});
   run_chores(*log);

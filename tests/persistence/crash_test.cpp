@@ -17,14 +17,14 @@ struct image {
   ledger told;
 };
 
-model read_all(log_storage& log, std::uint32_t groups) {
+model read_all(log_storage& log, std::uint32_t crash_groups) {
   model all;
-  for (std::uint32_t group = 0; group < groups; ++group)
+  for (std::uint32_t group = 0; group < crash_groups; ++group)
     all[group] = contents(log, group);
   return all;
 }
 
-constexpr auto groups = operations::groups;
+constexpr auto crash_groups = operations::groups;
 
 /// Has a store live through some operations, with a new start halfway, and takes an image before each call that changes
 /// the disk, and one at the end.
@@ -79,7 +79,7 @@ std::size_t check_crash(const image& at, left what, std::uint64_t crash_seed, bo
   model found;
   {
     log_storage log{*disk, "d/log", small_segments()};
-    found = read_all(log, groups);
+    found = read_all(log, crash_groups);
     REQUIRE(at.told.objection(log) == "");
   }
   for (const auto& each : during_recovery) {
@@ -90,9 +90,9 @@ std::size_t check_crash(const image& at, left what, std::uint64_t crash_seed, bo
   // What recovery gave out is durable: peers may be told of it from now on.
   disk->crash_losing_all();
   log_storage log{*disk, "d/log", small_segments()};
-  REQUIRE(read_all(log, groups) == found);
+  REQUIRE(read_all(log, crash_groups) == found);
   std::vector<log_write> more;
-  for (std::uint32_t group = 0; group < groups; ++group) {
+  for (std::uint32_t group = 0; group < crash_groups; ++group) {
     const auto term = found[group].vote.current_term.next();
     more.push_back({group_id{group},
                     hard_state{term, nobody},
@@ -103,7 +103,7 @@ std::size_t check_crash(const image& at, left what, std::uint64_t crash_seed, bo
   log.submit(more, [] {});
   disk->crash();
   log_storage again{*disk, "d/log", small_segments()};
-  REQUIRE(read_all(again, groups) == found);
+  REQUIRE(read_all(again, crash_groups) == found);
   return 3 + during_recovery.size();
 }
 
@@ -142,7 +142,7 @@ TEST_CASE("P6 P7: any call that fails is reported, is not retried, and loses not
       CAPTURE(seed);
       CAPTURE(failing);
       simulated_disk disk{seed};
-      history writes{seed, groups, 600};
+      history writes{seed, crash_groups, 600};
       ledger told;
       bool failed = false;
       bool is_snapshot = false;

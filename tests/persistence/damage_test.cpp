@@ -1,4 +1,5 @@
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -7,8 +8,6 @@
 namespace troupe::test {
 
 namespace {
-
-const std::string segment_1 = "d/log/" + segment_name(1);
 
 /// A log with two synced submits and, in `with_last`, one more that a crash may tear.
 struct written_log {

@@ -2,6 +2,7 @@
 // must be there all the same when the power goes.
 #include "effort.hpp"
 #include "operations.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -10,8 +11,6 @@
 namespace troupe::test {
 
 namespace {
-
-constexpr group_id g0{0};
 
 using operation = simulated_disk::operation;
 

@@ -2,6 +2,7 @@
 // restart.
 #include "operations.hpp"
 #include "persistence/data_directory.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -11,12 +12,7 @@ namespace troupe::test {
 
 namespace {
 
-constexpr group_id g0{0};
 constexpr std::uint64_t segment_bytes = 4096;
-
-std::string path(std::uint32_t number) {
-  return "d/log/" + segment_name(number);
-}
 
 /// A log on a disk that has room for so many segments more than it has when the log is made, reserve included.
 struct small_disk {

@@ -18,7 +18,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::uint32_t groups = 4;
+constexpr std::uint32_t golden_groups = 4;
 const fs::path golden = TROUPE_GOLDEN;
 
 /// Writes it all: three groups, a truncation, starts, a first segment that is not number 1, and votes.
@@ -55,12 +55,12 @@ bool is_kept(const std::string& name) {
   return !name.ends_with("LOCK") && !name.ends_with("spare") && !name.ends_with("reserve");
 }
 
-void save(simulated_disk& disk, const std::string& directory, const fs::path& to) {
+void export_directory(simulated_disk& disk, const std::string& directory, const fs::path& to) {
   fs::create_directories(to);
   for (const auto& name : disk.list(directory)) {
     const auto path = directory + "/" + name;
     if (name == "log" || name == "snapshots")
-      save(disk, path, to / name);
+      export_directory(disk, path, to / name);
     else if (is_kept(name))
       std::ofstream{to / name, std::ios::binary} << disk.contents(path);
   }
@@ -99,7 +99,7 @@ TEST_CASE("a data directory of format version 1 reads back as it was written") {
   const auto expected = write_golden(now);
   if (std::getenv("TROUPE_WRITE_GOLDEN")) {
     fs::remove_all(golden / "log");
-    save(now, "d", golden);
+    export_directory(now, "d", golden);
   }
   const auto disk = load();
   REQUIRE(disk->exists("d/log/hint"));
@@ -115,7 +115,7 @@ TEST_CASE("a data directory of format version 1 reads back as it was written") {
   log_storage log{*disk, "d/log", options_of(directory)};
   CHECK_FALSE(log.report().cut);
   CHECK(log.report().damaged_snapshots.empty());
-  for (std::uint32_t group = 0; group < groups; ++group) {
+  for (std::uint32_t group = 0; group < golden_groups; ++group) {
     CAPTURE(group);
     const auto at = expected.find(group);
     CHECK(contents(log, group) == (at == expected.end() ? model_group{} : at->second));

@@ -1,5 +1,6 @@
 // What was durable, as a second file knows it: an end of the log that is gone is missed.
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -7,9 +8,7 @@ namespace troupe::test {
 
 namespace {
 
-constexpr group_id g0{0};
 const std::string hint = "d/log/hint";
-const std::string segment_1 = "d/log/" + segment_name(1);
 
 log_hint read(simulated_disk& disk) {
   const auto found = find_hint(disk, "d/log", owner);

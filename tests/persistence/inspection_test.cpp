@@ -6,6 +6,7 @@
 #include "persistence/log_dump.hpp"
 #include "snapshots.hpp"
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -16,9 +17,6 @@
 namespace troupe::test {
 
 namespace {
-
-const std::string segment_1 = "d/log/" + segment_name(1);
-constexpr group_id g0{0};
 
 /// A node's directory, looked at and started.
 struct node_directory {

@@ -1,16 +1,11 @@
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
 #include <cerrno>
 
 namespace troupe::test {
-
-namespace {
-
-constexpr group_id g0{0};
-
-} // namespace
 
 TEST_CASE("a new log is empty and remembers no vote") {
   simulated_disk disk{1};

@@ -2,6 +2,7 @@
 #include "bad_sectors.hpp"
 #include "persistence/readable_part.hpp"
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -11,8 +12,7 @@ namespace troupe::test {
 
 namespace {
 
-const std::string segment_1 = "d/log/" + segment_name(1);
-constexpr std::size_t segment_bytes = std::size_t{2} << 20;
+constexpr std::size_t long_segment_bytes = std::size_t{2} << 20;
 constexpr std::size_t part_bytes = std::size_t{256} << 10;
 
 /// Runs of zeros and of other bytes, some of them longer than a part.
@@ -33,7 +33,7 @@ struct long_log {
   std::size_t last_ends = 0;
 
   long_log() {
-    log_storage log{disk, "d/log", small_segments(segment_bytes)};
+    log_storage log{disk, "d/log", small_segments(long_segment_bytes)};
     log.submit({voting(group_id{0}, 1, 1)}, [] {});
     std::uint64_t index = 0;
     for (const std::size_t size : {1, 300'000, 100, 600'000, 5000, 70'000})
@@ -104,7 +104,7 @@ TEST_CASE("P2: a record of several parts, torn anywhere, is undone") {
 
 TEST_CASE("P3: a bit anywhere behind the log's end is noticed, however far behind") {
   long_log log;
-  for (const auto at : {log.last_ends + 100, log.last_ends + part_bytes, segment_bytes - 1}) {
+  for (const auto at : {log.last_ends + 100, log.last_ends + part_bytes, long_segment_bytes - 1}) {
     CAPTURE(at);
     log.disk.corrupt(segment_1, at, "\1");
     const auto found = log.read(log.disk);
@@ -114,9 +114,10 @@ TEST_CASE("P3: a bit anywhere behind the log's end is noticed, however far behin
     log.disk.corrupt(segment_1, at, std::string(1, '\0'));
   }
   bad_sectors files{log.disk};
-  files.lose(segment_1, segment_bytes - 1);
-  CHECK(refusal_of(log, files)
-            .starts_with("suspect: the device cannot read it from offset " + std::to_string(segment_bytes - 4096)));
+  files.lose(segment_1, long_segment_bytes - 1);
+  CHECK(
+      refusal_of(log, files)
+          .starts_with("suspect: the device cannot read it from offset " + std::to_string(long_segment_bytes - 4096)));
 }
 
 TEST_CASE("P3: a record far behind a bad one proves that it was durable") {

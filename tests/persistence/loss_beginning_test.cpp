@@ -2,6 +2,7 @@
 // it, or nothing does, and the node is one that has its term and its vote, and no say.
 #include "losses.hpp"
 #include "snapshots.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -11,8 +12,6 @@ namespace troupe::test {
 
 namespace {
 
-constexpr group_id g0{0};
-constexpr group_id g1{1};
 /// Of the two snapshots that are kept.
 constexpr std::uint64_t older = 38;
 constexpr std::uint64_t newer = 55;

@@ -15,7 +15,7 @@ namespace troupe::test {
 
 namespace {
 
-constexpr std::uint32_t groups = 3;
+constexpr std::uint32_t random_groups = 3;
 constexpr std::uint64_t term = 7;
 
 log_options options_of(std::size_t segment_bytes) {
@@ -30,7 +30,7 @@ std::string content_at(std::uint32_t group, std::uint64_t index) {
   return std::to_string(group) + "-" + std::to_string(index) + std::string(index * 131 % 700, 'x');
 }
 
-void do_chores(log_storage& log) {
+void finish_chores(log_storage& log) {
   while (const auto work = log.next_chore()) {
     (*work)();
     log.chore_done();
@@ -49,7 +49,7 @@ using known = std::vector<known_group>;
 /// A node at work for a while: entries, snapshots, starts.
 void work(log_storage& log, known& all, std::mt19937_64& dice, int rounds) {
   for (int round = 0; round < rounds; ++round) {
-    const auto group = static_cast<std::uint32_t>(dice() % groups);
+    const auto group = static_cast<std::uint32_t>(dice() % random_groups);
     auto& mine = all[group];
     for (auto count = dice() % 4; count > 0; --count) {
       ++mine.last;
@@ -70,7 +70,7 @@ void work(log_storage& log, known& all, std::mt19937_64& dice, int rounds) {
       }
     }
     if (dice() % 4 == 0)
-      do_chores(log);
+      finish_chores(log);
   }
 }
 
@@ -113,7 +113,7 @@ std::unique_ptr<log_storage> start(simulated_disk& disk, bad_sectors& device, st
 /// Every entry is what it was, and those that are not there are declared lost: by another loss than the one that was
 /// known `before` this start. From now on these are known.
 void check(log_storage& log, known& all, std::uint64_t before) {
-  for (std::uint32_t group = 0; group < groups; ++group) {
+  for (std::uint32_t group = 0; group < random_groups; ++group) {
     CAPTURE(group);
     auto& mine = all[group];
     const auto found = log.recover(group_id{group}, std::size_t{1} << 40);
@@ -156,12 +156,12 @@ TEST_SUITE("surgery") {
       const std::size_t segment_bytes = seed % 2 == 0 ? 4096 : 16384;
       simulated_disk disk{seed};
       bad_sectors device{disk};
-      known all(groups);
+      known all(random_groups);
       {
         auto options = options_of(segment_bytes);
         options.must_exist = false;
         log_storage log{device, "d/log", options};
-        for (std::uint32_t group = 0; group < groups; ++group)
+        for (std::uint32_t group = 0; group < random_groups; ++group)
           log.submit({voting(group_id{group}, term, 2)}, [] {});
         work(log, all, dice, 120);
       }

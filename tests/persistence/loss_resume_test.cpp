@@ -1,6 +1,7 @@
 // A log that is being cut for a loss, and one that was: a start that was cut short is made good, and what an operator
 // can have done is refused before, meanwhile and after.
 #include "losses.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -11,8 +12,6 @@
 namespace troupe::test {
 
 namespace {
-
-constexpr group_id g0{0};
 
 std::uint64_t loss_of(simulated_disk& disk) {
   return vote_file{disk, "d/log", owner, false}.of(g0).lost;

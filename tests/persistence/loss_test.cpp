@@ -2,6 +2,7 @@
 // says durably that it has lost something before it lets go of anything.
 #include "losses.hpp"
 #include "persistence/loss.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -9,12 +10,6 @@
 #include <string>
 
 namespace troupe::test {
-
-namespace {
-
-constexpr group_id g0{0};
-
-} // namespace
 
 TEST_CASE("P3 a log whose bits went bad is cut behind its last good record, which is said durably, and goes on") {
   simulated_disk disk{1};

@@ -5,6 +5,7 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/log_dump.hpp"
 #include "persistence/log_inspection.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -14,8 +15,6 @@
 namespace troupe::test {
 
 namespace {
-
-constexpr group_id g0{0};
 
 std::size_t used_of(simulated_disk& disk, const std::string& path) {
   return disk.contents(path).find_last_not_of('\0') + 1;

@@ -1,19 +1,13 @@
 // The beginning of the log goes when no group needs it any more, and whatever is missing otherwise is missed.
 #include "snapshots.hpp"
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
 namespace troupe::test {
 
 namespace {
-
-constexpr group_id g0{0};
-constexpr group_id g1{1};
-
-std::string path(std::uint32_t number) {
-  return "d/log/" + segment_name(number);
-}
 
 std::vector<std::uint32_t> segments(simulated_disk& disk) {
   std::vector<std::uint32_t> all;

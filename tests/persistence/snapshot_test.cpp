@@ -1,6 +1,7 @@
 #include "snapshots.hpp"
 
 #include "persistence/little_endian.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -251,8 +252,6 @@ TEST_CASE("U1: a snapshot that is not ours, not for this program, or not what it
 }
 
 namespace {
-
-constexpr group_id g0{0};
 
 /// Ten entries of term 1, and snapshots at 3, 6 and 9.
 std::unique_ptr<log_storage> ten_entries(simulated_disk& disk) {

@@ -1,14 +1,12 @@
 // Where a group's log begins: entries that a snapshot stands for are forgotten.
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
 namespace troupe::test {
 
 namespace {
-
-constexpr group_id g0{0};
-constexpr group_id g1{1};
 
 /// Ten entries, three of term 1 and seven of term 2, in batches of several.
 void fill(log_storage& log, group_id group = g0) {

@@ -213,4 +213,14 @@ private:
   model planned_;
 };
 
+inline constexpr group_id g0{0};
+
+inline constexpr group_id g1{1};
+
+inline const std::string segment_1 = "d/log/" + segment_name(1);
+
+inline std::string path(std::uint32_t number) {
+  return "d/log/" + segment_name(number);
+}
+
 } // namespace troupe::test

@@ -3,6 +3,7 @@
 // always recovered. How many cases there were is printed.
 #include "effort.hpp"
 #include "support.hpp"
+#include "tests/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 
@@ -14,22 +15,18 @@ namespace troupe::test {
 
 namespace {
 
-constexpr std::uint32_t groups = 3;
-
-std::string path(std::uint32_t number) {
-  return "d/log/" + segment_name(number);
-}
+constexpr std::uint32_t surgery_groups = 3;
 
 model read_all(log_storage& log) {
   model all;
-  for (std::uint32_t group = 0; group < groups; ++group)
+  for (std::uint32_t group = 0; group < surgery_groups; ++group)
     all[group] = contents(log, group);
   return all;
 }
 
 /// A log of 40 records of all types and three groups, in segments of 4 KiB, closed cleanly. If `with_dropped`, its
 /// beginning has left. If `with_batch`, three more records were written and not synced.
-struct patient {
+struct log_under_surgery {
   simulated_disk disk{1};
   model durable;
   model whole;
@@ -38,7 +35,7 @@ struct patient {
   std::size_t batch_begins = 0;
   std::size_t batch_ends = 0;
 
-  explicit patient(bool with_dropped = false, bool with_batch = false) {
+  explicit log_under_surgery(bool with_dropped = false, bool with_batch = false) {
     log_storage log{disk, "d/log", small_segments()};
     const auto put = [&](const std::vector<log_write>& writes) {
       submit(log, writes);
@@ -126,7 +123,7 @@ void flip(simulated_disk& disk, const std::string& file, std::size_t at, int bit
 }
 
 /// Flips each bit of a part of a file, by itself.
-void flip_all(patient& one, tally& all, const std::string& file, std::size_t from, std::size_t to, std::size_t step) {
+void flip_all(log_under_surgery& one, tally& all, const std::string& file, std::size_t from, std::size_t to, std::size_t step) {
   const auto bytes = one.disk.contents(file);
   for (std::size_t bit = from * 8; bit < to * 8; bit += step) {
     CAPTURE(file);
@@ -142,7 +139,7 @@ void flip_all(patient& one, tally& all, const std::string& file, std::size_t fro
 TEST_SUITE("surgery") {
   TEST_CASE("P3 P4: any flipped bit of a log of 40 records") {
     for (const bool with_dropped : {false, true}) {
-      patient one{with_dropped};
+      log_under_surgery one{with_dropped};
       if (!with_dropped)
         CHECK(one.records >= 40);
       tally all;
@@ -163,13 +160,13 @@ TEST_SUITE("surgery") {
   }
 
   TEST_CASE("P10: any flipped bit of both copies of the votes, and of the hint") {
-    patient one;
+    log_under_surgery one;
     tally votes;
     flip_all(one, votes, "d/log/votes", 0, 512, stride(1));
     CHECK(votes.recovered == 0);
     for (const std::size_t copy : {4096u, 8192u})
-      flip_all(one, votes, "d/log/votes", copy, copy + groups * 512, stride(1));
-    CHECK(votes.recovered >= groups * 512 * 8 * 2 / stride(1) - 1);
+      flip_all(one, votes, "d/log/votes", copy, copy + surgery_groups * 512, stride(1));
+    CHECK(votes.recovered >= surgery_groups * 512 * 8 * 2 / stride(1) - 1);
     votes.report();
     tally hint;
     for (const std::size_t copy : {0u, 4096u})
@@ -179,7 +176,7 @@ TEST_SUITE("surgery") {
   }
 
   TEST_CASE("P10: a flipped bit in one copy of the hint and another in the other is refused") {
-    patient one;
+    log_under_surgery one;
     tally all;
     for (std::size_t byte = 0; byte < 512; byte += stride(1)) {
       const auto disk = one.disk.clone();
@@ -193,7 +190,7 @@ TEST_SUITE("surgery") {
 
   TEST_CASE(
       "P2: the last batch, not synced, ending at every byte: filled with zeros it is recovered, cut it is refused") {
-    patient one{false, true};
+    log_under_surgery one{false, true};
     REQUIRE(one.batch_ends > one.batch_begins + 600);
     tally torn;
     tally cut;
@@ -217,7 +214,7 @@ TEST_SUITE("surgery") {
   }
 
   TEST_CASE("any flipped bit of a batch that was not synced: what was durable is there, or it is refused") {
-    patient one{false, true};
+    log_under_surgery one{false, true};
     tally all;
     const auto bytes = one.disk.contents(path(one.last_segment));
     for (auto bit = one.batch_begins * 8; bit < one.batch_ends * 8; bit += stride(1)) {
@@ -286,7 +283,7 @@ TEST_SUITE("surgery") {
   TEST_CASE("P5: every block of 512 bytes and of 4 KiB zero, over its neighbour, or in its neighbour's place") {
     tally all;
     for (const bool with_dropped : {false, true}) {
-      patient one{with_dropped};
+      log_under_surgery one{with_dropped};
       auto files = one.segments();
       files.insert(files.end(), {"d/log/votes", "d/log/hint"});
       for (const auto& file : files) {
@@ -329,7 +326,7 @@ TEST_SUITE("surgery") {
 
   TEST_CASE("P5: what was synced last, zero or cut from every 8th byte to the end, is missed") {
     for (const bool with_dropped : {false, true}) {
-      patient one{with_dropped};
+      log_under_surgery one{with_dropped};
       tally all;
       for (const auto& file : one.segments()) {
         const auto bytes = one.disk.contents(file);
@@ -355,7 +352,7 @@ TEST_SUITE("surgery") {
   TEST_CASE("P11: every segment missing, under another name, doubled, or in another's place") {
     tally all;
     for (const bool with_dropped : {false, true}) {
-      patient one{with_dropped};
+      log_under_surgery one{with_dropped};
       const auto segments = one.segments();
       const auto first = *segment_number(segments.front().substr(6));
       for (const auto& each : segments) {

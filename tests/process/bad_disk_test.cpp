@@ -12,7 +12,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr duration patience = 60s;
 constexpr std::uint64_t writes = 6;
 
 std::string last_line(const std::string& path) {
@@ -41,11 +40,11 @@ public:
 
   // Writes tokens until there have been some, or an answer does not come. False if the node ended.
   bool serves(token_ledger& ledger) {
-    const auto why = one_.cluster.start(self_, patience);
+    const auto why = one_.cluster.start(self_, fault_patience);
     auto client = resp_client::connect(one_.cluster.at(self_).client, 1s);
     while (!why && client.is_open() && ledger.acknowledged() < writes) {
       const auto token = ledger.asks();
-      const auto reply = client.call({"APPEND", "log", std::to_string(token) + ","}, patience);
+      const auto reply = client.call({"APPEND", "log", std::to_string(token) + ","}, fault_patience);
       if (reply.what == resp_reply::kind::integer)
         ledger.is_acknowledged(token, static_cast<std::uint64_t>(reply.number));
       else if (reply.is_error("CLUSTERDOWN"))
@@ -54,7 +53,7 @@ public:
     return client.is_open();
   }
 
-  void must_have_failed() { check_end(one_.cluster.at(self_).process->wait(patience), one_.cluster.at(self_).log); }
+  void must_have_failed() { check_end(one_.cluster.at(self_).process->wait(fault_patience), one_.cluster.at(self_).log); }
 
   // On a good disk.
   void must_have_kept(const token_ledger& ledger) {
@@ -108,18 +107,18 @@ TEST_CASE("P6 a node whose disk fails under load ends at once, the others go on,
   token_load load{three.doors(), 9, dice.seed};
   const int cycles = rounds(4, 5);
   for (int cycle = 1; cycle <= cycles; ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "before failure ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before failure ", cycle);
     // Leaders and others in turn.
     const auto leader = three.await_leader();
     const auto victim = cycle % 2 == 1 ? leader : three.other_than(leader);
     faults.fail(victim);
     auto& failing = three.cluster.at(victim);
-    check_end(failing.process->wait(patience), failing.log);
-    REQUIRE_MESSAGE(load.is_served(patience), "without node ", victim.value());
+    check_end(failing.process->wait(fault_patience), failing.log);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "without node ", victim.value());
     faults.mend(victim);
     three.start(victim);
   }
-  REQUIRE(load.is_served(patience));
+  REQUIRE(load.is_served(fault_patience));
   const auto wrong = load.judge();
   REQUIRE_MESSAGE(wrong.empty(), wrong, load.tally());
   say_progress(load.tally());
@@ -137,10 +136,10 @@ TEST_CASE("P7 Z3 short writes are completed, and a node whose writes find no roo
   three.start_all();
   token_load load{three.doors(), 9, dice.seed};
   for (int cycle = 1; cycle <= rounds(2, 10); ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "with short writes, ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "with short writes, ", cycle);
     three.kill_all();
     three.start_all();
-    REQUIRE_MESSAGE(load.is_served(patience), "after kill -9, ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "after kill -9, ", cycle);
     const auto victim = cycle % 2 == 1 ? three.await_leader() : three.other_than(three.await_leader());
     const auto is_full = [&](bool wanted) {
       return comes_true(
@@ -148,16 +147,16 @@ TEST_CASE("P7 Z3 short writes are completed, and a node whose writes find no roo
             const auto own = three.cluster.status_of(victim);
             return own && own->is_disk_full == wanted;
           },
-          patience);
+          fault_patience);
     };
     faults.fill(victim);
     REQUIRE_MESSAGE(is_full(true), "node ", victim.value(), " does not say that its disk is full");
-    REQUIRE_MESSAGE(load.is_served(patience), "without node ", victim.value());
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "without node ", victim.value());
     faults.mend(victim);
     REQUIRE_MESSAGE(is_full(false), "node ", victim.value(), " does not find out that there is room");
     faults.write_short(victim);
   }
-  REQUIRE(load.is_served(patience));
+  REQUIRE(load.is_served(fault_patience));
   const auto wrong = load.judge();
   REQUIRE_MESSAGE(wrong.empty(), wrong, load.tally());
   say_progress(load.tally());

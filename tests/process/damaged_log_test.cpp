@@ -14,8 +14,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr duration patience = 60s;
-
 // Several segments, so that there may be some behind the damage; and no snapshot, which would stand for them.
 const auto flags = quick_elections({"--segment-size", "64KiB", "--snapshot-log-size", "1GiB"});
 constexpr int written_before = 120;
@@ -92,7 +90,7 @@ struct written_cluster {
 
   [[nodiscard]] node_status status(peer_id id) {
     std::optional<node_status> found;
-    REQUIRE(comes_true([&] { return (found = three.cluster.status_of(id)).has_value(); }, patience));
+    REQUIRE(comes_true([&] { return (found = three.cluster.status_of(id)).has_value(); }, fault_patience));
     return *found;
   }
 
@@ -140,7 +138,7 @@ TEST_CASE(
     const auto& directory = three.cluster.at(victim).data_directory;
     on.write(three.await_leader(), written_before);
     const auto committed = on.status(three.await_leader()).commit;
-    REQUIRE(comes_true([&] { return on.status(victim).applied >= committed; }, patience));
+    REQUIRE(comes_true([&] { return on.status(victim).applied >= committed; }, fault_patience));
 
     three.cluster.kill_hard(victim);
     const auto flipped = flip_a_bit(directory, dice);
@@ -160,7 +158,7 @@ TEST_CASE(
     CHECK_MESSAGE(table.find("\nsay       none: its log was damaged") != std::string::npos, table);
 
     on.signal_all_but(victim, SIGCONT);
-    REQUIRE(comes_true([&] { return on.is_told(victim, "raft_has_say:1"); }, patience));
+    REQUIRE(comes_true([&] { return on.is_told(victim, "raft_has_say:1"); }, fault_patience));
     CHECK(comes_true([&] { return on.has_logged(victim, "event=repaired "); }));
     const auto is_noticed = [&] {
       const auto event = "event=follower_lost follower=" + std::to_string(victim.value()) + " ";

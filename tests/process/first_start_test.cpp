@@ -1,14 +1,11 @@
 // A cluster is founded once, by all its members together: what their clients see of it.
+#include "tests/process/program.hpp"
 #include "tests/process/real_cluster.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;
 
 namespace {
-
-bool has(const std::string& text, const std::string& what) {
-  return text.find(what) != std::string::npos;
-}
 
 /// Starts a member at its own address, with another value of one of its flags.
 void start_with(real_cluster& in, peer_id id, const std::string& flag, const std::string& value) {

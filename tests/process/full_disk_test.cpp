@@ -1,6 +1,9 @@
 // Disks without room: a state, and no failure. Whoever has room goes on, nobody ends, and with the room the service
 // comes back by itself.
+#include "app/real_time.hpp"
 #include "tests/process/chance.hpp"
+#include "tests/process/program.hpp"
+#include "tests/process/real_cluster.hpp"
 #include "tests/process/small_disks.hpp"
 #include "tests/process/token_load.hpp"
 
@@ -11,8 +14,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr duration election_timeout_max = 500ms; // As quick_elections has it.
-constexpr duration patience = 60s;
+constexpr duration quick_timeout_max = 500ms; // As quick_elections has it.
 
 // From the moment there is room again. The fastest tells what the nodes do, the slowest what else the machine has to
 // do.
@@ -21,19 +23,11 @@ constexpr duration tolerated = 5s;
 
 // The log of a long test fits. No snapshot makes room in it: that is another story.
 constexpr unsigned disk_mebibytes = 64;
-const auto flags =
+const auto full_disk_flags =
     quick_elections({"--segment-size", "256KiB", "--snapshot-log-size", "1GiB", "--client-deadline", "2s"});
 
 int cycles() {
   return std::min(rounds(3, 5), 20);
-}
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
-
-std::string milliseconds(duration time) {
-  return std::to_string(time / 1ms) + " ms";
 }
 
 // How long something took, each time.
@@ -67,7 +61,7 @@ struct cluster_on_small_disks {
       disks.fill(id);
       return is_full(id);
     };
-    REQUIRE_MESSAGE(comes_true(notice, patience), "a disk without room is not noticed", three.log_tails());
+    REQUIRE_MESSAGE(comes_true(notice, fault_patience), "a disk without room is not noticed", three.log_tails());
   }
 
   // Whether the node takes part as before: has room, and has everything that was committed when this was called.
@@ -81,12 +75,12 @@ struct cluster_on_small_disks {
     REQUIRE_MESSAGE(!ended, *ended, three.log_tails());
   }
 
-  real_cluster three{3, flags};
+  real_cluster three{3, full_disk_flags};
   small_disks disks{three, disk_mebibytes};
 };
 
 void judge(token_load& load) {
-  REQUIRE(load.is_served(patience));
+  REQUIRE(load.is_served(fault_patience));
   const auto wrong = load.judge();
   REQUIRE_MESSAGE(wrong.empty(), wrong, load.tally());
   say_progress(load.tally());
@@ -112,20 +106,20 @@ TEST_CASE(
   stopwatch replaced;
   stopwatch resumed;
   for (int cycle = 1; cycle <= cycles(); ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "before balloon ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before balloon ", cycle);
     const auto full = three.await_leader();
     on.fill_until_noticed(full);
     const auto noticed = now();
     const auto heir = three.await_leader(full);
     replaced.note(now() - noticed);
     for (int i = 0; i < 3; ++i)
-      REQUIRE_MESSAGE(load.is_served(patience), "under another leader, ", cycle, three.log_tails());
+      REQUIRE_MESSAGE(load.is_served(fault_patience), "under another leader, ", cycle, three.log_tails());
     CHECK(on.is_full(full));
 
     const auto committed = on.status(heir)->commit;
     const auto emptied = now();
     on.disks.empty(full);
-    REQUIRE_MESSAGE(comes_true([&] { return on.is_well(full, committed); }, patience), three.log_tails());
+    REQUIRE_MESSAGE(comes_true([&] { return on.is_well(full, committed); }, fault_patience), three.log_tails());
     resumed.note(now() - emptied);
     three.set(full, "after", std::to_string(cycle));
     on.nobody_has_ended();
@@ -133,7 +127,7 @@ TEST_CASE(
   judge(load);
   say_figure("replaced " + replaced.words() + " after it was full; well again " + resumed.words()
              + " after there was room");
-  CHECK_MESSAGE(replaced.fastest() < 3 * election_timeout_max, replaced.words());
+  CHECK_MESSAGE(replaced.fastest() < 3 * quick_timeout_max, replaced.words());
   check_promise(resumed);
 }
 
@@ -147,14 +141,14 @@ TEST_CASE("Z1 a follower whose disk is full acknowledges nothing new and holds u
   token_load load{three.doors(), 12, dice.seed};
   stopwatch resumed;
   for (int cycle = 1; cycle <= cycles(); ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "before balloon ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before balloon ", cycle);
     const auto leader = three.await_leader();
     const auto full = three.other_than(leader);
     on.fill_until_noticed(full);
     const auto before = on.status(full);
     REQUIRE(before);
     for (int i = 0; i < 3; ++i)
-      REQUIRE_MESSAGE(load.is_served(patience), "without node ", full.value(), three.log_tails());
+      REQUIRE_MESSAGE(load.is_served(fault_patience), "without node ", full.value(), three.log_tails());
 
     // What it had said before is all that it says. Only a new leader may open its term in there.
     const auto theirs = on.status(leader);
@@ -176,7 +170,7 @@ TEST_CASE("Z1 a follower whose disk is full acknowledges nothing new and holds u
 
     const auto emptied = now();
     on.disks.empty(full);
-    REQUIRE_MESSAGE(comes_true([&] { return on.is_well(full, theirs->commit); }, patience), three.log_tails());
+    REQUIRE_MESSAGE(comes_true([&] { return on.is_well(full, theirs->commit); }, fault_patience), three.log_tails());
     resumed.note(now() - emptied);
     on.nobody_has_ended();
   }
@@ -199,7 +193,7 @@ TEST_CASE("Z3 with all disks full commands are refused as busy and reads go on, 
   for (int cycle = 1; cycle <= cycles(); ++cycle) {
     const auto value = std::to_string(cycle);
     three.set(three.await_leader(), "known", value);
-    REQUIRE_MESSAGE(load.is_served(patience), "before balloon ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before balloon ", cycle);
     // The last that has room need not have used it up: alone it can keep no promise.
     for (const auto id : all) {
       resp_reply refused;
@@ -210,7 +204,7 @@ TEST_CASE("Z3 with all disks full commands are refused as busy and reads go on, 
                             refused = three.call(id, {"SET", "refused", value}, 1s);
                             return refused.is_error("BUSY");
                           },
-                          patience),
+                          fault_patience),
                       "without room a command is answered with '", refused.text, "'", three.log_tails());
     }
     const auto full = std::count_if(all.begin(), all.end(), [&](peer_id id) { return on.is_full(id); });
@@ -232,7 +226,7 @@ TEST_CASE("Z3 with all disks full commands are refused as busy and reads go on, 
                           taken = three.call(three.await_leader(), {"SET", "after", value});
                           return taken.is_ok();
                         },
-                        patience),
+                        fault_patience),
                     taken.text, three.log_tails());
     resumed.note(now() - emptied);
     REQUIRE_MESSAGE(
@@ -294,7 +288,7 @@ TEST_CASE(
                         three.start(peer_id{3});
                         return is_unnoted(peer_id{1}) && is_unnoted(peer_id{2});
                       },
-                      patience),
+                      fault_patience),
                   three.log_tails());
   on.nobody_has_ended();
   CHECK(three.get(peer_id{1}, "known") == "value"); // The two still know each other.

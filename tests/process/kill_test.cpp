@@ -11,10 +11,9 @@ using namespace std::chrono_literals;
 namespace {
 
 // Small segments, so that there are several to recover.
-const auto quick = quick_elections({"--segment-size", "1MiB"});
-constexpr unsigned clients = 16;
+const auto kill_flags = quick_elections({"--segment-size", "1MiB"});
+constexpr unsigned kill_clients = 16;
 // For an election and what comes before and after it, on a machine that does something else besides.
-constexpr duration patience = 60s;
 
 // Kills a node. Sometimes the others stand still just before: nothing that only it has may have been acknowledged.
 void kill(real_cluster& three, peer_id victim, seeded_dice& dice) {
@@ -50,24 +49,24 @@ TEST_SUITE_BEGIN("faults");
 TEST_CASE("N26c kill -9 of any node, again and again under load, loses and doubles no write") {
   seeded_dice dice;
   INFO(dice.words());
-  real_cluster three{3, quick};
+  real_cluster three{3, kill_flags};
   INFO(three.log_tails());
   three.start_all();
-  token_load load{three.doors(), clients, dice.seed};
+  token_load load{three.doors(), kill_clients, dice.seed};
   const int cycles = rounds(30);
   for (int cycle = 1; cycle <= cycles; ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "before kill ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before kill ", cycle);
     const peer_id victim{1 + dice.below(3)};
     kill(three, victim, dice);
     // Not always: then the next may be killed before this one has caught up.
     if (dice.below(3) != 0)
-      REQUIRE_MESSAGE(load.is_served(patience), "after kill ", cycle, " of node ", victim.value());
+      REQUIRE_MESSAGE(load.is_served(fault_patience), "after kill ", cycle, " of node ", victim.value());
     start(three, victim, dice);
     if (cycle % 10 == 0)
       say_progress("kill " + std::to_string(cycle) + " of " + std::to_string(cycles) + ", "
                    + std::to_string(load.acknowledged()) + " tokens acknowledged, " + dice.words());
   }
-  REQUIRE(load.is_served(patience));
+  REQUIRE(load.is_served(fault_patience));
   const auto wrong = load.judge();
   REQUIRE_MESSAGE(wrong.empty(), wrong, load.tally());
   say_progress(load.tally());
@@ -76,13 +75,13 @@ TEST_CASE("N26c kill -9 of any node, again and again under load, loses and doubl
 TEST_CASE("N26c kill -9 of all nodes at once under load loses nothing, and they serve again without help") {
   seeded_dice dice;
   INFO(dice.words());
-  real_cluster three{3, quick};
+  real_cluster three{3, kill_flags};
   INFO(three.log_tails());
   three.start_all();
-  token_load load{three.doors(), clients, dice.seed};
+  token_load load{three.doors(), kill_clients, dice.seed};
   const int cycles = rounds(10, 3);
   for (int cycle = 1; cycle <= cycles; ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "before kill ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before kill ", cycle);
     // At any moment, not only when a wait has just ended.
     std::this_thread::sleep_for(std::chrono::milliseconds{dice.below(50)});
     three.kill_all();
@@ -91,7 +90,7 @@ TEST_CASE("N26c kill -9 of all nodes at once under load loses nothing, and they 
       say_progress("kill of all " + std::to_string(cycle) + " of " + std::to_string(cycles) + ", "
                    + std::to_string(load.acknowledged()) + " tokens acknowledged, " + dice.words());
   }
-  REQUIRE(load.is_served(patience));
+  REQUIRE(load.is_served(fault_patience));
   const auto wrong = load.judge();
   REQUIRE_MESSAGE(wrong.empty(), wrong, load.tally());
   say_progress(load.tally());

@@ -14,7 +14,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr duration patience = 60s;
 constexpr int faults_between_healings = 8;
 
 // Three nodes, and what is wrong with each.
@@ -95,7 +94,7 @@ private:
   void end_by_signal(member& node) {
     node.process->send_signal(SIGTERM);
     node.process->send_signal(SIGCONT);
-    const auto end = node.process->wait(patience);
+    const auto end = node.process->wait(fault_patience);
     REQUIRE_MESSAGE(end, history_);
     REQUIRE_MESSAGE(end->words() == "exit code 0", history_);
     node.process.reset();
@@ -126,7 +125,7 @@ TEST_CASE("Any mixture of faults of real nodes loses, doubles and reorders no wr
   register_clients others{on.three.doors(), 6, 3, dice.seed};
   const int cycles = rounds(5, 2);
   for (int cycle = 1; cycle <= cycles; ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "after healing ", cycle - 1);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "after healing ", cycle - 1);
     for (int i = 0; i < faults_between_healings; ++i) {
       on.torment();
       std::this_thread::sleep_for(std::chrono::milliseconds{dice.below(400)});
@@ -136,7 +135,7 @@ TEST_CASE("Any mixture of faults of real nodes loses, doubles and reorders no wr
       say_progress("mixture " + std::to_string(cycle) + " of " + std::to_string(cycles) + ", "
                    + std::to_string(load.acknowledged()) + " tokens acknowledged, " + dice.words());
   }
-  REQUIRE(load.is_served(patience));
+  REQUIRE(load.is_served(fault_patience));
   on.heal();
   const auto alternation = others.judge();
   REQUIRE_MESSAGE(alternation.empty(), alternation);

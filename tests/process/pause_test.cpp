@@ -1,7 +1,9 @@
 // SIGSTOP of the leader: it wakes up in a world that went on without it, and must not tell what it remembers.
+#include "app/real_time.hpp"
 #include "app/resp_reply.hpp"
 #include "tests/clients/clients.hpp"
 #include "tests/process/chance.hpp"
+#include "tests/process/program.hpp"
 #include "tests/process/real_cluster.hpp"
 #include "tests/process/register_clients.hpp"
 
@@ -16,14 +18,6 @@ namespace {
 // soon as it has been replaced believes that it leads.
 const std::vector<std::string> wide = {"--heartbeat", "50ms", "--election-timeout", "200ms..2s"};
 constexpr int connections = 9;
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
-
-std::string milliseconds(duration time) {
-  return std::to_string(time / 1ms) + " ms";
-}
 
 struct pause {
   duration at_least;

@@ -10,8 +10,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr unsigned clients = 16;
-constexpr duration patience = 60s;
+constexpr unsigned power_clients = 16;
 
 // Takes from a killed node what it had not synced: all of it, or any sectors.
 power_loss lose_power_of(const demo_cluster::member& node, const std::string& journals, seeded_dice& dice) {
@@ -34,11 +33,11 @@ TEST_CASE("P1 P2 power that fails under all nodes, or under one, takes nothing t
   for (const auto& each : three.cluster.members())
     journals.push_back(faults.note_unsynced_writes(each.id));
   three.start_all();
-  token_load load{three.doors(), clients, dice.seed};
+  token_load load{three.doors(), power_clients, dice.seed};
   power_loss sum;
   const int cycles = rounds(15);
   for (int cycle = 1; cycle <= cycles; ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "before failure ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before failure ", cycle);
     std::this_thread::sleep_for(std::chrono::milliseconds{dice.below(50)});
     const peer_id victim{1 + dice.below(4)}; // The fourth stands for all.
     victim.value() == 4 ? three.kill_all() : three.cluster.kill_hard(victim);
@@ -53,7 +52,7 @@ TEST_CASE("P1 P2 power that fails under all nodes, or under one, takes nothing t
       say_progress("power failure " + std::to_string(cycle) + " of " + std::to_string(cycles) + ", "
                    + std::to_string(load.acknowledged()) + " tokens acknowledged, " + dice.words());
   }
-  REQUIRE(load.is_served(patience));
+  REQUIRE(load.is_served(fault_patience));
   const auto wrong = load.judge();
   REQUIRE_MESSAGE(wrong.empty(), wrong, load.tally());
   say_figure(std::to_string(sum.writes) + " writes were not synced; " + std::to_string(sum.lost) + " of their "

@@ -88,4 +88,12 @@ template <class Done>
   return true;
 }
 
+inline bool has(const std::string& text, const std::string& what) {
+  return text.find(what) != std::string::npos;
+}
+
+inline std::string milliseconds(duration time) {
+  return std::to_string(time / std::chrono::milliseconds{1}) + " ms";
+}
+
 } // namespace troupe

@@ -113,4 +113,6 @@ struct real_cluster {
   demo_cluster cluster;
 };
 
+inline constexpr duration fault_patience = std::chrono::seconds{60};
+
 } // namespace troupe

@@ -1,4 +1,5 @@
 // `troupe recover --dry-run`: what an operator learns of the disks that are left, from directories that nodes wrote.
+#include "tests/process/program.hpp"
 #include "tests/process/real_cluster.hpp"
 #include "tests/support/free_ports.hpp"
 
@@ -47,10 +48,6 @@ std::string told(std::vector<std::string> directories, int code) {
   const auto result = run_to_end(directories);
   CHECK(result.end.code == code);
   return result.out;
-}
-
-bool has(const std::string& text, const std::string& words) {
-  return text.find(words) != std::string::npos;
 }
 
 void copy(const std::string& from, const std::string& to) {

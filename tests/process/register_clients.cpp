@@ -1,5 +1,7 @@
 #include "tests/process/register_clients.hpp"
 
+#include "app/real_time.hpp"
+
 #include <map>
 #include <random>
 #include <utility>
@@ -12,10 +14,6 @@ using namespace std::chrono_literals;
 
 // Beyond every deadline a node has, and every time one is stopped: who waits longer has been forgotten.
 constexpr duration answer_patience = 60s;
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
 
 } // namespace
 

@@ -1,4 +1,5 @@
 // SIGHUP, as log rotation sends it to every node.
+#include "tests/process/program.hpp"
 #include "tests/process/real_cluster.hpp"
 
 using namespace troupe;
@@ -40,10 +41,6 @@ struct rotated_node {
   real_cluster one{1, {"--config", file}};
   int rotations = 0;
 };
-
-bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != text.npos;
-}
 
 } // namespace
 

@@ -12,7 +12,7 @@
 
 using namespace troupe;
 using namespace std::chrono_literals;
-using kind = resp_reply::kind;
+using reply_kind = resp_reply::kind;
 
 namespace {
 
@@ -73,12 +73,12 @@ TEST_CASE("The client understands every kind of reply, in the order of its comma
   CHECK(replies[1].text == "ERR no such thing");
   CHECK(replies[2].number == -42);
   CHECK(replies[3].text == "a\r\nbc");
-  CHECK(replies[4].what == kind::null);
-  CHECK(replies[5].what == kind::bulk);
+  CHECK(replies[4].what == reply_kind::null);
+  CHECK(replies[5].what == reply_kind::bulk);
   CHECK(replies[5].text.empty());
   REQUIRE(replies[6].elements.size() == 2);
   CHECK(replies[6].elements[1].elements.at(0).text == "x");
-  CHECK(replies[7].what == kind::null);
+  CHECK(replies[7].what == reply_kind::null);
   CHECK(client.is_open());
 }
 

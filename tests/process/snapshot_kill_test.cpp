@@ -13,13 +13,12 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr duration patience = 60s;
-constexpr unsigned clients = 12;
+constexpr unsigned snapshot_clients = 12;
 
 // A snapshot every few hundred entries, however large the state is; a follower takes one in thousands of bites, and a
 // leader remembers little for one that is away. (A leader goes on keeping its log for a follower for ten election
 // timeouts after it was sent a piece: these are short.)
-const std::vector<std::string> flags{
+const std::vector<std::string> snapshot_flags{
     "--heartbeat",         "30ms",   "--election-timeout",     "150ms..300ms", "--segment-size",   "64KiB",
     "--snapshot-log-size", "256KiB", "--snapshot-log-entries", "500",          "--snapshot-ratio", "0",
     "--trailing-entries",  "50",     "--max-snapshot-piece",   "4KiB",         "--max-in-flight",  "64KiB",
@@ -92,12 +91,12 @@ struct snapshotting_cluster {
     const auto leader = three.await_leader();
     for (std::size_t i = 0; i < state_chunks; ++i)
       three.set(leader, "ballast:" + std::to_string(i), std::string(chunk_bytes, 'b'));
-    load.emplace(three.doors(), clients, seed);
+    load.emplace(three.doors(), snapshot_clients, seed);
   }
 
   [[nodiscard]] node_status status(peer_id id) {
     std::optional<node_status> found;
-    REQUIRE_MESSAGE(comes_true([&] { return (found = three.cluster.status_of(id)).has_value(); }, patience),
+    REQUIRE_MESSAGE(comes_true([&] { return (found = three.cluster.status_of(id)).has_value(); }, fault_patience),
                     three.log_tails());
     return *found;
   }
@@ -112,7 +111,7 @@ struct snapshotting_cluster {
     CHECK_MESSAGE((verdict == "intact" || verdict == "torn"), found.out);
   }
 
-  [[nodiscard]] bool is_served() { return load->is_served(patience); }
+  [[nodiscard]] bool is_served() { return load->is_served(fault_patience); }
 
   // Every node has the same log, and has applied all of it.
   [[nodiscard]] bool is_at_rest() {
@@ -130,13 +129,13 @@ struct snapshotting_cluster {
     REQUIRE(is_served());
     const auto wrong = load->judge();
     REQUIRE_MESSAGE(wrong.empty(), wrong, load->tally());
-    CHECK_MESSAGE(comes_true([&] { return is_at_rest(); }, patience), three.log_tails());
+    CHECK_MESSAGE(comes_true([&] { return is_at_rest(); }, fault_patience), three.log_tails());
     const auto ended = three.cluster.unexpected_end();
     CHECK_MESSAGE(!ended, *ended);
     say_progress(load->tally());
   }
 
-  real_cluster three{3, flags};
+  real_cluster three{3, snapshot_flags};
   std::optional<token_load> load;
 };
 
@@ -162,7 +161,7 @@ public:
     for (const auto other : {leader_, on_.three.other_than(leader_, id_)})
       had_ = std::max(had_, on_.status(other).last);
     for (const auto other : {leader_, on_.three.other_than(leader_, id_)})
-      REQUIRE_MESSAGE(comes_true([&] { return on_.status(other).log_start > had_ + 4000; }, patience), "the log stays",
+      REQUIRE_MESSAGE(comes_true([&] { return on_.status(other).log_start > had_ + 4000; }, fault_patience), "the log stays",
                       on_.three.log_tails());
     installed_before_ = installations(node());
     on_.three.start(id_);
@@ -176,7 +175,7 @@ public:
       const auto draft = on_.directory(id_).draft_behind(had_);
       return (draft && *draft >= bytes) || on_.directory(id_).has_snapshot_behind(had_);
     };
-    REQUIRE_MESSAGE(comes_true(is_there, patience), "no snapshot comes", on_.three.log_tails());
+    REQUIRE_MESSAGE(comes_true(is_there, fault_patience), "no snapshot comes", on_.three.log_tails());
   }
 
   // It has a part of a snapshot, and none that is whole.
@@ -188,10 +187,10 @@ public:
   // It has been sent one after all, and follows. (What a node has just said may go with it.)
   void must_be_installed(bool is_heard) {
     if (is_heard)
-      REQUIRE_MESSAGE(comes_true([&] { return installations(node()) > installed_before_; }, patience),
+      REQUIRE_MESSAGE(comes_true([&] { return installations(node()) > installed_before_; }, fault_patience),
                       on_.three.log_tails());
     const auto committed = on_.status(on_.three.await_leader()).commit;
-    REQUIRE_MESSAGE(comes_true([&] { return on_.status(id_).applied >= committed; }, patience), on_.three.log_tails());
+    REQUIRE_MESSAGE(comes_true([&] { return on_.status(id_).applied >= committed; }, fault_patience), on_.three.log_tails());
     CHECK(on_.directory(id_).has_snapshot_behind(had_));
     CHECK(on_.status(id_).log_start > had_);
   }
@@ -228,7 +227,7 @@ TEST_CASE("S1 kill -9 while a snapshot is written or the log is let go behind it
     const auto is_the_moment = [&] {
       return cycle % 2 == 1 ? directory.draft_behind().has_value() : directory.first_segment() != segment;
     };
-    REQUIRE_MESSAGE(comes_true(is_the_moment, patience), "no snapshot is taken", three.log_tails());
+    REQUIRE_MESSAGE(comes_true(is_the_moment, fault_patience), "no snapshot is taken", three.log_tails());
     const auto before = on.status(victim);
     three.cluster.kill_hard(victim);
     on.must_be_readable(victim);

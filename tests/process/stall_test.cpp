@@ -1,6 +1,8 @@
 // Disks that do not answer. A stalled disk is worse than a dead node: it keeps its connections and its memory.
+#include "app/real_time.hpp"
 #include "tests/process/chance.hpp"
 #include "tests/process/disk_faults.hpp"
+#include "tests/process/program.hpp"
 #include "tests/process/real_cluster.hpp"
 #include "tests/process/token_load.hpp"
 
@@ -14,15 +16,6 @@ namespace {
 
 // As nodes have it by default.
 constexpr duration election_timeout_max = 1s;
-constexpr duration patience = 60s;
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
-
-std::string milliseconds(duration time) {
-  return std::to_string(time / 1ms) + " ms";
-}
 
 // Three nodes whose disks can be stalled.
 struct stalling_cluster {
@@ -54,7 +47,7 @@ struct stalling_cluster {
                  const auto own = three.cluster.status_of(id);
                  return own && own->role == "follower" && own->leader != id && own->applied >= leader->commit;
                },
-               patience);
+               fault_patience);
   }
 
   scratch_directory control;
@@ -71,7 +64,7 @@ struct asked_at_once {
     for (std::size_t i = 0; i < nodes.size(); ++i)
       threads.emplace_back([&, i] {
         auto client = resp_client::connect(cluster.cluster.at(nodes[i]).client, 10s);
-        replies[i] = client.call(words, patience);
+        replies[i] = client.call(words, fault_patience);
       });
     threads.clear();
     took = now() - began;
@@ -96,17 +89,17 @@ TEST_CASE("Law 5 a leader whose disk stalls goes quiet, is replaced, and comes b
   const int cycles = rounds(3, 5);
   for (int cycle = 1; cycle <= cycles; ++cycle) {
     const auto stalled = three.await_leader();
-    REQUIRE_MESSAGE(load.is_served(patience), "before stall ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before stall ", cycle);
     const auto began = now();
     dice.below(2) == 0 ? on.faults.stall(stalled) : on.faults.stall_writes_too(stalled);
-    REQUIRE_MESSAGE(comes_true([&] { return on.leader_other_than(stalled).has_value(); }, patience),
+    REQUIRE_MESSAGE(comes_true([&] { return on.leader_other_than(stalled).has_value(); }, fault_patience),
                     "nobody took over from a leader whose disk stalls");
     replaced_after.push_back(now() - began);
-    REQUIRE_MESSAGE(comes_true([&] { return !on.has_role(stalled, "leader"); }, patience),
+    REQUIRE_MESSAGE(comes_true([&] { return !on.has_role(stalled, "leader"); }, fault_patience),
                     "a leader whose disk stalls thinks that it leads");
     // The others serve, its own clients too: half of them stay with it, and are refused or passed on.
     for (int i = 0; i < 3; ++i)
-      REQUIRE_MESSAGE(load.is_served(patience), "during stall ", cycle);
+      REQUIRE_MESSAGE(load.is_served(fault_patience), "during stall ", cycle);
     on.faults.mend(stalled);
     REQUIRE_MESSAGE(on.comes_back_as_follower(stalled), "after stall ", cycle);
     say_progress("stall " + std::to_string(cycle) + " of " + std::to_string(cycles) + ": replaced after "
@@ -180,7 +173,7 @@ TEST_CASE("While all disks stall clients hear errors by the deadline, and afterw
   duration slowest{0};
   const int cycles = rounds(2, 10);
   for (int cycle = 1; cycle <= cycles; ++cycle) {
-    REQUIRE_MESSAGE(load.is_served(patience), "before stall ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before stall ", cycle);
     for (const auto id : all)
       on.faults.stall(id);
     // The first may still ride on a sync that was under way, the second not: nothing can be promised any more.
@@ -196,7 +189,7 @@ TEST_CASE("While all disks stall clients hear errors by the deadline, and afterw
     }
     for (const auto id : all)
       on.faults.mend(id);
-    REQUIRE_MESSAGE(load.is_served(patience), "after stall ", cycle);
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "after stall ", cycle);
   }
   const auto wrong = load.judge();
   REQUIRE_MESSAGE(wrong.empty(), wrong, load.tally());

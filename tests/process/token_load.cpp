@@ -1,5 +1,7 @@
 #include "tests/process/token_load.hpp"
 
+#include "app/real_time.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -11,13 +13,9 @@ using namespace std::chrono_literals;
 
 constexpr std::uint64_t most_at_once = 6;
 // Beyond every deadline a node has: a client that waits longer has been forgotten.
-constexpr duration answer_patience = 40s;
+constexpr duration token_patience = 40s;
 constexpr duration judge_patience = 60s;
 constexpr std::size_t keys_at_once = 200;
-
-instant now() {
-  return std::chrono::steady_clock::now();
-}
 
 bool is_refusal(const resp_reply& reply) {
   return reply.is_error("CLUSTERDOWN") || reply.is_error("BUSY");
@@ -30,7 +28,7 @@ std::vector<resp_reply> read_all(const endpoint& node, const std::vector<std::ve
   while (true) {
     if (!client.is_open())
       client = resp_client::connect(node, 1s);
-    auto replies = client.call_all(commands, answer_patience);
+    auto replies = client.call_all(commands, token_patience);
     const bool is_done =
         std::none_of(replies.begin(), replies.end(), [](const auto& r) { return r.is_lost() || is_refusal(r); });
     if (is_done || now() > deadline)
@@ -93,11 +91,11 @@ void token_client::write_some(bool is_append, std::uint64_t count, std::atomic<s
       commands.push_back({"SET", stored_key(token), std::to_string(token)});
   }
   const auto began = now();
-  const auto replies = client_.call_all(commands, answer_patience);
+  const auto replies = client_.call_all(commands, token_patience);
   for (std::uint64_t i = 0; i < count; ++i)
     take_in(ledger, first + i, replies[i]);
-  if (replies.back().is_lost() && now() - began >= answer_patience)
-    complain("no answer to a write in " + std::to_string(answer_patience / 1s) + " s");
+  if (replies.back().is_lost() && now() - began >= token_patience)
+    complain("no answer to a write in " + std::to_string(token_patience / 1s) + " s");
   acknowledged += ledger.acknowledged() - before;
   if (ledger.refused() == refused_before)
     return;
@@ -118,7 +116,7 @@ void token_client::take_in(token_ledger& ledger, std::uint64_t token, const resp
 }
 
 void token_client::read_back() {
-  const auto reply = client_.call({"GET", log_key()}, answer_patience);
+  const auto reply = client_.call({"GET", log_key()}, token_patience);
   if (reply.what == resp_reply::kind::bulk || reply.what == resp_reply::kind::null)
     judge_log(reply.text, to_string(nodes_[at_]) + " in between", complaints_);
   else if (!reply.is_lost() && !is_refusal(reply))

@@ -1,6 +1,7 @@
 // Nodes of the first release and today's in one cluster. `script/soak upgrade` builds the old program and runs these.
 #include "tests/process/chance.hpp"
 #include "tests/process/growing_cluster.hpp"
+#include "tests/process/real_cluster.hpp"
 #include "tests/process/token_load.hpp"
 
 #include <cstdio>
@@ -9,8 +10,6 @@ using namespace troupe;
 using namespace std::chrono_literals;
 
 namespace {
-
-constexpr duration patience = 60s;
 
 const char* old_program() {
   const char* path = ::getenv("TROUPE_OLD_PROGRAM");
@@ -32,10 +31,10 @@ TEST_CASE("three nodes of an older program are replaced one by one under load, a
   token_load load{three.doors(), 8, dice.seed};
   three.cluster.change_program(troupe_program);
   for (auto& each : three.cluster.members()) {
-    REQUIRE_MESSAGE(load.is_served(patience), "before node ", each.id.value(), " is replaced");
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "before node ", each.id.value(), " is replaced");
     each.process->send_signal(SIGTERM);
     REQUIRE(each.process->wait(15s));
-    REQUIRE_MESSAGE(load.is_served(patience), "without node ", each.id.value());
+    REQUIRE_MESSAGE(load.is_served(fault_patience), "without node ", each.id.value());
     three.start(each.id);
     // It is there for good: the next one goes only when this one has its entries.
     REQUIRE(comes_true(
@@ -44,7 +43,7 @@ TEST_CASE("three nodes of an older program are replaced one by one under load, a
           const auto one = three.cluster.status_of(each.id);
           return lead && one && one->leader == lead->id && one->applied.value() + 1000 > lead->applied.value();
         },
-        patience));
+        fault_patience));
     if (each.id != peer_id{3})
       require_end(three.tool(1, {"member", "add", "4", to_string(three.node(4).peer)}), 1,
                   "node " + std::to_string(each.id.value() + 1) + " is too old");
@@ -52,13 +51,13 @@ TEST_CASE("three nodes of an older program are replaced one by one under load, a
   three.await_all(1);
   three.join(4, 1);
   three.join(5, 4);
-  REQUIRE(load.is_served(patience));
+  REQUIRE(load.is_served(fault_patience));
   const auto wrong = load.judge();
   REQUIRE_MESSAGE(wrong.empty(), wrong, load.tally());
   say_progress(load.tally());
   three.cluster.kill_hard(peer_id{1});
   three.cluster.change_program(old);
-  CHECK(three.cluster.start(peer_id{1}, patience).has_value());
+  CHECK(three.cluster.start(peer_id{1}, fault_patience).has_value());
   CHECK(three.node(1).process->wait(15s).value().code == 5);
 }
 

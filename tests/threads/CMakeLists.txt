@@ -16,5 +16,6 @@ add_executable(threads_tests ${tests}/support/main.cpp ${tests}/persistence/snap
                ${tests}/loop/stand_in_test.cpp)
 target_link_libraries(threads_tests PRIVATE troupe_for_threads doctest::doctest)
 target_precompile_headers(threads_tests PRIVATE <doctest/doctest.h> <filesystem> <functional> <map> <random> <vector>)
-set_target_properties(troupe_for_threads threads_tests PROPERTIES UNITY_BUILD OFF)
+troupe_unity_by_folder(troupe_for_threads)
+set_target_properties(threads_tests PROPERTIES UNITY_BUILD OFF)
 doctest_discover_tests(threads_tests PROPERTIES TIMEOUT 300 LABELS threads)
