@@ -12,27 +12,13 @@
 
 namespace troupe {
 
-/// Spawns `Actor<Base>` with the base that the placement asks for. `Handle` is the typed handle it implements.
-template <template <class> class Actor, class Handle, class... Ts>
+/// `Actor` derives from `on_loop`. `Handle` is a typed handle that it implements.
+template <class Actor, class Handle, class... Ts>
 Handle spawn_at(caf::actor_system& system, placement where, Ts&&... args) {
-  using loop_actor = Actor<on_loop<typename Handle::base>>;
-  switch (where) {
-  case placement::detached:
-    return caf::actor_cast<Handle>(
-        spawn_at_place<loop_actor>(event_loop::of_its_own(system), std::forward<Ts>(args)...));
-  case placement::io: return caf::actor_cast<Handle>(spawn_on_loop<loop_actor>(system, std::forward<Ts>(args)...));
-  case placement::scheduled: break;
-  }
-  return caf::actor_cast<Handle>(system.spawn<Actor<typename Handle::base>>(std::forward<Ts>(args)...));
-}
-
-/// Does `work` within a message handler of `self`. It may take long: other actors in the same place go on meanwhile.
-template <class Actor, class F>
-decltype(auto) compute(Actor& self, F&& work) {
-  if constexpr (requires { self.compute(std::forward<F>(work)); })
-    return self.compute(std::forward<F>(work));
-  else
-    return std::forward<F>(work)();
+  if (where == placement::scheduled)
+    return caf::actor_cast<Handle>(system.spawn<Actor>(std::forward<Ts>(args)...));
+  const auto place = where == placement::io ? event_loop::shared_by(system) : event_loop::of_its_own(system);
+  return caf::actor_cast<Handle>(spawn_at_place<Actor>(place, std::forward<Ts>(args)...));
 }
 
 } // namespace troupe

@@ -7,22 +7,30 @@ namespace troupe {
 
 namespace {
 
-template <class Base>
-class applier_impl : public Base {
+class applier_impl : public on_loop<applier_actor::base> {
+  template <class Message>
+  auto from_peer() {
+    return [this](Message& m) {
+      if (!peer_)
+        peer_ = caf::actor_cast<peer_actor>(this->current_sender());
+      step(std::move(m));
+    };
+  }
+
 public:
   applier_impl(caf::actor_config& config, const peer_parts& parts, persister_actor persister)
-      : Base{config}, core_{parts.self, parts.group, parts.machine, parts.options.limits.waiting_reads},
+      : on_loop{config}, core_{parts.self, parts.group, parts.machine, parts.options.limits.waiting_reads},
         service_{parts.service}, persister_{std::move(persister)}, on_fatal_{parts.on_fatal} {
     if (service_)
-      this->monitor(service_);
-    this->set_down_handler([this](const caf::down_msg& m) {
+      monitor(service_);
+    set_down_handler([this](const caf::down_msg& m) {
       if (m.reason == caf::exit_reason::unhandled_exception)
         return fail("the service has thrown an exception");
-      this->quit(caf::exit_reason::user_shutdown); // Its owner has closed it.
+      quit(caf::exit_reason::user_shutdown); // Its owner has closed it.
     });
   }
 
-  typename Base::behavior_type make_behavior() override {
+  behavior_type make_behavior() override {
     return {from_peer<apply_entries>(),
             from_peer<answer_queries>(),
             from_peer<load_snapshot>(),
@@ -40,19 +48,10 @@ public:
   }
 
 private:
-  template <class Message>
-  auto from_peer() {
-    return [this](Message& m) {
-      if (!peer_)
-        peer_ = caf::actor_cast<peer_actor>(this->current_sender());
-      step(std::move(m));
-    };
-  }
-
   void step(auto event) {
     carry_out(core_.step(std::move(event), now()));
     while (core_.has_work() && !has_failed_)
-      carry_out(compute(*this, [this, at = now()] { return core_.step(work_on{}, at); }));
+      carry_out(compute([this, at = now()] { return core_.step(work_on{}, at); }));
   }
 
   void carry_out(applier_output out) {
@@ -61,9 +60,9 @@ private:
     for (auto& report : out.to_peer)
       send_any(this, peer_, report);
     if (out.build)
-      this->send(persister_, build_job{applier_actor{this}, std::move(*out.build)});
+      send(persister_, build_job{applier_actor{this}, std::move(*out.build)});
     if (out.old_state)
-      this->send(persister_, let_go{std::move(out.old_state)});
+      send(persister_, let_go{std::move(out.old_state)});
     // CAF answers a request also if its handler returns nothing. If the service has ended, the down handler hears it.
     const auto send_last = [this](auto& m) {
       this->request(service_, caf::infinite, std::move(m))
@@ -72,9 +71,9 @@ private:
     for (auto& each : out.to_service)
       &each == &out.to_service.back() ? std::visit(send_last, each) : send_any(this, service_, each);
     if (out.yields) // By way of the clock: a plain message would be handled in the same turn of the thread.
-      this->delayed_send(this, duration::zero(), apply_due{});
+      delayed_send(this, duration::zero(), apply_due{});
     if (out.held_due_at)
-      this->delayed_send(this, std::max(*out.held_due_at - now(), duration::zero()), held_due{});
+      delayed_send(this, std::max(*out.held_due_at - now(), duration::zero()), held_due{});
     if (!out.failure.empty())
       fail(out.failure);
   }
@@ -82,10 +81,10 @@ private:
   void fail(const std::string& words) {
     has_failed_ = true;
     on_fatal_(words);
-    this->quit(caf::exit_reason::unhandled_exception);
+    quit(caf::exit_reason::unhandled_exception);
   }
 
-  [[nodiscard]] instant now() { return this->clock().now(); }
+  [[nodiscard]] instant now() { return clock().now(); }
 
   applier_core core_;
   peer_actor peer_;

@@ -15,20 +15,25 @@
 
 namespace troupe {
 
-/// `Base` (a typed actor's) on a loop, whoever sends to it. To be spawned with `spawn_at_place`.
+/// `Base` (a typed actor's) on a loop, whoever sends to it, if it is spawned with `spawn_at_place`.
+/// Spawned by CAF itself, as in the simulator, it runs on CAF's scheduler and clock.
 template <class Base>
 class on_loop : public Base {
 public:
-  explicit on_loop(caf::actor_config& config)
-      : Base{config}, place_{static_cast<event_loop*>(config.host)->another_place()}, loop_{place_->loop()} {}
+  explicit on_loop(caf::actor_config& config) : Base{config} {
+    if (auto* host = dynamic_cast<event_loop*>(config.host))
+      loop_ = place_.emplace(host->another_place()).loop();
+  }
 
   using Base::enqueue;
-  void enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) override {
-    Base::enqueue(std::move(what), loop_.get());
+  void enqueue(caf::mailbox_element_ptr what, caf::execution_unit* sender) override {
+    Base::enqueue(std::move(what), loop_ ? loop_.get() : sender);
   }
 
   /// What the loop knows its actors by.
-  [[nodiscard]] caf::resumable::subtype_t subtype() const override { return caf::resumable::io_actor; }
+  [[nodiscard]] caf::resumable::subtype_t subtype() const override {
+    return loop_ ? caf::resumable::io_actor : Base::subtype();
+  }
 
   bool cleanup(caf::error&& reason, caf::execution_unit* host) override {
     const bool is_first = Base::cleanup(std::move(reason), host);
@@ -39,6 +44,8 @@ public:
   /// As CAF's, by the loop's own timers. After no time at all: when the sockets have had their turn.
   template <class Dest, class Rep, class Period, class Message>
   void delayed_send(const Dest& to, std::chrono::duration<Rep, Period> after, Message&& what) {
+    if (!loop_)
+      return Base::delayed_send(to, after, std::forward<Message>(what));
     loop_->send_at(
         std::chrono::steady_clock::now() + after, caf::actor_cast<caf::strong_actor_ptr>(to),
         caf::make_mailbox_element(this->ctrl(), caf::make_message_id(), caf::no_stages, std::forward<Message>(what)));
@@ -47,7 +54,9 @@ public:
   /// Does `work` within a message handler. It may take long: see `event_loop::long_work`.
   template <class F>
   decltype(auto) compute(F&& work) {
-    const event_loop::long_work mark{*loop_};
+    std::optional<event_loop::long_work> mark;
+    if (loop_)
+      mark.emplace(*loop_);
     return std::forward<F>(work)();
   }
 

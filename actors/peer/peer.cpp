@@ -9,18 +9,24 @@ namespace troupe {
 
 namespace {
 
-template <class Base>
-class peer_impl : public Base {
-public:
-  peer_impl(caf::actor_config& config, peer_actor_parts parts)
-      : Base{config}, parts_{std::move(parts)}, core_{std::in_place, parts_, this->clock().now()} {
-    parts_.recovered = {};
-    this->set_down_handler([this](const caf::down_msg& m) { note_end(m); });
-    for (const auto& part : needed_)
-      this->monitor(part);
+using whole_peer = peer_actor::extend_with<link_witness, governed_peer, member_changer>;
+
+class peer_impl : public on_loop<whole_peer::base> {
+  template <class Message>
+  auto on() {
+    return [this](Message& m) { step(m); };
   }
 
-  typename Base::behavior_type make_behavior() override {
+public:
+  peer_impl(caf::actor_config& config, peer_actor_parts parts)
+      : on_loop{config}, parts_{std::move(parts)}, core_{std::in_place, parts_, clock().now()} {
+    parts_.recovered = {};
+    set_down_handler([this](const caf::down_msg& m) { note_end(m); });
+    for (const auto& part : needed_)
+      monitor(part);
+  }
+
+  behavior_type make_behavior() override {
     introduce(std::exchange(parts_.others, {}));
     // CAF tries the handlers in this order, so those of every write and read stand first.
     return {on<append_entries>(),
@@ -57,14 +63,14 @@ public:
             on<founding_news>(),
             [this](start& m) { return step(m).started; },
             [this](hand_over m) { return step(m).why_not; },
-            [this](ask_state) { return core_->describe(this->clock().now()); },
+            [this](ask_state) { return core_->describe(clock().now()); },
             [this](const begin& m) { introduce(m.others).step(raft_event::begin{}); },
             [this](stop_peer) { stop(); },
             [this](ticket_shown& m) { step(m.request); },
             [this](links_changed& m) { watchers_[0] = m.links, introduce(m.handles).step(m.linked); },
             [this](const watch_members& m) { watchers_[1] = m.listener, carry_out(core_->members()); },
             [this](const change_request& m) {
-              auto asker = askers_[++last_asker_] = this->template make_response_promise<change_outcome>();
+              auto asker = askers_[++last_asker_] = make_response_promise<change_outcome>();
               step(change_asked{last_asker_, m});
               return asker;
             }};
@@ -79,7 +85,7 @@ public:
     if (parts_.is_disk_shared) // This goes behind the last write.
       caf::anon_send(parts_.persister, release_log{parts_.group});
     for (const auto& part : std::exchange(needed_, {}))
-      this->demonitor(part.address());
+      demonitor(part.address());
     core_.reset();
     askers_.clear();
     watchers_ = {};
@@ -87,14 +93,9 @@ public:
   }
 
 private:
-  template <class Message>
-  auto on() {
-    return [this](Message& m) { step(m); };
-  }
-
   peer_output step(auto&& event) {
     log_heard(parts_.self, event);
-    auto out = core_->step(event, this->clock().now());
+    auto out = core_->step(event, clock().now());
     carry_out_all(out.actions);
     return out;
   }
@@ -118,30 +119,30 @@ private:
   }
   void carry_out(persist& write) {
     log_batches(parts_.self, write.what);
-    this->send(parts_.persister, persist_request{peer_actor{this}, std::move(write)});
+    send(parts_.persister, persist_request{peer_actor{this}, std::move(write)});
   }
-  void carry_out(const read_log& read) { this->send(parts_.persister, read_log_request{peer_actor{this}, read}); }
+  void carry_out(const read_log& read) { send(parts_.persister, read_log_request{peer_actor{this}, read}); }
   void carry_out(snapshot_request& m) {
-    this->send(parts_.persister, snapshot_job{peer_actor{this}, parts_.group, std::move(m)});
+    send(parts_.persister, snapshot_job{peer_actor{this}, parts_.group, std::move(m)});
   }
   void carry_out(applier_request& request) { send_any(this, parts_.applier, request); }
   void carry_out(client_reply& reply) { deliver(this, reply); }
-  void carry_out(const set_timer& timer) { this->delayed_send(this, timer.after, deadline_due{timer.epoch}); }
-  void carry_out(raft_event::flush) { this->send(this, flush_due{}); }
+  void carry_out(const set_timer& timer) { delayed_send(this, timer.after, deadline_due{timer.epoch}); }
+  void carry_out(raft_event::flush) { send(this, flush_due{}); }
   void carry_out(const change_ended& end) { askers_.extract(end.asker).mapped().deliver(end.outcome); }
   void carry_out(const fact& line) { log_fact(parts_.self, parts_.group, line); }
   void carry_out(const membership& members) {
     for (const auto& each : watchers_)
       if (each)
-        this->send(each, members_committed{members});
+        send(each, members_committed{members});
   }
   void carry_out(const start_replicator& m) {
     replicator_parts made{
         m.about, m.incarnation, m.probe_from, m.repair, parts_.options, this, parts_.others.at(m.about.to)};
-    this->monitor(replicators_[m.about.to] = spawn_replicator(this->system(), parts_.replicators, std::move(made)));
+    monitor(replicators_[m.about.to] = spawn_replicator(system(), parts_.replicators, std::move(made)));
   }
   void carry_out(stop_replicator m) {
-    this->send_exit(replicators_.extract(m.follower).mapped(), caf::exit_reason::user_shutdown);
+    send_exit(replicators_.extract(m.follower).mapped(), caf::exit_reason::user_shutdown);
   }
   void carry_out(to_replicator& m) {
     if (const auto to = replicators_.find(m.follower); to != replicators_.end())
@@ -159,7 +160,7 @@ private:
     std::erase_if(owned_, is_it);
     if (!core_->is_stopped() && (m.reason != caf::exit_reason::user_shutdown || !parts_.may_be_closed)) {
       parts_.on_fatal("an actor that a peer cannot live without has ended");
-      return this->quit(m.reason);
+      return quit(m.reason);
     }
     if (!core_->is_stopped())
       carry_out(fact{fact::weight::warn, "event=stopped why=\"its service or its disk was closed\""});
@@ -171,10 +172,10 @@ private:
     if (!core_->is_stopped()) {
       step(raft_event::stop{});
       for (const auto& part : owned_)
-        this->send_exit(part, caf::exit_reason::user_shutdown);
+        send_exit(part, caf::exit_reason::user_shutdown);
     }
     if (owned_.empty())
-      this->quit(caf::exit_reason::user_shutdown);
+      quit(caf::exit_reason::user_shutdown);
   }
 
   peer_actor_parts parts_;
@@ -190,8 +191,7 @@ private:
 } // namespace
 
 peer_actor spawn_peer(caf::actor_system& system, placement where, peer_actor_parts parts) {
-  using whole = peer_actor::extend_with<link_witness, governed_peer, member_changer>;
-  return spawn_at<peer_impl, whole>(system, where, std::move(parts));
+  return spawn_at<peer_impl, whole_peer>(system, where, std::move(parts));
 }
 
 } // namespace troupe

@@ -45,20 +45,19 @@ struct finishing {
   std::function<void(const std::string& trouble)> tell;
 };
 
-template <class Base>
-class disk_worker_impl : public Base {
+class disk_worker_impl : public on_loop<disk_worker_actor::base> {
 public:
-  disk_worker_impl(caf::actor_config& config, fatal_handler on_fatal) : Base{config}, on_fatal_{std::move(on_fatal)} {}
+  disk_worker_impl(caf::actor_config& config, fatal_handler on_fatal) : on_loop{config}, on_fatal_{std::move(on_fatal)} {}
 
-  typename Base::behavior_type make_behavior() override {
+  behavior_type make_behavior() override {
     return {
         [this](const carry_out_read& m) { guarded([&] {
-                                            this->send(m.to, log_read{m.group, m.ticket, m.plan()});
+                                            send(m.to, log_read{m.group, m.ticket, m.plan()});
                                           }); },
         [this](const carry_out_chore& m) {
           guarded([&] {
             m.work();
-            this->send(m.done_to, chore_finished{});
+            send(m.done_to, chore_finished{});
           });
         },
         [this](const carry_out_quietly& m) { guarded([&] { m.work(); }); },
@@ -89,7 +88,7 @@ private:
       jobs_.push_back(writing{m.job.from, report, m.write(), snapshot_content{what.head, what.view}});
     } catch (const out_of_space& full) {
       report.trouble = full.what();
-      this->send(m.job.from, std::move(report));
+      send(m.job.from, std::move(report));
     }
     arm();
   }
@@ -100,7 +99,7 @@ private:
       jobs_.push_back(checking{m.job.from, report, snapshot_state{m.read()}});
     } catch (const std::exception& failure) {
       report.trouble = failure.what();
-      this->send(m.job.from, std::move(report));
+      send(m.job.from, std::move(report));
     }
     arm();
   }
@@ -117,7 +116,7 @@ private:
 
   void arm() {
     if (!jobs_.empty() && !std::exchange(is_due_, true))
-      this->send(this, disk_work_due{});
+      send(this, disk_work_due{});
   }
 
   /// Each returns whether there is more to do.
@@ -131,13 +130,13 @@ private:
       }
     } catch (const out_of_space& full) {
       job.report.trouble = full.what();
-      this->send(job.to, std::move(job.report));
+      send(job.to, std::move(job.report));
       return false;
     }
     finish({std::move(job.sink), std::nullopt,
             [this, to = std::move(job.to), report = std::move(job.report)](const std::string& trouble) mutable {
               report.trouble = trouble;
-              this->send(to, std::move(report));
+              send(to, std::move(report));
             }});
     return false;
   }
@@ -149,7 +148,7 @@ private:
     } catch (const std::exception& failure) {
       job.report.trouble = failure.what();
     }
-    this->send(job.to, std::move(job.report));
+    send(job.to, std::move(job.report));
     return false;
   }
 
@@ -190,13 +189,13 @@ private:
     } catch (const std::exception& failure) {
       report.trouble = failure.what();
     }
-    this->send(m.job.from, std::move(report));
+    send(m.job.from, std::move(report));
   }
 
   void begin(const carry_out_job& m, const snapshot_piece& piece) {
     const auto fail = [&](const std::string& why) {
       receptions_.erase(piece.group);
-      this->send(m.job.from, reception_failed{piece.group, piece.what, why});
+      send(m.job.from, reception_failed{piece.group, piece.what, why});
     };
     // A group writes one snapshot at a time.
     if (piece.is_given_up || m.write)
@@ -222,7 +221,7 @@ private:
         receptions_.erase(found);
         return finish_reception(std::move(sink), m.job.from, piece);
       }
-      this->send(m.job.from, piece_stored{piece.group, piece.what, piece.offset + piece.bytes.size(), false});
+      send(m.job.from, piece_stored{piece.group, piece.what, piece.offset + piece.bytes.size(), false});
     } catch (const out_of_space& full) {
       fail(full.what());
     }
@@ -232,9 +231,9 @@ private:
     const piece_stored whole{piece.group, piece.what, piece.offset, true};
     finish({std::move(sink), piece.group, [this, to, whole](const std::string& trouble) {
               if (trouble.empty())
-                this->send(to, whole);
+                send(to, whole);
               else
-                this->send(to, reception_failed{whole.group, whole.what, trouble});
+                send(to, reception_failed{whole.group, whole.what, trouble});
             }});
   }
 
@@ -247,7 +246,7 @@ private:
     } catch (const std::exception& failure) {
       report.trouble = failure.what();
     }
-    this->send(m.job.from, std::move(report));
+    send(m.job.from, std::move(report));
   }
 
   template <class F>
@@ -256,7 +255,7 @@ private:
       work();
     } catch (const std::exception& failure) {
       on_fatal_(failure.what());
-      this->quit(caf::exit_reason::unhandled_exception);
+      quit(caf::exit_reason::unhandled_exception);
     }
   }
 

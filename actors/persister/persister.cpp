@@ -29,18 +29,17 @@ std::vector<T> take_front(std::vector<T>& all, std::size_t count) {
   return front;
 }
 
-template <class Base>
-class persister_impl : public Base {
+class persister_impl : public on_loop<persister_actor::base> {
 public:
   persister_impl(caf::actor_config& config, std::shared_ptr<storage> store, disk_worker_actor disk_worker,
                   fatal_handler on_fatal, bool has_log)
-      : Base{config}, store_{std::move(store)}, disk_worker_{std::move(disk_worker)}, on_fatal_{std::move(on_fatal)},
+      : on_loop{config}, store_{std::move(store)}, disk_worker_{std::move(disk_worker)}, on_fatal_{std::move(on_fatal)},
         is_starting_{has_log} {}
 
-  typename Base::behavior_type make_behavior() override {
+  behavior_type make_behavior() override {
     if (is_starting_) {
       is_room_due_ = true;
-      this->delayed_send(this, start_takes, room_due{});
+      delayed_send(this, start_takes, room_due{});
     }
     return {
         [this](const recover_log& m) { return recover(m); },
@@ -61,7 +60,7 @@ public:
         [this](const idle_due& m) { guarded([&] { use_pause(m.epoch); }); },
         [this](snapshot_job& m) { guarded([&] { find_way(m); }); },
         [this](build_job& m) { guarded([&] { find_way(m); }); },
-        [this](let_go& m) { this->send(disk_worker_, carry_out_quietly{[what = std::move(m.what)] {}}); },
+        [this](let_go& m) { send(disk_worker_, carry_out_quietly{[what = std::move(m.what)] {}}); },
     };
   }
 
@@ -91,7 +90,7 @@ private:
 
   /// Two peers on one log would share one vote and overwrite each other's entries.
   recovery_promise recover(const recover_log& m) {
-    auto promise = this->template make_response_promise<recovered_group>();
+    auto promise = make_response_promise<recovered_group>();
     if (!taken_.insert(m.group).second)
       promise.deliver(
           caf::make_error(caf::sec::runtime_error,
@@ -125,12 +124,12 @@ private:
     if (auto& writer = writers_[m.what.what.group]; writer != m.from) {
       writer = m.from;
       if (is_full_)
-        this->send(writer, disk_room{true});
+        send(writer, disk_room{true});
     }
     waiting_.push_back({std::move(m.from), m.what.what.group, m.what.id});
     writes_.push_back(std::move(m.what.what));
     if (!is_busy_ && !std::exchange(is_gathering_, true))
-      this->send(this, gather_due{});
+      send(this, gather_due{});
   }
 
   void submit_group() {
@@ -157,7 +156,7 @@ private:
       // A report covers all earlier writes of its group. So only the last of a run from one writer is reported.
       const bool is_last = i + 1 == done.size() || done[i + 1].group != done[i].group || done[i + 1].to != done[i].to;
       if (is_last)
-        this->send(done[i].to, persisted{done[i].group, done[i].id});
+        send(done[i].to, persisted{done[i].group, done[i].id});
     }
     guarded([&] { answer_recoveries(); });
     submit_group();
@@ -173,7 +172,7 @@ private:
         postponed_ = std::move(*work);
       }
     if (postponed_ && !waits_for_start())
-      this->send(disk_worker_, carry_out_chore{persister_actor{this}, std::exchange(postponed_, nullptr)});
+      send(disk_worker_, carry_out_chore{persister_actor{this}, std::exchange(postponed_, nullptr)});
   }
 
   /// A chore may read or write hundreds of MiB. At startup that would delay the first votes and the log replay, which
@@ -198,9 +197,9 @@ private:
       return;
     if (std::exchange(is_full_, store_->is_full()) != is_full_)
       for (const auto& [group, writer] : writers_)
-        this->send(writer, disk_room{is_full_});
+        send(writer, disk_room{is_full_});
     if (is_full_ && !std::exchange(is_room_due_, true))
-      this->delayed_send(this, look_again, room_due{});
+      delayed_send(this, look_again, room_due{});
   }
 
   void look_for_room() {
@@ -212,7 +211,7 @@ private:
 
   void await_pause() {
     if (!is_busy_ && !std::exchange(is_pause_armed_, true))
-      this->delayed_send(this, pause, idle_due{epoch_});
+      delayed_send(this, pause, idle_due{epoch_});
   }
 
   void use_pause(std::uint64_t epoch) {
@@ -220,7 +219,7 @@ private:
     if (epoch != epoch_)
       return await_pause();
     if (auto work = store_->when_idle())
-      this->send(disk_worker_, carry_out_quietly{std::move(*work)});
+      send(disk_worker_, carry_out_quietly{std::move(*work)});
   }
 
   // -- snapshots ------------------------------------------------------------------------------------------------------
@@ -229,12 +228,12 @@ private:
     if (!store_->keeps_snapshots())
       return std::visit([&](const auto& what) { decline(m.from, what); }, m.what);
     auto [write, read] = std::visit([&](const auto& what) { return way_to(m.group, what); }, m.what);
-    this->send(disk_worker_, carry_out_job{std::move(m), std::move(write), std::move(read)});
+    send(disk_worker_, carry_out_job{std::move(m), std::move(write), std::move(read)});
   }
 
   void find_way(build_job& m) {
     auto read = store_->plan_snapshot_read(m.what.group, m.what.what.at.index);
-    this->send(disk_worker_, carry_out_build{std::move(m), std::move(read)});
+    send(disk_worker_, carry_out_build{std::move(m), std::move(read)});
   }
 
   using way = std::pair<snapshot_write_plan, snapshot_read_plan>;
@@ -248,20 +247,20 @@ private:
 
   static constexpr const char* no_snapshots = "this node's store keeps no snapshots";
   void decline(const snapshot_listener& to, const write_snapshot& what) {
-    this->send(to, snapshot_written{what.group, what.what, no_snapshots});
+    send(to, snapshot_written{what.group, what.what, no_snapshots});
   }
   void decline(const snapshot_listener& to, const check_snapshot& what) {
-    this->send(to, snapshot_checked{what.group, what.index, no_snapshots});
+    send(to, snapshot_checked{what.group, what.index, no_snapshots});
   }
   void decline(const snapshot_listener& to, const fetch_piece& what) {
-    this->send(to, piece_read{what, {}, no_snapshots});
+    send(to, piece_read{what, {}, no_snapshots});
   }
   void decline(const snapshot_listener& to, const snapshot_piece& what) {
-    this->send(to, reception_failed{what.group, what.what, no_snapshots});
+    send(to, reception_failed{what.group, what.what, no_snapshots});
   }
 
   void plan_read(const read_log_request& m) {
-    this->send(disk_worker_, carry_out_read{m.from, m.what.range.group, m.what.ticket, store_->plan_read(m.what.range)});
+    send(disk_worker_, carry_out_read{m.from, m.what.range.group, m.what.ticket, store_->plan_read(m.what.range)});
   }
 
   // A failed disk operation is never retried (fsyncgate): the node ends.
@@ -273,7 +272,7 @@ private:
       if (TROUPE_MUTANT(P6))
         return finish_group();
       on_fatal_(failure.what());
-      this->quit(caf::exit_reason::unhandled_exception);
+      quit(caf::exit_reason::unhandled_exception);
     }
   }
 

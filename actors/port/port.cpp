@@ -14,16 +14,15 @@ namespace troupe {
 
 namespace {
 
-template <class Base>
-class port_impl : public Base {
+class port_impl : public on_loop<node_port_actor::base> {
 public:
   port_impl(caf::actor_config& config, peer_handle peer, const port_options& options)
-      : Base{config}, peer_{std::move(peer)}, batcher_{options.limits} {
-    this->monitor(peer_);
-    this->set_down_handler([this](const caf::down_msg&) { lose_peer(); });
+      : on_loop{config}, peer_{std::move(peer)}, batcher_{options.limits} {
+    monitor(peer_);
+    set_down_handler([this](const caf::down_msg&) { lose_peer(); });
   }
 
-  typename Base::behavior_type make_behavior() override {
+  behavior_type make_behavior() override {
     return {
         [this](call& m) { take_in(m.what, m.content, std::move(m.then)); }, // First: CAF tries them in order.
         [this](const carry_out& m) { return promise(operation::command, m.command.view()); },
@@ -64,7 +63,7 @@ private:
   static constexpr std::size_t enough_operations = 512;
 
   response promise(operation what, std::string_view content) {
-    auto later = this->template make_response_promise<outcome>();
+    auto later = make_response_promise<outcome>();
     take_in(what, content, later);
     return later;
   }
@@ -85,7 +84,7 @@ private:
       submit_gathered();
     // Runs behind everything that is in the mailbox by now: what arrives together travels together.
     if (!std::exchange(is_submit_armed_, true))
-      this->send(this, submit_due{});
+      send(this, submit_due{});
   }
 
   void submit_gathered() {
@@ -94,7 +93,7 @@ private:
     gathered_ = 0;
     for (const auto what : {operation::command, operation::query})
       if (auto next = batcher_.next(what))
-        this->send(peer_, submit{client_actor{node_port_actor{this}}, next->number, what, std::move(next->block)});
+        send(peer_, submit{client_actor{node_port_actor{this}}, next->number, what, std::move(next->block)});
   }
 
   void hear(const submission_answered& m) {
@@ -132,7 +131,7 @@ private:
 
   void lose_peer() {
     lose_all();
-    this->quit(caf::exit_reason::user_shutdown);
+    quit(caf::exit_reason::user_shutdown);
   }
 
   /// What was submitted may have been carried out; what was not certainly was not.

@@ -7,14 +7,18 @@ namespace troupe {
 
 namespace {
 
-template <class Base>
-class replicator_impl : public Base {
+class replicator_impl : public on_loop<replicator_actor::base> {
+  template <class Event>
+  auto on() {
+    return [this](const Event& event) { carry_out(core_.step(event, now())); };
+  }
+
 public:
   replicator_impl(caf::actor_config& config, replicator_parts parts)
-      : Base{config}, core_{parts.about, parts.incarnation, parts.probe_from, parts.options, parts.repair},
+      : on_loop{config}, core_{parts.about, parts.incarnation, parts.probe_from, parts.options, parts.repair},
         leader_{std::move(parts.leader)}, follower_{std::move(parts.follower)} {}
 
-  typename Base::behavior_type make_behavior() override {
+  behavior_type make_behavior() override {
     return {on<leader_news>(),  on<append_reply>(),  on<entries_fetched>(), on<snapshot_reply>(),
             on<lost_request>(), on<piece_fetched>(), on<beat_due>(),        on<notice_due>()};
   }
@@ -25,35 +29,30 @@ public:
   }
 
 private:
-  template <class Event>
-  auto on() {
-    return [this](const Event& event) { carry_out(core_.step(event, now())); };
-  }
-
   void carry_out(progress_output out) {
     for (auto& request : out.send)
       say(std::move(request));
     for (auto& piece : out.send_pieces)
       say(std::move(piece));
     if (out.heard)
-      this->send(leader_, *out.heard);
+      send(leader_, *out.heard);
     if (out.fetch)
-      this->send(leader_, *out.fetch);
+      send(leader_, *out.fetch);
     if (out.fetch_piece)
-      this->send(leader_, *out.fetch_piece);
+      send(leader_, *out.fetch_piece);
     if (out.beat_at)
-      this->delayed_send(this, std::max(*out.beat_at - now(), duration::zero()), beat_due{});
+      delayed_send(this, std::max(*out.beat_at - now(), duration::zero()), beat_due{});
     if (out.notice_at)
-      this->delayed_send(this, std::max(*out.notice_at - now(), duration::zero()), notice_due{});
+      delayed_send(this, std::max(*out.notice_at - now(), duration::zero()), notice_due{});
   }
 
   template <class Request>
   void say(Request request) {
     log_said(request);
-    this->send(follower_, std::move(request));
+    send(follower_, std::move(request));
   }
 
-  [[nodiscard]] instant now() { return this->clock().now(); }
+  [[nodiscard]] instant now() { return clock().now(); }
 
   progress core_;
   peer_actor leader_;

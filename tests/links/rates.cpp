@@ -25,14 +25,13 @@ struct run_over {
 using run_listener = caf::typed_actor<caf::reacts_to<run_over>>;
 
 /// Both ends' peer: answers each request, and when told `timeout_now` keeps `window` requests in flight itself.
-template <class Base>
-class measuring_peer : public Base {
+class measuring_peer : public on_loop<raft_actor::base> {
 public:
   measuring_peer(caf::actor_config& config, raft_actor out, run_plan plan, run_listener listener)
-      : Base{config}, out_{std::move(out)}, plan_{plan}, listener_{std::move(listener)} {}
+      : on_loop{config}, out_{std::move(out)}, plan_{plan}, listener_{std::move(listener)} {}
 
 private:
-  typename Base::behavior_type make_behavior() override {
+  behavior_type make_behavior() override {
     return {
         [](const request_vote&) {},
         [](const vote_reply&) {},
@@ -62,7 +61,7 @@ private:
   void ask() {
     request_.number = ++asked_;
     sent_at_[asked_] = std::chrono::steady_clock::now();
-    this->send(out_, request_);
+    send(out_, request_);
   }
 
   void answer(const append_entries& m) {
@@ -72,7 +71,7 @@ private:
     append_reply reply;
     reply.about = {m.about.group, peer_id{2}, peer_id{1}, m.about.term};
     reply.number = m.number;
-    this->send(out_, std::move(reply));
+    send(out_, std::move(reply));
   }
 
   void hear(std::uint64_t number) {
@@ -86,7 +85,7 @@ private:
 
   void report(instant now) {
     std::sort(times_us_.begin(), times_us_.end());
-    this->send(listener_,
+    send(listener_,
                run_over{std::chrono::duration<double>(now - begun_).count(), times_us_[times_us_.size() / 2],
                         times_us_[times_us_.size() * 99 / 100]});
   }
