@@ -74,7 +74,7 @@ void require_sound(const node_config& config) {
   require(config.gather.lot_bytes <= limits.proposal_bytes,
           "gather.lot_bytes (" + std::to_string(config.gather.lot_bytes)
               + ") must be at most options.limits.proposal_bytes (" + std::to_string(limits.proposal_bytes)
-              + "): a full lot would always be refused");
+              + "): a full batch would always be refused");
 }
 
 tls::shared_credentials credentials_of(const node_config& config) {

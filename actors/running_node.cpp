@@ -327,9 +327,9 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   auto opened = spawn_acceptor(system_, link, known, dialers_, troupe_.peer, keeper_);
   if (const auto* words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
-  auto& door = std::get<open_acceptor>(opened);
-  acceptor_ = std::move(door.acceptor);
-  bound_ = door.bound;
+  auto& listening = std::get<open_acceptor>(opened);
+  acceptor_ = std::move(listening.acceptor);
+  bound_ = listening.bound;
   if (link.is_founded)
     caf::anon_send(troupe_.peer, begin{});
   else

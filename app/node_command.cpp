@@ -300,28 +300,28 @@ void reload_certificates(const node_settings& settings, const running_node& node
   auto opened = resp::spawn_gateway(system, node.peer(), at_door);
   if (auto words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
-  auto& door = std::get<resp::open_gateway>(opened);
-  node.tell_founding_to(caf::actor_cast<founding_watcher>(door.gateway));
-  caf::anon_send(news, resp::listen_for_news{caf::actor_cast<resp::news_listener>(door.gateway)});
-  std::cout << "ready id=" << settings.id.value() << " client=" << to_string(door.bound)
+  auto& listening = std::get<resp::open_gateway>(opened);
+  node.tell_founding_to(caf::actor_cast<founding_watcher>(listening.gateway));
+  caf::anon_send(news, resp::listen_for_news{caf::actor_cast<resp::news_listener>(listening.gateway)});
+  std::cout << "ready id=" << settings.id.value() << " client=" << to_string(listening.bound)
             << " peer=" << to_string(node.bound()) << std::endl;
   auto signal = stop.wait();
   for (; signal.number == SIGHUP; signal = stop.wait()) {
     reload(settings, read_again, outputs);
-    reload_certificates(settings, node, door.gateway);
+    reload_certificates(settings, node, listening.gateway);
   }
   const bool is_removed = signal.number == SIGUSR1 && signal.sender == static_cast<std::uint32_t>(::getpid());
   if (!is_removed)
     logs().info("event=stopping signal={} sender={}", signal.number, signal.sender);
   // An impatient second signal ends what may hold this up.
   stop.let_go();
-  const auto gateway = caf::actor_cast<caf::actor>(door.gateway);
+  const auto gateway = caf::actor_cast<caf::actor>(listening.gateway);
   const auto peer = caf::actor_cast<caf::actor>(node.peer());
   if (is_removed)
     node.stop(); // No leader will come for the commands that wait: they are refused now.
   else
     hand_over_leadership(system, node.peer(), options.peer.times.election_timeout_max);
-  part_from_clients(system, door.gateway);
+  part_from_clients(system, listening.gateway);
   caf::anon_send_exit(gateway, caf::exit_reason::user_shutdown);
   node.stop();
   await_end(system, {gateway, peer});

@@ -64,7 +64,7 @@ recovered_group log_storage::recover(group_id group, std::size_t tail_bytes) {
 void log_storage::submit(std::vector<log_write> writes, std::function<void()> done) {
   write(std::move(writes));
   sync();
-  if (is_holding())
+  if (is_holding()) // The disk is full. `done` is called once there is room, and the writes are durable.
     done_ = std::move(done);
   else
     done();

@@ -1,4 +1,4 @@
-// The simulator's front door: troupe/stage.hpp.
+// The simulator's entry point: troupe/stage.hpp.
 #include "troupe/stage.hpp"
 
 #include "actors/logging.hpp"

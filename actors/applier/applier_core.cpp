@@ -33,7 +33,8 @@ applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_m
 
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
 void applier_core::handle(work_on) try {
-  waits_ = out_.yields = now_ - turn_.first >= std::chrono::milliseconds{5} || turn_.second >= std::size_t{4} << 20;
+  waits_ = out_.yields =
+      now_ - turn_.began >= std::chrono::milliseconds{5} || turn_.answer_bytes >= std::size_t{4} << 20;
   if (!waits_)
     std::visit([this](auto& next) { advance(next); }, work_.front());
 } catch (const std::exception& failure) {
@@ -44,7 +45,7 @@ void applier_core::handle(work_on) try {
 
 // A client gets its answer here: the entry is committed, and now applied.
 void applier_core::answer(answered_portion<awaiting> portion) {
-  turn_.second += portion.answers.bytes.size();
+  turn_.answer_bytes += portion.answers.bytes.size();
   if (portion.who != nullptr)
     out_.replies.emplace_back(client_reply{*portion.who, std::move(portion.answers)}).who.offset = portion.offset;
 }

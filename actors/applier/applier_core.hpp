@@ -86,7 +86,10 @@ private:
   std::deque<hashed_place> hashes_; ///< The newest few: the leader may speak of an earlier one than the last.
   std::multimap<log_index, answer_queries> held_;
   bool is_held_timer_set_ = false;
-  std::pair<instant, std::size_t> turn_; ///< When it began, and how many bytes of answers it has made.
+  struct {
+    instant began;
+    std::size_t answer_bytes;
+  } turn_{}; ///< Since the applier last gave the thread back.
   instant now_{};
   applier_output out_;
 };

@@ -116,11 +116,11 @@ private:
   void begin() {
     report();
     logs().info("event=founded nodes={}", parts_.members.size());
-    open_to_peers door;
-    door.cluster_id = parts_.directory->cluster_id();
+    open_to_peers opening;
+    opening.cluster_id = parts_.directory->cluster_id();
     for (const auto& [id, disk] : parts_.directory->known_peers())
-      door.known[id] = {disk.uuid, disk.boot, disk.start_id, disk.refused};
-    send(parts_.acceptor, std::move(door));
+      opening.known[id] = {disk.uuid, disk.boot, disk.start_id, disk.refused};
+    send(parts_.acceptor, std::move(opening));
     send(parts_.peer, founding_news{}); // It may not be among the watchers yet.
     send(parts_.peer, troupe::begin{});
     quit();

@@ -144,7 +144,7 @@ std::string without_controls(std::string_view text) {
 
 std::string encode(const hello& words) {
   TROUPE_ASSERT(words.cluster.size() <= longest_cluster_name, "a cluster's name is short");
-  TROUPE_ASSERT(are_sound(words.boot, words.start_ids), "who speaks lives");
+  TROUPE_ASSERT(are_sound(words.boot, words.start_ids), "a hello names its start ids");
   std::string head;
   wire_writer out{head};
   out.put(words.magic).put(words.version).put(static_cast<std::uint8_t>(words.role));

@@ -149,8 +149,8 @@ void sockets::wait(std::optional<instant> until) {
   if (has_handshakes())
     run_handshakes();
   for (const auto& event : events)
-    if (const auto* door = static_cast<stream*>(event.data.ptr); door != nullptr && door->is_listening_)
-      accept_from(*door);
+    if (const auto* listener = static_cast<stream*>(event.data.ptr); listener != nullptr && listener->is_listening_)
+      accept_from(*listener);
 }
 
 /// Lets go of the streams that are closed, wherever they are still listed.
@@ -173,25 +173,25 @@ void sockets::hear(stream& from, std::uint32_t events) {
   }
 }
 
-void sockets::accept_from(const stream& door) {
-  for (int i = 0; i < most_accepted && !door.is_closed_; ++i) {
-    const int socket = ::accept4(door.descriptor_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+void sockets::accept_from(const stream& listener) {
+  for (int i = 0; i < most_accepted && !listener.is_closed_; ++i) {
+    const int socket = ::accept4(listener.descriptor_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (socket < 0 && (errno == EMFILE || errno == ENFILE))
-      return refuse_one(door);
+      return refuse_one(listener);
     if (socket < 0)
       return;
     const int yes = 1;
     static_cast<void>(::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes));
-    auto* owner = door.owner_;
+    auto* owner = listener.owner_;
     owner->hear_connection(take(socket, *owner, false));
   }
 }
 
 /// With no descriptor free, a connection would stay in the backlog and keep the listener readable.
-void sockets::refuse_one(const stream& door) {
+void sockets::refuse_one(const stream& listener) {
   if (spare_ >= 0)
     ::close(spare_);
-  if (const int socket = ::accept4(door.descriptor_, nullptr, nullptr, SOCK_CLOEXEC); socket >= 0)
+  if (const int socket = ::accept4(listener.descriptor_, nullptr, nullptr, SOCK_CLOEXEC); socket >= 0)
     ::close(socket);
   spare_ = open_spare();
 }

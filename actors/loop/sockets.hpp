@@ -61,7 +61,7 @@ private:
   socket_calls& calls();
   void forget_closed();
   stream& take(int descriptor, stream_owner& owner, bool is_listening);
-  void accept_from(const stream& door);
+  void accept_from(const stream& listener);
   void hear(stream& from, std::uint32_t events);
   void receive_all();
   void hear_received(stream& from, const socket_call& call);
@@ -70,7 +70,7 @@ private:
   void end(stream& which);
   void flush(stream& which);
   void close(stream& which);
-  void refuse_one(const stream& door);
+  void refuse_one(const stream& listener);
   void end_input(stream& of);
   static void release(std::vector<char>& output);
 

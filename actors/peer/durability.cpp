@@ -11,7 +11,7 @@ namespace troupe {
 
 namespace {
 
-/// Each request is answered exactly once, also if the term has risen while its reply waited.
+/// A request gets its reply also if the term has risen while that reply waited.
 peer_message as_refusal(peer_message reply, term_number term) {
   std::visit([term](auto& each) { each.about.term = term; }, reply);
   if (auto* vote = std::get_if<vote_reply>(&reply)) {

@@ -120,9 +120,9 @@ void raft::handle(const request_vote& request) {
 bool raft::grant_vote(const request_vote& request) {
   const auto from = request.about.from;
   const bool would_grant =
-      request.pre_vote && peer_.can_vote() && would_grant_vote(peer_.vote, peer_.log.last_position(), request);
+      request.pre_vote && peer_.can_vote() && may_grant_pre_vote(peer_.vote, peer_.log.last_position(), request);
   if (would_grant)
-    peer_.watch.let_run(peer_.now);
+    peer_.watch.let_run(peer_.now); // This peer defers its own early election, so the votes do not split.
   const bool is_loyal = is_leader() || (!is_candidate() && std::get<role::follower>(role_).is_loyal());
   // Once members change, the candidate's log may make it a voter before this one does.
   const bool may_be_voter = peer_.history.committed().version > 0 || peer_.members().is_voter(from);

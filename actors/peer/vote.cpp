@@ -10,7 +10,7 @@ bool may_grant_vote(const hard_state& mine, log_position last_log, const request
   return request.last_log >= last_log;
 }
 
-bool would_grant_vote(const hard_state& mine, log_position last_log, const request_vote& request) {
+bool may_grant_pre_vote(const hard_state& mine, log_position last_log, const request_vote& request) {
   if (request.about.term > mine.current_term)
     return request.last_log >= last_log;
   return may_grant_vote(mine, last_log, request);

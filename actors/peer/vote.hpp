@@ -19,6 +19,6 @@ namespace troupe {
 /// Decides whether a peer would vote for a candidate that ran in `request.about.term` (thesis 9.6). Promises nothing
 /// and changes nothing: the real request is judged anew. A term this peer is already in counts as it would for a vote,
 /// or two peers whose terms differ by one could refuse each other for ever.
-[[nodiscard]] bool would_grant_vote(const hard_state& mine, log_position last_log, const request_vote& request);
+[[nodiscard]] bool may_grant_pre_vote(const hard_state& mine, log_position last_log, const request_vote& request);
 
 } // namespace troupe

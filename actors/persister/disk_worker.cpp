@@ -47,7 +47,8 @@ struct finishing {
 
 class disk_worker_impl : public on_loop<disk_worker_actor::base> {
 public:
-  disk_worker_impl(caf::actor_config& config, fatal_handler on_fatal) : on_loop{config}, on_fatal_{std::move(on_fatal)} {}
+  disk_worker_impl(caf::actor_config& config, fatal_handler on_fatal)
+      : on_loop{config}, on_fatal_{std::move(on_fatal)} {}
 
   behavior_type make_behavior() override {
     return {

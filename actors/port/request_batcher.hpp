@@ -171,7 +171,7 @@ private:
     const auto found = submitted_.find(number);
     if (found == submitted_.end())
       return;
-    TROUPE_ASSERT(!offset || *offset == found->second.answered, "the parts of a lot's answers come in order");
+    TROUPE_ASSERT(!offset || *offset == found->second.answered, "the parts of a batch's answers come in order");
     // Taken out of the batcher during the walk, because the receiver of an answer may add operations.
     auto batch = std::move(found->second);
     submitted_.erase(found);

@@ -2,7 +2,7 @@
 /// A snapshot on its way to a follower: one piece at a time, of a size that suits the link. Pure.
 ///
 /// One piece in flight is the whole budget: heartbeats never wait behind more than that, and pieces shrink as soon as
-/// one takes longer than a heartbeat (S12, N9). Where to go on is the follower's word: a transfer resumes where it was,
+/// one takes longer than a heartbeat. Where to go on is the follower's word: a transfer resumes where it was,
 /// also after the link or the replicator was lost.
 #pragma once
 

@@ -135,7 +135,7 @@ std::vector<std::string> validate(const node_settings& node, const std::vector<r
   if (clients.command_bytes > node.max_input_all)
     complain("max-command-size", "at most", "max-input-all", "the largest command could otherwise never come whole");
   if (node.gather.lot_bytes > limits.proposal_bytes)
-    complain("lot-size", "at most", "max-proposal", "a full lot would otherwise always be refused");
+    complain("lot-size", "at most", "max-proposal", "a full batch would otherwise always be refused");
   if (clients.output_pause_bytes > clients.output_bytes)
     complain("output-pause", "at most", "max-output", "a slow client would otherwise be cut off before it is slowed");
   if (clients.output_bytes > node.max_output_all)

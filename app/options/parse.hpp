@@ -1,5 +1,5 @@
 /// \file
-/// The front door of app/options: from a command line to what is to be done.
+/// The entry point of app/options: from a command line to what is to be done.
 #pragma once
 
 #include "app/options/exit_code.hpp"

@@ -64,10 +64,10 @@ std::string what_is_wrong(const command_description& command, const subcommand* 
 
 } // namespace
 
-conversation::conversation(client_identity who, const client_limits& limits, request_batcher& book, surroundings& around)
-    : limits_{&limits}, batcher_{&book}, around_{&around}, records_{&around.records()}, watch_{*records_},
+conversation::conversation(client_identity who, const client_limits& limits, request_batcher& batcher, surroundings& around)
+    : limits_{&limits}, batcher_{&batcher}, around_{&around}, records_{&around.records()}, watch_{*records_},
       session_{std::move(who), {}, {}, {}}, parser_{limits}, kept_bytes_{limits.output_pause_bytes},
-      value_bytes_{std::max(book.value_bytes(), unknown_value_bytes)} {
+      value_bytes_{std::max(batcher.value_bytes(), unknown_value_bytes)} {
   log_in_by_default();
 }
 

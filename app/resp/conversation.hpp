@@ -46,8 +46,8 @@ using output = std::vector<char>;
 /// Each function that may have something to say appends it to `out`.
 class conversation {
 public:
-  /// `limits`, `book` and `around` must outlive it.
-  conversation(client_identity who, const client_limits& limits, request_batcher& book, surroundings& around);
+  /// `limits`, `batcher` and `around` must outlive it.
+  conversation(client_identity who, const client_limits& limits, request_batcher& batcher, surroundings& around);
 
   /// Hears bytes from the client.
   void hear(std::string_view bytes, output& out);

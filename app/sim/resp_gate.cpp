@@ -82,18 +82,18 @@ public:
         [this](auto id) { return queries_.contains(id) ? std::string_view{queries_.at(id)} : std::string_view{}; },
         knobs_.wall_clocks,
     });
-    auto handle = open_door(runtime_.system(), peer, parts);
+    auto handle = spawn_simulated_gateway(runtime_.system(), peer, parts);
     runtime_.adopt(caf::actor_cast<caf::strong_actor_ptr>(handle), node);
-    doors_.insert_or_assign(node, present_door{std::move(handle), std::move(parts)});
+    gateways_.insert_or_assign(node, running_gateway{std::move(handle), std::move(parts)});
   }
 
   void close(peer_id node) override {
-    const auto found = doors_.find(node);
-    if (found == doors_.end())
+    const auto found = gateways_.find(node);
+    if (found == gateways_.end())
       return;
     found->second.parts->reset();
     runtime_.kill(caf::actor_cast<caf::strong_actor_ptr>(found->second.handle));
-    doors_.erase(found);
+    gateways_.erase(found);
     for (auto at = connections_.begin(); at != connections_.end();) {
       auto& [line, there] = *at++;
       if (there.node != node)
@@ -105,7 +105,7 @@ public:
   }
 
   std::uint64_t line(unsigned client, peer_id node) override {
-    if (!doors_.contains(node))
+    if (!gateways_.contains(node))
       return 0;
     for (const auto& [number, one] : connections_)
       if (one.client == client && one.node == node && !one.has_ended && !one.is_closed)
@@ -140,7 +140,7 @@ public:
   }
 
 private:
-  struct present_door {
+  struct running_gateway {
     simulated_gateway handle;
     std::shared_ptr<std::optional<gateway_parts>> parts;
   };
@@ -198,7 +198,7 @@ private:
     const auto found = connections_.find(line);
     if (found == connections_.end())
       return;
-    tell_door(found->second.node, client_ended{line, true});
+    tell_gateway(found->second.node, client_ended{line, true});
     cut_off(line);
   }
 
@@ -225,8 +225,8 @@ private:
   }
 
   template <class Message>
-  void tell_door(peer_id node, Message message) {
-    if (const auto found = doors_.find(node); found != doors_.end())
+  void tell_gateway(peer_id node, Message message) {
+    if (const auto found = gateways_.find(node); found != gateways_.end())
       runtime_.tell(found->second.handle, std::move(message));
   }
 
@@ -236,7 +236,7 @@ private:
       return;
     if (on.there.bytes.empty()) {
       if (on.has_ended && !std::exchange(on.end_is_told, true))
-        tell_door(on.node, client_ended{line, false});
+        tell_gateway(on.node, client_ended{line, false});
       return;
     }
     on.there.is_moving = true;
@@ -246,7 +246,7 @@ private:
         return;
       auto& [number, there] = *found;
       there.there.is_moving = false;
-      tell_door(there.node, client_bytes{line, piece_of(there.there)});
+      tell_gateway(there.node, client_bytes{line, piece_of(there.there)});
       move_there(line);
       move_back(line);
     });
@@ -268,7 +268,7 @@ private:
         return;
       found->second.back.is_moving = false;
       const auto piece = piece_of(found->second.back);
-      tell_door(found->second.node, client_took{line, piece.size()});
+      tell_gateway(found->second.node, client_took{line, piece.size()});
       hear(line, piece);
       move_back(line);
     });
@@ -390,7 +390,7 @@ private:
   gate_watch& watch_;
   const stage_knobs& knobs_;
   dice chance_;
-  std::map<peer_id, present_door> doors_;
+  std::map<peer_id, running_gateway> gateways_;
   std::map<std::uint64_t, connection> connections_; ///< By line.
   std::map<operation_id, std::string> queries_;     ///< As they are to reach the state machine.
   std::uint64_t last_line_ = 0;

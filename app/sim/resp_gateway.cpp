@@ -172,8 +172,8 @@ simulated_gateway::behavior_type run_gateway(simulated_gateway::pointer self, co
 
 } // namespace
 
-simulated_gateway open_door(caf::actor_system& system, const peer_actor& peer,
-                            std::shared_ptr<const std::optional<gateway_parts>> parts) {
+simulated_gateway spawn_simulated_gateway(caf::actor_system& system, const peer_actor& peer,
+                                          std::shared_ptr<const std::optional<gateway_parts>> parts) {
   return system.spawn(run_gateway, peer, std::move(parts));
 }
 

@@ -35,7 +35,7 @@ using simulated_gateway =
     client_actor::extend<caf::reacts_to<client_bytes>, caf::reacts_to<client_took>, caf::reacts_to<client_ended>,
                          caf::reacts_to<resp::server_due>>;
 
-/// Where a door's connections lead, and what it may take up.
+/// Where a gateway's connections lead, and what it may take up.
 struct gateway_parts {
   stage_runtime& runtime;
   gate_watch& watch;
@@ -53,8 +53,8 @@ struct gateway_parts {
   bool knows_all_commands = false;
 };
 
-/// A door before `peer`. It is deaf and dumb once `parts` is empty: so is a node without power.
-[[nodiscard]] simulated_gateway open_door(caf::actor_system& system, const peer_actor& peer,
+/// A gateway before `peer`. It stops once `parts` is empty, like a node without power.
+[[nodiscard]] simulated_gateway spawn_simulated_gateway(caf::actor_system& system, const peer_actor& peer,
                                   std::shared_ptr<const std::optional<gateway_parts>> parts);
 
 } // namespace troupe

@@ -7,7 +7,7 @@
 /// Checked: one vote per node and term, one leader per term, log matching, leader append-only, leader completeness,
 /// commits justified by a durable quorum and an entry of the leader's own term (paper §5.4.2), no truncation of what is
 /// committed, deliveries equal and gapless, terms and votes that never go back, and no message ahead of its sender's
-/// disk (law 1).
+/// disk.
 #pragma once
 
 #include "messages/membership.hpp"

@@ -1,4 +1,4 @@
-// Who believes whom: what nodes say of themselves to each other, judged as at production's doors. See world.hpp.
+// Who believes whom: what nodes say of themselves to each other, judged as in production. See world.hpp.
 #include "stage/cluster/world.hpp"
 
 #include "actors/tls/secrets.hpp"
@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-// Both ends of a link judge each other by what they say of themselves, as at production's doors; who is told that he
+// Both ends of a link judge each other by what they say of themselves, as in production; who is told that he
 // has forgotten his votes ends.
 bool stage_world::believes(peer_id from, peer_id to) {
   auto& speaker = at(from);

@@ -44,7 +44,7 @@ struct assertion_state {
   verdict* judge = nullptr;
   const peer_id* playing = nullptr;
 };
-assertion_state desk;
+assertion_state assertions;
 
 /// CAF tells std::cout of an exception that ends an actor. Here it is the verdict, which whoever plays tells in his own
 /// words, and of every run that a plan is shrunk by. While an actor plays, what comes behind its failed assertion is
@@ -74,9 +74,9 @@ private:
 /// The bug that a node has found in itself is a broken promise, and the run ends with it.
 void note_failed_assertion(const failed_assertion& what) {
   auto words = to_string(what);
-  if (*desk.playing != nobody)
-    words = "node " + std::to_string(desk.playing->value()) + " stops, having found a " + words;
-  desk.judge->fail(words);
+  if (*assertions.playing != nobody)
+    words = "node " + std::to_string(assertions.playing->value()) + " stops, having found a " + words;
+  assertions.judge->fail(words);
   actor_plays::drop_output();
   throw story_failed{words};
 }
@@ -157,7 +157,7 @@ struct stage_runtime::engine {
 stage_runtime::stage_runtime(std::uint64_t seed)
     : engine_{std::make_unique<engine>()}, dice_{seed}, started_at_{engine_->clock().now()} {
   TROUPE_ASSERT(on_failed_assertion == nullptr, "one stage at a time");
-  desk = {&verdict_, &engine_->playing};
+  assertions = {&verdict_, &engine_->playing};
   on_failed_assertion = note_failed_assertion;
 }
 

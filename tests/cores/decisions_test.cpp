@@ -16,8 +16,8 @@ using namespace troupe::test;
 TEST_CASE("E5 peers whose terms differ by one do not refuse each other's pre-votes for ever") {
   // Peer A has the longer log and term 4, B the higher term 5 and a shorter log: B would vote for A once A runs in 5.
   const hard_state b{term_number{5}, nobody};
-  CHECK(would_grant_vote(b, at(3, 2), asks_whether_it_would(1, 5, at(4, 7))));
-  CHECK_FALSE(would_grant_vote(b, at(3, 2), asks_whether_it_would(1, 4, at(4, 7))));
+  CHECK(may_grant_pre_vote(b, at(3, 2), asks_whether_it_would(1, 5, at(4, 7))));
+  CHECK_FALSE(may_grant_pre_vote(b, at(3, 2), asks_whether_it_would(1, 4, at(4, 7))));
 }
 
 TEST_CASE("a vote goes only to a log at least as up-to-date, by term first, then by length") {
