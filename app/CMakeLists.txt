@@ -3,17 +3,26 @@
 set(actors node_command.cpp resp/gateway.cpp resp/replica_news.cpp sim/clients_of.cpp sim/sim_command.cpp sim/scenario_command.cpp sim/bench.cpp
            sim/resp_gateway.cpp sim/resp_gate.cpp)
 
-file(GLOB plain CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} kv/*.cpp users/*.cpp cert/*.cpp members/*.cpp commands/*.cpp resp/*.cpp options/*.cpp sim/*.cpp bench/*.cpp backup/*.cpp recover/*.cpp *.cpp)
-list(REMOVE_ITEM plain main.cpp large_buffers.cpp ${actors})
+# The command line's code does not run per request. Optimising it less makes the build shorter.
+file(GLOB tools CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp cert/*.cpp members/*.cpp options/*.cpp recover/*.cpp)
+list(REMOVE_ITEM tools main.cpp large_buffers.cpp ${actors})
+add_library(troupe_app_tools OBJECT ${tools})
+target_compile_options(troupe_app_tools PRIVATE $<$<CONFIG:Release>:-O1>)
+target_compile_definitions(troupe_app_tools PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+target_link_libraries(troupe_app_tools PRIVATE CLI11::CLI11 tomlplusplus::tomlplusplus)
+
+file(GLOB plain CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp)
+list(REMOVE_ITEM plain ${tools} ${actors})
 add_library(troupe_app_cores STATIC ${plain})
-target_link_libraries(troupe_app_cores PUBLIC troupe_cores PRIVATE CLI11::CLI11 tomlplusplus::tomlplusplus
-                                                                   nlohmann_json::nlohmann_json spdlog::spdlog)
-target_compile_definitions(troupe_app_cores PUBLIC SPDLOG_FMT_EXTERNAL)
-target_precompile_headers(troupe_app_cores REUSE_FROM troupe_messages)
-target_compile_definitions(troupe_app_cores PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 # Who links one file of a folder links all of them, and so needs what any of them needs.
-target_link_libraries(troupe_app_cores INTERFACE $<LINK_ONLY:troupe_stage>)
+target_link_libraries(troupe_app_cores PRIVATE troupe_app_tools INTERFACE $<LINK_ONLY:troupe_stage>)
+foreach(target troupe_app_tools troupe_app_cores)
+  target_link_libraries(${target} PUBLIC troupe_cores PRIVATE nlohmann_json::nlohmann_json spdlog::spdlog)
+  target_compile_definitions(${target} PUBLIC SPDLOG_FMT_EXTERNAL)
+  target_precompile_headers(${target} REUSE_FROM troupe_messages)
+endforeach()
 troupe_unity_by_folder(troupe_app_cores)
+set_target_properties(troupe_app_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 
 add_library(troupe_app STATIC ${actors})
 target_link_libraries(troupe_app PUBLIC troupe_app_cores troupe_stage)

@@ -292,12 +292,12 @@ void reload_certificates(const node_settings& settings, const running_node& node
   const auto figures = std::make_shared<commands::store_figures>();
   const auto store = std::make_shared<kv::store>(kv::store_listeners{options.releases, figures, resp::teller_of(news)});
   running_node node{system, *files, options, store, end_node};
-  auto at_door = gateway_options_of(settings, max_clients);
-  at_door.releases = options.releases;
-  at_door.credentials = options.credentials;
-  at_door.figures = figures;
-  at_door.home = {settings.id.value(), options.peer.seed};
-  auto opened = resp::spawn_gateway(system, node.peer(), at_door);
+  auto for_clients = gateway_options_of(settings, max_clients);
+  for_clients.releases = options.releases;
+  for_clients.credentials = options.credentials;
+  for_clients.figures = figures;
+  for_clients.home = {settings.id.value(), options.peer.seed};
+  auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
   if (auto words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
   auto& listening = std::get<resp::open_gateway>(opened);

@@ -1,6 +1,13 @@
 # Floor 2: files, fsync, recovery.
-file(GLOB sources CONFIGURE_DEPENDS *.cpp conformance/*.cpp)
+file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 add_library(troupe_persistence STATIC ${sources})
 target_link_libraries(troupe_persistence PUBLIC troupe_messages)
 target_precompile_headers(troupe_persistence REUSE_FROM troupe_messages)
 troupe_unity_by_folder(troupe_persistence)
+
+# The checks for users' own stores. The library has them; the program does not need them.
+file(GLOB sources CONFIGURE_DEPENDS conformance/*.cpp)
+add_library(troupe_conformance STATIC ${sources})
+target_link_libraries(troupe_conformance PUBLIC troupe_persistence)
+target_precompile_headers(troupe_conformance REUSE_FROM troupe_messages)
+troupe_unity_by_folder(troupe_conformance)

@@ -62,7 +62,7 @@ if(TARGET cores_tests)
     target_sources(cores_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/${part}.cpp)
   endforeach()
 endif()
-troupe_tests(persistence LINK troupe_persistence)
+troupe_tests(persistence LINK troupe_conformance)
 if(TARGET persistence_tests)
   # The disk that loses power is the stage's, but needs none of its actors.
   target_sources(persistence_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)

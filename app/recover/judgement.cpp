@@ -8,7 +8,7 @@ namespace troupe {
 
 namespace {
 
-using place = judgement::place;
+using copy_place = judgement::place;
 
 /// Does `one` know a disk of the same node as `other` that is another?
 bool knows_another(const disk_copy& one, peer_id node, const uuid& disk) {
@@ -60,7 +60,7 @@ bool ran_apart(const disk_copy& a, const disk_copy& b) {
 /// Looks at the copies of one cluster.
 class comparison {
 public:
-  comparison(const std::vector<disk_copy>& copies, const std::vector<place>& places, judgement& result)
+  comparison(const std::vector<disk_copy>& copies, const std::vector<copy_place>& places, judgement& result)
       : copies_{copies}, places_{places}, result_{result} {}
 
   void compare() {
@@ -72,7 +72,7 @@ public:
   }
 
 private:
-  [[nodiscard]] bool is_voter(place at) const {
+  [[nodiscard]] bool is_voter(copy_place at) const {
     const auto& owner = copies_[at].owner;
     return changed_.version == 0 || (changed_.has(owner.node, owner.disk) && changed_.ids().is_voter(owner.node));
   }
@@ -87,12 +87,12 @@ private:
     if (const auto ids = changed_.ids(); changed_.version > 0) // One half of a joint configuration contains the other.
       result_.members = ids.outgoing.size() > ids.incoming.size() ? ids.outgoing : ids.incoming;
     for (const auto id : result_.members)
-      if (std::ranges::none_of(places_, [&](place at) { return copies_[at].owner.node == id && is_voter(at); }))
+      if (std::ranges::none_of(places_, [&](copy_place at) { return copies_[at].owner.node == id && is_voter(at); }))
         result_.missing.push_back(id);
   }
 
   void find_same_disks() {
-    std::map<uuid, std::vector<place>> by_disk;
+    std::map<uuid, std::vector<copy_place>> by_disk;
     for (const auto at : places_)
       by_disk[copies_[at].owner.disk].push_back(at);
     for (const auto& each : by_disk)
@@ -103,7 +103,9 @@ private:
 
   void find_outdated() {
     for (const auto at : places_) {
-      const auto is_witness = [&](place other) { return other != at && is_outdated_for(copies_[at], copies_[other]); };
+      const auto is_witness = [&](copy_place other) {
+        return other != at && is_outdated_for(copies_[at], copies_[other]);
+      };
       if (std::ranges::any_of(places_, is_witness))
         result_.outdated.push_back(at);
       for (const auto other : places_)
@@ -112,7 +114,7 @@ private:
   }
 
   void find_best() {
-    const auto merit = [&](place at) { return std::tuple{*copies_[at].last, copies_[at].is_sound}; };
+    const auto merit = [&](copy_place at) { return std::tuple{*copies_[at].last, copies_[at].is_sound}; };
     for (const auto at : places_)
       if (copies_[at].last && copies_[at].last->index != log_index{}
           && (!result_.best || merit(*result_.best) < merit(at)))
@@ -121,7 +123,7 @@ private:
 
   /// Of a member's copies the latest counts.
   void find_vouching() {
-    std::map<peer_id, place> latest;
+    std::map<peer_id, copy_place> latest;
     for (const auto at : places_) {
       if (!copies_[at].is_sound || !is_voter(at))
         continue;
@@ -142,14 +144,14 @@ private:
     for (const auto& each : latest)
       result_.vouching.push_back(each.second);
     std::ranges::stable_sort(result_.vouching,
-                             [&](place a, place b) { return copies_[a].last_time > copies_[b].last_time; });
+                             [&](copy_place a, copy_place b) { return copies_[a].last_time > copies_[b].last_time; });
     result_.vouching.resize(result_.needed);
     result_.complete_until = copies_[result_.vouching.back()].last_time;
     std::ranges::sort(result_.vouching);
   }
 
   const std::vector<disk_copy>& copies_;
-  const std::vector<place>& places_;
+  const std::vector<copy_place>& places_;
   judgement& result_;
   membership changed_; ///< The newest that any copy has noted.
 };
@@ -158,14 +160,14 @@ private:
 
 judgement judge(const std::vector<disk_copy>& copies) {
   judgement result;
-  for (place at = 0; at < copies.size(); ++at) {
+  for (copy_place at = 0; at < copies.size(); ++at) {
     if (copies[at].is_fresh || copies[at].owner.node == nobody) {
       result.left_out.push_back(at);
       continue;
     }
-    const auto fits = [&](const std::vector<place>& cluster) {
+    const auto fits = [&](const std::vector<copy_place>& cluster) {
       return std::ranges::all_of(cluster,
-                                 [&](place other) { return may_be_of_one_cluster(copies[at], copies[other]); });
+                                 [&](copy_place other) { return may_be_of_one_cluster(copies[at], copies[other]); });
     };
     const auto its_own = std::ranges::find_if(result.clusters, fits);
     if (its_own == result.clusters.end())

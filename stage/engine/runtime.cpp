@@ -310,7 +310,7 @@ void stage_runtime::kill(const caf::strong_actor_ptr& actor) {
 }
 
 bool stage_runtime::is_gone(const caf::strong_actor_ptr& actor) {
-  return actor->get()->getf(caf::abstract_actor::is_terminated_flag);
+  return actor == nullptr || actor->get()->getf(caf::abstract_actor::is_terminated_flag);
 }
 
 void stage_runtime::hold(const caf::strong_actor_ptr& actor) {
