@@ -18,11 +18,12 @@ peer_message as_refusal(peer_message reply, term_number term) {
     vote->granted = false;
   } else if (auto* append = std::get_if<append_reply>(&reply)) {
     append->success = false;
+    append->read_round = 0;
     append->match = append->last = log_index{};
     append->conflict = {};
   } else if (auto* snapshot = std::get_if<snapshot_reply>(&reply)) {
     snapshot->is_installed = false;
-    snapshot->received_bytes = 0;
+    snapshot->received_bytes = snapshot->read_round = 0;
     snapshot->match = {};
   }
   return reply;

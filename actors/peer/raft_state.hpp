@@ -53,7 +53,7 @@ struct raft_state {
     reply.about = to(request.about.from);
     reply.incarnation = request.incarnation;
     reply.number = request.number;
-    reply.read_round = request.read_round;
+    reply.read_round = request.about.term == term() ? request.read_round : 0;
     reply.lost = vote.lost;
     return reply;
   }

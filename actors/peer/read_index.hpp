@@ -21,7 +21,8 @@ struct confirmed_read {
 ///
 /// A read may be answered from the state at the commit index of its arrival, once a quorum has acknowledged the leader
 /// in a request *sent after* the read arrived. Rounds prove that. Reads that arrive between two flushes share a fresh
-/// round number. Every AppendEntries carries the newest one, and a follower echoes it. A round is never used twice, so
+/// round number. Every AppendEntries carries the newest one, and a follower echoes it. Replies to requests of earlier
+/// terms count for nothing (`request_numbers_per_term`). Within a term no round is used twice, so
 /// an old answer cannot confirm a new read. Until an entry of the leader's own term is committed, its commit index may
 /// lag behind what clients were told: reads are held (paper §8).
 class read_index {

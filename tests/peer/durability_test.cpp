@@ -17,6 +17,7 @@ struct slow_disk {
     append_reply reply;
     reply.about.term = vote.current_term;
     reply.success = true;
+    reply.read_round = 15;
     reply.match = log_index{match};
     disk.send(reply, what);
   }
@@ -83,6 +84,18 @@ TEST_CASE_FIXTURE(slow_disk,
   complete(1);
   const auto reply = std::get<append_reply>(end_step(4).at(0));
   CHECK_FALSE(reply.success);
+  CHECK(reply.read_round == 0);
   CHECK(reply.about.term == term_number{2});
   CHECK(disk.durable_last() == log_index{4});
+}
+
+// A re-elected leader of the first release would take it for a round of its present term.
+TEST_CASE("A follower echoes no read round of an earlier term") {
+  lone_peer peer{1, 3, remembers({1}, 5)};
+  for (const std::uint64_t term : {4, 5}) {
+    auto request = sends_entries(2, term, at(1, 1));
+    request.read_round = 15;
+    peer.hears(request);
+    CHECK(peer.says<append_reply>().read_round == (term == 5 ? 15 : 0));
+  }
 }
