@@ -48,6 +48,11 @@ if(TROUPE_MUTANTS)
   add_compile_definitions(TROUPE_MUTANTS)
 endif()
 
+option(TROUPE_INSTALL_DEBUG_INFORMATION "Install archives and program with debug information" OFF)
+if(TROUPE_INSTALL_DEBUG_INFORMATION)
+  add_compile_options($<$<CONFIG:Release>:-g1>)
+endif()
+
 # Floors from the bottom up; cmake/check_layers.cmake holds includes to them.
 add_subdirectory(messages)
 add_subdirectory(persistence)

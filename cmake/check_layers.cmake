@@ -1,4 +1,4 @@
-# Holds every include to the floors of the house, and CAF to the actors. Run by ctest, or by hand:
+# Holds every include to the floors, and CAF to the actors. Run by ctest, or by hand:
 #
 #   cmake [-DROOT=DIR] -P cmake/check_layers.cmake        (ROOT: another tree to look at)
 #

@@ -5,8 +5,6 @@
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
-option(TROUPE_INSTALL_DEBUG_INFORMATION "Install archives and program with debug information" OFF)
-
 # strip_installed(component directory target): takes out of what was just installed what only a debugger reads. `--strip` of
 # `cmake --install` does it to programs only.
 function(strip_installed component directory target)

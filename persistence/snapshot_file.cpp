@@ -197,7 +197,7 @@ private:
 } // namespace
 
 std::unique_ptr<snapshot_sink> create_snapshot_file(file_system& files, std::string path, std::string draft,
-                                              const snapshot_header& header) {
+                                                    const snapshot_header& header) {
   TROUPE_ASSERT(header.chunk_bytes >= smallest_chunk_bytes && header.chunk_bytes <= largest_chunk_bytes,
                 "a chunk has 512 bytes to 1 MiB");
   return std::make_unique<snapshot_writer>(files, std::move(path), std::move(draft), header);

@@ -87,8 +87,8 @@ public:
 /// there is no room, and `io_error` for all else; in either case nothing is left of it, and what had the name before is
 /// as it was. (One exception: when the last step of `finish` fails, the sync of the directory, the snapshot may be
 /// there.) `files` must outlive the sink.
-[[nodiscard]] std::unique_ptr<snapshot_sink> create_snapshot_file(file_system& files, std::string path, std::string draft,
-                                                            const snapshot_header& header);
+[[nodiscard]] std::unique_ptr<snapshot_sink> create_snapshot_file(file_system& files, std::string path,
+                                                                  std::string draft, const snapshot_header& header);
 
 /// A snapshot that is there.
 class snapshot_file final : public snapshot_reader {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/loop/event_loop.hpp"
+#include "troupe/assert.hpp"
 
 #include <caf/all.hpp>
 
@@ -61,7 +62,10 @@ public:
   }
 
 protected:
-  [[nodiscard]] event_loop& loop() const { return *loop_; }
+  [[nodiscard]] event_loop& loop() const {
+    TROUPE_ASSERT(loop_ != nullptr, "an actor that uses its loop was spawned on one");
+    return *loop_;
+  }
 
 private:
   std::optional<loop_place> place_; ///< Until the actor has ended.

@@ -184,7 +184,7 @@ std::string latency_by_percentile(const latency_histogram& of, double top) {
     const auto one_in = std::pow(rarest, (x - left) / (right - left));
     path += (path.empty() ? "M" : "L") + number(x) + " " + number(up.place(microseconds(at(one_in))));
   }
-  auto drawn = text_at(left, top - 12, "", "start", "Latency by percentile: so many of the requests took no longer");
+  auto drawn = text_at(left, top - 12, "", "start", "Latency by percentile");
   for (const auto each : up.marks())
     drawn += grid_line(left, up.place(each), right, up.place(each))
         + text_at(left - 8, up.place(each) + 4, "mark", "end", round_latency(each));

@@ -160,9 +160,9 @@ examples
 
 constexpr std::string_view bench_about = R"(troupe bench - load a Redis-compatible server and tell how fast it is
 
-Many clients ask a node, or any other server that Redis clients talk to, and every answer is timed. Prints how many were
-answered a second, and how long they took: half of them no longer than p50, 99 of 100 no longer than p99 (at most 1 %
-too much is told). What failed is counted by its words. Ctrl-C ends it early and prints what was measured until then.
+Many clients send requests to a node, or to any other Redis server. Prints requests per second and latency percentiles.
+Percentiles are at most 1 % too high. Failures are counted by their error text.
+Ctrl-C ends it early and prints what was measured until then.
 
 It writes into database 0 of the server: keys that begin with troupe-bench: and end with a number. With --workload get or
 mixed it writes all of them before it measures. They stay there; `redis-cli -h HOST -p PORT --scan --pattern

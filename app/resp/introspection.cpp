@@ -30,7 +30,7 @@ constexpr std::string_view command_help[] = {
     "    Return the keys and the access flags from a full command.",
 };
 
-std::vector<std::string_view> split_words(std::string_view text) {
+std::vector<std::string_view> flag_words(std::string_view text) {
   auto words = std::vector<std::string_view>{};
   while (!text.empty()) {
     const auto end = text.find(' ');
@@ -56,7 +56,7 @@ void say_pair(commands::reply_writer& reply, std::string_view name, std::int64_t
 void say_place(commands::reply_writer& reply, const key_place& place) {
   reply.map(3);
   reply.bulk("flags");
-  say_statuses(reply, split_words(place.flags));
+  say_statuses(reply, flag_words(place.flags));
   reply.bulk("begin_search");
   reply.map(2);
   reply.bulk("type");
@@ -88,7 +88,7 @@ void say_place(commands::reply_writer& reply, const key_place& place) {
 /// The ten fields of Redis 7.
 void say_command(commands::reply_writer& reply, const command_description& one, const subcommand* its = nullptr) {
   const auto name = its != nullptr ? its->full_name() : std::string{one.name};
-  auto flags = split_words(its != nullptr ? its->flags : one.flags);
+  auto flags = flag_words(its != nullptr ? its->flags : one.flags);
   if (has_movable_keys(name) && std::find(flags.begin(), flags.end(), "movablekeys") == flags.end())
     flags.push_back("movablekeys");
   const auto places = key_places(name);
@@ -194,7 +194,7 @@ void say_keys(node_call& c, bool with_flags) {
       c.reply.array(2);
     c.reply.bulk(key);
     if (with_flags)
-      say_statuses(c.reply, split_words(flags));
+      say_statuses(c.reply, flag_words(flags));
   }
 }
 

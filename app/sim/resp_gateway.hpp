@@ -31,9 +31,8 @@ struct client_ended {
   bool hangs_up = false;
 };
 
-using simulated_gateway =
-    client_actor::extend<caf::reacts_to<client_bytes>, caf::reacts_to<client_took>, caf::reacts_to<client_ended>,
-                         caf::reacts_to<resp::server_due>>;
+using simulated_gateway = client_actor::extend<caf::reacts_to<client_bytes>, caf::reacts_to<client_took>,
+                                               caf::reacts_to<client_ended>, caf::reacts_to<resp::server_due>>;
 
 /// Where a gateway's connections lead, and what it may take up.
 struct gateway_parts {
@@ -55,7 +54,7 @@ struct gateway_parts {
 
 /// A gateway before `peer`. It stops once `parts` is empty, like a node without power.
 [[nodiscard]] simulated_gateway spawn_simulated_gateway(caf::actor_system& system, const peer_actor& peer,
-                                  std::shared_ptr<const std::optional<gateway_parts>> parts);
+                                                        std::shared_ptr<const std::optional<gateway_parts>> parts);
 
 } // namespace troupe
 

@@ -5,6 +5,7 @@
 #include "troupe/storage.hpp"
 
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <utility>
 #include <vector>

@@ -86,8 +86,8 @@ private:
   void report(instant now) {
     std::sort(times_us_.begin(), times_us_.end());
     send(listener_,
-               run_over{std::chrono::duration<double>(now - begun_).count(), times_us_[times_us_.size() / 2],
-                        times_us_[times_us_.size() * 99 / 100]});
+         run_over{std::chrono::duration<double>(now - begun_).count(), times_us_[times_us_.size() / 2],
+                  times_us_[times_us_.size() * 99 / 100]});
   }
 
   raft_actor out_;

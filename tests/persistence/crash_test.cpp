@@ -17,9 +17,9 @@ struct image {
   ledger told;
 };
 
-model read_all(log_storage& log, std::uint32_t crash_groups) {
+model read_all(log_storage& log, std::uint32_t groups) {
   model all;
-  for (std::uint32_t group = 0; group < crash_groups; ++group)
+  for (std::uint32_t group = 0; group < groups; ++group)
     all[group] = contents(log, group);
   return all;
 }

@@ -161,8 +161,8 @@ public:
     for (const auto other : {leader_, on_.three.other_than(leader_, id_)})
       had_ = std::max(had_, on_.status(other).last);
     for (const auto other : {leader_, on_.three.other_than(leader_, id_)})
-      REQUIRE_MESSAGE(comes_true([&] { return on_.status(other).log_start > had_ + 4000; }, fault_patience), "the log stays",
-                      on_.three.log_tails());
+      REQUIRE_MESSAGE(comes_true([&] { return on_.status(other).log_start > had_ + 4000; }, fault_patience),
+                      "the log stays", on_.three.log_tails());
     installed_before_ = installations(node());
     on_.three.start(id_);
   }
