@@ -26,7 +26,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::R14, 7},      known_seed{mutant::P1, 1},   known_seed{mutant::P1_log, 1},
     known_seed{mutant::P3, 38},      known_seed{mutant::P4, 154}, known_seed{mutant::P6, 4},
     known_seed{mutant::P8, 1},       known_seed{mutant::P9, 1},   known_seed{mutant::P11, 103},
-    known_seed{mutant::P12, 2},      known_seed{mutant::S2, 39},  known_seed{mutant::S2_start, 1},
+    known_seed{mutant::P12, 2},      known_seed{mutant::S2, 440}, known_seed{mutant::S2_start, 1},
     known_seed{mutant::S3, 8},       known_seed{mutant::S4, 8},   known_seed{mutant::S6, 1},
     known_seed{mutant::S7, 1},       known_seed{mutant::S8, 1},   known_seed{mutant::Q1, 7},
     known_seed{mutant::Q2, 3},       known_seed{mutant::Q3, 10},  known_seed{mutant::Q5, 1},
