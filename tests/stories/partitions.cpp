@@ -1,6 +1,7 @@
 // Every way to cut the links of a small cluster, each direction by itself.
 #include "stage/cluster/register_workload.hpp"
 #include "stage/cluster/world.hpp"
+#include "tests/support/logs.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>
@@ -33,6 +34,7 @@ void play_partition(std::uint64_t seed, std::uint64_t nodes, std::uint64_t cuts)
   options.crash_image_every = 0;
   const auto timeout = options.knobs.peers.times.election_timeout_max;
   stage_world world{seed, options, make_register_workload(5, 30, 16)};
+  const story_logs logging{world.runtime()};
   world.start_all();
   world.runtime().run_for(2 * timeout);
   for (std::uint64_t from = 1; from <= nodes; ++from)

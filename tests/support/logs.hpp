@@ -11,4 +11,10 @@ namespace troupe {
 void log_by_virtual_time(const stage_runtime& runtime);
 void forget_virtual_time();
 
+/// Does both, for a scope.
+struct story_logs {
+  explicit story_logs(const stage_runtime& runtime) { log_by_virtual_time(runtime); }
+  ~story_logs() { forget_virtual_time(); }
+};
+
 } // namespace troupe
