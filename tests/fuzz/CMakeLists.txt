@@ -3,16 +3,10 @@
 set(TROUPE_FUZZ_SECONDS 6 CACHE STRING "Seconds ctest gives each fuzz target")
 
 set(coverage -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
-file(GLOB candidates CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/app/kv/*.cpp
+file(GLOB looked_at CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/app/kv/*.cpp
      ${PROJECT_SOURCE_DIR}/app/commands/*.cpp ${PROJECT_SOURCE_DIR}/app/resp/*.cpp
      ${PROJECT_SOURCE_DIR}/app/users/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
-set(looked_at)
-foreach(candidate ${candidates})
-  file(STRINGS ${candidate} actor REGEX "#include (<caf/|\"messages/protocol.hpp|\"actors/(loop|logging))")
-  if(NOT actor)
-    list(APPEND looked_at ${candidate})
-  endif()
-endforeach()
+list(FILTER looked_at EXCLUDE REGEX "/app/resp/(gateway|replica_news)\\.cpp$") # These are actors.
 add_library(troupe_looked_at STATIC ${looked_at} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
             ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
