@@ -511,7 +511,10 @@ private:
 
   // --- Time ----------------------------------------------------------------------------------------------------------
 
-  void arm_timer() { delayed_send(this, std::min(options_.hello_deadline, options_.dead_after) / 4, link_due{}); }
+  void arm_timer() {
+    const auto after = std::min(options_.hello_deadline, options_.dead_after) / 4;
+    delayed_send(this, after, link_due{}, {.early = after / 2});
+  }
 
   /// When a connection ends that does nothing more.
   [[nodiscard]] instant ends_at(const inward& link) const {

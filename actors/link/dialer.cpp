@@ -499,11 +499,12 @@ private:
   // --- Time ----------------------------------------------------------------------------------------------------------
 
   /// Only one timer is valid at a time. If it fires early, the deadlines are checked again.
-  void arm_timer(instant at) {
+  void arm_timer(instant at, timer_slack slack = {}) {
     if (timer_at_ && *timer_at_ <= at)
       return;
     timer_at_ = at;
-    delayed_send(this, std::max(at - clock().now(), duration{std::chrono::milliseconds{1}}), link_due{++timer_epoch_});
+    delayed_send(this, std::max(at - clock().now(), duration{std::chrono::milliseconds{1}}), link_due{++timer_epoch_},
+                 slack);
   }
 
   void timer_fired(std::uint64_t epoch) {
@@ -537,7 +538,10 @@ private:
       link_->pinged = now;
       ping();
     }
-    arm_timer(std::min(link_->pinged + options_.ping_every, link_->heard + options_.dead_after));
+    const auto pings_at = link_->pinged + options_.ping_every;
+    const auto dies_at = link_->heard + options_.dead_after;
+    const auto due = std::min(pings_at, dies_at);
+    arm_timer(due, {.late = std::min(options_.ping_every / 4, dies_at - due)}); // A ping leaves with a heartbeat.
   }
 
   void ping() {

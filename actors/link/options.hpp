@@ -35,7 +35,7 @@ struct link_options {
   duration retry_most = std::chrono::seconds{1};
   /// How long a node waits before it asks another again how far that is with founding the cluster.
   duration ask_every = std::chrono::milliseconds{100};
-  /// How often the dialing end sends a ping.
+  /// How often the dialing end sends a ping. An idle node may wait a quarter longer.
   duration ping_every = std::chrono::milliseconds{500};
   /// A link is dead when nothing was heard, and no waiting bytes moved, for this long. At least three pings, and far
   /// more than any handler takes.

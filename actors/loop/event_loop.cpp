@@ -135,9 +135,9 @@ void event_loop::exec_later(caf::resumable* job) {
     intrusive_ptr_release(job);
 }
 
-void event_loop::send_at(instant when, caf::strong_actor_ptr to, caf::mailbox_element_ptr what) {
+void event_loop::send_at(instant when, caf::strong_actor_ptr to, caf::mailbox_element_ptr what, duration slack) {
   TROUPE_ASSERT(here == this, "timers belong to the loop's thread");
-  timers_.add(when, {std::move(to), std::move(what)});
+  timers_.add(when, {std::move(to), std::move(what)}, slack);
 }
 
 void event_loop::run() {
@@ -179,9 +179,8 @@ void event_loop::take_jobs_of_others() {
 }
 
 void event_loop::send_due() {
-  if (const auto next = timers_.next())
-    if (const auto now = std::chrono::steady_clock::now(); *next <= now)
-      timers_.take_due(now, [this](later&& one) { one.to->enqueue(std::move(one.what), this); });
+  timers_.take_due(std::chrono::steady_clock::now(),
+                   [this](later&& one) { one.to->enqueue(std::move(one.what), this); });
 }
 
 void event_loop::run_jobs() {

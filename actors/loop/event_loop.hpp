@@ -50,8 +50,9 @@ public:
 
   [[nodiscard]] sockets& its_sockets() { return *sockets_; }
 
-  /// Sends `what` to its actor when that time has come, and the sockets have had their turn.
-  void send_at(instant when, caf::strong_actor_ptr to, caf::mailbox_element_ptr what);
+  /// Sends `what` to its actor when that time has come, and the sockets have had their turn. An idle loop sleeps on
+  /// for up to `slack`.
+  void send_at(instant when, caf::strong_actor_ptr to, caf::mailbox_element_ptr what, duration slack = {});
 
   /// While this is there, a message handler of one of the loop's actors may compute for long: the other actors, sockets
   /// and timers go on meanwhile. That actor may send, but not use the loop's sockets and timers.

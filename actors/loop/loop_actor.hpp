@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/loop/event_loop.hpp"
+#include "messages/timer_slack.hpp"
 #include "troupe/assert.hpp"
 
 #include <caf/all.hpp>
@@ -43,13 +44,15 @@ public:
   }
 
   /// As CAF's, by the loop's own timers. After no time at all: when the sockets have had their turn.
+  /// Within `may_be`, the message comes with whatever else wakes the loop. CAF's clock ignores that.
   template <class Dest, class Rep, class Period, class Message>
-  void delayed_send(const Dest& to, std::chrono::duration<Rep, Period> after, Message&& what) {
+  void delayed_send(const Dest& to, std::chrono::duration<Rep, Period> after, Message&& what, timer_slack may_be = {}) {
     if (!loop_)
       return Base::delayed_send(to, after, std::forward<Message>(what));
     loop_->send_at(
-        std::chrono::steady_clock::now() + after, caf::actor_cast<caf::strong_actor_ptr>(to),
-        caf::make_mailbox_element(this->ctrl(), caf::make_message_id(), caf::no_stages, std::forward<Message>(what)));
+        std::chrono::steady_clock::now() + after - may_be.early, caf::actor_cast<caf::strong_actor_ptr>(to),
+        caf::make_mailbox_element(this->ctrl(), caf::make_message_id(), caf::no_stages, std::forward<Message>(what)),
+        may_be.early + may_be.late);
   }
 
   /// Does `work` within a message handler. It may take long: see `event_loop::long_work`.

@@ -4,6 +4,7 @@
 
 #include "troupe/types.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -12,14 +13,22 @@
 namespace troupe {
 
 /// Things that come due, in the order of their times; of equal times the one that was added first.
+///
+/// A thing may have slack: it need not be taken until so long after it is due. So an idle thread can take it when it
+/// wakes for something else, and wakes less often.
 template <class Thing>
 class timers {
 public:
-  void add(instant when, Thing what) { waiting_.emplace(std::pair{when, ++last_}, std::move(what)); }
+  void add(instant when, Thing what, duration slack = {}) {
+    waiting_.emplace(std::pair{when, ++last_}, entry{when + slack, std::move(what)});
+  }
 
-  /// When the next one is due; nothing if none waits.
+  /// When `take_due` must be called at the latest; nothing if none waits.
   [[nodiscard]] std::optional<instant> next() const {
-    return waiting_.empty() ? std::nullopt : std::optional{waiting_.begin()->first.first};
+    auto latest = instant::max();
+    for (auto at = waiting_.begin(); at != waiting_.end() && at->first.first < latest; ++at)
+      latest = std::min(latest, at->second.latest);
+    return waiting_.empty() ? std::nullopt : std::optional{latest};
   }
 
   /// Hands over those that are due at `now`. One that is added meanwhile waits for the next call, even if it is due.
@@ -31,7 +40,7 @@ public:
         ++at;
         continue;
       }
-      auto what = std::move(at->second);
+      auto what = std::move(at->second.what);
       at = waiting_.erase(at);
       each(std::move(what));
     }
@@ -40,7 +49,12 @@ public:
   void clear() { waiting_.clear(); }
 
 private:
-  std::map<std::pair<instant, std::uint64_t>, Thing> waiting_;
+  struct entry {
+    instant latest;
+    Thing what;
+  };
+
+  std::map<std::pair<instant, std::uint64_t>, entry> waiting_;
   std::uint64_t last_ = 0;
 };
 

@@ -127,7 +127,7 @@ private:
   }
   void carry_out(applier_request& request) { send_any(this, parts_.applier, request); }
   void carry_out(client_reply& reply) { deliver(this, reply); }
-  void carry_out(const set_timer& timer) { delayed_send(this, timer.after, deadline_due{timer.epoch}); }
+  void carry_out(const set_timer& timer) { delayed_send(this, timer.after, deadline_due{timer.epoch}, timer.slack); }
   void carry_out(raft_event::flush) { send(this, flush_due{}); }
   void carry_out(const change_ended& end) { askers_.extract(end.asker).mapped().deliver(end.outcome); }
   void carry_out(const fact& line) { log_fact(parts_.self, parts_.group, line); }

@@ -5,6 +5,7 @@
 #include "actors/members/pending_changes.hpp"
 #include "actors/peer/raft.hpp"
 #include "messages/application.hpp"
+#include "messages/timer_slack.hpp"
 
 namespace troupe {
 
@@ -26,6 +27,7 @@ struct to_replicator {
 struct set_timer {
   duration after;
   std::uint64_t epoch;
+  timer_slack slack = {};
 };
 struct change_ended {
   std::uint64_t asker;

@@ -44,9 +44,19 @@ peer_output peer_core::finish_step() {
       std::min({raft_.next_deadline(), requests_.deadline(), changes_.is_empty() ? instant::max() : changes_due_});
   if (due < timer_due_) {
     timer_due_ = due;
-    peer_.emit(set_timer{std::max(due - peer_.now, duration::zero()), ++timer_epoch_});
+    const auto after = std::max(due - peer_.now, duration::zero());
+    peer_.emit(set_timer{after, ++timer_epoch_, slack_of_timer(after)});
   }
   return std::exchange(peer_.out, {});
+}
+
+// An idle peer wakes for heartbeats anyway. A leader's tick waits a little for the next one. An election timer is never
+// late: it fires with one of the last heartbeats before it, finds nothing due, and is set again.
+timer_slack peer_core::slack_of_timer(duration after) const {
+  const auto heartbeat = state_.options.times.heartbeat;
+  if (raft_.is_leader())
+    return {.late = after / 8};
+  return {.early = after > 3 * heartbeat ? 2 * heartbeat : duration::zero()};
 }
 
 void peer_core::handle(raft_event::flush event) {

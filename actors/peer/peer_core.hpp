@@ -96,6 +96,7 @@ private:
   void pass_on(raft_output& out);
   void pass_on(const pending_changes::output& out);
   [[nodiscard]] peer_output finish_step();
+  [[nodiscard]] timer_slack slack_of_timer(duration after) const;
   void match_replicators();
   void note_contact(peer_id follower);
   void compact(snapshot_schedule::compaction plan);

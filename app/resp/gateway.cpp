@@ -77,6 +77,7 @@ private:
         [this](handshake_due m) { end_handshake(m.line); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
         [this](const members_committed& m) { note_members(m.members); },
+        [this](status_due m) { end_question(m.question, nullptr); },
         [this](parted_due) { look_who_is_left(); },
         [this](part_from_clients) { return begin_parting(); },
     };
@@ -277,7 +278,8 @@ private:
   void carry_out(action::close order) { lines_.extract(order.line).mapped().socket->close(); }
 
   void carry_out(action::set_timer timer) {
-    timer.due.what == server_due::submit ? send(this, timer.due) : delayed_send(this, timer.after, timer.due);
+    timer.due.what == server_due::submit ? send(this, timer.due)
+                                         : delayed_send(this, timer.after, timer.due, timer.slack);
   }
 
   /// What the client still sends is read and dropped for a while (`server_limits::lingers`).
@@ -297,10 +299,21 @@ private:
     send(peer_, submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block), batch.reads});
   }
 
+  /// The deadline is the loop's timer: a request's own would wake CAF's clock thread twice.
   void carry_out(action::ask_state) {
-    request(peer_, status_deadline, troupe::ask_state{})
-        .then([this](const peer_state& state) { tell_status(state); },
-              [this](const caf::error&) { run(event::no_status{}); });
+    const auto question = ++question_;
+    delayed_send(this, status_deadline, status_due{question}, {.late = std::chrono::milliseconds{200}});
+    request(peer_, caf::infinite, troupe::ask_state{})
+        .then([this, question](const peer_state& state) { end_question(question, &state); },
+              [this, question](const caf::error&) { end_question(question, nullptr); });
+  }
+
+  /// Only the first end of a question counts.
+  void end_question(std::uint64_t question, const peer_state* state) {
+    if (question != question_)
+      return;
+    ++question_;
+    state != nullptr ? tell_status(*state) : run(event::no_status{});
   }
 
   void carry_out(action::hand_over order) {
@@ -368,6 +381,7 @@ private:
   instant parts_until_;
   std::unordered_map<std::uint64_t, line> lines_; ///< By the id of the stream.
   std::uint64_t last_client_ = 0;
+  std::uint64_t question_ = 0; ///< For the peer's state. It rises when one is asked, and when it ends.
   const server_output* output_ = nullptr; ///< Of the present step.
 };
 

@@ -65,6 +65,11 @@ struct handshake_due {
   std::uint64_t line = 0;
 };
 
+/// The peer has had its time to answer that question for its state.
+struct status_due {
+  std::uint64_t question = 0;
+};
+
 /// The node ends: nobody new is let in, and each connection ends behind the replies to what was read from it. Answered when
 /// all have ended, or within a second.
 struct part_from_clients {};
@@ -78,7 +83,7 @@ using gateway_actor =
     client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<server_due>,
                          caf::reacts_to<replica_news>, caf::reacts_to<founding_news>,
                          caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
-                         caf::reacts_to<members_committed>, caf::reacts_to<parted_due>,
+                         caf::reacts_to<members_committed>, caf::reacts_to<parted_due>, caf::reacts_to<status_due>,
                          caf::replies_to<part_from_clients>::with<bool>>;
 
 /// An open gateway.
@@ -96,6 +101,7 @@ struct open_gateway {
 
 TROUPE_LOCAL_MESSAGE(resp::linger_over)
 TROUPE_LOCAL_MESSAGE(resp::handshake_due)
+TROUPE_LOCAL_MESSAGE(resp::status_due)
 TROUPE_LOCAL_MESSAGE(resp::server_due)
 TROUPE_LOCAL_MESSAGE(resp::part_from_clients)
 TROUPE_LOCAL_MESSAGE(resp::parted_due)

@@ -313,10 +313,11 @@ void server::set_alarm(client_connection& one) {
 }
 
 void server::ask_for_alarm() {
-  if (alarms_.empty() || (!wake_ups_.empty() && *wake_ups_.begin() <= alarms_.begin()->first))
+  const auto next = std::ranges::find_if(alarms_, [](const auto& each) { return each.second != memory_alarm; });
+  if (next == alarms_.end() || (!wake_ups_.empty() && *wake_ups_.begin() <= next->first))
     return; // It looks again when it is woken.
-  wake_ups_.insert(alarms_.begin()->first);
-  emit(action::set_timer{{server_due::alarm}, std::max(alarms_.begin()->first - now(), duration::zero())});
+  wake_ups_.insert(next->first);
+  emit(action::set_timer{{server_due::alarm}, std::max(next->first - now(), duration::zero())});
 }
 
 void server::wake() {

@@ -61,8 +61,9 @@ void server::look_at_memory() {
   const bool is_bounded = records_.memory.most() != 0 || (records_.figures && records_.figures->is_full());
   const duration usual = is_bounded ? duration{memory_watch::between_looks} : memory_watch::between_rare_looks;
   // To learn what is used takes longer the more of it there is: it must not take much of the node's time.
-  alarms_.emplace(now() + std::max(usual, 50 * memory_cost_), memory_alarm);
-  ask_for_alarm();
+  const auto after = std::max(usual, 50 * memory_cost_);
+  alarms_.emplace(now() + after, memory_alarm);
+  emit(action::set_timer{{server_due::alarm}, after, {.late = after / 8}}); // Its own: other alarms have no slack.
 }
 
 void server::tell_of_memory() {

@@ -5,6 +5,7 @@
 #include "actors/members/tickets.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "app/resp/session.hpp"
+#include "messages/timer_slack.hpp"
 
 #include <variant>
 
@@ -95,6 +96,7 @@ struct close {
 struct set_timer {
   server_due due;
   duration after;
+  timer_slack slack = {};
 };
 struct ask_state {}; ///< A `node_status` is to follow, or `event::no_status` after `status_deadline`.
 struct hand_over {

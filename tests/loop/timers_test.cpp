@@ -43,3 +43,17 @@ TEST_CASE("What is added while others come due waits for the next time") {
   CHECK(taken == "a");
   CHECK(due_at(all, begin + 5s) == "b");
 }
+
+TEST_CASE("What has slack wakes nobody before that is used up, and comes with whatever is due sooner") {
+  const instant begin{1000s};
+  timers<char> all;
+  all.add(begin + 1s, 'a', 5s);
+  all.add(begin + 2s, 'b', 2s);
+  all.add(begin + 5s, 'd', 9s);
+  CHECK(all.next() == begin + 4s);
+  all.add(begin + 3s, 'c');
+  CHECK(all.next() == begin + 3s);
+  CHECK(due_at(all, begin) == "");
+  CHECK(due_at(all, begin + 3s) == "abc");
+  CHECK(all.next() == begin + 14s);
+}
