@@ -7,6 +7,7 @@
 //     "TKV3" | u64 checksum | clock | { database, kind and deadline | key | value } per entry | an empty argument
 //            | one argument for each client that waits (see waiting.cpp) | an empty argument
 //            | the users, as one argument (see app/users/user_table.hpp), if anybody has ever changed them
+//            | { head | key | bytes } per upload (see uploads.hpp); unchanged users before them are an empty argument
 //
 // Numbers behind the magic are little-endian, those within arguments big-endian. Everything else is an argument of
 // command.hpp: length and bytes. The checksum is of the state hash and `clock`, which is one argument: last index, log
@@ -131,6 +132,7 @@ public:
       for (unsigned number = 0; number < databases::count; ++number)
         views_.push_back(all.at(number).view());
       waiting_ = state.waiting.rows();
+      uploads_ = state.uploads.rows();
     }
     walk_.emplace(*views_.front().root);
   }
@@ -146,6 +148,10 @@ private:
 
   /// Appends what comes next: a part of an entry, if it is large. False at the end.
   bool write_more() {
+    if (!unwritten_.empty()) {
+      write_bytes();
+      return true;
+    }
     if (row_ < rows_.size()) {
       write_items();
       return true;
@@ -155,7 +161,7 @@ private:
       return true;
     }
     if (!walk_)
-      return write_waiting();
+      return write_waiting() || write_upload();
     if (++database_ < views_.size()) {
       walk_.emplace(*views_[database_].root);
       return true;
@@ -170,9 +176,31 @@ private:
     if (is_old_ || next_waiting_ > waiting_.size())
       return false;
     append_argument(out(), next_waiting_ < waiting_.size() ? waiting_[next_waiting_] : "");
-    if (++next_waiting_ > waiting_.size() && users_->version() > 0)
-      append_argument(out(), users_->encoded());
+    if (++next_waiting_ > waiting_.size() && (users_->version() > 0 || !uploads_.empty()))
+      append_argument(out(), users_->version() > 0 ? users_->encoded() : "");
     return true;
+  }
+
+  bool write_upload() {
+    if (next_upload_ == uploads_.size())
+      return false;
+    const auto& one = uploads_[next_upload_++];
+    append_argument(out(), one.head);
+    append_argument(out(), one.key);
+    write_string(one.bytes);
+    return true;
+  }
+
+  void write_string(std::string_view bytes) {
+    append_length(out(), bytes.size());
+    unwritten_ = bytes;
+    write_bytes();
+  }
+
+  void write_bytes() {
+    const auto part = unwritten_.substr(0, chunk_bytes);
+    out() += part;
+    unwritten_.remove_prefix(part.size());
   }
 
   void write_entry(const record& entry) {
@@ -183,7 +211,7 @@ private:
     }
     append_argument(out(), entry.key());
     if (entry.what() == kind::string)
-      return append_argument(out(), entry.value());
+      return write_string(entry.value());
     append_argument(out(), with_value(entry, [](const auto& value) { return value.about(); }));
     rows_ = with_value(entry, [](const auto& value) { return value.rows(); });
     row_ = 0;
@@ -221,6 +249,9 @@ private:
   std::uint64_t place_ = 0;
   std::vector<std::string> waiting_;
   std::size_t next_waiting_ = 0;
+  std::vector<commands::uploads::row> uploads_;
+  std::size_t next_upload_ = 0;
+  std::string_view unwritten_; ///< The rest of a long string.
   piece_buffer written_; ///< And not yet given out.
 };
 
@@ -330,6 +361,22 @@ record read_record(parts_of& parts, kind what, std::string_view key, generation 
   refuse("a kind of value is not known: use a newer program");
 }
 
+/// What may follow the clients that wait.
+void read_users_and_uploads(parts_of& parts, store_state& state) {
+  const auto users = parts.argument();
+  const bool has_users = !users.empty();
+  if (has_users)
+    state.users = users::user_table::decode(users);
+  if (!state.users || (!has_users && parts.is_over()))
+    refuse("goes on behind its end");
+  while (!parts.is_over()) {
+    const std::string head{parts.argument()};
+    const std::string key{parts.argument()};
+    if (!state.uploads.read_row(state.all.at(0).now(), head, key, parts.argument()))
+      refuse("an upload makes no sense");
+  }
+}
+
 void read_new(parts_of& parts, store_state& state) {
   auto& made = state.all;
   const auto checksum = number_at(parts.bytes(number_bytes));
@@ -365,9 +412,7 @@ void read_new(parts_of& parts, store_state& state) {
     if (!state.waiting.read_row(made, row))
       refuse("a client that waits makes no sense");
   if (!parts.is_over())
-    state.users = users::user_table::decode(parts.argument());
-  if (!state.users || !parts.is_over())
-    refuse("goes on behind its end");
+    read_users_and_uploads(parts, state);
   if (checksum_of(state.state_hash(), clock) != checksum)
     refuse("holds other entries than it says");
 }

@@ -69,6 +69,7 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
     const auto& next = commands[applied++];
     all_.begin_entry(next.index.value(), next.leader_time / 1000);
     state_.waiting.begin_entry(all_);
+    state_.uploads.begin_entry(all_.clock().now);
     if (notes_changes)
       note_changes({});
     auto content = std::string_view{next.content};
@@ -139,9 +140,11 @@ void store::tell_news(bool is_new_state) {
 }
 
 std::int64_t store_state::next_due() const {
-  const auto key = all.next_deadline();
-  const auto held = waiting.next_due();
-  return key == 0 || held == 0 ? key + held : std::min(key, held);
+  std::int64_t next = 0;
+  for (const auto due : {all.next_deadline(), waiting.next_due(), uploads.next_due()})
+    if (due != 0 && (next == 0 || due < next))
+      next = due;
+  return next;
 }
 
 void store::query(std::string_view content, answer_list& answers) {
@@ -155,7 +158,7 @@ void store::carry_out(std::string_view content, bool may_write, std::string& out
   const auto before = out.size();
   bool is_understood = false;
   const bool is_new =
-      code == opcode::call || code == opcode::ask || (code >= opcode::exec && code <= opcode::delete_users);
+      code == opcode::call || code == opcode::ask || (code >= opcode::exec && code <= opcode::uploaded_call);
   if (may_write && is_new)
     forget_old_changes();
   if (code == opcode::call || code == opcode::ask) {
@@ -192,6 +195,8 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::exec: return commands::carry_out_transaction(all_, arguments.rest(), out);
   case opcode::wait: return state_.waiting.wait(all_, arguments.rest(), out);
   case opcode::end_wait: return state_.waiting.end(all_, arguments.rest(), out);
+  case opcode::piece: return state_.uploads.take_piece(all_, arguments.rest(), out);
+  case opcode::uploaded_call: return state_.uploads.carry_out_call(all_, arguments.rest(), out);
   case opcode::set_user:
   case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), out);
   case opcode::tick:

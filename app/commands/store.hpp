@@ -6,6 +6,7 @@
 #include "app/commands/key_changes.hpp"
 #include "app/commands/open_backups.hpp"
 #include "app/commands/store_figures.hpp"
+#include "app/commands/uploads.hpp"
 #include "app/commands/waiting.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/databases.hpp"
@@ -26,9 +27,10 @@ struct store_state {
   databases all;
   commands::waiting_clients waiting;
   users::shared_table users = users::user_table::initial();
+  commands::uploads uploads;
 
   [[nodiscard]] std::uint64_t state_hash() const {
-    return all.state_hash() + waiting.state_hash() + users->state_hash();
+    return all.state_hash() + waiting.state_hash() + users->state_hash() + uploads.state_hash();
   }
   /// When an entry is wanted next; see `commands::waiting_news`. 0: at no time.
   [[nodiscard]] std::int64_t next_due() const;

@@ -63,6 +63,8 @@ std::optional<opcode> command_reader::code() {
   case opcode::memory:
   case opcode::set_user:
   case opcode::delete_users:
+  case opcode::piece:
+  case opcode::uploaded_call:
   case opcode::users:
   case opcode::get:
   case opcode::exists:

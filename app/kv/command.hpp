@@ -31,6 +31,8 @@ enum class opcode : std::uint8_t {
   memory = 13,   ///< one byte: 1 if memory has become full, 0 if there is room again.
   set_user = 14,     ///< ACL SETUSER: see app/users/user_table.hpp.
   delete_users = 15, ///< ACL DELUSER: see there.
+  piece = 16,        ///< a piece of a large argument: see app/commands/uploads.hpp.
+  uploaded_call = 17, ///< the command that it belongs to: see there.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.
   strlen = 34, ///< key.

@@ -103,10 +103,19 @@ bool keyspace::remove(std::string_view key, std::uint64_t hash) {
   return true;
 }
 
+void keyspace::put_string(std::string_view key, std::uint64_t hash, std::string_view value) {
+  const auto* ready = clock_->uploaded;
+  if (ready != nullptr && ready->value().data() == value.data() && ready->value().size() == value.size()
+      && ready->key() == key)
+    keys_.put_record(*ready, hash);
+  else
+    keys_.put(key, hash, value);
+}
+
 void keyspace::put(std::string_view key, std::string_view value) {
   const auto hash = prepare(key);
   end_value(key, hash);
-  keys_.put(key, hash, value);
+  put_string(key, hash, value);
   note_change(key, hash);
 }
 
@@ -114,7 +123,7 @@ void keyspace::put_in_place(std::string_view key, std::string_view value) {
   const auto hash = prepare(key);
   const auto* old = deadlines_.is_empty() ? nullptr : keys_.find_record(key, hash);
   const auto deadline = old ? old->deadline() : 0;
-  keys_.put(key, hash, value);
+  put_string(key, hash, value);
   if (deadline != 0)
     keys_.set_deadline(key, hash, deadline);
   note_change(key, hash);

@@ -32,6 +32,9 @@ struct machine_clock {
   std::uint64_t changes = 0; ///< Keys written to, as `rdb_changes_since_last_save` counts them.
   encoding_limits limits;    ///< Of this node, or of the one that the present command comes from.
 
+  /// A string that the present command has as an argument. If it sets that very key and value, nothing is copied.
+  const record* uploaded = nullptr;
+
   /// The last entry that changed any key of a bucket: what a client watches. Several keys share one, so a transaction
   /// may fail for no reason, and never succeeds against one.
   static constexpr std::size_t buckets = std::size_t{1} << 12;
@@ -163,6 +166,7 @@ private:
   void signal(std::string_view key, std::uint64_t hash, kind what);
   void signal_awaited(bool only_streams);
   void end_value(std::string_view key, std::uint64_t hash);
+  void put_string(std::string_view key, std::uint64_t hash, std::string_view value);
   void place(record made, std::uint64_t hash);
   /// Everything under the names of `keys` changes here.
   void note_whole_change(const keyspace& keys);

@@ -147,16 +147,26 @@ void record::assign(generation now, std::string_view value) {
 }
 
 void record::append(generation now, std::string_view suffix) {
-  const auto old = value();
-  const auto size = old.size() + suffix.size();
-  const auto whole = old.size() / 8 * 8; // From here on words change.
-  const auto sum = string().sum - words_sum(old.substr(whole), whole / 8);
+  const auto size = value().size() + suffix.size();
   if (made() != now || size > string().value_room)
     *this = with_room(now, key(), size + size / 2);
-  copy_to(bytes() + block_->key_bytes + string().value_bytes, suffix);
-  string().value_bytes = static_cast<std::uint32_t>(size);
-  string().sum = sum + words_sum(value().substr(whole), whole / 8);
+  append_in_room(suffix);
   block_->is_raw = true;
+}
+
+void record::extend(generation now, std::string_view suffix, std::size_t room) {
+  if (const auto size = value().size() + suffix.size(); size > string().value_room)
+    *this = with_room(now, key(), std::max(size, room));
+  append_in_room(suffix);
+}
+
+void record::append_in_room(std::string_view suffix) {
+  const auto old = value();
+  const auto whole = old.size() / 8 * 8; // From here on words change.
+  const auto sum = string().sum - words_sum(old.substr(whole), whole / 8);
+  copy_to(bytes() + block_->key_bytes + old.size(), suffix);
+  string().value_bytes = static_cast<std::uint32_t>(old.size() + suffix.size());
+  string().sum = sum + words_sum(value().substr(whole), whole / 8);
 }
 
 void record::write(generation now, std::size_t at, std::string_view part) {

@@ -89,6 +89,9 @@ public:
   /// Adds to a string, in time that the suffix's size decides, not the value's: a record that has to move makes room
   /// for half as much again. (It also moves once per generation.)
   void append(generation now, std::string_view suffix);
+  /// Adds to a string that no trie has yet, in place whatever its generation. If it must move, it gets `room` bytes.
+  /// Another thread may hold it, and read the views of `key` and `value` that were taken before.
+  void extend(generation now, std::string_view suffix, std::size_t room);
   /// Writes over a part of a string, which grows if it must, with zeros up to there. Like `append`, in time that the
   /// change decides.
   void write(generation now, std::size_t at, std::string_view part);
@@ -109,6 +112,8 @@ private:
                                  bool has_deadline = false);
   [[nodiscard]] record with_room(generation now, std::string_view key, std::size_t value_room,
                                  bool gets_deadline = false) const;
+
+  void append_in_room(std::string_view suffix);
 
   [[nodiscard]] std::int64_t& deadline_place() const { return *reinterpret_cast<std::int64_t*>(block_.get() + 1); }
   [[nodiscard]] char* part() const {

@@ -44,7 +44,7 @@ public:
   /// Sets a string that stays.
   void put(std::string_view key, std::string_view value) { put(key, key_hash(key), value); }
   void put(std::string_view key, std::uint64_t hash, std::string_view value);
-  /// Puts a record of this generation there, in the place of what there was.
+  /// Puts a record there, in the place of what there was. It must be a string, or of this generation.
   void put_record(record made, std::uint64_t hash);
   /// Of a key that is there.
   void set_deadline(std::string_view key, std::uint64_t hash, std::int64_t deadline);

@@ -320,6 +320,9 @@ void add_client_bounds(std::vector<setting>& table) {
   size("max-inline", "A command typed as a plain line; a longer one closes the connection.", &limits::inline_bytes);
   count("max-pipeline", "Commands of one connection that wait for their answer; with more it is not read from.",
         &limits::pipeline);
+  table.push_back(a_size(named("upload-rate", section,
+                               "Bytes a second at which a value over 1 MiB is replicated while other clients ask."),
+                         usual.upload_rate, 1_MiB, 1024_GiB, limit(&limits::upload_rate)));
   size("output-pause", "Answers a client has not fetched; with more its next commands wait until it reads.",
        &limits::output_pause_bytes);
   size("max-output", "Answers a client has not fetched; with more its connection is closed.", &limits::output_bytes);

@@ -21,6 +21,12 @@ namespace {
 /// says nothing of what it will ask for.
 constexpr std::size_t unknown_value_bytes = std::size_t{16} << 10;
 
+/// Until then it may ask for so many at a time. If they are large, all other clients wait while they are copied.
+constexpr std::size_t most_first_values = 8;
+
+/// Requests for so few values of this size fill `output_bytes` that they fit into a socket's buffers.
+constexpr std::size_t large_value_bytes = std::size_t{256} << 10;
+
 /// What a client keeps to put replies together in.
 constexpr std::size_t most_scratch_bytes = std::size_t{64} << 10;
 
@@ -78,6 +84,8 @@ void conversation::hear(std::string_view bytes, output& out) {
   parser_.feed(bytes);
   take_commands(out);
   parser_.settle();
+  if (queries_ + logged_ > 0)
+    records_->requests.note(session_.who.id, records_->present);
 }
 
 bool conversation::may_go_on() const {
@@ -100,6 +108,7 @@ void conversation::take_commands(output& out) {
     if (!take_command(parser_.arguments(), out))
       break;
     has_asked_for_users_ = false;
+    upload_.reset();
     if (session_.until_heard > 0)
       --session_.until_heard;
     if (session_.caching)
@@ -130,7 +139,8 @@ const command_description* conversation::find(std::string_view name) {
 }
 
 bool conversation::take_command(std::span<const std::string_view> arguments, output& out) {
-  if (finishing_ || waiting_ || timed_ || awaits_users_ || awaits_members_ || !watching_.empty())
+  if (finishing_ || waiting_ || timed_ || awaits_users_ || awaits_members_ || !watching_.empty()
+      || (upload_ && !slots_.empty()))
     return false; // It comes behind a command that decides what becomes of it, or that waits.
   const auto* command = find(arguments.front());
   if (!command) {
@@ -257,6 +267,10 @@ void conversation::hear_refusal(const operation_run& run, refusal why, output& o
     hear_users({}, why);
     return go_on(out);
   }
+  if (!slots_.empty() && slots_.front().what == awaits::piece) {
+    hear_of_piece({}, why);
+    return go_on(out);
+  }
   auto text = std::string{};
   for (std::uint32_t i = 0; i < run.count; ++i) {
     const auto sequence = run.first_sequence + i;
@@ -283,6 +297,8 @@ void conversation::fill(std::uint64_t sequence, std::string_view reply, output& 
   auto& place = slots_[at];
   if (place.what == awaits::users)
     return hear_users(reply, std::nullopt);
+  if (place.what == awaits::piece)
+    return hear_of_piece(reply, std::nullopt);
   if (std::exchange(awaits_users_, false)) {
     const auto changed = users::read_answer(reply);
     records_->access.hear(changed.table, false);
@@ -340,8 +356,9 @@ void conversation::release_scratch() {
 }
 
 bool conversation::may_ask_for(std::size_t values) const {
+  const auto all = awaited_values_ + values;
   return values == 0 || awaited_values_ == 0
-      || (awaited_values_ + values) * value_bytes_ <= limits_->output_pause_bytes;
+      || (all * value_bytes_ <= limits_->output_pause_bytes && (has_read_a_value_ || all <= most_first_values));
 }
 
 /// Expects the next values to be as large as the largest of late.
@@ -349,6 +366,7 @@ void conversation::learn(std::size_t reply_bytes, std::size_t values) {
   if (values == 0)
     return;
   awaited_values_ -= values;
+  has_read_a_value_ = true;
   value_bytes_ = request_batcher::learned(value_bytes_, reply_bytes / values);
   batcher_->learn_value_bytes(reply_bytes / values);
 }
@@ -435,7 +453,9 @@ void conversation::keep_more(output& out) {
   // What is under way must still fit: beyond `output_bytes` the connection ends.
   const auto under_way = std::max(limits_->output_pause_bytes, value_bytes_);
   const auto most = std::max(limits_->output_bytes, under_way) - under_way;
-  kept_bytes_ = std::max(kept_bytes_, std::min(2 * output_bytes(), most));
+  // A large reply takes the node long, and frees hardly any of the client's input. So those come one by one.
+  const auto more = value_bytes_ < large_value_bytes ? output_bytes() : under_way / 2;
+  kept_bytes_ = std::max(kept_bytes_, std::min(output_bytes() + more, most));
   take_commands(out);
   parser_.settle();
 }

@@ -14,6 +14,7 @@
 #include "app/resp/status.hpp"
 #include "app/resp/timed_command.hpp"
 #include "app/resp/transaction.hpp"
+#include "app/resp/upload.hpp"
 #include "app/resp/waiting.hpp"
 
 #include <deque>
@@ -74,7 +75,7 @@ public:
   /// `wakes_at` has come.
   void wake(output& out);
   [[nodiscard]] std::optional<instant> wakes_at() const {
-    return waiting_ ? waiting_->wakes_at() : timed_ ? timed_->wakes_at() : std::nullopt;
+    return waiting_ ? waiting_->wakes_at() : timed_ ? timed_->wakes_at() : upload_ ? upload_->wakes_at() : std::nullopt;
   }
 
   /// Whether it has a command that waits for elements, or may be served at once.
@@ -123,7 +124,7 @@ public:
   [[nodiscard]] bool waits_for_its_reader() const { return held_ && output_bytes() > kept_bytes_; }
 
   /// It has more to send and does not read: twice as much is kept for it, within `output_bytes`, until it has caught
-  /// up.
+  /// up. If it reads large values, only about one more is.
   void keep_more(output& out);
 
   /// Whether bytes should be read from the client: not while it owes us reading, or is far ahead of its answers.
@@ -147,7 +148,7 @@ public:
   [[nodiscard]] const session& about() const { return session_; }
 
 private:
-  enum class awaits : std::uint8_t { nothing, query, logged_read, write, info, json, role, handover, time, users, members };
+  enum class awaits : std::uint8_t { nothing, query, logged_read, write, info, json, role, handover, time, users, members, piece };
 
   /// One request's place in the queue.
   struct slot {
@@ -198,6 +199,11 @@ private:
   bool ask(const request& of, output& out, const Encode& encode);
   template <class Encode>
   bool ask_plainly(const request& of, output& out, const Encode& encode);
+
+  // Large arguments.
+  [[nodiscard]] bool needs_upload(const command_description& command, std::span<const std::string_view> arguments) const;
+  bool take_upload(const command_description& command, std::span<const std::string_view> arguments, output& out);
+  void hear_of_piece(std::string_view answer, std::optional<refusal> refused);
 
   // Who may do what.
   enum class verdict { allowed, refused, waits };
@@ -271,6 +277,8 @@ private:
   std::uint64_t waiting_sequence_ = 0;
   std::optional<commands::waiter_id> last_wait_; ///< By what the log knows its last command that might have waited.
   std::uint64_t drawn_ = 0; ///< Seeds given to random commands.
+  std::unique_ptr<upload> upload_; ///< Of the command that waits in the parser.
+  std::uint64_t uploads_ = 0;      ///< How many were begun.
   parser parser_;
   std::deque<slot> slots_;
   std::int64_t heard_at_ = 0; ///< When the commands came that are being taken: milliseconds since 1970.
@@ -282,6 +290,7 @@ private:
   std::size_t held_reply_bytes_ = 0; ///< Text of the slots.
   std::size_t awaited_values_ = 0;   ///< Sum over the slots that await an operation.
   std::size_t value_bytes_;          ///< What a value is expected to take, judged by the last ones.
+  bool has_read_a_value_ = false;
   bool awaits_users_ = false;        ///< The first slot asks for them, or changes them. Commands behind it are not taken.
   bool has_asked_for_users_ = false; ///< For the command that is being taken,
   std::optional<refusal> users_refused_; ///< and why that was not answered.

@@ -1,6 +1,7 @@
 // What conversations ask of the state machine.
 #include "app/commands/machine.hpp"
 #include "app/commands/open_backups.hpp"
+#include "app/commands/uploads.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/integer.hpp"
 #include "app/kv/reply.hpp"
@@ -43,6 +44,8 @@ bool conversation::take_operation(const command_description& command, std::span<
       if (knows_all)
         kv::append_time(content, heard_at_);
     });
+  if (needs_upload(command, arguments))
+    return take_upload(command, arguments, out);
   // The short forms know database 0 alone, and no time.
   const bool is_short = command.what != verb::other && session_.database == 0
       && (command.what != verb::set || arguments.size() == 3) && !command.is_read();
@@ -196,7 +199,9 @@ void conversation::unblock(bool with_error, output& out) {
 }
 
 std::string conversation::farewell() const {
-  return last_wait_ ? end_of_client(*last_wait_) : std::string{};
+  if (last_wait_)
+    return end_of_client(*last_wait_); // An upload beside it is dropped in time.
+  return upload_ ? commands::end_of_upload({around_->home(), session_.who.id, uploads_}) : std::string{};
 }
 
 } // namespace troupe::resp

@@ -147,6 +147,8 @@ void conversation::wake(output& out) {
     end_timed(out);
   else if (timed_ && timed_->is_wait())
     status_wanted_ = true;
+  else if (upload_)
+    upload_->wake();
   go_on(out);
 }
 

@@ -1,5 +1,5 @@
 /// \file
-/// What one client may take up. Every bound but one is an option of the program.
+/// What one client may take up. Every bound but two is an option of the program.
 #pragma once
 
 #include <chrono>
@@ -28,6 +28,10 @@ struct client_limits {
   std::size_t output_pause_bytes = std::size_t{1} << 20;
   /// Beyond it the client is taken for one that never reads, and its connection ends.
   std::size_t output_bytes = std::size_t{128} << 20;
+  /// A longer argument of a write goes through the log in pieces of at most this size. Not an option of the program.
+  std::size_t piece_bytes = std::size_t{1} << 20;
+  /// Bytes a second at which it does so while other clients ask.
+  std::size_t upload_rate = std::size_t{32} << 20;
 };
 
 /// Bounds of all clients of a node together.

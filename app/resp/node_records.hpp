@@ -13,6 +13,7 @@
 #include "app/resp/slow_log.hpp"
 #include "app/resp/subcommands.hpp"
 #include "app/resp/tracking.hpp"
+#include "app/resp/upload.hpp"
 #include "messages/membership.hpp"
 #include "troupe/types.hpp"
 
@@ -77,6 +78,7 @@ struct node_records {
   memory_watch memory;
   std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as it said last: not counted against `memory.most()`.
   traffic seen;
+  recent_requests requests;
   std::shared_ptr<const commands::store_figures> figures; ///< What the node's replica holds; null: nobody says.
   std::uint64_t expired_before = 0;
   std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>(); ///< Which clients cache what.

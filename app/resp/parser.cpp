@@ -15,6 +15,10 @@ namespace {
 constexpr std::size_t kept_capacity = std::size_t{4} << 10;
 constexpr std::size_t kept_places = 64;
 
+/// Once so much of a command has come, there is room for its next argument as announced, and for one more read.
+constexpr std::size_t believed_bytes = std::size_t{1} << 20;
+constexpr std::size_t spare_bytes = std::size_t{128} << 10;
+
 /// What Redis itself takes at most, by default: beyond that its own words stand alone.
 constexpr std::int64_t redis_argument_bytes = std::int64_t{512} << 20;
 constexpr std::int64_t redis_arguments = 1024 * 1024;
@@ -80,6 +84,9 @@ void parser::settle() {
     if (kept_.empty() && kept_.capacity() > kept_capacity)
       release(kept_);
   }
+  // A buffer that doubles is copied each time, and all clients wait. Room that is not written to takes no memory.
+  if (const auto whole = at_ - command_at_ + size_ + 2; sized_ && kept_.size() >= believed_bytes && whole > kept_.capacity())
+    kept_.reserve(whole + spare_bytes);
   window_ = kept_;
   at_ -= command_at_;
   line_scanned_ -= command_at_;

@@ -61,6 +61,26 @@ def large_writer(nodes):
     return thread(work)
 
 
+def large_reader(nodes):
+    """One client reads 32 MiB, and so on."""
+    size = 32 << 20
+    client = connect(nodes.port())
+    client.sendall(command(b"SET", b"large", b"x" * size))
+    client.recv(1024)
+    room = bytearray(1 << 20)
+
+    def work(ended):
+        with client:
+            while not ended.is_set():
+                client.sendall(command(b"GET", b"large"))
+                left = len(b"$%d\r\n\r\n" % size) + size
+                while left > 0:
+                    if not (count := client.recv_into(room)) or room.startswith(b"-"):
+                        raise OSError("a value of 32 MiB was not given")
+                    left -= count
+    return thread(work)
+
+
 def silent_reader(nodes):
     """One client asks for 1 MiB over and over, and reads none of it."""
     def work(ended):

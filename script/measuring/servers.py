@@ -1,6 +1,8 @@
 """Servers that are measured: each on 127.0.0.1, durable, in a directory of its own, and ended with what started it."""
+import glob
 import json
 import os
+import pathlib
 import socket
 import struct
 import subprocess
@@ -60,6 +62,14 @@ class Processes:
                 fields = stat.read().rpartition(")")[2].split()
             ticks += int(fields[11]) + int(fields[12])
         return ticks / os.sysconf("SC_CLK_TCK")
+
+    def schedules(self):
+        """For each of them: the seconds that its threads have run, exactly, and how often they were woken."""
+        found = []
+        for process in self.all:
+            threads = [pathlib.Path(path).read_text().split() for path in glob.glob(f"/proc/{process.pid}/task/*/schedstat")]
+            found.append((sum(int(each[0]) for each in threads) / 1e9, sum(int(each[2]) for each in threads)))
+        return found
 
     def stop(self):
         for process in self.all:

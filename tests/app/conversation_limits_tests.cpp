@@ -202,7 +202,7 @@ SCENARIO("a client that asks for large values is given a few at a time") {
       for (int i = 0; i < 1000; ++i)
         node.tell(late, "GET k\r\n");
       node.submit();
-      CHECK_EQ(under_way(node), words{"query 64"}); // 1 MiB of 16 KiB each.
+      CHECK_EQ(under_way(node), words{"query 8"}); // They may all be large.
     }
   }
   GIVEN("small values seen") {

@@ -160,6 +160,24 @@ TEST_CASE("a picture is read and dropped on another thread while writes go on") 
   }
 }
 
+TEST_CASE("a string is extended while another thread reads and drops what it had") {
+  auto growing = record{0, "key", std::string_view{}};
+  auto all = std::string{};
+  for (generation now = 0; now < 50; ++now) {
+    auto is_as_it_was = false;
+    auto reader = std::thread{[holder = growing, value = growing.value(), then = all, &is_as_it_was]() mutable {
+      is_as_it_was = value == then;
+      holder = {};
+    }};
+    const auto more = std::string(1 + now % 11, static_cast<char>('a' + now % 26));
+    growing.extend(now, more, now < 10 ? 0 : 1000);
+    all += more;
+    reader.join();
+    CHECK(is_as_it_was);
+    CHECK_EQ(growing.state_hash(1), record{now, "key", all}.state_hash(1));
+  }
+}
+
 TEST_CASE("equal contents have equal order and checksum, whatever their histories") {
   auto random = std::mt19937{11};
   auto tested = trie{};

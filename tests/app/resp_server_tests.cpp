@@ -152,6 +152,24 @@ SCENARIO("a client sends all of its commands before it takes a reply") {
   }
 }
 
+TEST_CASE("a client that asks for large values and reads none is given one more at each look") {
+  auto house = fake_gateway{};
+  const auto ann = house.client_comes();
+  constexpr std::size_t value_bytes = std::size_t{1} << 20;
+  house.asks(ann, "SETRANGE k " + std::to_string(value_bytes - 1) + " x\r\nGET k\r\n");
+  house.looks(); // It has taken that reply.
+  house.connections.at(ann).has_unread_input = true;
+  for (std::size_t looks = 0; looks < 6; ++looks) {
+    while (house.connections.at(ann).is_read)
+      house.says(ann, "GET k\r\n");
+    house.turn_ends();
+    while (house.batches.contains(house.answered + 1))
+      house.answers(++house.answered);
+    CHECK_EQ(house.core.find(ann)->core.output_bytes() / value_bytes, 1 + looks);
+    house.looks();
+  }
+}
+
 SCENARIO("a client hangs up in the middle") {
   GIVEN("operations of two clients under way in one lot") {
     auto house = fake_gateway{};

@@ -25,6 +25,31 @@ TEST_CASE("values of 32 MiB are written and read through leader and follower, an
   CHECK_EQ(after->term.value(), before->term.value());
 }
 
+TEST_CASE("a large value that is under way outlives snapshots and a follower's restart, and others are served") {
+  auto three = served_cluster{{"--upload-rate", "1MiB", "--snapshot-log-size", "256KiB", "--segment-size", "1MiB"}};
+  std::string value;
+  while (value.size() < std::size_t{4} << 20)
+    value += std::to_string(value.size());
+  REQUIRE(three.call(three.leader, {"SET", "large", "old"}).is_ok());
+  raw_connection writer{three.port(three.leader)};
+  writer.say("*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n$" + std::to_string(value.size()) + "\r\n" + value + "\r\n");
+  bool was_restarted = false;
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{60};
+  while (three.call(three.leader, {"STRLEN", "large"}).number == 3) {
+    REQUIRE(std::chrono::steady_clock::now() < deadline);
+    if (was_restarted
+        || three.call(three.follower, {"INFO"}).text.find("raft_snapshot_index:0") != std::string::npos)
+      continue;
+    three.cluster.kill_hard(three.follower);
+    REQUIRE_FALSE(three.cluster.start(three.follower, std::chrono::seconds{30}));
+    was_restarted = true;
+  }
+  CHECK(was_restarted);
+  CHECK_EQ(writer.hear(5), "+OK\r\n");
+  for (const auto reader : {three.leader, three.follower})
+    CHECK((three.call(reader, {"GET", "large"}).text == value)); // Not shown if it fails.
+}
+
 TEST_CASE("RESP3 connections that have each read a large value do not keep room for it") {
   auto one = served_cluster{{}, 1};
   constexpr std::size_t value_bytes = std::size_t{2} << 20;

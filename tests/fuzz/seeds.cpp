@@ -273,6 +273,13 @@ void write_store(const std::filesystem::path& where) {
           {waits(first, {"blpop", "q", "0"}), waits(second, {"bzpopmin", "z", "0"}), call({"rpush", "q", "a"}),
            ends(first, commands::end_of_wait::served), ends(second, commands::end_of_wait::timeout),
            waits(second, {"blmove", "q", "r", "left", "left", "1"})});
+  std::vector<std::string> upload(4);
+  const std::vector<std::string_view> sets{"set", "k", "in pieces"};
+  commands::append_piece(upload[0], {{1, 7}, 1, 1}, sets[1], sets[2], 0, 4);
+  commands::append_piece(upload[1], {{1, 7}, 1, 1}, sets[1], sets[2], 4, 5);
+  commands::append_uploaded_call(upload[2], {{1, 7}, 1, 1}, {}, sets, 2);
+  commands::append_piece(upload[3], {{1, 7}, 1, 2}, sets[1], sets[2], 0, 4);
+  log.add("uploads", upload);
   log.add("strings",
           {call({"setrange", "s", "3", "abc"}), call({"setbit", "s", "9", "1"}), call({"incrbyfloat", "f", "1.5"}),
            call({"bitfield", "s", "incrby", "u5", "2", "3"}), call({"pfadd", "p", "a", "b"}), ask({"pfcount", "p"}),

@@ -98,10 +98,9 @@ inline void append_little(std::string& out, std::uint64_t number) {
     else
       detail::append_rows(all, parts, what);
   }
-  while (const auto waiting = parts.next())
-    if (!waiting->empty())
-      kv::append_argument(all, *waiting);
-  return all;
+  for (auto waiting = detail::next(parts); !waiting.empty(); waiting = detail::next(parts))
+    kv::append_argument(all, waiting);
+  return all.append(parts.rest()); // Users and uploads.
 }
 
 /// The opening that would go with these entries of the old form, whatever their order.

@@ -102,6 +102,7 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
       {"max-command-size", "9MiB", client(&resp::client_limits::command_bytes), 9u << 20},
       {"max-inline", "8KiB", client(&resp::client_limits::inline_bytes), 8u << 10},
       {"max-pipeline", "23", client(&resp::client_limits::pipeline), 23},
+      {"upload-rate", "11MiB", client(&resp::client_limits::upload_rate), 11u << 20},
       {"output-pause", "9KiB", client(&resp::client_limits::output_pause_bytes), 9u << 10},
       {"max-output", "10MiB", client(&resp::client_limits::output_bytes), 10u << 20},
       {"max-input-all", "25MiB", [](const node_settings& n) { return n.max_input_all; }, 25u << 20},
