@@ -33,6 +33,8 @@ constexpr std::array remedies{
     remedy{"max number of clients", "; give fewer --clients, or have the server take more"},
     remedy{"OOM", "; the server's memory is full: give fewer --keys or a smaller --value-size"},
     remedy{"BUSY", "; the server is at a bound of its own: give fewer --clients, a smaller --pipeline or --value-size"},
+    remedy{"leader was lost", "; another node may lead by now: try again"},
+    remedy{"no answer in time", "; give a longer --timeout, fewer --clients or a smaller --value-size"},
     remedy{"CLUSTERDOWN", "; the node knows no leader: look at the nodes with `troupe status`"},
     remedy{"LOADING", "; the server is still reading its data: try again later"},
     remedy{"NOPERM", "; give a --user who may PING, and GET and SET troupe-bench:*"},
@@ -66,8 +68,9 @@ std::vector<std::pair<std::string, std::uint64_t>> error_counts::sorted() const 
 std::string with_remedy(std::string_view error) {
   for (const auto& each : remedies)
     if (error.find(each.part) != std::string_view::npos)
-      return in_plain(error.ends_with('.') ? error.substr(0, error.size() - 1) : error) + std::string{each.words};
-  return in_plain(error);
+      return in_plain(error.ends_with('.') ? error.substr(0, error.size() - 1) : error, most_error_bytes)
+          + std::string{each.words};
+  return in_plain(error, most_error_bytes);
 }
 
 } // namespace troupe::bench

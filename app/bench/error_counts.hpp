@@ -10,6 +10,9 @@
 
 namespace troupe::bench {
 
+/// A server's error is shown up to this length. Troupe's own fit.
+inline constexpr std::size_t most_error_bytes = 200;
+
 /// Counts requests that failed by the words they failed with. Keeps a few different ones: a server may put a number of
 /// its own into each.
 class error_counts {

@@ -89,11 +89,12 @@ std::string table_of(const result& of) {
   if (measured.missing() > 0)
     text += line("missing", std::to_string(measured.missing()) + " of the keys that were read were not there");
   if (of.never_asked > 0)
-    text += line("never asked", std::to_string(of.never_asked) + " requests that were due: no client had room");
+    text += line("never asked",
+                 std::to_string(of.never_asked) + " requests that were due: no client was connected and had room");
   if (measured.errors().total() > 0)
     text += line("failed", std::to_string(measured.errors().total()) + " requests");
   for (const auto& [words, requests] : measured.errors().sorted())
-    text += line("", std::to_string(requests) + " x " + in_plain(words));
+    text += line("", std::to_string(requests) + " x " + in_plain(words, most_error_bytes));
   return text;
 }
 

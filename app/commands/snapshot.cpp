@@ -252,7 +252,7 @@ private:
   std::vector<commands::uploads::row> uploads_;
   std::size_t next_upload_ = 0;
   std::string_view unwritten_; ///< The rest of a long string.
-  piece_buffer written_; ///< And not yet given out.
+  piece_buffer written_;       ///< And not yet given out.
 };
 
 // -- reading

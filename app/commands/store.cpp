@@ -85,7 +85,7 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
     answers.end_answer();
   }
   if (listeners_.figures)
-    listeners_.figures->note(all_);
+    listeners_.figures->note(all_, state_.uploads.bytes());
   if (!backups_.is_empty())
     backups_.drop_idle(all_.clock().now);
   tell_news(false);
@@ -118,7 +118,7 @@ void store::note_changes(const std::optional<commands::author>& by) {
 
 void store::tell_new_state() {
   if (listeners_.figures)
-    listeners_.figures->note(all_);
+    listeners_.figures->note(all_, state_.uploads.bytes());
   if (listeners_.releases && all_.has_new_forms())
     listeners_.releases->note_all_new();
   tell_news(true);

@@ -36,6 +36,11 @@ public:
   /// Whether commands that may take more memory are refused.
   [[nodiscard]] bool is_full() const { return is_full_.load(std::memory_order_relaxed); }
 
+  /// Whether the log holds entries that releases up to 022c53a cannot read.
+  [[nodiscard]] bool has_new_forms() const { return has_new_forms_.load(std::memory_order_relaxed); }
+  /// The memory of large values that are under way (uploads.hpp).
+  [[nodiscard]] std::uint64_t upload_bytes() const { return upload_bytes_.load(std::memory_order_relaxed); }
+
   /// The last entry that is applied, or an earlier one: whatever is read from now on sees it.
   [[nodiscard]] std::uint64_t applied() const { return applied_.load(std::memory_order_relaxed); }
 
@@ -57,7 +62,9 @@ public:
     return {at(0), at(1), at(2), at(3), at(4)};
   }
 
-  void note(const kv::databases& all) {
+  void note(const kv::databases& all, std::uint64_t upload_bytes) {
+    has_new_forms_.store(all.has_new_forms(), std::memory_order_relaxed);
+    upload_bytes_.store(upload_bytes, std::memory_order_relaxed);
     for (unsigned number = 0; number < kv::databases::count; ++number) {
       keys_[number].store(all.at(number).size(), std::memory_order_relaxed);
       mortal_[number].store(all.at(number).mortal(), std::memory_order_relaxed);
@@ -74,6 +81,8 @@ private:
   std::atomic<std::uint64_t> expired_keys_{0};
   std::atomic<std::uint64_t> changes_{0};
   std::atomic<bool> is_full_{false};
+  std::atomic<bool> has_new_forms_{false};
+  std::atomic<std::uint64_t> upload_bytes_{0};
   std::atomic<std::uint64_t> applied_{0};
   mutable std::atomic<bool> are_wanted_{false};
   mutable std::array<std::atomic<std::uint64_t>, 5> limits_;

@@ -112,11 +112,15 @@ bool uploads::carry_out_call(kv::databases& all, std::string_view content, std::
   return true;
 }
 
-bool uploads::has_room(std::uint64_t size) const {
-  auto sum = size;
+std::uint64_t uploads::bytes() const {
+  std::uint64_t sum = 0;
   for (const auto& [owner, one] : all_)
     sum += one.size;
-  return size <= most_bytes && sum <= most_bytes_of_all;
+  return sum;
+}
+
+bool uploads::has_room(std::uint64_t size) const {
+  return size <= most_bytes && bytes() + size <= most_bytes_of_all;
 }
 
 std::int64_t uploads::next_due() const {

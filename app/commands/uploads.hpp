@@ -61,8 +61,8 @@ public:
     kv::record holder; ///< Keeps the two views valid. Nothing of it may be read.
   };
 
-  /// Carry out what follows `opcode::piece` and `opcode::uploaded_call`, and append one answer. False, and nothing done,
-  /// if it makes no sense.
+  /// Carry out what follows `opcode::piece` and `opcode::uploaded_call`, and append one answer. False, and nothing
+  /// done, if it makes no sense.
   [[nodiscard]] bool take_piece(kv::databases& all, std::string_view content, std::string& out);
   [[nodiscard]] bool carry_out_call(kv::databases& all, std::string_view content, std::string& out);
 
@@ -73,6 +73,8 @@ public:
   }
   /// When the next one is dropped, in milliseconds of log time; 0 if there is none.
   [[nodiscard]] std::int64_t next_due() const;
+  /// What all of them take when they are whole.
+  [[nodiscard]] std::uint64_t bytes() const;
   /// 0 if there is none.
   [[nodiscard]] std::uint64_t state_hash() const;
 

@@ -321,7 +321,8 @@ void add_client_bounds(std::vector<setting>& table) {
   count("max-pipeline", "Commands of one connection that wait for their answer; with more it is not read from.",
         &limits::pipeline);
   table.push_back(a_size(named("upload-rate", section,
-                               "Bytes a second at which a value over 1 MiB is replicated while other clients ask."),
+                               "Bytes a second, at least 1MiB, at which each value over 1 MiB is replicated while other "
+                               "clients use this node. More is faster, and less is gentler on them."),
                          usual.upload_rate, 1_MiB, 1024_GiB, limit(&limits::upload_rate)));
   size("output-pause", "Answers a client has not fetched; with more its next commands wait until it reads.",
        &limits::output_pause_bytes);

@@ -24,8 +24,8 @@ constexpr std::size_t unknown_value_bytes = std::size_t{16} << 10;
 /// Until then it may ask for so many at a time. If they are large, all other clients wait while they are copied.
 constexpr std::size_t most_first_values = 8;
 
-/// Requests for so few values of this size fill `output_bytes` that they fit into a socket's buffers.
-constexpr std::size_t large_value_bytes = std::size_t{256} << 10;
+/// Keeping more replies helps a client to send, unless they are so many times larger than the input that they free.
+constexpr std::size_t most_reply_per_input = 1024;
 
 /// What a client keeps to put replies together in.
 constexpr std::size_t most_scratch_bytes = std::size_t{64} << 10;
@@ -81,6 +81,7 @@ void conversation::hear(std::string_view bytes, output& out) {
   if (ending_)
     return;
   last_heard_ = records_->present;
+  heard_bytes_ += bytes.size();
   parser_.feed(bytes);
   take_commands(out);
   parser_.settle();
@@ -108,7 +109,8 @@ void conversation::take_commands(output& out) {
     if (!take_command(parser_.arguments(), out))
       break;
     has_asked_for_users_ = false;
-    upload_.reset();
+    if (upload_)
+      abandon_upload();
     if (session_.until_heard > 0)
       --session_.until_heard;
     if (session_.caching)
@@ -453,8 +455,12 @@ void conversation::keep_more(output& out) {
   // What is under way must still fit: beyond `output_bytes` the connection ends.
   const auto under_way = std::max(limits_->output_pause_bytes, value_bytes_);
   const auto most = std::max(limits_->output_bytes, under_way) - under_way;
-  // A large reply takes the node long, and frees hardly any of the client's input. So those come one by one.
-  const auto more = value_bytes_ < large_value_bytes ? output_bytes() : under_way / 2;
+  // Large replies take the node long. Where they help so little, and others would wait, they come one by one.
+  const auto carried_out = heard_bytes_ - parser_.held_bytes();
+  const auto before = std::exchange(at_last_raise_, {carried_out, output_bytes()});
+  const bool has_helped = before.output_bytes + (carried_out - before.input_bytes) * most_reply_per_input >= output_bytes();
+  const bool is_paced = !has_helped && records_->requests.has_others_than(session_.who.id, records_->present);
+  const auto more = is_paced ? under_way / 2 : output_bytes();
   kept_bytes_ = std::max(kept_bytes_, std::min(output_bytes() + more, most));
   take_commands(out);
   parser_.settle();

@@ -86,6 +86,9 @@ public:
   /// The content of an entry that is to be written when the client is gone; empty if the log knows nothing of it.
   [[nodiscard]] std::string farewell() const;
 
+  /// Has the replicas drop the pieces of a large value that will get no command. Returns whether there are any.
+  bool abandon_upload();
+
   /// TLS has verified the client's certificate. Comes before its first bytes.
   void note_certificate();
   /// The cluster's users have changed. If its own is gone, it ends behind the replies that it waits for.
@@ -124,7 +127,7 @@ public:
   [[nodiscard]] bool waits_for_its_reader() const { return held_ && output_bytes() > kept_bytes_; }
 
   /// It has more to send and does not read: twice as much is kept for it, within `output_bytes`, until it has caught
-  /// up. If it reads large values, only about one more is.
+  /// up. If that hardly frees any of its input, and other clients ask, only about one more reply is.
   void keep_more(output& out);
 
   /// Whether bytes should be read from the client: not while it owes us reading, or is far ahead of its answers.
@@ -286,6 +289,11 @@ private:
   std::size_t queries_ = 0;          ///< Slots that await a query.
   std::size_t logged_ = 0;           ///< Slots that await a command.
   std::size_t kept_bytes_;           ///< With more replies than that untaken, commands wait.
+  std::uint64_t heard_bytes_ = 0;
+  struct {
+    std::uint64_t input_bytes;
+    std::size_t output_bytes;
+  } at_last_raise_{}; ///< Of `kept_bytes_`: the input that was carried out by then, and the replies that were kept.
   std::size_t unsent_bytes_ = 0;
   std::size_t held_reply_bytes_ = 0; ///< Text of the slots.
   std::size_t awaited_values_ = 0;   ///< Sum over the slots that await an operation.

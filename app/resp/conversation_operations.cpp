@@ -1,7 +1,6 @@
 // What conversations ask of the state machine.
 #include "app/commands/machine.hpp"
 #include "app/commands/open_backups.hpp"
-#include "app/commands/uploads.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/integer.hpp"
 #include "app/kv/reply.hpp"
@@ -199,9 +198,7 @@ void conversation::unblock(bool with_error, output& out) {
 }
 
 std::string conversation::farewell() const {
-  if (last_wait_)
-    return end_of_client(*last_wait_); // An upload beside it is dropped in time.
-  return upload_ ? commands::end_of_upload({around_->home(), session_.who.id, uploads_}) : std::string{};
+  return last_wait_ ? end_of_client(*last_wait_) : std::string{};
 }
 
 } // namespace troupe::resp

@@ -22,7 +22,8 @@ std::size_t position_of_longest(std::span<const std::string_view> arguments) {
 bool conversation::needs_upload(const command_description& command, std::span<const std::string_view> arguments) const {
   return parser_.text().size() > limits_->piece_bytes && knows_all_commands_ && !command.is_read() && !command.may_wait
       && arguments[position_of_longest(arguments)].size() > limits_->piece_bytes
-      && reading_form(command, arguments) == nullptr && !(upload_ && upload_->is_declined);
+      && reading_form(command, arguments) == nullptr && records_->allows_uploads()
+      && !(upload_ && (upload_->is_declined || upload_->is_stale(records_->present)));
 }
 
 bool conversation::take_upload(const command_description& command, std::span<const std::string_view> arguments,
@@ -47,8 +48,10 @@ bool conversation::take_upload(const command_description& command, std::span<con
     const auto header = header_of(command, session_.database);
     const auto bytes =
         encoded_bytes(arguments) - value.size() + commands::most_header_bytes + commands::upload_overhead_bytes;
-    return ask({false, true, 0, bytes}, out,
-               [&](std::string& content) { commands::append_uploaded_call(content, id, header, arguments, position); });
+    return ask({false, true, 0, bytes}, out, [&](std::string& content) {
+      commands::append_uploaded_call(content, id, header, arguments, position);
+      upload_.reset();
+    });
   }
   const auto now = records_->present;
   const auto next = upload_->step(!heard_all_ && records_->requests.has_others_than(session_.who.id, now), now);
@@ -64,6 +67,16 @@ bool conversation::take_upload(const command_description& command, std::span<con
   batcher_->end(operation::command, session_.who.id, first_sequence_);
   slots_.emplace_back().what = awaits::piece;
   return false;
+}
+
+// If this entry is lost, the replicas drop the pieces in time.
+bool conversation::abandon_upload() {
+  if (std::exchange(upload_, nullptr) == nullptr)
+    return false;
+  const auto entry = commands::end_of_upload({around_->home(), session_.who.id, uploads_});
+  batcher_->begin(operation::command, entry.size()) += entry;
+  batcher_->end(operation::command, 0, 0); // Nobody has to hear the answer.
+  return true;
 }
 
 /// The state machine's answer to a piece, or why there is none. The client hears nothing of it.

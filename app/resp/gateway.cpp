@@ -77,7 +77,7 @@ private:
         [this](handshake_due m) { end_handshake(m.line); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
         [this](const members_committed& m) { note_members(m.members); },
-        [this](status_due m) { end_question(m.question, nullptr); },
+        [this](status_due) { look_at_question(); },
         [this](parted_due) { look_who_is_left(); },
         [this](part_from_clients) { return begin_parting(); },
     };
@@ -302,17 +302,27 @@ private:
   /// The deadline is the loop's timer: a request's own would wake CAF's clock thread twice.
   void carry_out(action::ask_state) {
     const auto question = ++question_;
-    delayed_send(this, status_deadline, status_due{question}, {.late = std::chrono::milliseconds{200}});
+    answer_due_ = now() + status_deadline;
+    if (!is_question_watched_)
+      look_at_question();
     request(peer_, caf::infinite, troupe::ask_state{})
         .then([this, question](const peer_state& state) { end_question(question, &state); },
               [this, question](const caf::error&) { end_question(question, nullptr); });
   }
 
+  /// One timer serves all questions.
+  void look_at_question() {
+    is_question_watched_ = answer_due_ && now() < *answer_due_;
+    if (is_question_watched_)
+      delayed_send(this, *answer_due_ - now(), status_due{}, {.late = std::chrono::milliseconds{200}});
+    else if (answer_due_)
+      end_question(question_, nullptr);
+  }
+
   /// Only the first end of a question counts.
   void end_question(std::uint64_t question, const peer_state* state) {
-    if (question != question_)
+    if (question != question_ || !std::exchange(answer_due_, std::nullopt))
       return;
-    ++question_;
     state != nullptr ? tell_status(*state) : run(event::no_status{});
   }
 
@@ -381,7 +391,9 @@ private:
   instant parts_until_;
   std::unordered_map<std::uint64_t, line> lines_; ///< By the id of the stream.
   std::uint64_t last_client_ = 0;
-  std::uint64_t question_ = 0; ///< For the peer's state. It rises when one is asked, and when it ends.
+  std::uint64_t question_ = 0; ///< The number of the last one for the peer's state.
+  std::optional<instant> answer_due_; ///< Until it has ended.
+  bool is_question_watched_ = false;
   const server_output* output_ = nullptr; ///< Of the present step.
 };
 

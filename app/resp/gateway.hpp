@@ -65,10 +65,8 @@ struct handshake_due {
   std::uint64_t line = 0;
 };
 
-/// The peer has had its time to answer that question for its state.
-struct status_due {
-  std::uint64_t question = 0;
-};
+/// Looks whether the peer has had its time to tell its state.
+struct status_due {};
 
 /// The node ends: nobody new is let in, and each connection ends behind the replies to what was read from it. Answered when
 /// all have ended, or within a second.

@@ -63,6 +63,12 @@ struct node_records {
   [[nodiscard]] std::uint64_t expired_keys() const { return figures ? figures->expired_keys() - expired_before : 0; }
   /// Whether commands that may need more memory would be refused.
   [[nodiscard]] bool is_memory_full() const { return memory.is_full(figures && figures->is_full()); }
+  /// Whether large values may go in pieces. The first release cannot read those, so a cluster that could still go back
+  /// to it writes none. And a value waits in its client's input meanwhile, which must leave room for others.
+  [[nodiscard]] bool allows_uploads() const {
+    return !is_input_scarce
+        && (members.cluster_id != 0 || members.version > 0 || (figures && figures->has_new_forms()));
+  }
   void reset_statistics() {
     statistics.reset();
     seen = {};
@@ -79,6 +85,7 @@ struct node_records {
   std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as it said last: not counted against `memory.most()`.
   traffic seen;
   recent_requests requests;
+  bool is_input_scarce = false;                           ///< The input of all clients takes over half of its bound.
   std::shared_ptr<const commands::store_figures> figures; ///< What the node's replica holds; null: nobody says.
   std::uint64_t expired_before = 0;
   std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>(); ///< Which clients cache what.

@@ -105,11 +105,12 @@ void server::forget(client_connection& one) {
     alarms_.erase({*one.alarm, id});
   records_.monitors -= one.core.about().is_monitor ? 1 : 0;
   const auto farewell = one.core.farewell();
+  const bool was_uploading = has_peer_ && one.core.abandon_upload();
   connections_.erase(id);
-  if (!farewell.empty() && has_peer_) {
+  if (!farewell.empty() && has_peer_)
     say_farewell(id, farewells_[id] = farewell);
+  if (was_uploading || (!farewell.empty() && has_peer_))
     submit_soon();
-  }
 }
 
 void server::dismiss(client_connection& whom, std::string_view error) {
@@ -166,6 +167,7 @@ client_connection* server::touch(std::uint64_t id) {
 void server::count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes) {
   input_bytes_ = input_bytes_ - one.input_bytes + input_bytes;
   one.input_bytes = input_bytes;
+  records_.is_input_scarce = input_bytes_ > limits_.together.input_bytes / 2;
   output_bytes_ = output_bytes_ - one.output_bytes + output_bytes;
   one.output_bytes = output_bytes;
 }

@@ -2,6 +2,7 @@
 /// When the pieces of a large argument go to the log, and how large they are. See app/commands/uploads.hpp.
 #pragma once
 
+#include "app/commands/uploads.hpp"
 #include "app/resp/limits.hpp"
 #include "troupe/client_messages.hpp"
 
@@ -35,8 +36,9 @@ private:
   std::optional<instant> before_; ///< Of any client but the last one.
 };
 
-/// One argument on its way. The next piece leaves when the last one is answered, so no entry waits behind more than one.
-/// While others ask, pieces are small and keep to `upload_rate`. Where answers are slow they grow, and keep that rate.
+/// One argument on its way. The next piece leaves when the last one is answered, so no entry waits behind more than
+/// one. While others ask, pieces are small and keep to `upload_rate`. Where answers are slow they grow, and keep that
+/// rate.
 class upload {
 public:
   /// So many bytes go next, from `offset` on.
@@ -75,6 +77,11 @@ public:
   void wake() { wakes_at_.reset(); }
   /// Whether all pieces were given out.
   [[nodiscard]] bool is_sent() const { return sent_ == size_; }
+
+  /// Whether the last piece left so long ago that the replicas may drop the upload before its command comes.
+  [[nodiscard]] bool is_stale(instant now) const {
+    return sent_at_ && now - *sent_at_ > std::chrono::milliseconds{commands::uploads::patience / 2};
+  }
 
   /// The state machine has not kept a piece. The command goes as one entry then, and meets its own fate.
   bool is_declined = false;

@@ -152,21 +152,37 @@ SCENARIO("a client sends all of its commands before it takes a reply") {
   }
 }
 
-TEST_CASE("a client that asks for large values and reads none is given one more at each look") {
+SCENARIO("a client asks for large values, and reads none") {
   auto house = fake_gateway{};
   const auto ann = house.client_comes();
   constexpr std::size_t value_bytes = std::size_t{1} << 20;
   house.asks(ann, "SETRANGE k " + std::to_string(value_bytes - 1) + " x\r\nGET k\r\n");
   house.looks(); // It has taken that reply.
   house.connections.at(ann).has_unread_input = true;
-  for (std::size_t looks = 0; looks < 6; ++looks) {
-    while (house.connections.at(ann).is_read)
-      house.says(ann, "GET k\r\n");
-    house.turn_ends();
-    while (house.batches.contains(house.answered + 1))
-      house.answers(++house.answered);
-    CHECK_EQ(house.core.find(ann)->core.output_bytes() / value_bytes, 1 + looks);
-    house.looks();
+  const auto values_kept_after = [&](int looks, const std::string& asks) {
+    for (; looks >= 0; --looks) {
+      while (house.connections.at(ann).is_read || house.batches.contains(house.answered + 1)) {
+        house.connections.at(ann).is_read ? house.says(ann, asks) : house.answers(++house.answered);
+        house.turn_ends();
+      }
+      if (looks > 0)
+        house.looks();
+    }
+    return house.core.find(ann)->core.output_bytes() / value_bytes;
+  };
+  GIVEN("no other client") {
+    THEN("twice as many are kept for it at each look") {
+      CHECK_GE(values_kept_after(5, "GET k\r\n"), 32);
+    }
+  }
+  GIVEN("another client that asks") {
+    house.asks(house.client_comes(), "GET other\r\n");
+    THEN("one more is kept at each look") {
+      CHECK_EQ(values_kept_after(5, "GET k\r\n"), 6);
+    }
+    THEN("twice as many are kept if that frees much of its input") {
+      CHECK_GE(values_kept_after(5, "GET k\r\nSET other " + std::string(5000, 'x') + "\r\n"), 32);
+    }
   }
 }
 

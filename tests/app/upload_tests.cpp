@@ -40,7 +40,9 @@ server_limits small_pieces(std::size_t piece_bytes = 160) {
 }
 
 struct uploading_node : fake_gateway {
-  explicit uploading_node(const server_limits& limits = small_pieces()) : fake_gateway{limits} {}
+  explicit uploading_node(const server_limits& limits = small_pieces()) : fake_gateway{limits} {
+    core.records().members.cluster_id = 1;
+  }
 
   void hands_in(std::uint64_t client, const std::string& bytes) {
     says(client, bytes);
@@ -63,8 +65,8 @@ struct uploading_node : fake_gateway {
     std::vector<std::size_t> sizes;
     for (const auto& [number, batch] : batches)
       for (entry_iterator at{batch.block.payload.view(), {}}; at != entry_iterator{}; ++at)
-        if (kv::command_reader parts{(*at).content}; parts.code() == kv::opcode::piece && parts.next() && parts.next()
-            && parts.next())
+        if (kv::command_reader parts{(*at).content};
+            parts.code() == kv::opcode::piece && parts.next() && parts.next() && parts.next())
           sizes.push_back(parts.next().value().size());
     return sizes;
   }
@@ -97,7 +99,9 @@ std::string uploaded_set(std::uint64_t number) {
 
 words drawn_command(dice& chance) {
   const auto key = [&] { return "k" + std::to_string(chance.below(3)); };
-  const auto value = [&] { return value_of(chance.chance(20) ? chance.below(170) : chance.below(6000), chance.roll()); };
+  const auto value = [&] {
+    return value_of(chance.chance(20) ? chance.below(170) : chance.below(6000), chance.roll());
+  };
   switch (chance.below(16)) {
   case 0: return {"SET", key(), value()};
   case 1: return {"SET", key(), value(), chance.chance(50) ? "NX" : "XX", "GET"};
@@ -198,7 +202,7 @@ TEST_CASE("A command whose pieces were dropped goes as one entry") {
   node.answers_next();
   applied(node.store, testing::encoded(kv::opcode::tick, {}), commands::uploads::patience + 1);
   CHECK_EQ(node.finishes(node.writer), "+OK\r\n" + bulk(value));
-  CHECK(node.pieces() == sizes{160, 160});
+  CHECK(node.pieces() == sizes{160, 160, 0}); // The last one ends the upload.
 }
 
 TEST_CASE("With full memory no piece is kept, and the client hears why") {
@@ -206,6 +210,92 @@ TEST_CASE("With full memory no piece is kept, and the client hears why") {
   applied(node.store, testing::encoded(kv::opcode::memory, {"\1"}));
   CHECK(node.asks(node.writer, request({"SET", "k", value_of(400)})).starts_with("-OOM "));
   CHECK(node.store.state_hash() == kv::store{}.state_hash());
+}
+
+TEST_CASE("A value that is under way does not fill the memory") {
+  uploading_node node;
+  node.asks(node.other, "CONFIG SET maxmemory 1000\r\n");
+  node.hands_in(node.writer, request({"SET", "k", value_of(600)}));
+  node.answers_next();
+  const auto has_room_at = [&](std::uint64_t used) {
+    node.memory = used;
+    node.lets_pass(100ms);
+    node_status leading;
+    leading.peer.role = "leader";
+    node.step(leading);
+    return !node.core.records().is_memory_full();
+  };
+  CHECK(has_room_at(900 + 2 * 600));
+  CHECK_FALSE(has_room_at(1200 + 2 * 600));
+}
+
+TEST_CASE("When input gets scarce a value goes as one entry, and nobody is dismissed") {
+  auto limits = small_pieces();
+  limits.together.input_bytes = 2500;
+  uploading_node node{limits};
+  std::vector<std::uint64_t> writers;
+  for (int i = 0; i < 6; ++i) {
+    node.hands_in(writers.emplace_back(node.client_comes()), request({"SET", "k", value_of(700)}));
+    node.asks(node.other, "GET none\r\n");
+    node.lets_pass(1ms);
+  }
+  for (const auto each : writers)
+    CHECK_EQ(node.finishes(each), "+OK\r\n");
+  CHECK_EQ(node.figures->upload_bytes(), 0);
+}
+
+TEST_CASE("A command that was paused for long behind its last piece goes as one entry") {
+  uploading_node node;
+  node.hands_in(node.writer, request({"SET", "k", value_of(200)}));
+  node.answers_next();
+  CHECK_EQ(node.asks(node.other, "CLIENT PAUSE 40000 WRITE\r\n"), "+OK\r\n");
+  applied(node.store, testing::encoded(kv::opcode::tick, {}), 40'000);
+  node.lets_pass(40s);
+  CHECK_EQ(node.finishes(node.writer), "+OK\r\n");
+}
+
+TEST_CASE("A client that loses its permission during an upload is refused, and the pieces are dropped") {
+  uploading_node node;
+  node.asks(node.other, "ACL SETUSER w on nopass ~* +@all\r\n");
+  CHECK_EQ(node.asks(node.writer, "AUTH w any\r\n"), "+OK\r\n");
+  node.asks(node.other, "GET k\r\n");
+  node.asks(node.writer, request({"SET", "k", value_of(400)}));
+  CHECK_EQ(node.figures->upload_bytes(), 400);
+  CHECK_EQ(node.asks(node.other, "ACL SETUSER w -set\r\n"), "+OK\r\n");
+  CHECK(node.finishes(node.writer).starts_with("-NOPERM "));
+  CHECK_EQ(node.figures->upload_bytes(), 0);
+}
+
+TEST_CASE("WATCH notices a large write when it runs, and not its pieces") {
+  uploading_node node;
+  const std::string watches = "WATCH k\r\n";
+  const std::string runs = "MULTI\r\nINCR n\r\nEXEC\r\n";
+  node.asks(node.other, watches);
+  node.asks(node.writer, request({"SET", "k", value_of(400)}));
+  CHECK(node.asks(node.other, runs).ends_with("*1\r\n:1\r\n"));
+  node.asks(node.other, watches);
+  CHECK_EQ(node.finishes(node.writer), "+OK\r\n");
+  CHECK(node.asks(node.other, runs).ends_with("*-1\r\n"));
+}
+
+TEST_CASE("SET keeps the gathered bytes where they are") {
+  kv::databases all;
+  commands::uploads uploads;
+  std::string answers;
+  REQUIRE(uploads.take_piece(all, piece(1, "abcdef", 0, 6).substr(1), answers));
+  const auto gathered = uploads.rows().at(0);
+  REQUIRE(uploads.carry_out_call(all, uploaded_set(1).substr(1), answers));
+  CHECK((all.at(0).find("k")->value().data() == gathered.bytes.data()));
+}
+
+TEST_CASE("A cluster that could go back to the first release writes no piece") {
+  uploading_node node;
+  node.core.records().members.cluster_id = 0;
+  CHECK_EQ(node.asks(node.writer, request({"SET", "k", value_of(200)})), "+OK\r\n");
+  CHECK(testing::dump(node.store).starts_with("TKV2"));
+  CHECK_EQ(node.asks(node.writer, "RPUSH newer command\r\n"), ":1\r\n");
+  CHECK_EQ(node.asks(node.writer, request({"SET", "k", value_of(200)})), "+OK\r\n");
+  CHECK(node.pieces() == sizes{160, 40});
 }
 
 TEST_CASE("The pieces of a client that hangs up are dropped") {
@@ -230,6 +320,7 @@ TEST_CASE("A client that ends its input behind a large write gets it done") {
 
 TEST_CASE("No piece is written while a member runs the first release") {
   fake_node node;
+  node.known.members.cluster_id = 1;
   node.are_all_new = false;
   node.limits.piece_bytes = 160;
   node.tell(node.connect(), request({"SET", "k", value_of(400)}));

@@ -37,8 +37,7 @@ TEST_CASE("a large value that is under way outlives snapshots and a follower's r
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{60};
   while (three.call(three.leader, {"STRLEN", "large"}).number == 3) {
     REQUIRE(std::chrono::steady_clock::now() < deadline);
-    if (was_restarted
-        || three.call(three.follower, {"INFO"}).text.find("raft_snapshot_index:0") != std::string::npos)
+    if (was_restarted || three.call(three.follower, {"INFO"}).text.find("raft_snapshot_index:0") != std::string::npos)
       continue;
     three.cluster.kill_hard(three.follower);
     REQUIRE_FALSE(three.cluster.start(three.follower, std::chrono::seconds{30}));

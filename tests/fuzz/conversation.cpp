@@ -1,5 +1,6 @@
 // Conversations of clients with a node, down to the store: answers come late, in parts, as refusals. Input: steps, each
-// u8 what | u8 how much, and, if the step is words of a client, that many bytes.
+// u8 what | u8 how much, and, if the step is words of a client, that many bytes. In an input of odd size,
+// arguments of over 4 bytes go through the log in pieces.
 #include "app/resp/conversation.hpp"
 #include "tests/app/fake_node.hpp"
 #include "tests/fuzz/input.hpp"
@@ -34,7 +35,10 @@ bool may_want_no_reply(const std::string& said) {
 /// One walk through the steps: several clients at once, answers late, in parts, or never.
 class scene {
 public:
-  scene() {
+  explicit scene(bool has_small_pieces) {
+    node_.known.members.cluster_id = 1;
+    if (has_small_pieces)
+      node_.limits.piece_bytes = 4;
     for (std::uint64_t i = 0; i < clients; ++i)
       static_cast<void>(node_.connect());
   }
@@ -61,6 +65,9 @@ public:
   void end() {
     while (!parts_.empty())
       refuse(0);
+    node_.known.present += std::chrono::seconds{2}; // Nobody else has asked of late, so no upload pauses.
+    for (auto& [who, one] : node_.clients)
+      one->core.resume(one->out);
     node_.settle();
     for (std::uint64_t who = 1; who <= clients; ++who) {
       hear(who);
@@ -135,7 +142,7 @@ private:
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   fuzz::input in{bytes, size};
-  scene one;
+  scene one{size % 2 == 1};
   one.play(in);
   one.end();
   return 0;

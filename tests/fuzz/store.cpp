@@ -71,6 +71,12 @@ bool tells_of_wait(std::string_view content, std::string_view answer) {
       && (answer == commands::not_waiting || answer.starts_with(commands::still_waits));
 }
 
+/// Whether it is for a node that asks for the users, or changes them.
+bool tells_of_users(std::string_view answer) {
+  const auto read = users::read_answer(answer);
+  return read.reply != answer && is_reply(read.reply);
+}
+
 std::string asked(kv::store& machine, std::string_view content) {
   answer_list answers;
   machine.query(content, answers);
@@ -140,13 +146,13 @@ void check_entries(fuzz::input& in, std::uint8_t how, bool restores) {
       TROUPE_ASSERT(loads(late, whole{before}), "a snapshot loads");
 
     const auto told = asked(machine, content);
-    TROUPE_ASSERT(is_reply(told) || told == std::string{commands::ask_through_log}.append(content),
+    TROUPE_ASSERT(is_reply(told) || tells_of_users(told) || told == std::string{commands::ask_through_log}.append(content),
                   "a query is answered by one whole reply, or to be asked through the log");
     TROUPE_ASSERT(saved(machine) == before && machine.state_hash() == hash, "a query changes nothing");
 
     log.begin_next();
     const auto answer = log.apply(machine, content);
-    TROUPE_ASSERT(is_reply(answer) || brings_no_reply(content) || tells_of_wait(content, answer),
+    TROUPE_ASSERT(is_reply(answer) || brings_no_reply(content) || tells_of_wait(content, answer) || tells_of_users(answer),
                   "an answer is one whole reply");
     TROUPE_ASSERT(log.apply(twin, content) == answer, "equal states answer equally");
     if (until_late < 0)
