@@ -101,6 +101,7 @@ void server::handle(const event::hung_up& end, client_connection& one) {
 void server::forget(client_connection& one) {
   const auto id = one.id();
   count(one, 0, 0);
+  waiting_ -= one.is_waiting ? 1 : 0;
   if (one.alarm)
     alarms_.erase({*one.alarm, id});
   records_.monitors -= one.core.about().is_monitor ? 1 : 0;
@@ -121,6 +122,9 @@ void server::dismiss(client_connection& whom, std::string_view error) {
 /// Does what a conversation wants done after it has heard something. The connection may be gone then.
 void server::tend(client_connection& one) {
   one.touched = false;
+  waiting_ -= one.is_waiting ? 1 : 0;
+  one.is_waiting = one.core.is_waiting();
+  waiting_ += one.is_waiting ? 1 : 0;
   set_alarm(one);
   if (const auto from = out_.bytes.size(); one.replies.hand_over(out_.bytes))
     emit(action::write{one.line, from, out_.bytes.size() - from});
@@ -357,11 +361,6 @@ bool server::unblock(std::uint64_t id, bool with_error) {
   one->core.unblock(with_error, one->replies.end());
   submit_soon();
   return true;
-}
-
-std::size_t server::waiting() const {
-  return static_cast<std::size_t>(std::count_if(connections_.begin(), connections_.end(),
-                                                [](const auto& each) { return each.second.core.is_waiting(); }));
 }
 
 void server::handle(const commands::waiting_news& news) {

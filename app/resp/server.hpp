@@ -57,6 +57,7 @@ struct client_connection {
   bool is_read = true;          ///< Bytes are wanted from it.
   bool is_watched = false;      ///< Its commands wait until it takes its replies.
   bool has_taken = false;       ///< It has taken some of them since it is watched.
+  bool is_waiting = false;      ///< For elements, as counted in the sum of all.
   bool touched = false;         ///< Something was said to it since it was last tended.
   std::optional<instant> alarm; ///< When it is to be woken.
   bool leaving = false;         ///< It has been told its last word.
@@ -89,7 +90,7 @@ public:
   /// Null if it is gone.
   [[nodiscard]] client_connection* find(std::uint64_t id);
   /// How many clients wait for elements.
-  [[nodiscard]] std::size_t waiting() const;
+  [[nodiscard]] std::size_t waiting() const { return waiting_; }
   /// The node's settings, and what it has counted.
   [[nodiscard]] node_records& records() override { return records_; }
   /// How many clients are there.
@@ -211,6 +212,7 @@ private:
   std::vector<std::uint64_t> watched_;
   std::size_t input_bytes_ = 0;              ///< Sum over the connections.
   std::size_t output_bytes_ = 0;             ///< Sum over the connections.
+  std::size_t waiting_ = 0;                  ///< Sum over the connections: 10,000 are too many to count each second.
   std::vector<std::uint64_t> status_wanted_; ///< Who will be told next time.
   std::vector<std::uint64_t> status_asked_;  ///< Whom the question under way is for.
   std::string waits_for_;                    ///< To be founded.

@@ -74,6 +74,7 @@ TEST_CASE("A client that waits and hangs up leaves no trace, also when it is ser
     house.ends_input(worker);
   }
   CHECK_FALSE(house.is_there(worker));
+  CHECK_EQ(house.core.waiting(), 0);
   CHECK_EQ(house.does(other, "RPUSH q a\r\n"), ":1\r\n");
   house.settles();
   CHECK_EQ(house.does(other, "LRANGE q 0 -1\r\n"), "*1\r\n$1\r\na\r\n");
