@@ -83,7 +83,7 @@ public:
     return sent_at_ && now - *sent_at_ > std::chrono::milliseconds{commands::uploads::patience / 2};
   }
 
-  /// The state machine has not kept a piece. The command goes as one entry then, and meets its own fate.
+  /// The state machine has not kept a piece. The command goes as one entry then.
   bool is_declined = false;
   /// Why a piece got no answer. The command ends then, and has certainly not run.
   std::optional<refusal> refused;
