@@ -36,6 +36,8 @@ void deliver(auto* self, client_reply& reply) {
     message.offset = who.offset;
     message.refused = why != nullptr ? static_cast<std::uint8_t>(*why) : 0;
     if (answers != nullptr) {
+      if (!answers->shared.empty())
+        *answers = answers->whole();
       message.count = static_cast<std::uint32_t>(answers->count());
       message.answers = std::move(answers->bytes);
       message.ends = std::move(answers->ends);

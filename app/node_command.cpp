@@ -290,7 +290,8 @@ void reload_certificates(const node_settings& settings, const running_node& node
   const auto news = resp::spawn_news_relay(system);
   const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(news)};
   const auto figures = std::make_shared<commands::store_figures>();
-  const auto store = std::make_shared<kv::store>(kv::store_listeners{options.releases, figures, resp::teller_of(news)});
+  const auto store = std::make_shared<kv::store>(kv::store_listeners{
+      .releases = options.releases, .figures = figures, .tell = resp::teller_of(news), .shares_values = true});
   running_node node{system, *files, options, store, end_node};
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.releases = options.releases;

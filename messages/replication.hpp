@@ -30,6 +30,8 @@ struct leader_news {
   std::vector<entry_batch> appended;
   /// Of the follower that this copy is for.
   spare_for spare = {};
+  /// Heartbeats are `timing::idle_heartbeat` apart until the next news.
+  bool is_idle = false;
 };
 
 /// Entries a replicator asked for.

@@ -176,6 +176,15 @@ public:
       throw io_error{"sync", path_, errno};
   }
 
+  void write_back(std::uint64_t offset, std::uint64_t bytes) override {
+    if (::sync_file_range(handle_.number(), static_cast<off_t>(offset), static_cast<off_t>(bytes),
+                          SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER)
+        == 0)
+      return;
+    if (errno != ENOSYS && errno != EPERM && errno != EINVAL && errno != EOPNOTSUPP) // Sandboxes may lack the call.
+      throw io_error{"sync", path_, errno};
+  }
+
   std::uint64_t size() const override {
     struct stat facts {};
     if (::fstat(handle_.number(), &facts) != 0)

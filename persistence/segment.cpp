@@ -21,16 +21,18 @@ constexpr std::size_t segment_digits = 16;
 constexpr std::string_view retired = "retired-";
 constexpr std::string_view damaged = "damaged-";
 
-/// Zeros go out in writes of this many bytes. Each is synced, so that a group commit waits behind no more of them.
-constexpr std::size_t zeros_at_once = std::size_t{1} << 20;
+/// Zeros are synced after this many bytes, so that a group commit finds no more of them in the device's cache.
+constexpr std::uint64_t zeros_per_sync = std::uint64_t{1} << 20;
+static_assert(zeros_per_sync % file::write_back_bytes == 0);
 
 /// Writes zeros over the first `size_bytes`, and syncs them. False if there is no room.
 bool write_zeros(file& target, std::uint64_t size_bytes) {
-  const std::string zeros(static_cast<std::size_t>(std::min<std::uint64_t>(size_bytes, zeros_at_once)), '\0');
+  const std::string zeros(static_cast<std::size_t>(std::min<std::uint64_t>(size_bytes, file::write_back_bytes)), '\0');
   return if_room([&] {
     for (std::uint64_t at = 0; at < size_bytes; at += zeros.size()) {
       target.write_at(at, std::string_view{zeros}.substr(0, static_cast<std::size_t>(size_bytes - at)));
-      target.sync_data();
+      const auto end = at + zeros.size();
+      end >= size_bytes || end % zeros_per_sync == 0 ? target.sync_data() : target.write_back(at, zeros.size());
     }
   });
 }

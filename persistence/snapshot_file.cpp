@@ -174,6 +174,9 @@ private:
     if (unsynced_bytes_ >= sync_every_bytes) {
       file_->sync_data();
       unsynced_bytes_ = 0;
+    } else if (const auto end = at_ / file::write_back_bytes * file::write_back_bytes; end > written_back_) {
+      file_->write_back(written_back_, end - written_back_); // Whole pages only: the last one is written to again.
+      written_back_ = end;
     }
   }
 
@@ -188,6 +191,7 @@ private:
   std::unique_ptr<file> file_;
   std::uint64_t at_ = 0;
   std::uint64_t unsynced_bytes_ = 0;
+  std::uint64_t written_back_ = 0; ///< Up to here.
   /// Content that does not make a chunk yet.
   std::string gathered_;
   std::uint64_t content_bytes_ = 0;

@@ -45,7 +45,7 @@ void applier_core::handle(work_on) try {
 
 // A client gets its answer here: the entry is committed, and now applied.
 void applier_core::answer(answered_portion<awaiting> portion) {
-  turn_.answer_bytes += portion.answers.bytes.size();
+  turn_.answer_bytes += portion.answers.size_bytes();
   if (portion.who != nullptr)
     out_.replies.emplace_back(client_reply{*portion.who, std::move(portion.answers)}).who.offset = portion.offset;
 }

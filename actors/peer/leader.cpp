@@ -58,6 +58,7 @@ void leader::append(entry_block block) {
   const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), log_time_);
   uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), batch.size_bytes()).second;
   peer_.append(batch);
+  asked_at_ = peer_.now;
 }
 
 std::optional<refusal> leader::read(const raft_event::read& request) {
@@ -68,6 +69,7 @@ std::optional<refusal> leader::read(const raft_event::read& request) {
     found->second.spare.writes = false;
   }
   reads_.add(request.ticket, peer_.now);
+  asked_at_ = peer_.now;
   return std::nullopt;
 }
 
@@ -82,8 +84,10 @@ void leader::flush() {
 bool leader::finish_step() {
   const bool writes = std::exchange(flushes_, false) || peer_.disk.has_more_than_entries(peer_.vote);
   auto entries = writes ? peer_.disk.unwritten() : std::vector<entry_batch>{};
-  if (std::exchange(has_news_, false) || peer_.out.commit_advanced || !entries.empty())
+  if (std::exchange(has_news_, false) || peer_.out.commit_advanced || !entries.empty()) {
     peer_.out.news = {lease_until(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
+    peer_.out.news->is_idle = is_idle();
+  }
   return writes;
 }
 
@@ -186,12 +190,22 @@ bool leader::is_connected(const follower_progress& one) const {
   return one.sent_at > peer_.now - peer_.options.times.election_timeout_max;
 }
 
+// Waking up is nearly all that an idle node does. A member that is late or behind gets heartbeats as usual.
+bool leader::is_idle() const {
+  const auto& times = peer_.options.times;
+  if (times.idle_heartbeat <= times.heartbeat || peer_.now - asked_at_ < times.election_timeout_max || transfer_)
+    return false;
+  return std::ranges::all_of(followers_, [&](const auto& each) {
+    return each.second.match == peer_.log.last_index() && each.second.sent_at > peer_.now - times.election_timeout_min;
+  });
+}
+
 next_role leader::tick(bool was_paused) {
   const auto now = peer_.now;
   const auto& times = peer_.options.times;
   if (now < looks_at_)
     return {};
-  looks_at_ = now + times.heartbeat;
+  looks_at_ = now + (is_idle() ? times.idle_heartbeat : times.heartbeat);
   // A leader that no quorum answers steps down (thesis 6.2).
   const bool has_quorum = at_quorum(&follower_progress::sent_at, now) > now - times.election_timeout_max;
   if (const bool is_stalled = now >= lease_until(); is_stalled || (!has_quorum && !TROUPE_MUTANT(E8))) {

@@ -74,6 +74,7 @@ private:
   void append(entry_block block);
   void confirm_reads();
   [[nodiscard]] bool is_connected(const follower_progress& one) const;
+  [[nodiscard]] bool is_idle() const;
   [[nodiscard]] bool has_room_at_quorum() const;
   [[nodiscard]] std::optional<log_index> own_term_commit() const;
   [[nodiscard]] instant lease_until() const;
@@ -96,6 +97,7 @@ private:
   std::int64_t log_time_ = peer_.log.last_time(); ///< Of the last entry,
   instant stamped_at_ = peer_.now;                ///< and when that was.
   instant looks_at_ = peer_.now + peer_.options.times.heartbeat;
+  instant asked_at_ = peer_.now;           ///< When the last entry or read came.
   log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.
   instant recent_commit_at_ = peer_.now;
   std::optional<transfer> transfer_;

@@ -30,6 +30,9 @@ std::string validate(const peer_options& options) {
   if (times.election_timeout_min <= 2 * times.heartbeat)
     return must_be("times.election_timeout_min", times.election_timeout_min, "more than", "2 x times.heartbeat",
                    2 * times.heartbeat);
+  if (times.election_timeout_min <= 2 * times.idle_heartbeat)
+    return must_be("times.election_timeout_min", times.election_timeout_min, "more than", "2 x times.idle_heartbeat",
+                   2 * times.idle_heartbeat);
   if (times.election_timeout_max <= times.election_timeout_min)
     return must_be("times.election_timeout_max", times.election_timeout_max, "more than", "times.election_timeout_min",
                    times.election_timeout_min);

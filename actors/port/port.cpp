@@ -99,9 +99,10 @@ private:
   void hear(const submission_answered& m) {
     batcher_.answered(m, [this](const request_batcher::delivery& part) {
       for (std::uint32_t i = 0; i < part.run.count; ++i) {
-        const auto answer = part.answers.at(part.first + i);
+        std::string answer;
+        part.answers.append_whole(part.first + i, answer);
         batcher_.learn_value_bytes(answer.size());
-        end(part.run.first_sequence + i, {std::nullopt, std::string{answer}});
+        end(part.run.first_sequence + i, {std::nullopt, std::move(answer)});
       }
     });
     submit_gathered();

@@ -38,6 +38,7 @@ void progress::handle(const leader_news& news) {
   last_ = std::max(last_, news.last);
   read_round_ = std::max(read_round_, news.read_round);
   spare_ = news.spare;
+  is_idle_ = news.is_idle;
   take_in(news.appended);
 }
 

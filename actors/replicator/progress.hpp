@@ -42,7 +42,9 @@ public:
   }
 
   /// When the next heartbeat is due.
-  [[nodiscard]] instant next_beat() const { return last_told_at_ + options_.times.heartbeat; }
+  [[nodiscard]] instant next_beat() const {
+    return last_told_at_ + (is_idle_ ? options_.times.idle_heartbeat : options_.times.heartbeat);
+  }
   /// When the follower is to be told of the commit index, if nothing else will.
   [[nodiscard]] std::optional<instant> notice_due() const { return notice_due_; }
 
@@ -166,6 +168,7 @@ private:
   instant try_again_at_{}; ///< What was put off; not the next heartbeat: reads send some between.
   std::optional<instant> notice_due_;
   spare_for spare_;
+  bool is_idle_ = false;
   instant entries_sent_at_{};
   std::optional<instant> batch_due_;
   bool is_beat_timer_set_ = false;

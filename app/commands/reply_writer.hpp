@@ -64,6 +64,12 @@ public:
   }
   [[nodiscard]] std::string& out() { return *out_; }
 
+  /// Counts bytes of the reply that are not in the string. Throws `reply_too_large` if there is no room for them.
+  void take_room(std::size_t bytes) {
+    require_room(bytes);
+    end_ -= bytes;
+  }
+
   /// Throws `reply_too_large` if there is no room for so many bytes more. For rows that are long without any text.
   void require_room(std::size_t bytes) const {
     if (bytes > end_ || out_->size() > end_ - bytes)

@@ -3,6 +3,7 @@
 #include "app/commands/call.hpp"
 #include "app/commands/machine.hpp"
 #include "app/commands/prefetch.hpp"
+#include "app/commands/shared_values.hpp"
 #include "app/commands/transaction.hpp"
 #include "app/kv/integer.hpp"
 #include "app/kv/reply.hpp"
@@ -148,7 +149,13 @@ std::int64_t store_state::next_due() const {
 }
 
 void store::query(std::string_view content, answer_list& answers) {
+  const auto before = answers.bytes.size();
+  const auto shared_before = answers.shared.size();
+  all_.clock().sharing = listeners_.shares_values ? &answers : nullptr;
   carry_out(content, false, answers.bytes);
+  all_.clock().sharing = nullptr;
+  if (answers.bytes[before] == '-' || answers.bytes[before] == '?') // It has taken the place of a reply that was begun.
+    answers.shared.resize(shared_before);
   answers.end_answer();
 }
 
@@ -229,13 +236,16 @@ void store::note_new_form() {
 }
 
 /// The string that a key of database 0 stands for.
-std::optional<std::string_view> store::value(std::string_view key) const {
+const record* store::string(std::string_view key) const {
   const auto* found = values().find(key);
-  if (found == nullptr)
-    return std::nullopt;
-  if (found->what() != kind::string)
+  if (found != nullptr && found->what() != kind::string)
     throw commands::refused{std::string{commands::wrong_type}};
-  return found->value();
+  return found;
+}
+
+std::optional<std::string_view> store::value(std::string_view key) const {
+  const auto* found = string(key);
+  return found != nullptr ? std::optional{found->value()} : std::nullopt;
 }
 
 bool store::write(opcode code, command_reader& arguments, std::string& out) {
@@ -294,7 +304,12 @@ bool store::get(command_reader& arguments, bool is_entry, std::string& out) {
       all_.begin_query(static_cast<std::int64_t>(ordered_at((*time)[0])));
   }
   const auto before = out.size();
-  append_value(out, value(*key));
+  if (const auto* found = string(*key); found == nullptr)
+    out += reply::null;
+  else if (commands::is_shared(all_.clock(), *found))
+    commands::append_shared(*all_.clock().sharing, *found);
+  else
+    reply::append_bulk(out, found->value());
   if (all_.is_in_doubt()) {
     out.resize(before);
     out += commands::ask_through_log;

@@ -43,6 +43,8 @@ struct store_listeners {
   std::shared_ptr<commands::store_figures> figures;
   /// Called by whoever applies entries, at most once for those that came together.
   std::function<void(const commands::waiting_news&)> tell;
+  /// Answers to GET and MGET may share large strings with the store (`answer_list::shared`).
+  bool shares_values = false;
 };
 
 /// The databases that clients see. Takes the commands of command.hpp, answers with the bytes of replies that Redis 7.0
@@ -102,6 +104,7 @@ private:
 
   [[nodiscard]] keyspace& values() { return all_.at(0); }
   [[nodiscard]] const keyspace& values() const { return all_.at(0); }
+  [[nodiscard]] const record* string(std::string_view key) const;
   [[nodiscard]] std::optional<std::string_view> value(std::string_view key) const;
   void append_value(std::string& out, std::optional<std::string_view> value) const;
 

@@ -4,6 +4,7 @@
 #include "app/commands/decimal.hpp"
 #include "app/commands/expiry.hpp"
 #include "app/commands/lcs.hpp"
+#include "app/commands/shared_values.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/integer.hpp"
@@ -18,8 +19,20 @@ namespace troupe::commands {
 
 namespace {
 
+void say_string(call& c, const kv::record& string) {
+  if (!is_shared(c.all.clock(), string))
+    return c.reply.bulk(string.value());
+  c.reply.take_room(string.value().size());
+  append_shared(*c.all.clock().sharing, string);
+}
+
 void get(call& c) {
-  say(c, c.string(c[1]));
+  const auto* found = c.db.find(c[1]);
+  if (found == nullptr)
+    return c.reply.null();
+  if (found->what() != kv::kind::string)
+    call::refuse(wrong_type);
+  say_string(c, *found);
 }
 
 void set(call& c) {
@@ -128,7 +141,7 @@ void mget(call& c) {
   for (const auto key : c.arguments.subspan(1)) {
     const auto* found = c.db.find(key);
     if (found != nullptr && found->what() == kv::kind::string)
-      c.reply.bulk(found->value());
+      say_string(c, *found);
     else
       c.reply.null();
   }

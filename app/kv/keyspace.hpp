@@ -17,6 +17,10 @@
 #include <utility>
 #include <vector>
 
+namespace troupe {
+struct answer_list;
+}
+
 namespace troupe::kv {
 
 /// What all databases share: the entry that is being applied, and what was changed by which.
@@ -34,6 +38,8 @@ struct machine_clock {
 
   /// A string that the present command has as an argument. If it sets that very key and value, nothing is copied.
   const record* uploaded = nullptr;
+  /// The answers of the present query, if they may share large values. Its reply is written to their `bytes`.
+  answer_list* sharing = nullptr;
 
   /// The last entry that changed any key of a bucket: what a client watches. Several keys share one, so a transaction
   /// may fail for no reason, and never succeeds against one.

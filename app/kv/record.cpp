@@ -119,6 +119,15 @@ std::uint64_t record::size() const {
   return with_type(what(), [&]<class T>(T*) { return as<T>().size(); });
 }
 
+shared_bytes record::shared_value() const {
+  return {std::make_shared<const record>(*this), value()};
+}
+
+// Only the writer adds owners, so one owner stays one. The load acquires what the last reader released (counted.hpp).
+bool record::is_value_writable(generation now) const {
+  return made() == now && block_->owners.load(std::memory_order_acquire) == 1;
+}
+
 void record::make_writable(generation now) {
   if (made() != now)
     *this = with_room(now, key(), value_bytes());
@@ -134,7 +143,7 @@ void record::set_deadline(generation now, std::int64_t deadline) {
 
 void record::assign(generation now, std::string_view value) {
   const auto fits = [&](std::size_t room) { return value.size() <= room && value.size() + 64 >= room / 2; };
-  if (what() != kind::string || made() != now || !fits(string().value_room)) {
+  if (what() != kind::string || !is_value_writable(now) || !fits(string().value_room)) {
     *this = record{now, key(), value};
     return;
   }
@@ -148,7 +157,7 @@ void record::assign(generation now, std::string_view value) {
 
 void record::append(generation now, std::string_view suffix) {
   const auto size = value().size() + suffix.size();
-  if (made() != now || size > string().value_room)
+  if (!is_value_writable(now) || size > string().value_room)
     *this = with_room(now, key(), size + size / 2);
   append_in_room(suffix);
   block_->is_raw = true;
@@ -172,7 +181,7 @@ void record::append_in_room(std::string_view suffix) {
 void record::write(generation now, std::size_t at, std::string_view part) {
   const auto old = value().size();
   const auto size = std::max(old, at + part.size());
-  if (made() != now || size > string().value_room)
+  if (!is_value_writable(now) || size > string().value_room)
     *this = with_room(now, key(), old == 0 || size == old ? size : size + size / 2);
   const auto first = std::min(at, old) / 8 * 8; // Words change from here to `end`.
   const auto end = std::min((at + part.size() + 7) / 8 * 8, size);

@@ -5,6 +5,7 @@
 #include "app/kv/counted.hpp"
 #include "app/kv/encoding.hpp"
 #include "app/kv/values.hpp"
+#include "troupe/shared_bytes.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -60,6 +61,8 @@ public:
   [[nodiscard]] bool is_raw() const { return block_->is_raw; }
   /// Of a string.
   [[nodiscard]] std::string_view value() const { return {bytes() + block_->key_bytes, string().value_bytes}; }
+  /// The same bytes for any thread, for as long as it likes. While they are held, a write to the string copies it.
+  [[nodiscard]] shared_bytes shared_value() const;
   /// Of any other kind: `T` is the one of values.hpp or stream.hpp that goes with `what`.
   template <class T>
   [[nodiscard]] const T& as() const {
@@ -113,6 +116,7 @@ private:
   [[nodiscard]] record with_room(generation now, std::string_view key, std::size_t value_room,
                                  bool gets_deadline = false) const;
 
+  [[nodiscard]] bool is_value_writable(generation now) const;
   void append_in_room(std::string_view suffix);
 
   [[nodiscard]] std::int64_t& deadline_place() const { return *reinterpret_cast<std::int64_t*>(block_.get() + 1); }

@@ -91,10 +91,19 @@ void lower_defaults(node_settings& node, std::vector<resolved_value>& values) {
   lower("lot-size", node.gather.lot_bytes, limits.proposal_bytes);
 }
 
+/// Whoever has tuned the timing gets no other heartbeats than the ones they chose.
+void derive_idle_heartbeat(timing& times, const std::vector<resolved_value>& values) {
+  const timing usual;
+  if (!is_given(values, "idle-heartbeat") && times.heartbeat == usual.heartbeat
+      && times.election_timeout_min >= usual.election_timeout_min)
+    times.idle_heartbeat = 2 * usual.heartbeat;
+}
+
 } // namespace
 
 void derive(node_settings& node, std::vector<resolved_value>& values) {
   lower_defaults(node, values);
+  derive_idle_heartbeat(node.peer.times, values);
   auto listen = find_value(values, "listen");
   auto own = own_entry(node);
   if (listen->from != source::none || own == nullptr)
@@ -120,6 +129,9 @@ std::vector<std::string> validate(const node_settings& node, const std::vector<r
   if (times.election_timeout_min <= 2 * times.heartbeat)
     complain("election-timeout", "more than 2 x", "heartbeat",
              "one late heartbeat would otherwise cost the leader its office");
+  if (times.election_timeout_min <= 2 * times.idle_heartbeat)
+    complain("election-timeout", "more than 2 x", "idle-heartbeat",
+             "one late heartbeat would otherwise cause an election");
   if (limits.request_bytes > limits.in_flight_bytes)
     complain("max-request", "at most", "max-in-flight", "a full request could otherwise never be sent");
   if (limits.proposal_bytes > limits.uncommitted_bytes)

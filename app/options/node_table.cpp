@@ -195,6 +195,14 @@ void add_timing(std::vector<setting>& table) {
                              1ms, 60s,
                              [](program_options& options) -> duration& { return times_of(options).heartbeat; }));
 
+  table.push_back(a_duration(
+      named("idle-heartbeat", section,
+            "How often an idle leader does so, if that is rarer. It is idle after the longest election timeout without "
+            "a request. Unless you set it: 200ms, or --heartbeat if you change that or shorten --election-timeout."),
+      2 * usual.heartbeat, 1ms, 60s,
+      [](program_options& options) -> duration& { return times_of(options).idle_heartbeat; }));
+  table.back().fallback.clear(); // It depends on other settings: see `derive`.
+
   auto election = named("election-timeout", section,
                         "How long to hear of no leader before standing for election; drawn anew each time, after "
                         "a start from MIN / 2..MIN. Begins above 2 x --heartbeat.");
@@ -324,6 +332,10 @@ void add_client_bounds(std::vector<setting>& table) {
                                "Bytes a second, at least 1MiB, at which each value over 1 MiB is replicated while other "
                                "clients use this node. More is faster, and less is gentler on them."),
                          usual.upload_rate, 1_MiB, 1024_GiB, limit(&limits::upload_rate)));
+  table.push_back(a_size(named("transfer-rate", section,
+                               "Bytes a second, at least 1MiB, at which each value over 1 MiB comes from its client or "
+                               "goes to it while other clients use this node."),
+                         usual.transfer_rate, 1_MiB, 1024_GiB, limit(&limits::transfer_rate)));
   size("output-pause", "Answers a client has not fetched; with more its next commands wait until it reads.",
        &limits::output_pause_bytes);
   size("max-output", "Answers a client has not fetched; with more its connection is closed.", &limits::output_bytes);

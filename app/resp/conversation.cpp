@@ -259,8 +259,12 @@ void conversation::go_on(output& out) {
 }
 
 void conversation::hear_answers(const request_batcher::delivery& delivered, output& out) {
+  const auto& answers = delivered.answers;
   for (std::uint32_t i = 0; i < delivered.run.count; ++i)
-    fill(delivered.run.first_sequence + i, delivered.answers.at(delivered.first + i), out);
+    if (answers.shared.empty()) [[likely]]
+      fill(delivered.run.first_sequence + i, answers.at(delivered.first + i), out);
+    else
+      fill_shared(delivered.run.first_sequence + i, answers, delivered.first + i, out);
   go_on(out);
 }
 
@@ -293,7 +297,16 @@ std::string conversation::text_of(refusal why, bool is_write) const {
                                                                     : std::string{refusal_text(why, is_write)};
 }
 
-void conversation::fill(std::uint64_t sequence, std::string_view reply, output& out) {
+/// A reply that must wait for an earlier one is copied. That is rare: queries are answered in order.
+void conversation::fill_shared(std::uint64_t sequence, const answer_list& answers, std::size_t which, output& out) {
+  if (sequence == first_sequence_)
+    return fill(sequence, answers.at(which), out, answers.shared_of(which));
+  std::string whole;
+  answers.append_whole(which, whole);
+  fill(sequence, whole, out);
+}
+
+void conversation::fill(std::uint64_t sequence, std::string_view reply, output& out, shared_parts shared) {
   const auto at = sequence - first_sequence_;
   TROUPE_ASSERT(sequence >= first_sequence_ && at < slots_.size(), "an answer finds the slot that awaits it");
   auto& place = slots_[at];
@@ -325,9 +338,12 @@ void conversation::fill(std::uint64_t sequence, std::string_view reply, output& 
   if (!watching_.empty() && at == 0) // It is the first: nothing was under way before it.
     reply = note_watched(reply);
   --(place.what == awaits::query ? queries_ : logged_);
-  learn(reply.size(), place.values);
+  auto reply_bytes = reply.size();
+  for (const auto& each : shared)
+    reply_bytes += each.bytes.size();
+  learn(reply_bytes, place.values);
   watch_.answered(place.mark, reply, session_, *around_);
-  if (place.resp3 && !place.is_written) {
+  if (place.resp3 && !place.is_written && shared.empty()) { // One string looks the same in both protocols.
     scratch_.clear();
     append_as_resp3(scratch_, reply);
     reply = scratch_;
@@ -337,7 +353,7 @@ void conversation::fill(std::uint64_t sequence, std::string_view reply, output& 
     return release_scratch();
   }
   if (!place.is_muted)
-    write(reply, out);
+    write(reply, out, shared);
   release_scratch();
   slots_.pop_front();
   ++first_sequence_;
@@ -414,10 +430,15 @@ void conversation::say_ready(output& out) {
   }
 }
 
-void conversation::write(std::string_view bytes, output& out) {
+void conversation::write(std::string_view bytes, output& out, shared_parts shared) {
   if (over_ || is_stuck())
     return;
+  for (const auto& each : shared) {
+    shared_.push_back({copied_bytes_ + each.at, each.bytes});
+    unsent_bytes_ += each.bytes.size();
+  }
   out.insert(out.end(), bytes.begin(), bytes.end());
+  copied_bytes_ += bytes.size();
   unsent_bytes_ += bytes.size();
 }
 

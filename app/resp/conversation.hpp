@@ -8,6 +8,7 @@
 #include "app/resp/command_watch.hpp"
 #include "app/resp/limits.hpp"
 #include "app/resp/operations.hpp"
+#include "app/resp/outbox.hpp"
 #include "app/resp/parser.hpp"
 #include "app/resp/refusals.hpp"
 #include "app/resp/session.hpp"
@@ -44,7 +45,7 @@ using output = std::vector<char>;
 /// out when it has read. One that sends all of its commands before it reads would wait for ever, and so would we: for
 /// that one `keep_more` raises the bound.
 ///
-/// Each function that may have something to say appends it to `out`.
+/// Each function that may have something to say appends it to `out`, except for the values in `take_shared`.
 class conversation {
 public:
   /// `limits`, `batcher` and `around` must outlive it.
@@ -58,6 +59,9 @@ public:
 
   /// Hears answers to its operations `delivered.run`.
   void hear_answers(const request_batcher::delivery& delivered, output& out);
+
+  /// The large values of the replies since the last call. They are not in `out`: the store shares them.
+  [[nodiscard]] std::vector<shared_output> take_shared() { return std::exchange(shared_, {}); }
 
   /// Hears that operations ended without an answer.
   void hear_refusal(const operation_run& run, refusal why, output& out);
@@ -120,6 +124,9 @@ public:
   /// What the client's input takes up: part of a command, or commands that wait for earlier ones.
   [[nodiscard]] std::size_t input_bytes() const { return parser_.taken_bytes(); }
 
+  /// Whether the client is in the middle of sending an argument of more than `piece_bytes`.
+  [[nodiscard]] bool sends_large_value() const { return parser_.awaited_argument_bytes() > limits_->piece_bytes; }
+
   /// The client has taken `bytes` of what was said.
   void taken(std::size_t bytes, output& out);
 
@@ -135,6 +142,9 @@ public:
 
   /// Whether a request for the node's status waits; once per batch of them.
   [[nodiscard]] bool wants_status();
+
+  /// It takes no further input: what it has heard is all that it will answer.
+  [[nodiscard]] bool is_ending() const { return ending_ || heard_all_; }
 
   /// All has been said: the connection is to be closed once `out` is flushed.
   [[nodiscard]] bool is_over() const { return over_ || (heard_all_ && ((!held_ && slots_.empty()) || waits_alone())); }
@@ -252,10 +262,12 @@ private:
   void end(std::string_view why, std::string_view last_reply, output& out);
   void say_error(std::string_view text, output& out);
   void say(std::string_view reply, output& out, bool last = false);
-  void fill(std::uint64_t sequence, std::string_view reply, output& out);
+  using shared_parts = std::span<const answer_list::shared_part>;
+  void fill(std::uint64_t sequence, std::string_view reply, output& out, shared_parts shared = {});
+  void fill_shared(std::uint64_t sequence, const answer_list& answers, std::size_t which, output& out);
   void hold(slot& place, std::string_view reply);
   void say_ready(output& out);
-  void write(std::string_view bytes, output& out);
+  void write(std::string_view bytes, output& out, shared_parts shared = {});
 
   const client_limits* limits_;
   request_batcher* batcher_;
@@ -295,6 +307,8 @@ private:
     std::size_t output_bytes;
   } at_last_raise_{}; ///< Of `kept_bytes_`: the input that was carried out by then, and the replies that were kept.
   std::size_t unsent_bytes_ = 0;
+  std::uint64_t copied_bytes_ = 0; ///< All that was ever appended to `out`.
+  std::vector<shared_output> shared_;
   std::size_t held_reply_bytes_ = 0; ///< Text of the slots.
   std::size_t awaited_values_ = 0;   ///< Sum over the slots that await an operation.
   std::size_t value_bytes_;          ///< What a value is expected to take, judged by the last ones.

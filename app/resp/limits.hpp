@@ -32,6 +32,8 @@ struct client_limits {
   std::size_t piece_bytes = std::size_t{1} << 20;
   /// Bytes a second at which it does so while other clients ask.
   std::size_t upload_rate = std::size_t{32} << 20;
+  /// Bytes a second at which such an argument is read from its client, and such a value is sent, while others ask.
+  std::size_t transfer_rate = std::size_t{256} << 20;
 };
 
 /// Bounds of all clients of a node together.

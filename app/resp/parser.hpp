@@ -62,6 +62,9 @@ public:
   /// Bytes held back: part of a command, or commands that nobody has asked for yet.
   [[nodiscard]] std::size_t held_bytes() const { return window_.size() - command_at_; }
 
+  /// The announced size of the argument that has not come whole yet; 0 if there is none.
+  [[nodiscard]] std::size_t awaited_argument_bytes() const { return sized_ ? size_ : 0; }
+
   /// What it takes up for them, within a factor of two: small arguments take more than their bytes.
   [[nodiscard]] std::size_t taken_bytes() const {
     return held_bytes() + places_.size() * (sizeof(place) + sizeof(std::string_view));

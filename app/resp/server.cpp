@@ -41,6 +41,8 @@ void server::handle(const event::received& input, client_connection& from) {
     from.core.note_certificate();
   records_.seen.input_bytes += input.bytes.size();
   from.core.hear(input.bytes, from.replies.end());
+  if (from.core.sends_large_value())
+    count_transfer(from, input.bytes.size());
   tend(from);
   // Whoever holds most makes room: commands that never end cannot keep out those that do.
   while (input_bytes_ > limits_.together.input_bytes)
@@ -125,9 +127,8 @@ void server::tend(client_connection& one) {
   waiting_ -= one.is_waiting ? 1 : 0;
   one.is_waiting = one.core.is_waiting();
   waiting_ += one.is_waiting ? 1 : 0;
+  hand_over_replies(one);
   set_alarm(one);
-  if (const auto from = out_.bytes.size(); one.replies.hand_over(out_.bytes))
-    emit(action::write{one.line, from, out_.bytes.size() - from});
   count(one, one.core.input_bytes(), one.core.output_bytes());
   if (output_bytes_ > limits_.together.output_bytes && !make_room(one))
     return;
@@ -139,10 +140,28 @@ void server::tend(client_connection& one) {
     return take_leave(one);
   if (one.core.waits_for_its_reader())
     watch(one);
-  if (one.core.wants_input() == one.is_read)
+  if ((one.core.wants_input() && !(one.pace.is_pausing() && one.core.sends_large_value())) == one.is_read)
     return;
   one.is_read = !one.is_read;
   emit(action::read{one.line, one.is_read});
+}
+
+void server::hand_over_replies(client_connection& one) {
+  one.replies.share(one.core.take_shared());
+  one.pace.look(now());
+  const bool is_large = one.replies.next_shared_bytes() > limits_.each.piece_bytes;
+  const auto from = out_.bytes.size();
+  if ((is_large && one.pace.is_pausing()) || !one.replies.hand_over(out_.bytes))
+    return;
+  emit(action::write{one.line, from, out_.bytes.size() - from});
+  if (is_large)
+    count_transfer(one, out_.bytes.size() - from);
+}
+
+/// A connection that is about to end has little time left for its replies.
+void server::count_transfer(client_connection& one, std::size_t bytes) {
+  if (!one.core.is_ending() && records_.requests.has_others_than(one.id(), now()))
+    one.pace.count(bytes, limits_.each.transfer_rate, now());
 }
 
 void server::watch(client_connection& one) {
@@ -307,7 +326,9 @@ void server::abandon_batches() {
 // -- clients that wait, and the clock --------------------------------------------------------------------------------
 
 void server::set_alarm(client_connection& one) {
-  const auto when = one.core.wakes_at();
+  auto when = one.core.wakes_at();
+  if (const auto pause_ends = one.pace.wakes_at())
+    when = std::min(when.value_or(instant::max()), *pause_ends);
   if (when == one.alarm)
     return;
   if (one.alarm)
@@ -343,7 +364,8 @@ void server::wake() {
       look_at_memory();
     } else if (auto* one = touch(id)) {
       one->alarm.reset();
-      one->core.wake(one->replies.end());
+      if (one->core.wakes_at().value_or(instant::max()) <= now()) // Else only a pause has ended.
+        one->core.wake(one->replies.end());
     } else if (const auto last = farewells_.find(id); last != farewells_.end()) {
       say_farewell(id, last->second);
     }

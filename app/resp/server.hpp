@@ -8,6 +8,7 @@
 #include "app/resp/conversation.hpp"
 #include "app/resp/outbox.hpp"
 #include "app/resp/server_events.hpp"
+#include "app/resp/transfer_pace.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -52,6 +53,7 @@ struct client_connection {
   std::uint64_t line; ///< What its connection is called outside.
   conversation core;
   outbox replies;
+  transfer_pace pace;
   std::size_t input_bytes = 0;  ///< Of its input, as counted in the sum of all.
   std::size_t output_bytes = 0; ///< Of its conversation, as counted in the sum of all.
   bool is_read = true;          ///< Bytes are wanted from it.
@@ -152,6 +154,8 @@ private:
 
   void tend(client_connection& one);
   void tend_touched();
+  void hand_over_replies(client_connection& one);
+  void count_transfer(client_connection& one, std::size_t bytes);
   void watch(client_connection& one);
   client_connection* touch(std::uint64_t id);
   void count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes);

@@ -23,6 +23,9 @@ struct timing {
   /// needed follower stalls, clients wait up to this much longer, once. Zero: every follower gets everything at once.
   /// Capped at half of `heartbeat`.
   duration spare_interval = std::chrono::milliseconds{4};
+  /// Takes the place of `heartbeat` while the group is idle, if it is longer. Idle means: no entry and no read for
+  /// `election_timeout_max`, and all members answer and have the whole log. Less than half of `election_timeout_min`.
+  duration idle_heartbeat = {};
 };
 
 /// Bounds of one peer. What exceeds one is refused at once, with an error of its own.

@@ -4,6 +4,7 @@
 
 #include "troupe/assert.hpp"
 #include "troupe/entry.hpp"
+#include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -30,13 +31,22 @@ struct answer_list {
   std::string bytes;
   std::vector<std::uint32_t> ends; ///< Where each answer ends within `bytes`.
 
+  /// Bytes that `share` has left where they are. They belong before byte `at` of `at(answer)`.
+  struct shared_part {
+    std::size_t answer = 0;
+    std::size_t at = 0;
+    shared_bytes bytes;
+  };
+  std::vector<shared_part> shared = {}; ///< In the order of their places.
+
   [[nodiscard]] std::size_t count() const { return ends.size(); }
+  /// An answer without its shared parts.
   [[nodiscard]] std::string_view at(std::size_t i) const {
     auto begin = i == 0 ? 0u : ends[i - 1];
     return std::string_view{bytes}.substr(begin, ends[i] - begin);
   }
   /// Whether the gathered answers should be sent before more are added.
-  [[nodiscard]] bool is_full() const { return bytes.size() >= full_bytes; }
+  [[nodiscard]] bool is_full() const { return size_bytes() >= full_bytes; }
   static constexpr std::size_t full_bytes = std::size_t{1} << 20;
 
   /// Closes the answer whose bytes were appended to `bytes`.
@@ -47,6 +57,25 @@ struct answer_list {
   void add(std::string_view answer) {
     bytes += answer;
     end_answer();
+  }
+
+  /// Continues the open answer with large bytes, without copying them. Any thread may read and drop them later.
+  /// Callers of a node or port get whole answers. An actor that submits batches itself reads `shared`, or `whole`.
+  void share(shared_bytes part) {
+    shared.push_back({count(), bytes.size() - (ends.empty() ? 0 : ends.back()), std::move(part)});
+  }
+  /// The shared parts of one answer.
+  [[nodiscard]] std::span<const shared_part> shared_of(std::size_t i) const;
+  /// Appends a copy of an answer, with its shared parts in their places.
+  void append_whole(std::size_t i, std::string& out) const;
+  /// A copy of all answers that shares nothing.
+  [[nodiscard]] answer_list whole() const;
+  /// Of all answers, shared parts included.
+  [[nodiscard]] std::size_t size_bytes() const {
+    auto sum = bytes.size();
+    for (const auto& each : shared)
+      sum += each.bytes.size();
+    return sum;
   }
 };
 

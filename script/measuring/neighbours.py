@@ -48,6 +48,23 @@ def slow_follower(nodes):
     return thread(work)
 
 
+def write_large(client, words):
+    client.sendall(words)
+    if not (answer := client.recv(1024)).startswith(b"+OK"):
+        raise OSError(f"a value of 32 MiB was not taken: {answer.decode(errors='replace').strip() or 'closed'}")
+
+
+def single_writer(nodes):
+    """One client writes 32 MiB, when the others have been asking for half a second."""
+    words = command(b"SET", b"large", b"x" * (32 << 20))
+
+    def work(ended):
+        with connect(nodes.port()) as client:
+            ended.wait(0.5)
+            write_large(client, words)
+    return thread(work)
+
+
 def large_writer(nodes):
     """One client writes 32 MiB, waits for its answer, and so on."""
     words = command(b"SET", b"large", b"x" * (32 << 20))
@@ -55,9 +72,7 @@ def large_writer(nodes):
     def work(ended):
         with connect(nodes.port()) as client:
             while not ended.is_set():
-                client.sendall(words)
-                if not (answer := client.recv(1024)).startswith(b"+OK"):
-                    raise OSError(f"a value of 32 MiB was not taken: {answer.decode(errors='replace').strip() or 'closed'}")
+                write_large(client, words)
     return thread(work)
 
 

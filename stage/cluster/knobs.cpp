@@ -26,7 +26,7 @@ peer_options stage_knobs::options_of(peer_id node) const {
   const auto percent = at < clock_percent.size() ? clock_percent[at] : 100;
   auto& times = options.times;
   for (auto* span : {&times.heartbeat, &times.election_timeout_min, &times.election_timeout_max, &times.commit_notice,
-                     &times.spare_interval, &options.client_deadline})
+                     &times.spare_interval, &times.idle_heartbeat, &options.client_deadline})
     *span = scaled(*span, percent);
   return options;
 }
@@ -46,6 +46,7 @@ stage_knobs draw_knobs(dice& chance, std::uint64_t nodes) {
     times.election_timeout_max = times.election_timeout_min * draw(chance, 2, 3);
     times.commit_notice = milliseconds{draw(chance, 0, 20)};
     times.spare_interval = 2 * times.commit_notice; // Long enough for a few clients to fill a batch.
+    times.idle_heartbeat = times.election_timeout_min * 2 / 5;
   }
   knobs.peers.client_deadline = milliseconds{draw(chance, 1000, 5000)};
   auto& limits = knobs.peers.limits;
@@ -86,6 +87,7 @@ std::string to_string(const stage_knobs& knobs) {
   const auto& times = knobs.peers.times;
   const auto& limits = knobs.peers.limits;
   std::string line = std::to_string(knobs.nodes) + " nodes, heartbeat " + to_text(times.heartbeat)
+      + (times.idle_heartbeat > times.heartbeat ? " (idle " + to_text(times.idle_heartbeat) + ")" : "")
       + ", election timeout " + to_text(times.election_timeout_min) + ".." + to_text(times.election_timeout_max)
       + ", syncs up to " + to_text(knobs.latency.most) + ", segments of " + std::to_string(knobs.segment_bytes)
       + " bytes, window " + std::to_string(limits.log_window_bytes) + ", requests "

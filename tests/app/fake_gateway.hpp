@@ -143,7 +143,7 @@ public:
   std::multiset<instant> wake_ups; ///< All that were asked for.
   std::shared_ptr<commands::store_figures> figures = std::make_shared<commands::store_figures>();
   std::vector<commands::waiting_news> news; ///< Of the store, and not heard yet.
-  kv::store store{kv::store_listeners{{}, figures, [this](const auto& each) { news.push_back(each); }}};
+  kv::store store{kv::store_listeners{{}, figures, [this](const auto& each) { news.push_back(each); }, true}};
   std::map<std::uint64_t, connection> connections; ///< Those that have ended included.
   std::map<std::uint64_t, request_batcher::submission> batches;
   std::uint64_t answered = 0; ///< By `asks`, the last batch.

@@ -25,7 +25,9 @@ inline std::shared_ptr<const answer_list> carried_out(const request_batcher::sub
       store.query((*entry).content, *answers);
     } else {
       const auto one = command{log_index{batch.number * 1'000'000 + at}, term_number{1}, 0, 0, (*entry).content};
-      (void)store.apply({&one, 1}, *answers);
+      answer_list own; // A store applies nothing while its list is full.
+      (void)store.apply({&one, 1}, own);
+      answers->add(own.bytes);
     }
   }
   return answers;

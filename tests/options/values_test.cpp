@@ -70,6 +70,7 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
   };
   const std::vector<row> rows{
       {"heartbeat", "51ms", microseconds([](auto& n) { return n.peer.times.heartbeat; }), 51'000},
+      {"idle-heartbeat", "151ms", microseconds([](auto& n) { return n.peer.times.idle_heartbeat; }), 151'000},
       {"commit-notice", "250us", microseconds([](auto& n) { return n.peer.times.commit_notice; }), 250},
       {"spare-interval", "0ms", microseconds([](auto& n) { return n.peer.times.spare_interval; }), 0},
       {"batch-wait", "350us", microseconds([](auto& n) { return n.batch_wait; }), 350},
@@ -103,6 +104,7 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
       {"max-inline", "8KiB", client(&resp::client_limits::inline_bytes), 8u << 10},
       {"max-pipeline", "23", client(&resp::client_limits::pipeline), 23},
       {"upload-rate", "11MiB", client(&resp::client_limits::upload_rate), 11u << 20},
+      {"transfer-rate", "12MiB", client(&resp::client_limits::transfer_rate), 12u << 20},
       {"output-pause", "9KiB", client(&resp::client_limits::output_pause_bytes), 9u << 10},
       {"max-output", "10MiB", client(&resp::client_limits::output_bytes), 10u << 20},
       {"max-input-all", "25MiB", [](const node_settings& n) { return n.max_input_all; }, 25u << 20},
@@ -126,6 +128,16 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
       CHECK((looked_at.field(node) == looked_at.expected) == (set.name == looked_at.name));
     }
   }
+}
+
+TEST_CASE("An idle leader sends fewer heartbeats, unless the timing was tuned") {
+  CHECK(node_with({}).peer.times.idle_heartbeat == 200ms);
+  CHECK(node_with({"--election-timeout", "1s..2s"}).peer.times.idle_heartbeat == 200ms);
+  CHECK(node_with({"--election-timeout", "450ms..1s"}).peer.times.idle_heartbeat == 0ms);
+  CHECK(node_with({"--heartbeat", "50ms"}).peer.times.idle_heartbeat == 0ms);
+  CHECK(node_with({"--heartbeat", "50ms", "--idle-heartbeat", "240ms"}).peer.times.idle_heartbeat == 240ms);
+  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--idle-heartbeat", "250ms"}),
+            "must be more than 2 x idle-heartbeat = 250ms"));
 }
 
 TEST_CASE("A range of election timeouts is taken whole") {

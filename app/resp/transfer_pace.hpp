@@ -1,0 +1,39 @@
+/// \file
+/// How fast a large value crosses its client's connection while other clients ask.
+#pragma once
+
+#include "troupe/types.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+
+namespace troupe::resp {
+
+/// At full speed, a node and its client each take a whole core for as long as the value lasts. With short pauses the
+/// others' requests find one free.
+class transfer_pace {
+public:
+  /// Timers are no finer than a millisecond. A connection that was woken late may make up for this much.
+  static constexpr duration most_credit = std::chrono::milliseconds{1};
+
+  /// So many bytes have crossed, of `rate` a second.
+  void count(std::size_t bytes, std::size_t rate, instant now) {
+    const std::chrono::duration<double> takes{static_cast<double>(bytes) / static_cast<double>(rate)};
+    free_at_ = std::max(free_at_, now - most_credit) + std::chrono::ceil<duration>(takes);
+    is_pausing_ = free_at_ > now;
+  }
+
+  /// Ends the pause if it is over.
+  void look(instant now) { is_pausing_ = is_pausing_ && free_at_ > now; }
+
+  [[nodiscard]] bool is_pausing() const { return is_pausing_; }
+  [[nodiscard]] std::optional<instant> wakes_at() const { return is_pausing_ ? std::optional{free_at_} : std::nullopt; }
+
+private:
+  instant free_at_ = instant::min();
+  bool is_pausing_ = false;
+};
+
+} // namespace troupe::resp
