@@ -6,8 +6,8 @@
 namespace troupe {
 
 std::span<const answer_list::shared_part> answer_list::shared_of(std::size_t i) const {
-  const auto found = std::ranges::equal_range(shared, i, {}, &shared_part::answer);
-  return {found.begin(), found.end()};
+  return {std::ranges::lower_bound(shared, i, {}, &shared_part::answer),
+          std::ranges::upper_bound(shared, i, {}, &shared_part::answer)};
 }
 
 void answer_list::append_whole(std::size_t i, std::string& out) const {

@@ -17,6 +17,7 @@
 #include <cerrno>
 #include <climits>
 #include <new>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -177,11 +178,12 @@ public:
   }
 
   void write_back(std::uint64_t offset, std::uint64_t bytes) override {
-    if (::sync_file_range(handle_.number(), static_cast<off_t>(offset), static_cast<off_t>(bytes),
-                          SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER)
-        == 0)
-      return;
-    if (errno != ENOSYS && errno != EPERM && errno != EINVAL && errno != EOPNOTSUPP) // Sandboxes may lack the call.
+    // Sandboxes may lack the call. Without flags it does nothing, so its failure can hide no failed write.
+    if (!can_write_back_)
+      can_write_back_ = ::sync_file_range(handle_.number(), 0, 0, 0) == 0;
+    constexpr auto flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    if (*can_write_back_
+        && ::sync_file_range(handle_.number(), static_cast<off_t>(offset), static_cast<off_t>(bytes), flags) != 0)
       throw io_error{"sync", path_, errno};
   }
 
@@ -197,6 +199,7 @@ public:
 private:
   std::string path_;
   descriptor handle_;
+  std::optional<bool> can_write_back_; ///< Nothing until it was tried.
 };
 
 class real_lock final : public file_lock {

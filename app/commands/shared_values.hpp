@@ -14,9 +14,10 @@ namespace troupe::commands {
 /// Shorter strings are copied: that takes a few microseconds.
 inline constexpr std::size_t least_shared_bytes = std::size_t{256} << 10;
 
-/// Whether the present reply may share that string.
+/// Whether the present reply may share that string. It would hold the key as well, which no bound counts.
 [[nodiscard]] inline bool is_shared(const kv::machine_clock& clock, const kv::record& string) {
-  return clock.sharing != nullptr && string.value().size() >= least_shared_bytes;
+  return clock.sharing != nullptr && string.value().size() >= least_shared_bytes
+      && string.key().size() < least_shared_bytes;
 }
 
 /// Continues the open answer with a bulk reply that shares the string.

@@ -92,11 +92,14 @@ void lower_defaults(node_settings& node, std::vector<resolved_value>& values) {
 }
 
 /// Whoever has tuned the timing gets no other heartbeats than the ones they chose.
-void derive_idle_heartbeat(timing& times, const std::vector<resolved_value>& values) {
-  const timing usual;
-  if (!is_given(values, "idle-heartbeat") && times.heartbeat == usual.heartbeat
-      && times.election_timeout_min >= usual.election_timeout_min)
-    times.idle_heartbeat = 2 * usual.heartbeat;
+void derive_idle_heartbeat(timing& times, std::vector<resolved_value>& values) {
+  const auto idle = find_value(values, "idle-heartbeat");
+  if (idle->from != source::none || find_value(values, "heartbeat")->from != source::fallback
+      || times.election_timeout_min < timing{}.election_timeout_min)
+    return;
+  times.idle_heartbeat = 2 * times.heartbeat;
+  idle->from = source::fallback;
+  idle->text = duration_text(times.idle_heartbeat);
 }
 
 } // namespace

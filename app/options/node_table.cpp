@@ -98,6 +98,8 @@ problem take_election_timeout(program_options& options, std::string_view text) {
     return *min < 2ms ? "begins too short" : "ends too long";
   if (*max < *min)
     return "ends before it begins";
+  if (*max == *min)
+    return "leaves nothing to draw from, so nodes would always stand for election together";
   times_of(options).election_timeout_min = *min;
   times_of(options).election_timeout_max = *max;
   return std::nullopt;
@@ -198,14 +200,14 @@ void add_timing(std::vector<setting>& table) {
   table.push_back(a_duration(
       named("idle-heartbeat", section,
             "How often an idle leader does so, if that is rarer. It is idle after the longest election timeout without "
-            "a request. Unless you set it: 200ms, or --heartbeat if you change that or shorten --election-timeout."),
+            "a request. Unless you set it: 200ms, or --heartbeat if you give that or shorten --election-timeout."),
       2 * usual.heartbeat, 1ms, 60s,
       [](program_options& options) -> duration& { return times_of(options).idle_heartbeat; }));
   table.back().fallback.clear(); // It depends on other settings: see `derive`.
 
   auto election = named("election-timeout", section,
                         "How long to hear of no leader before standing for election; drawn anew each time, after "
-                        "a start from MIN / 2..MIN. Begins above 2 x --heartbeat.");
+                        "a start from MIN / 2..MIN. Begins above 2 x --heartbeat and 2 x --idle-heartbeat.");
   election.value_name = "MIN..MAX";
   election.accepted = "MIN..MAX, each a whole number of us, ms or s, from 2ms to 600s, such as 500ms..1000ms";
   election.fallback = duration_text(usual.election_timeout_min) + ".." + duration_text(usual.election_timeout_max);
@@ -333,8 +335,8 @@ void add_client_bounds(std::vector<setting>& table) {
                                "clients use this node. More is faster, and less is gentler on them."),
                          usual.upload_rate, 1_MiB, 1024_GiB, limit(&limits::upload_rate)));
   table.push_back(a_size(named("transfer-rate", section,
-                               "Bytes a second, at least 1MiB, at which each value over 1 MiB comes from its client or "
-                               "goes to it while other clients use this node."),
+                               "Bytes a second, at least 1MiB, at which each value over 1 MiB is read from its client, "
+                               "or sent by GET and MGET, while other clients use this node."),
                          usual.transfer_rate, 1_MiB, 1024_GiB, limit(&limits::transfer_rate)));
   size("output-pause", "Answers a client has not fetched; with more its next commands wait until it reads.",
        &limits::output_pause_bytes);

@@ -462,6 +462,8 @@ void conversation::end(std::string_view why, std::string_view last_reply, output
 void conversation::taken(std::size_t bytes, output& out) {
   TROUPE_ASSERT(bytes <= unsent_bytes_, "a client takes no more than was said");
   unsent_bytes_ -= bytes;
+  if (bytes > 0 && unsent_bytes_ > 0)
+    last_heard_ = records_->present; // A client in the middle of a long reply is not idle.
   if (output_bytes() <= limits_->output_pause_bytes)
     kept_bytes_ = limits_->output_pause_bytes;
   if (!held_)

@@ -44,6 +44,9 @@ public:
   /// The size of the shared value that goes next, or has begun to go; 0 if copied bytes do.
   [[nodiscard]] std::size_t next_shared_bytes() const { return is_at_shared() ? shared_.front().bytes.size() : 0; }
 
+  /// What is handed over of a shared value, and still takes memory until the rest is.
+  [[nodiscard]] std::size_t lingering_bytes() const { return shared_at_; }
+
   /// Appends to `wire` what the connection may have now; returns whether there was anything.
   bool hand_over(std::vector<char>& wire) {
     const auto before = handed_;

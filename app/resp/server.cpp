@@ -129,7 +129,7 @@ void server::tend(client_connection& one) {
   waiting_ += one.is_waiting ? 1 : 0;
   hand_over_replies(one);
   set_alarm(one);
-  count(one, one.core.input_bytes(), one.core.output_bytes());
+  count(one, one.core.input_bytes(), one.core.output_bytes() + one.replies.lingering_bytes());
   if (output_bytes_ > limits_.together.output_bytes && !make_room(one))
     return;
   if (one.core.is_stuck())

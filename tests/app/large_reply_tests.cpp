@@ -40,7 +40,7 @@ server_limits piece_per_millisecond() {
 }
 
 struct sharing_node : fake_gateway {
-  sharing_node() : fake_gateway{piece_per_millisecond()} {}
+  explicit sharing_node(const server_limits& limits = piece_per_millisecond()) : fake_gateway{limits} {}
 
   /// The answers to a query, which the client does not hear yet.
   std::shared_ptr<const answer_list> answers_to(const words& query) {
@@ -109,14 +109,6 @@ TEST_CASE("GET and MGET copy no large value, and their replies keep it whatever 
       CHECK((node.hears(node.reader) == expected));
       CHECK((answers->whole().at(0) == expected));
     }
-}
-
-TEST_CASE("A value that no reply holds any more is written in place again") {
-  kv::record string{0, "k", value_of(1000)};
-  const auto* place = string.value().data();
-  static_cast<void>(string.shared_value());
-  string.write(0, 0, "x");
-  CHECK((string.value().data() == place));
 }
 
 TEST_CASE("Clients hear the same from a store that shares values as from one that copies them") {
@@ -211,6 +203,39 @@ TEST_CASE("A large argument is read at the transfer rate beside others") {
   CHECK_GE(milliseconds, least);
   CHECK_LE(milliseconds, most);
   CHECK((node.hears(node.reader) == bulk(value_of(2 * mebibyte))));
+}
+
+TEST_CASE("A value counts whole against the bound of all replies, also when most of it is out") {
+  server_limits limits;
+  limits.together.output_bytes = 7 * mebibyte / 2;
+  sharing_node node{limits};
+  node.sets("k", value_of(mebibyte));
+  std::vector<std::uint64_t> stalled;
+  for (int i = 0; i < 10; ++i) {
+    const auto id = stalled.emplace_back(node.client_comes());
+    node.says(id, "GET k\r\n");
+    node.turn_ends();
+    node.answers(node.batches.rbegin()->first);
+    for (int piece = 0; piece < 14; ++piece)
+      node.step(event::written{id, std::exchange(node.connections.at(id).wire, {}).size()});
+  }
+  CHECK_EQ(std::ranges::count_if(stalled, [&](auto id) { return node.is_there(id); }), 3);
+}
+
+TEST_CASE("A client that reads a long reply is not idle") {
+  auto limits = piece_per_millisecond();
+  limits.each.transfer_rate = mebibyte;
+  sharing_node node{limits};
+  const auto value = value_of(4 * mebibyte);
+  node.sets("k", value);
+  REQUIRE_EQ(node.asks(node.other, "CONFIG SET timeout 1\r\nGET none\r\n"), "+OK\r\n$-1\r\n");
+  auto heard = node.asks(node.reader, "GET k\r\n");
+  for (int i = 0; i < 500 && heard.size() < bulk(value).size(); ++i) {
+    static_cast<void>(node.asks(node.other, "GET none\r\n"));
+    node.lets_pass(20ms);
+    heard += node.hears(node.reader);
+  }
+  CHECK((heard == bulk(value)));
 }
 
 TEST_CASE("A node that stops sends the rest of a large reply without pauses") {

@@ -42,7 +42,8 @@ std::vector<std::string> bad_samples(const setting& of) {
             "1=http://127.0.0.1:7101"};
   if (of.name == "election-timeout")
     return {"",         "500ms",  "500..1000",    "500ms..",    "..1s",    "1s..500ms", "1ms..500ms",
-            "1s..601s", "1s..1h", "500ms-1000ms", "500ms...1s", "-1s..1s", "0s..0s",    "1.5s..2s"};
+            "1s..601s", "1s..1h", "500ms-1000ms", "500ms...1s", "-1s..1s", "0s..0s",    "1.5s..2s",
+            "500ms..500ms"};
   if (of.name == "tls" || of.name == "tls-clients" || of.name == "action")
     return {"", "true", "REQUIRE", "required"};
   if (of.name == "hosts")

@@ -134,7 +134,7 @@ TEST_CASE("An idle leader sends fewer heartbeats, unless the timing was tuned") 
   CHECK(node_with({}).peer.times.idle_heartbeat == 200ms);
   CHECK(node_with({"--election-timeout", "1s..2s"}).peer.times.idle_heartbeat == 200ms);
   CHECK(node_with({"--election-timeout", "450ms..1s"}).peer.times.idle_heartbeat == 0ms);
-  CHECK(node_with({"--heartbeat", "50ms"}).peer.times.idle_heartbeat == 0ms);
+  CHECK(node_with({"--heartbeat", "100ms"}).peer.times.idle_heartbeat == 0ms);
   CHECK(node_with({"--heartbeat", "50ms", "--idle-heartbeat", "240ms"}).peer.times.idle_heartbeat == 240ms);
   CHECK(has(refusal_of(good_node + std::vector<std::string>{"--idle-heartbeat", "250ms"}),
             "must be more than 2 x idle-heartbeat = 250ms"));

@@ -122,6 +122,7 @@ const char* name_of(system_call which) {
   case system_call::mkdir: return "mkdir";
   case system_call::stat: return "stat";
   case system_call::list: return "readdir";
+  case system_call::write_back: return "sync_file_range";
   }
   return "?";
 }
@@ -146,6 +147,7 @@ std::vector<fault> faults_of(system_call which) {
   case system_call::allocate:
   case system_call::sync_data: return {fault::io_error, fault::no_space, fault::interrupted};
   case system_call::sync_directory:
+  case system_call::write_back:
   case system_call::rename:
   case system_call::mkdir: return {fault::io_error, fault::no_space};
   case system_call::unlink:
@@ -201,6 +203,12 @@ ssize_t pwritev(int file, const iovec* from, int count, off_t offset) {
 
 ssize_t pread(int file, void* into, size_t size, off_t offset) {
   return troupe::test::read(file, into, size, offset);
+}
+
+int sync_file_range(int file, off64_t offset, off64_t bytes, unsigned flags) {
+  return meet(system_call::write_back, -1, [&] {
+    return next<int(int, off64_t, off64_t, unsigned)>("sync_file_range")(file, offset, bytes, flags);
+  });
 }
 
 int fdatasync(int file) {

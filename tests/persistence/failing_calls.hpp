@@ -21,6 +21,7 @@ enum class system_call {
   mkdir,
   stat,
   list,
+  write_back,
 };
 
 enum class fault {
