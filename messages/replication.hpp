@@ -18,6 +18,11 @@ struct spare_for {
   bool reads = false;
 };
 
+/// The next idle heartbeat is due at a multiple of its interval. So one wake-up serves all followers and the leader.
+[[nodiscard]] inline instant next_idle_beat(instant last, duration interval) {
+  return last - last.time_since_epoch() % interval + interval;
+}
+
 /// News from the leader. Carries the lease: beyond `lease_until` the replicator says nothing, not even a
 /// heartbeat, until it is renewed.
 struct leader_news {

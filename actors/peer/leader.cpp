@@ -205,7 +205,7 @@ next_role leader::tick(bool was_paused) {
   const auto& times = peer_.options.times;
   if (now < looks_at_)
     return {};
-  looks_at_ = now + (is_idle() ? times.idle_heartbeat : times.heartbeat);
+  looks_at_ = is_idle() ? next_idle_beat(now, times.idle_heartbeat) : now + times.heartbeat;
   // A leader that no quorum answers steps down (thesis 6.2).
   const bool has_quorum = at_quorum(&follower_progress::sent_at, now) > now - times.election_timeout_max;
   if (const bool is_stalled = now >= lease_until(); is_stalled || (!has_quorum && !TROUPE_MUTANT(E8))) {

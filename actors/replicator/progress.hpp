@@ -43,7 +43,8 @@ public:
 
   /// When the next heartbeat is due.
   [[nodiscard]] instant next_beat() const {
-    return last_told_at_ + (is_idle_ ? options_.times.idle_heartbeat : options_.times.heartbeat);
+    return is_idle_ ? next_idle_beat(last_told_at_, options_.times.idle_heartbeat)
+                    : last_told_at_ + options_.times.heartbeat;
   }
   /// When the follower is to be told of the commit index, if nothing else will.
   [[nodiscard]] std::optional<instant> notice_due() const { return notice_due_; }

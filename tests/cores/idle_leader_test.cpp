@@ -102,6 +102,19 @@ TEST_CASE("A replicator keeps to the interval that its leader has named last") {
   CHECK(next.beat_at == begin + 500ms);
 }
 
+TEST_CASE("All followers' idle heartbeats and the leader's tick fall together, whenever each began") {
+  const instant begin{1000s};
+  for (const auto offset : {1ms, 100ms, 199ms}) {
+    progress replicator{{{}, peer_id{1}, peer_id{2}, term_number{5}}, 1, {}, with_idle_heartbeat()};
+    CHECK(replicator.step(leader_news{begin + 10s, {}, {}, 0, {}, {}, true}, begin + offset).beat_at == begin + 200ms);
+
+    resting_leader leader;
+    leader.wait(offset + 100ms);
+    leader.rests(3s, 1);
+    CHECK(leader.core().next_deadline().time_since_epoch() % 200ms == 0ms);
+  }
+}
+
 TEST_CASE("Two idle heartbeats must fit into the shortest election timeout") {
   CHECK(validate(with_idle_heartbeat(249ms)).empty());
   CHECK_NE(validate(with_idle_heartbeat(250ms)).find("times.idle_heartbeat"), std::string::npos);
