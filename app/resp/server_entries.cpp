@@ -63,7 +63,7 @@ void server::look_at_memory() {
   // To learn what is used takes longer the more of it there is: it must not take much of the node's time.
   const auto after = std::max(usual, 50 * memory_cost_);
   alarms_.emplace(now() + after, memory_alarm);
-  emit(action::set_timer{{server_due::alarm}, after, {.late = after / 8}}); // Its own: other alarms have no slack.
+  emit(action::set_timer{{server_due::alarm}, after, {.late = after / 4}}); // Its own: other alarms have no slack.
 }
 
 void server::tell_of_memory() {
