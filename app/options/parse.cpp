@@ -135,7 +135,8 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
     return usage_error(program, wrong);
   if (auto* node = std::get_if<node_settings>(&options))
     for (const auto& each : values)
-      if (each.from != source::none)
+      // A reload names what the user has changed, and not the idle heartbeat that follows from it.
+      if (each.from != source::none && (each.from != source::fallback || each.of->name != "idle-heartbeat"))
         node->written.emplace(each.of->name, each.text);
   return options;
 }

@@ -26,12 +26,12 @@ TEST_CASE("A node that runs takes the log level from a changed file, and names w
   const auto changed = started_with("log-level = \"debug\"\nlisten = \"127.0.0.1:9\"\nmax-clients = 5\n");
   change = take_over(running, changed);
   CHECK(change.taken == std::vector<std::string>{"log-level"});
-  CHECK(change.needs_restart == std::vector<std::string>{"listen", "heartbeat", "idle-heartbeat", "max-clients"});
+  CHECK(change.needs_restart == std::vector<std::string>{"listen", "heartbeat", "max-clients"});
   CHECK(running.log_level == "debug");
   CHECK(running.max_clients != 5);
   change = take_over(running, changed); // What needs a restart is said until it has come.
   CHECK(change.taken.empty());
-  CHECK(change.needs_restart.size() == 4);
+  CHECK(change.needs_restart.size() == 3);
 }
 
 TEST_CASE("A flag counts for more than a file that has changed") {

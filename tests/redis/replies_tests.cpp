@@ -21,6 +21,12 @@ using namespace troupe::testing;
 
 namespace {
 
+/// Each server counts the seconds that have begun on its clock. One may begin between the two writes or the two reads.
+bool is_same_idle_time(const std::vector<std::string>& words, const std::string& one, const std::string& other) {
+  return words.size() == 3 && commands::is_word(words[1], "idletime") && one.starts_with(':') && other.starts_with(':')
+      && std::abs(std::stoll(one.substr(1)) - std::stoll(other.substr(1))) <= 1;
+}
+
 /// Plays a file against both. Returns how many replies were compared.
 std::size_t compare(const std::filesystem::path& file, bool resp3) {
   oracle redis;
@@ -50,7 +56,7 @@ std::size_t compare(const std::filesystem::path& file, bool resp3) {
       reply = in_order(reply);
     }
     ++count;
-    if (reply != wanted)
+    if (reply != wanted && !is_same_idle_time(words, reply, wanted))
       FAIL_CHECK((file.filename().string() + ":" + std::to_string(number) + (resp3 ? " in RESP3: " : ": ")
                   + line.substr(0, 200) + "\n  redis-server " + shown(wanted) + "\n  troupe       " + shown(reply)));
   }
