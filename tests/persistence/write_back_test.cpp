@@ -51,7 +51,7 @@ TEST_CASE("Snapshots and zeros are written back step by step, and no file is use
     const background_work work;
     note_calls();
     REQUIRE(work.writes(is_snapshot));
-    const auto calls = noted_calls();
+    const auto& calls = noted_calls();
     CHECK_GE(std::ranges::count(calls, system_call::write_back), steps - 2);
     const auto first = static_cast<std::size_t>(std::ranges::find(calls, system_call::write_back) - calls.begin()) + 1;
     work.files->remove(work.path());
