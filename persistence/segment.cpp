@@ -31,8 +31,10 @@ bool write_zeros(file& target, std::uint64_t size_bytes) {
   return if_room([&] {
     for (std::uint64_t at = 0; at < size_bytes; at += zeros.size()) {
       target.write_at(at, std::string_view{zeros}.substr(0, static_cast<std::size_t>(size_bytes - at)));
-      const auto end = at + zeros.size();
-      end >= size_bytes || end % zeros_per_sync == 0 ? target.sync_data() : target.write_back(at, zeros.size());
+      if (const auto end = at + zeros.size(); end >= size_bytes || end % zeros_per_sync == 0)
+        target.sync_data();
+      else
+        target.write_back(at, zeros.size());
     }
   });
 }

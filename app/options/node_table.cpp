@@ -199,8 +199,8 @@ void add_timing(std::vector<setting>& table) {
 
   table.push_back(a_duration(
       named("idle-heartbeat", section,
-            "How often an idle leader does so, if that is rarer. It is idle after the longest election timeout without "
-            "a request. Unless you set it: 200ms, or --heartbeat if you give that or shorten --election-timeout."),
+            "The heartbeat of an idle leader, if longer than --heartbeat. Idle means no request for the longest election "
+            "timeout. Unless you set it: 200ms, or --heartbeat if you give that or shorten --election-timeout."),
       2 * usual.heartbeat, 1ms, 60s,
       [](program_options& options) -> duration& { return times_of(options).idle_heartbeat; }));
   table.back().fallback.clear(); // It depends on other settings: see `derive`.
@@ -335,8 +335,8 @@ void add_client_bounds(std::vector<setting>& table) {
                                "clients use this node. More is faster, and less is gentler on them."),
                          usual.upload_rate, 1_MiB, 1024_GiB, limit(&limits::upload_rate)));
   table.push_back(a_size(named("transfer-rate", section,
-                               "Bytes a second, at least 1MiB, at which each value over 1 MiB is read from its client, "
-                               "or sent by GET and MGET, while other clients use this node."),
+                               "Bytes a second for each value over 1 MiB, while other clients use this node. It holds "
+                               "for values that clients send, and for replies to GET and MGET. At least 1MiB."),
                          usual.transfer_rate, 1_MiB, 1024_GiB, limit(&limits::transfer_rate)));
   size("output-pause", "Answers a client has not fetched; with more its next commands wait until it reads.",
        &limits::output_pause_bytes);

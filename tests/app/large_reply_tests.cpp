@@ -1,6 +1,7 @@
 // Replies share large values with the store, and such values cross a connection at a pace while others ask.
 #include "app/commands/shared_values.hpp"
 #include "tests/app/fake_gateway.hpp"
+#include "tests/app/resp_text.hpp"
 #include "troupe/dice.hpp"
 
 #include <doctest/doctest.h>
@@ -8,21 +9,12 @@
 namespace troupe::resp::large_reply_tests {
 
 using namespace std::chrono_literals;
+using resp_text::bulk;
+using resp_text::request;
 
 namespace {
 
 constexpr std::size_t mebibyte = std::size_t{1} << 20;
-
-std::string bulk(const std::string& value) {
-  return "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
-}
-
-std::string request(const words& arguments) {
-  auto text = "*" + std::to_string(arguments.size()) + "\r\n";
-  for (const auto& each : arguments)
-    text += bulk(each);
-  return text;
-}
 
 /// No two places of it are alike, so a misplaced piece shows.
 std::string value_of(std::size_t size, std::uint64_t first = 0) {

@@ -2,6 +2,7 @@
 #include "app/commands/uploads.hpp"
 #include "tests/app/fake_gateway.hpp"
 #include "tests/app/kv_world.hpp"
+#include "tests/app/resp_text.hpp"
 #include "troupe/dice.hpp"
 
 #include <doctest/doctest.h>
@@ -9,19 +10,10 @@
 namespace troupe::resp::upload_tests {
 
 using namespace std::chrono_literals;
+using resp_text::bulk;
+using resp_text::request;
 
 namespace {
-
-std::string request(const words& arguments) {
-  auto text = "*" + std::to_string(arguments.size()) + "\r\n";
-  for (const auto& each : arguments)
-    text += "$" + std::to_string(each.size()) + "\r\n" + each + "\r\n";
-  return text;
-}
-
-std::string bulk(const std::string& value) {
-  return "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
-}
 
 /// No two places of it are alike, so a misplaced piece shows.
 std::string value_of(std::size_t size, std::uint64_t seed = 1) {

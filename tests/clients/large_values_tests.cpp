@@ -5,6 +5,16 @@
 
 using namespace troupe;
 
+namespace {
+
+std::uint64_t resident_bytes(served_cluster& nodes) {
+  const auto info = nodes.call(nodes.leader, {"INFO", "memory"}).text;
+  const std::string field = "used_memory_rss:";
+  return std::stoull(info.substr(info.find(field) + field.size()));
+}
+
+} // namespace
+
 TEST_CASE("values of 32 MiB are written and read through leader and follower, and the leader stays") {
   auto three = served_cluster{};
   const auto before = three.cluster.leader();
@@ -53,17 +63,26 @@ TEST_CASE("RESP3 connections that have each read a large value do not keep room 
   auto one = served_cluster{{}, 1};
   constexpr std::size_t value_bytes = std::size_t{2} << 20;
   REQUIRE(one.call(one.leader, {"SET", "large", std::string(value_bytes, 'x')}).is_ok());
-  const auto resident_bytes = [&] {
-    const auto info = one.call(one.leader, {"INFO", "memory"}).text;
-    const std::string field = "used_memory_rss:";
-    return std::stoull(info.substr(info.find(field) + field.size()));
-  };
-  const auto before = resident_bytes();
+  const auto before = resident_bytes(one);
   std::deque<raw_connection> idle;
   for (int i = 0; i < 60; ++i) {
     auto& client = idle.emplace_back(one.port(one.leader));
     client.say("CLIENT REPLY SKIP\r\nHELLO 3\r\nGET large\r\n");
     REQUIRE(client.hear(value_bytes + 12).ends_with("x\r\n"));
   }
-  CHECK_LT(resident_bytes(), before + 20 * value_bytes);
+  CHECK_LT(resident_bytes(one), before + 20 * value_bytes);
+}
+
+TEST_CASE("clients that are in the middle of the same large value share it with the store") {
+  auto one = served_cluster{{}, 1};
+  constexpr std::size_t value_bytes = std::size_t{16} << 20;
+  REQUIRE(one.call(one.leader, {"SET", "large", std::string(value_bytes, 'x')}).is_ok());
+  const auto before = resident_bytes(one);
+  std::deque<raw_connection> stalled;
+  for (int i = 0; i < 30; ++i) {
+    auto& client = stalled.emplace_back(one.port(one.leader));
+    client.say("GET large\r\n");
+    REQUIRE(client.hear(12).starts_with("$16777216\r\nx"));
+  }
+  CHECK_LT(resident_bytes(one), before + 10 * value_bytes);
 }

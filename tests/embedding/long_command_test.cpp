@@ -45,13 +45,8 @@ TEST_CASE("A command that takes two seconds deposes no leader, and what comes be
   const auto addresses = free_addresses(3);
   std::vector<std::unique_ptr<node>> nodes;
   for (std::size_t i = 0; i < addresses.size(); ++i) {
-    node_config config;
-    config.id = peer_id{i + 1};
-    for (std::size_t k = 0; k < addresses.size(); ++k)
-      config.peers[peer_id{k + 1}] = addresses[k];
-    config.data_directory = disk / std::to_string(i + 1);
+    auto config = config_of(i, addresses, disk);
     config.applier = applier;
-    config.segment_bytes = 64 << 10;
     nodes.push_back(std::make_unique<node>(config, std::make_shared<slow_machine>()));
   }
   REQUIRE(eventually([&] { return nodes[0]->submit("first").get().is_answered(); }));

@@ -25,13 +25,7 @@ struct cluster {
   cluster() { be_quiet(); }
 
   [[nodiscard]] node_config config(std::size_t i) const {
-    node_config config;
-    config.id = peer_id{i + 1};
-    for (std::size_t k = 0; k < addresses.size(); ++k)
-      config.peers[peer_id{k + 1}] = addresses[k];
-    config.data_directory = disk / std::to_string(i + 1);
-    config.segment_bytes = 64 << 10;
-    return config;
+    return config_of(i, addresses, disk);
   }
 
   void start(std::size_t i) { nodes[i] = std::make_unique<node>(config(i), std::make_shared<counter>()); }

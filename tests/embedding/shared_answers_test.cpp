@@ -37,15 +37,9 @@ TEST_CASE("Callers get whole answers from a state machine that shares bytes, at 
   const scratch_directory disk;
   const auto addresses = free_addresses(3);
   std::vector<std::unique_ptr<node>> nodes;
-  for (std::size_t i = 0; i < addresses.size(); ++i) {
-    node_config config;
-    config.id = peer_id{i + 1};
-    for (std::size_t k = 0; k < addresses.size(); ++k)
-      config.peers[peer_id{k + 1}] = addresses[k];
-    config.data_directory = disk / std::to_string(i + 1);
-    config.segment_bytes = 64 << 10;
-    nodes.push_back(std::make_unique<node>(config, std::make_shared<bracketing_machine>()));
-  }
+  nodes.reserve(addresses.size());
+  for (std::size_t i = 0; i < addresses.size(); ++i)
+    nodes.push_back(std::make_unique<node>(config_of(i, addresses, disk), std::make_shared<bracketing_machine>()));
   for (const auto& each : nodes) {
     REQUIRE(eventually([&] { return each->submit("first").get().is_answered(); }));
     auto one = each->submit("one");

@@ -2,6 +2,7 @@
 /// What the tests of embedding share: a counter, directories and ports that are nobody's, and what the process holds.
 #pragma once
 
+#include "troupe/node.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <doctest/doctest.h>
@@ -47,6 +48,18 @@ private:
 
 /// Loopback addresses with ports that were free a moment ago, all different.
 [[nodiscard]] std::vector<std::string> free_addresses(std::size_t count);
+
+/// The configuration of node `i + 1` among those addresses, with small segments.
+[[nodiscard]] inline node_config config_of(std::size_t i, const std::vector<std::string>& addresses,
+                                           const scratch_directory& disk) {
+  node_config config;
+  config.id = peer_id{i + 1};
+  for (std::size_t k = 0; k < addresses.size(); ++k)
+    config.peers[peer_id{k + 1}] = addresses[k];
+  config.data_directory = disk / std::to_string(i + 1);
+  config.segment_bytes = 64 << 10;
+  return config;
+}
 
 /// Threads of this process, and files it has open.
 [[nodiscard]] std::size_t threads_now();
