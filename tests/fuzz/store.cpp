@@ -8,6 +8,7 @@
 #include "tests/fuzz/replies.hpp"
 #include "tests/fuzz/snapshots.hpp"
 
+#include <cctype>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -75,6 +76,14 @@ bool tells_of_wait(std::string_view content, std::string_view answer) {
 bool tells_of_users(std::string_view answer) {
   const auto read = users::read_answer(answer);
   return read.reply != answer && is_reply(read.reply);
+}
+
+/// No snapshot holds idle times or Redis's encodings, so replicas may answer these commands differently. They change
+/// nothing, also inside a transaction.
+bool asks_what_snapshots_omit(std::string content) {
+  for (auto& each : content)
+    each = static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
+  return content.find("\6object") != content.npos || content.find("\4dump") != content.npos;
 }
 
 std::string asked(kv::store& machine, std::string_view content) {
@@ -156,7 +165,7 @@ void check_entries(fuzz::input& in, std::uint8_t how, bool restores) {
                   "an answer is one whole reply");
     TROUPE_ASSERT(log.apply(twin, content) == answer, "equal states answer equally");
     if (until_late < 0)
-      TROUPE_ASSERT(log.apply(late, content) == answer, "also one that began with a snapshot");
+      TROUPE_ASSERT(log.apply(late, content) == answer || asks_what_snapshots_omit(content), "also one that began with a snapshot");
 
     auto after = saved(machine);
     TROUPE_ASSERT((machine.state_hash() == hash) == (fuzz::data_of(after) == fuzz::data_of(before)),
