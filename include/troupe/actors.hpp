@@ -8,6 +8,7 @@
 
 #include "troupe/client_messages.hpp"
 #include "troupe/raft_messages.hpp"
+#include "troupe/released_fields.hpp"
 
 #include <caf/all.hpp>
 
@@ -34,6 +35,8 @@ struct submit {
   operation what = operation::command;
   entry_block block;
   read_policy reads = {}; ///< For queries. If this node lags, the leader answers.
+
+  TROUPE_RELEASED_FIELDS(from, number, what, block)
 };
 
 /// The bare service. It gets each committed command in order, once per start of the peer. Snapshots that replace

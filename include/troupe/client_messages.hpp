@@ -4,6 +4,7 @@
 
 #include "troupe/members.hpp"
 #include "troupe/raft_messages.hpp"
+#include "troupe/released_fields.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/state_machine.hpp"
 
@@ -66,6 +67,8 @@ struct start_reply {
   /// this peer does not lead. `busy`: it leads, and a bound is reached or its disk is full; try again later.
   /// `too_large`: it leads, and takes no command of that size. `stopped`: this peer is stopping.
   std::optional<refusal> refused = {};
+
+  TROUPE_RELEASED_FIELDS(index, term, is_leader)
 };
 
 /// `auto [index, term, is_leader] = reply;` has three parts, as the course's Start() returns them.
@@ -134,6 +137,10 @@ struct peer_state {
   /// The time since it last heard a leader and had all that leader's committed entries. On a leader: the time since a
   /// quorum heard it. Nothing if that has not happened since its start.
   std::optional<duration> leader_heard_ago = {};
+
+  TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
+                         is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,
+                         longest_leader_silence)
 };
 
 /// Identifies a request that was lost, or whose reply was. Built from the request, and small enough to keep while that

@@ -12,6 +12,7 @@
 
 #include "troupe/client_messages.hpp"
 #include "troupe/peer_options.hpp"
+#include "troupe/released_fields.hpp"
 #include "troupe/state_machine.hpp"
 #include "troupe/tls.hpp"
 #include "troupe/types.hpp"
@@ -40,6 +41,8 @@ struct node_end {
   /// With `bad_data`: it was removed from its cluster. Only then may the handler return; have another thread stop the
   /// node.
   bool is_removed = false;
+
+  TROUPE_RELEASED_FIELDS(why, words)
 };
 
 /// Called at most once per reason, from any of the node's threads. Must end the process and must not throw: the node
@@ -91,6 +94,9 @@ struct node_config {
   /// A ticket from `change_members`: this node joins that cluster instead of founding one. `id`, `cluster` and `peers`
   /// are then optional. Later starts need either the ticket or those three.
   std::string ticket = {};
+
+  TROUPE_RELEASED_FIELDS(id, peers, data_directory, cluster, listen, insecure, segment_bytes, options, keep_seed,
+                         gather, on_end)
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.

@@ -2,6 +2,7 @@
 /// How a peer is timed and bounded. Every bound is here, with its unit.
 #pragma once
 
+#include "troupe/released_fields.hpp"
 #include "troupe/types.hpp"
 
 #include <cstddef>
@@ -26,6 +27,8 @@ struct timing {
   /// Takes the place of `heartbeat` while the group is idle, if it is longer. Idle means: no entry and no read for
   /// `election_timeout_max`, and all members answer and have the whole log. Less than half of `election_timeout_min`.
   duration idle_heartbeat = {};
+
+  TROUPE_RELEASED_FIELDS(heartbeat, election_timeout_min, election_timeout_max, commit_notice)
 };
 
 /// Bounds of one peer. What exceeds one is refused at once, with an error of its own.
@@ -104,13 +107,15 @@ struct peer_options {
   std::uint64_t state_hash_entries = 10'000;
   /// After this time an unconfirmed read, or a forwarded request without an answer, ends with an error.
   duration client_deadline = std::chrono::seconds{5};
+  /// Seeds every random choice of the peer (election timeouts, vote rounds).
+  std::uint64_t seed = 1;
   /// Returns this machine's time in microseconds since 1970. With it, log time (`command::leader_time`) follows the
   /// leader's clock. If log time is behind, it jumps forward. If it is ahead, it runs 1 % slower until they meet. It
   /// never goes back, whoever leads. Without it, log time begins at 0 and advances only while there is a leader. Give
   /// it to all peers of a group or to none. The peer's actor calls it.
   std::function<std::int64_t()> wall_clock = {};
-  /// Seeds every random choice of the peer (election timeouts, vote rounds).
-  std::uint64_t seed = 1;
+
+  TROUPE_RELEASED_FIELDS(times, limits, term_start_no_op, snapshots, state_hash_entries, client_deadline, seed)
 };
 
 } // namespace troupe

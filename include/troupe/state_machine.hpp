@@ -4,6 +4,7 @@
 
 #include "troupe/assert.hpp"
 #include "troupe/entry.hpp"
+#include "troupe/released_fields.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
 
@@ -77,6 +78,8 @@ struct answer_list {
       sum += each.bytes.size();
     return sum;
   }
+
+  TROUPE_RELEASED_FIELDS(bytes, ends)
 };
 
 /// A state, piece by piece.

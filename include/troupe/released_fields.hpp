@@ -1,0 +1,39 @@
+/// \file
+/// Keeps structured bindings compiling when a struct gains members.
+///
+/// `auto [index, term, is_leader] = reply` must name every member of a plain struct. So a struct that has grown lists
+/// the members of its first release, and bindings see only those. Later members are read by name.
+#pragma once
+
+#include <cstddef>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+/// Stands in a struct, after its members. The list never changes.
+#define TROUPE_RELEASED_FIELDS(...)                                                                                    \
+  using released_fields = decltype(std::tie(__VA_ARGS__));                                                             \
+  template <std::size_t I>                                                                                             \
+  [[nodiscard]] constexpr auto& get() {                                                                                \
+    return std::get<I>(std::tie(__VA_ARGS__));                                                                         \
+  }                                                                                                                    \
+  template <std::size_t I>                                                                                             \
+  [[nodiscard]] constexpr const auto& get() const {                                                                    \
+    return std::get<I>(std::tie(__VA_ARGS__));                                                                         \
+  }
+
+namespace troupe {
+
+/// The standard library derives the traits of a const type itself.
+template <class T>
+concept has_released_fields = std::is_same_v<T, std::remove_cv_t<T>> && requires {
+  typename T::released_fields;
+};
+
+} // namespace troupe
+
+template <troupe::has_released_fields T>
+struct std::tuple_size<T> : std::tuple_size<typename T::released_fields> {};
+
+template <std::size_t I, troupe::has_released_fields T>
+struct std::tuple_element<I, T> : std::remove_reference<std::tuple_element_t<I, typename T::released_fields>> {};
