@@ -90,6 +90,10 @@ public:
   /// Removes a file's name.
   virtual void remove(const std::string& path) = 0;
 
+  /// The same for background work. Frees a large file's blocks in steps, so that a group commit waits behind little.
+  /// Whoever has the file open, or has another name for it, still reads all of it.
+  virtual void remove_in_steps(const std::string& path) { remove(path); }
+
   /// Names in a directory, sorted, without the path.
   [[nodiscard]] virtual std::vector<std::string> list(const std::string& directory) = 0;
 

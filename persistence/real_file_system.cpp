@@ -15,15 +15,20 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <climits>
+#include <csignal>
 #include <new>
 #include <optional>
 #include <span>
+#include <thread>
 #include <utility>
 
 namespace troupe {
 
 namespace {
+
+constexpr off_t least_removal_step = off_t{1} << 20;
 
 /// A file descriptor and the duty to close it.
 class descriptor {
@@ -123,6 +128,28 @@ void write_whole(const descriptor& handle, const std::string& path, std::uint64_
       throw io_error{transfer("write", rest[at].iov_len, offset, "of"), path, put < 0 ? errno : EIO};
     offset += static_cast<std::uint64_t>(put);
     at = skip(rest, at, static_cast<std::size_t>(put));
+  }
+}
+
+/// Whether the file has no name left, and nobody else has it open. Only then does the kernel grant a write lease.
+bool is_last_user(const descriptor& handle) {
+  struct stat facts {};
+  // Breaking a lease sends its holder a signal. The default, SIGIO, would end the process; SIGURG is ignored.
+  return ::fstat(handle.number(), &facts) == 0 && facts.st_nlink == 0 && ::fcntl(handle.number(), F_SETSIG, SIGURG) == 0
+      && ::fcntl(handle.number(), F_SETLEASE, F_WRLCK) == 0 && ::fcntl(handle.number(), F_SETLEASE, F_UNLCK) == 0;
+}
+
+/// Mounted with `discard`, a file system tells the device of freed blocks, and other requests may wait behind that.
+/// Each step is followed by as long a pause. Steps and pauses are bounded, because other background work waits too.
+void shrink_in_steps(const descriptor& handle, off_t size) {
+  constexpr off_t most_steps = 256;
+  constexpr std::chrono::steady_clock::duration longest_pause = std::chrono::milliseconds{1};
+  const auto step = least_removal_step * (1 + (size - 1) / (most_steps * least_removal_step));
+  for (auto rest = (size - 1) / step * step; rest > 0; rest -= step) {
+    const auto began = std::chrono::steady_clock::now();
+    if (::ftruncate(handle.number(), rest) != 0)
+      return; // Closing it frees the rest.
+    std::this_thread::sleep_for(std::min(std::chrono::steady_clock::now() - began, longest_pause));
   }
 }
 
@@ -242,6 +269,17 @@ public:
   void remove(const std::string& path) override {
     if (::unlink(path.c_str()) != 0)
       throw io_error{"remove", path, errno};
+  }
+
+  void remove_in_steps(const std::string& path) override {
+    const descriptor handle{::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)};
+    remove(path);
+    const auto size = ::lseek(handle.number(), 0, SEEK_END); // Negative if it could not be opened.
+    if (size <= least_removal_step)
+      return;
+    sync_directory(directory_of(path)); // Otherwise a power loss could leave a part of the file under its name.
+    if (is_last_user(handle))
+      shrink_in_steps(handle, size);
   }
 
   std::vector<std::string> list(const std::string& directory) override {

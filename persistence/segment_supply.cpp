@@ -138,7 +138,7 @@ chore segment_supply::retire(std::uint32_t first, std::uint32_t behind) {
         if (!made->spare)
           files.remove(retired(number));
       } else {
-        files.remove(retired(number));
+        files.remove_in_steps(retired(number));
       }
     }
   };

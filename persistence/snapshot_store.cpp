@@ -123,7 +123,7 @@ chore snapshot_store::removal_below(group_id group, log_index index) const {
     for (const auto& name : names_of(files, directory, group)) {
       if (TROUPE_MUTANT(S6) ? name.at.index < index : name.at.index >= index)
         continue;
-      files.remove(directory + "/" + to_file_name(name));
+      files.remove_in_steps(directory + "/" + to_file_name(name));
       has_removed = true;
     }
     if (has_removed)

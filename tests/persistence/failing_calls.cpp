@@ -123,6 +123,7 @@ const char* name_of(system_call which) {
   case system_call::stat: return "stat";
   case system_call::list: return "readdir";
   case system_call::write_back: return "sync_file_range";
+  case system_call::truncate: return "ftruncate";
   }
   return "?";
 }
@@ -150,6 +151,7 @@ std::vector<fault> faults_of(system_call which) {
   case system_call::write_back:
   case system_call::rename:
   case system_call::mkdir: return {fault::io_error, fault::no_space};
+  case system_call::truncate:
   case system_call::unlink:
   case system_call::stat:
   case system_call::list: return {fault::io_error};
@@ -226,6 +228,10 @@ int fallocate(int file, int mode, off_t offset, off_t size) {
 
 int rename(const char* from, const char* to) noexcept {
   return meet(system_call::rename, -1, [&] { return next<int(const char*, const char*)>("rename")(from, to); });
+}
+
+int ftruncate(int file, off_t size) {
+  return meet(system_call::truncate, -1, [&] { return next<int(int, off_t)>("ftruncate")(file, size); });
 }
 
 int unlink(const char* path) noexcept {

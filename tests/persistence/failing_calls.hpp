@@ -22,6 +22,7 @@ enum class system_call {
   stat,
   list,
   write_back,
+  truncate,
 };
 
 enum class fault {
