@@ -64,6 +64,7 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
   const auto notes_changes = listeners_.tell && listeners_.figures && listeners_.figures->are_changes_wanted();
   all_.clock().notes_changes = notes_changes;
   all_.clock().has_changed_whole = false;
+  all_.clock().dropped = listeners_.tell ? &dropped_ : nullptr;
   while (applied < commands.size() && !answers.is_full()) {
     if (applied % trie_prefetch::most_keys == 0)
       prefetch(commands.subspan(applied));
@@ -85,6 +86,7 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
       note_changes(by);
     answers.end_answer();
   }
+  all_.clock().dropped = nullptr;
   if (listeners_.figures)
     listeners_.figures->note(all_, state_.uploads.bytes());
   if (!backups_.is_empty())
@@ -129,6 +131,7 @@ void store::tell_news(bool is_new_state) {
   if (!listeners_.tell)
     return;
   auto news = commands::waiting_news{state_.waiting.take_changed(), is_new_state, {}, {}};
+  news.dropped = std::exchange(dropped_, {});
   if (!changes_.steps.empty())
     news.keys = std::make_shared<const commands::key_changes>(std::exchange(changes_, {}));
   if (std::exchange(told_users_, state_.users->version()) != state_.users->version())

@@ -97,7 +97,7 @@ void keyspace::drop_deadline(const record* of) {
 
 bool keyspace::remove(std::string_view key, std::uint64_t hash) {
   end_value(key, hash);
-  if (!keys_.erase(key, hash))
+  if (!keys_.erase(key, hash, clock_->dropped))
     return false;
   note_change(key, hash);
   return true;
@@ -107,9 +107,9 @@ void keyspace::put_string(std::string_view key, std::uint64_t hash, std::string_
   const auto* ready = clock_->uploaded;
   if (ready != nullptr && ready->value().data() == value.data() && ready->value().size() == value.size()
       && ready->key() == key)
-    keys_.put_record(*ready, hash);
+    keys_.put_record(*ready, hash, clock_->dropped);
   else
-    keys_.put(key, hash, value);
+    keys_.put(key, hash, value, clock_->dropped);
 }
 
 void keyspace::put(std::string_view key, std::string_view value) {
@@ -161,7 +161,7 @@ void keyspace::place(record made, std::uint64_t hash) {
   end_value(made.key(), hash);
   add_deadline(made.deadline(), made.key());
   note_change(made.key(), hash);
-  keys_.put_record(std::move(made), hash);
+  keys_.put_record(std::move(made), hash, clock_->dropped);
 }
 
 bool keyspace::erase(std::string_view key) {

@@ -123,9 +123,13 @@ shared_bytes record::shared_value() const {
   return {std::make_shared<const record>(*this), value()};
 }
 
-// Only the writer adds owners, so one owner stays one. The load acquires what the last reader released (counted.hpp).
+// The load acquires what the last reader released (counted.hpp).
+bool record::is_only_owner() const {
+  return block_->owners.load(std::memory_order_acquire) == 1;
+}
+
 bool record::is_value_writable(generation now) const {
-  return made() == now && block_->owners.load(std::memory_order_acquire) == 1;
+  return made() == now && is_only_owner();
 }
 
 void record::make_writable(generation now) {

@@ -163,8 +163,21 @@ const record* trie::find_record(std::string_view key, std::uint64_t hash) const 
   return slot ? &slot->entry : nullptr;
 }
 
-void trie::put(std::string_view key, std::uint64_t hash, std::string_view value) {
-  change(key, hash, [&] { return record{now_, key, value}; }, [&](record& entry) { entry.assign(now_, value); });
+namespace {
+
+void note_dropped(const record& old, dropped_records* dropped) {
+  if (dropped != nullptr && old.is_slow_to_free())
+    dropped->push_back(old);
+}
+
+} // namespace
+
+void trie::put(std::string_view key, std::uint64_t hash, std::string_view value, dropped_records* dropped) {
+  change(key, hash, [&] { return record{now_, key, value}; },
+         [&](record& entry) {
+           note_dropped(entry, dropped); // With a second owner, `assign` makes a new record.
+           entry.assign(now_, value);
+         });
 }
 
 void trie::append(std::string_view key, std::uint64_t hash, std::string_view suffix) {
@@ -181,8 +194,12 @@ void trie::write(std::string_view key, std::uint64_t hash, std::size_t at, std::
   change(key, hash, make, how);
 }
 
-void trie::put_record(record made, std::uint64_t hash) {
-  change(made.key(), hash, [&] { return made; }, [&](record& entry) { entry = made; });
+void trie::put_record(record made, std::uint64_t hash, dropped_records* dropped) {
+  change(made.key(), hash, [&] { return made; },
+         [&](record& entry) {
+           note_dropped(entry, dropped);
+           entry = made;
+         });
 }
 
 void trie::set_deadline(std::string_view key, std::uint64_t hash, std::int64_t deadline) {
@@ -269,11 +286,12 @@ void trie::walk_from(std::uint64_t from, void* who, seen see) const {
   walk_node(*root_, 0, from, true, last, who, see);
 }
 
-bool trie::erase(std::string_view key, std::uint64_t hash) {
+bool trie::erase(std::string_view key, std::uint64_t hash, dropped_records* dropped) {
   const auto* found = find_slot(root_.get(), hash, key);
   if (!found) // Known before a path is copied for nothing.
     return false;
   state_hash_ -= found->entry.state_hash(hash);
+  note_dropped(found->entry, dropped);
   auto* link = &root_;
   for (std::size_t depth = 0;; ++depth) {
     auto& node = writable(*link, now_);

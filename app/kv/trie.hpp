@@ -18,6 +18,9 @@ namespace troupe::kv {
 
 struct trie_node;
 
+/// Where a change leaves the record that it has replaced or erased, if that `is_slow_to_free`.
+using dropped_records = std::vector<record>;
+
 /// A trie as it was at one moment. Any thread may hold, read and drop it, while the trie goes on on its own; parts that
 /// have changed since are freed with the last view that shows them, by whoever drops that.
 struct trie_view {
@@ -43,9 +46,9 @@ public:
   [[nodiscard]] const record* find_record(std::string_view key, std::uint64_t hash) const;
   /// Sets a string that stays.
   void put(std::string_view key, std::string_view value) { put(key, key_hash(key), value); }
-  void put(std::string_view key, std::uint64_t hash, std::string_view value);
+  void put(std::string_view key, std::uint64_t hash, std::string_view value, dropped_records* dropped = nullptr);
   /// Puts a record there, in the place of what there was. It must be a string, or of this generation.
-  void put_record(record made, std::uint64_t hash);
+  void put_record(record made, std::uint64_t hash, dropped_records* dropped = nullptr);
   /// Of a key that is there.
   void set_deadline(std::string_view key, std::uint64_t hash, std::int64_t deadline);
 
@@ -60,7 +63,7 @@ public:
   void write(std::string_view key, std::uint64_t hash, std::size_t at, std::string_view part);
   /// Says whether it was there.
   bool erase(std::string_view key) { return erase(key, key_hash(key)); }
-  bool erase(std::string_view key, std::uint64_t hash);
+  bool erase(std::string_view key, std::uint64_t hash, dropped_records* dropped = nullptr);
   void clear();
 
   /// Calls `see(hash, record, shares_hash)` in order of hashes from the first that is not less than `from`, until it

@@ -9,6 +9,7 @@
 #include "app/resp/denial_log.hpp"
 #include "app/resp/latency_events.hpp"
 #include "app/resp/memory_watch.hpp"
+#include "app/resp/release_queue.hpp"
 #include "app/resp/server_settings.hpp"
 #include "app/resp/slow_log.hpp"
 #include "app/resp/subcommands.hpp"
@@ -82,6 +83,7 @@ struct node_records {
   slow_log slow;
   latency_events latency;
   memory_watch memory;
+  release_queue dropped;
   std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as it said last: not counted against `memory.most()`.
   traffic seen;
   recent_requests requests;

@@ -1,5 +1,6 @@
 #include "app/resp/process_memory.hpp"
 
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -7,6 +8,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
+#include <memory>
 
 #ifdef __GLIBC__
 #include <gnu/libc-version.h>
@@ -68,6 +70,14 @@ void give_back_memory() {
 #ifdef __GLIBC__
   (void)::malloc_trim(0);
 #endif
+}
+
+void give_back_pages(std::string_view unused) {
+  const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  void* first = const_cast<char*>(unused.data());
+  auto bytes = unused.size();
+  if (std::align(page, page, first, bytes) != nullptr)
+    (void)::madvise(first, bytes / page * page, MADV_DONTNEED); // If it fails, `free` does the work.
 }
 
 std::string allocator_report() {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace troupe::resp {
 
@@ -27,6 +28,9 @@ struct process_memory {
 
 /// Gives what malloc keeps and does not need back to the system.
 void give_back_memory();
+
+/// Gives the system the whole pages within `unused`. They stay allocated, and their content is lost.
+void give_back_pages(std::string_view unused);
 
 /// What malloc tells of its arenas, as XML.
 [[nodiscard]] std::string allocator_report();

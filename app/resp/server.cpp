@@ -362,6 +362,8 @@ void server::wake() {
       ask_for_users();
     } else if (id == memory_alarm) {
       look_at_memory();
+    } else if (id == release_alarm) {
+      release_pages();
     } else if (auto* one = touch(id)) {
       one->alarm.reset();
       if (one->core.wakes_at().value_or(instant::max()) <= now()) // Else only a pause has ended.
@@ -404,6 +406,7 @@ void server::handle(const commands::waiting_news& news) {
   for (const auto& each : news.changed)
     if (auto* one = each.home.node == home().node ? touch(each.client) : nullptr)
       one->core.hear_change(&each, one->replies.end());
+  release_later(news.dropped);
   if (news.due) {
     clock_.hear_due(*news.due);
     look_at_clock();

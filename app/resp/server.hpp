@@ -177,6 +177,8 @@ private:
   void hear_role(bool is_leader);
   void look_at_memory();
   void tell_of_memory();
+  void release_later(const kv::dropped_records& strings);
+  void release_pages();
   void follow_users();
   void ask_for_users();
   void ask_for_users_later();
@@ -199,6 +201,7 @@ private:
   static constexpr auto commands_alarm = pause_alarm - 3;
   static constexpr auto queries_alarm = pause_alarm - 4;
   static constexpr auto users_alarm = pause_alarm - 5; ///< Also whom the answers to that query are for.
+  static constexpr auto release_alarm = pause_alarm - 6;
   /// No command of a client has this number: answers to the ones it has left behind may come later than it went.
   static constexpr auto farewell_sequence = std::numeric_limits<std::uint64_t>::max() / 2;
   /// Whom answers to entries are for that say whether memory is full.

@@ -75,7 +75,7 @@ void server::tell_of_memory() {
   memory_cost_ = took;
   // A large value counts once its command has run. Before that it is held twice, and would keep itself out.
   const auto under_way = input_bytes_ + (records_.figures ? records_.figures->upload_bytes() : 0);
-  const auto used = all - std::min(all, records_.log_window_bytes + under_way);
+  const auto used = all - std::min(all, records_.log_window_bytes + under_way + records_.dropped.bytes());
   const auto wanted = memory.look(used, log_says);
   if (!wanted)
     return;

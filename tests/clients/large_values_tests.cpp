@@ -86,3 +86,17 @@ TEST_CASE("clients that are in the middle of the same large value share it with 
   }
   CHECK_LT(resident_bytes(one), before + 10 * value_bytes);
 }
+
+TEST_CASE("the memory of a deleted large value goes back to the system, and other values stay whole") {
+  auto one = served_cluster{{}, 1};
+  constexpr std::size_t value_bytes = std::size_t{16} << 20;
+  for (const auto* key : {"before", "large", "after"}) // With SETRANGE, the log holds no large entry.
+    REQUIRE_EQ(one.call(one.leader, {"SETRANGE", key, std::to_string(value_bytes - 1), "x"}).number, value_bytes);
+  const auto before = resident_bytes(one);
+  REQUIRE_EQ(one.call(one.leader, {"DEL", "large"}).number, 1);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{60};
+  while (resident_bytes(one) > before - value_bytes * 3 / 4)
+    REQUIRE(std::chrono::steady_clock::now() < deadline);
+  for (const auto* key : {"before", "after"})
+    CHECK_EQ(one.call(one.leader, {"GETRANGE", key, "-1", "-1"}).text, "x");
+}
