@@ -11,6 +11,7 @@ import unittest
 sys.dont_write_bytecode = True
 SCRIPTS = os.path.abspath(f"{os.path.dirname(__file__)}/../../script")
 sys.path.insert(0, SCRIPTS)
+from measuring import quiet
 from measuring.loads import Speed
 from measuring.servers import Etcd, Impossible
 from measuring.table import markdown, number
@@ -87,6 +88,21 @@ class Tables(unittest.TestCase):
         done = run("compare", "--rows", "set-1", TROUPE_BUILD="/nowhere")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("| SET, 1 client | redis | not measured: TROUPE_BUILD=/nowhere: there is no program bin/troupe |", done.stdout)
+
+
+class QuietRounds(unittest.TestCase):
+    def test_a_round_counts_by_the_measurements_around_it_whatever_its_result(self):
+        rounds = [quiet.Round(1, 9, 1.2), quiet.Round(1.2, 2, 8), quiet.Round(8, 1, 1.1), quiet.Round(1.1, 7, 1.4)]
+        self.assertEqual([one.beside for one in quiet.quietest(rounds, 2)], [9, 7])
+        self.assertTrue(quiet.has_enough(rounds, 2))
+        self.assertFalse(quiet.has_enough(rounds, 3))
+
+    def test_a_machine_that_stays_busy_ends_the_attempts(self):
+        rounds = [quiet.Round(1, 5, 9)] * (2 * quiet.MOST_ATTEMPTS)
+        self.assertFalse(quiet.has_enough([], 2))
+        self.assertFalse(quiet.has_enough(rounds[1:], 2))
+        self.assertTrue(quiet.has_enough(rounds, 2))
+        self.assertEqual(quiet.count(rounds), 0)
 
 
 class Requests(unittest.TestCase):
