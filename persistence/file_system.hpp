@@ -90,9 +90,12 @@ public:
   /// Removes a file's name.
   virtual void remove(const std::string& path) = 0;
 
-  /// The same for background work. Frees a large file's blocks in steps, so that a group commit waits behind little.
-  /// Whoever has the file open, or has another name for it, still reads all of it.
-  virtual void remove_in_steps(const std::string& path) { remove(path); }
+  /// The same for background work. Frees the blocks of large files in steps, so that a group commit waits behind
+  /// little. Whoever has a file open, or has another name for it, still reads all of it.
+  virtual void remove_in_steps(std::span<const std::string> paths) {
+    for (const auto& each : paths)
+      remove(each);
+  }
 
   /// Names in a directory, sorted, without the path.
   [[nodiscard]] virtual std::vector<std::string> list(const std::string& directory) = 0;

@@ -29,6 +29,8 @@ namespace troupe {
 namespace {
 
 constexpr off_t least_removal_step = off_t{1} << 20;
+/// For all files that are removed together. Other background work waits meanwhile.
+constexpr off_t most_removal_steps = 256;
 
 /// A file descriptor and the duty to close it.
 class descriptor {
@@ -140,9 +142,8 @@ bool is_last_user(const descriptor& handle) {
 }
 
 /// Mounted with `discard`, a file system tells the device of freed blocks, and other requests may wait behind that.
-/// Each step is followed by as long a pause. Steps and pauses are bounded, because other background work waits too.
-void shrink_in_steps(const descriptor& handle, off_t size) {
-  constexpr off_t most_steps = 256;
+/// Each step is followed by as long a pause.
+void shrink_in_steps(const descriptor& handle, off_t size, off_t most_steps) {
   constexpr std::chrono::steady_clock::duration longest_pause = std::chrono::milliseconds{1};
   const auto step = least_removal_step * (1 + (size - 1) / (most_steps * least_removal_step));
   for (auto rest = (size - 1) / step * step; rest > 0; rest -= step) {
@@ -271,15 +272,18 @@ public:
       throw io_error{"remove", path, errno};
   }
 
-  void remove_in_steps(const std::string& path) override {
-    const descriptor handle{::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)};
-    remove(path);
-    const auto size = ::lseek(handle.number(), 0, SEEK_END); // Negative if it could not be opened.
-    if (size <= least_removal_step)
-      return;
-    sync_directory(directory_of(path)); // Otherwise a power loss could leave a part of the file under its name.
-    if (is_last_user(handle))
-      shrink_in_steps(handle, size);
+  void remove_in_steps(std::span<const std::string> paths) override {
+    for (const auto& path : paths) {
+      const auto most_steps = most_removal_steps / std::ssize(paths);
+      const descriptor handle{::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)};
+      remove(path);
+      const auto size = ::lseek(handle.number(), 0, SEEK_END); // Negative if it could not be opened.
+      if (size <= least_removal_step || most_steps < 2)
+        continue;
+      sync_directory(directory_of(path)); // Otherwise a power loss could leave a part of the file under its name.
+      if (is_last_user(handle))
+        shrink_in_steps(handle, size, most_steps);
+    }
   }
 
   std::vector<std::string> list(const std::string& directory) override {

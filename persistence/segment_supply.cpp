@@ -4,6 +4,7 @@
 
 #include <cerrno>
 #include <utility>
+#include <vector>
 
 namespace troupe {
 
@@ -127,6 +128,7 @@ chore segment_supply::retire(std::uint32_t first, std::uint32_t behind) {
     for (auto number = first; number < behind; ++number)
       files.rename(directory + "/" + segment_name(number), retired(number));
     files.sync_directory(directory);
+    std::vector<std::string> unused;
     for (auto number = first; number < behind; ++number) {
       const auto is_usual = files.open(retired(number), open_mode::read)->size() == size_bytes;
       if (is_usual && wants_reserve && !made->reserve) {
@@ -138,9 +140,10 @@ chore segment_supply::retire(std::uint32_t first, std::uint32_t behind) {
         if (!made->spare)
           files.remove(retired(number));
       } else {
-        files.remove_in_steps(retired(number));
+        unused.push_back(retired(number));
       }
     }
+    files.remove_in_steps(unused);
   };
 }
 

@@ -119,14 +119,14 @@ found_snapshots snapshot_store::read(group_id group) const {
 
 chore snapshot_store::removal_below(group_id group, log_index index) const {
   return [&files = files_, directory = directory_, group, index] {
-    bool has_removed = false;
+    std::vector<std::string> outdated;
     for (const auto& name : names_of(files, directory, group)) {
       if (TROUPE_MUTANT(S6) ? name.at.index < index : name.at.index >= index)
         continue;
-      files.remove_in_steps(directory + "/" + to_file_name(name));
-      has_removed = true;
+      outdated.push_back(directory + "/" + to_file_name(name));
     }
-    if (has_removed)
+    files.remove_in_steps(outdated);
+    if (!outdated.empty())
       files.sync_directory(directory);
   };
 }

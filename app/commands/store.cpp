@@ -131,7 +131,7 @@ void store::tell_news(bool is_new_state) {
   if (!listeners_.tell)
     return;
   auto news = commands::waiting_news{state_.waiting.take_changed(), is_new_state, {}, {}};
-  news.dropped = std::exchange(dropped_, {});
+  news.dropped = dropped_.take();
   if (!changes_.steps.empty())
     news.keys = std::make_shared<const commands::key_changes>(std::exchange(changes_, {}));
   if (std::exchange(told_users_, state_.users->version()) != state_.users->version())

@@ -125,7 +125,7 @@ private:
   std::int64_t told_due_ = 0;
   std::uint64_t told_users_ = 0;  ///< Their version.
   commands::key_changes changes_; ///< Not told yet.
-  dropped_records dropped_;       ///< Until the node is told.
+  dropped_strings dropped_;       ///< Until the node is told.
   commands::open_backups backups_;
 };
 

@@ -79,7 +79,7 @@ struct waiting_news {
   /// If the node has asked for them (`store_figures::want_changes`); null: there are none.
   std::shared_ptr<const key_changes> keys = {};
   std::shared_ptr<const users::user_table> users = {}; ///< Null: they have not changed.
-  kv::dropped_records dropped = {};                    ///< Large strings, for the node to free in steps.
+  std::vector<kv::dropped_string> dropped = {};        ///< Large strings, for the node to free in steps.
 
   [[nodiscard]] bool is_empty() const {
     return changed.empty() && !is_new_state && !due && !keys && !users && dropped.empty();

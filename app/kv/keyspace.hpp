@@ -41,7 +41,7 @@ struct machine_clock {
   /// The answers of the present query, if they may share large values. Its reply is written to their `bytes`.
   answer_list* sharing = nullptr;
   /// Where large strings go when they are replaced or erased. Null: they are freed at once.
-  dropped_records* dropped = nullptr;
+  dropped_strings* dropped = nullptr;
 
   /// The last entry that changed any key of a bucket: what a client watches. Several keys share one, so a transaction
   /// may fail for no reason, and never succeeds against one.

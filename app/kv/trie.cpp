@@ -165,14 +165,14 @@ const record* trie::find_record(std::string_view key, std::uint64_t hash) const 
 
 namespace {
 
-void note_dropped(const record& old, dropped_records* dropped) {
-  if (dropped != nullptr && old.is_slow_to_free())
-    dropped->push_back(old);
+void note_dropped(const record& old, dropped_strings* dropped) {
+  if (dropped != nullptr)
+    dropped->offer(old);
 }
 
 } // namespace
 
-void trie::put(std::string_view key, std::uint64_t hash, std::string_view value, dropped_records* dropped) {
+void trie::put(std::string_view key, std::uint64_t hash, std::string_view value, dropped_strings* dropped) {
   change(key, hash, [&] { return record{now_, key, value}; },
          [&](record& entry) {
            note_dropped(entry, dropped); // With a second owner, `assign` makes a new record.
@@ -194,7 +194,7 @@ void trie::write(std::string_view key, std::uint64_t hash, std::size_t at, std::
   change(key, hash, make, how);
 }
 
-void trie::put_record(record made, std::uint64_t hash, dropped_records* dropped) {
+void trie::put_record(record made, std::uint64_t hash, dropped_strings* dropped) {
   change(made.key(), hash, [&] { return made; },
          [&](record& entry) {
            note_dropped(entry, dropped);
@@ -286,7 +286,7 @@ void trie::walk_from(std::uint64_t from, void* who, seen see) const {
   walk_node(*root_, 0, from, true, last, who, see);
 }
 
-bool trie::erase(std::string_view key, std::uint64_t hash, dropped_records* dropped) {
+bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* dropped) {
   const auto* found = find_slot(root_.get(), hash, key);
   if (!found) // Known before a path is copied for nothing.
     return false;

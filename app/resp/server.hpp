@@ -177,7 +177,7 @@ private:
   void hear_role(bool is_leader);
   void look_at_memory();
   void tell_of_memory();
-  void release_later(const kv::dropped_records& strings);
+  void release_later(const std::vector<kv::dropped_string>& strings);
   void release_pages();
   void follow_users();
   void ask_for_users();

@@ -4,7 +4,7 @@
 
 namespace troupe::resp {
 
-void server::release_later(const kv::dropped_records& strings) {
+void server::release_later(const std::vector<kv::dropped_string>& strings) {
   const bool has_alarm = records_.dropped.due().has_value();
   for (const auto& each : strings)
     records_.dropped.add(each, now());

@@ -61,6 +61,8 @@ using port_actor = caf::typed_actor<caf::replies_to<carry_out>::with<outcome>, c
 
 } // namespace troupe
 
+TROUPE_BIND_RELEASED_FIELDS(submit);
+
 #define TROUPE_LOCAL_MESSAGE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::type)
 
 TROUPE_LOCAL_MESSAGE(request_vote)

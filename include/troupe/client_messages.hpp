@@ -58,6 +58,7 @@ struct start {
   shared_bytes command;
 };
 
+/// `auto [index, term, is_leader] = reply;` has three parts, as the course's Start() returns them.
 struct start_reply {
   log_index index;
   term_number term;
@@ -70,18 +71,6 @@ struct start_reply {
 
   TROUPE_RELEASED_FIELDS(index, term, is_leader)
 };
-
-/// `auto [index, term, is_leader] = reply;` has three parts, as the course's Start() returns them.
-template <std::size_t I, class Reply>
-  requires std::is_same_v<std::remove_cvref_t<Reply>, start_reply>
-[[nodiscard]] constexpr auto&& get(Reply&& reply) {
-  if constexpr (I == 0)
-    return std::forward<Reply>(reply).index;
-  else if constexpr (I == 1)
-    return std::forward<Reply>(reply).term;
-  else
-    return std::forward<Reply>(reply).is_leader;
-}
 
 /// The course's GetState().
 struct ask_state {};
@@ -212,9 +201,5 @@ struct outcome {
 
 } // namespace troupe
 
-template <>
-struct std::tuple_size<troupe::start_reply> : std::integral_constant<std::size_t, 3> {};
-template <std::size_t I>
-struct std::tuple_element<I, troupe::start_reply> {
-  using type = std::remove_cvref_t<decltype(troupe::get<I>(std::declval<troupe::start_reply>()))>;
-};
+TROUPE_BIND_RELEASED_FIELDS(start_reply);
+TROUPE_BIND_RELEASED_FIELDS(peer_state);

@@ -165,3 +165,6 @@ private:
 };
 
 } // namespace troupe
+
+TROUPE_BIND_RELEASED_FIELDS(node_end);
+TROUPE_BIND_RELEASED_FIELDS(node_config);

@@ -119,3 +119,6 @@ struct peer_options {
 };
 
 } // namespace troupe
+
+TROUPE_BIND_RELEASED_FIELDS(timing);
+TROUPE_BIND_RELEASED_FIELDS(peer_options);

@@ -22,18 +22,10 @@
     return std::get<I>(std::tie(__VA_ARGS__));                                                                         \
   }
 
-namespace troupe {
-
-/// The standard library derives the traits of a const type itself.
-template <class T>
-concept has_released_fields = std::is_same_v<T, std::remove_cv_t<T>> && requires {
-  typename T::released_fields;
-};
-
-} // namespace troupe
-
-template <troupe::has_released_fields T>
-struct std::tuple_size<T> : std::tuple_size<typename T::released_fields> {};
-
-template <std::size_t I, troupe::has_released_fields T>
-struct std::tuple_element<I, T> : std::remove_reference<std::tuple_element_t<I, typename T::released_fields>> {};
+/// Stands after that struct, outside any namespace.
+#define TROUPE_BIND_RELEASED_FIELDS(type)                                                                              \
+  template <>                                                                                                          \
+  struct std::tuple_size<troupe::type> : std::tuple_size<troupe::type::released_fields> {};                            \
+  template <std::size_t I>                                                                                             \
+  struct std::tuple_element<I, troupe::type>                                                                           \
+      : std::remove_reference<std::tuple_element_t<I, troupe::type::released_fields>> {}

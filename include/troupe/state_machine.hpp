@@ -147,3 +147,5 @@ public:
 };
 
 } // namespace troupe
+
+TROUPE_BIND_RELEASED_FIELDS(answer_list);

@@ -1,23 +1,30 @@
-"""Which rounds count on a shared machine. Other programs raise the p99 severalfold, which hides what a neighbour costs.
+"""Which rounds count in a virtual machine. While its host is busy the p99 rises severalfold, and hides what a neighbour costs.
 
-A round is judged only by the measurements around it, never by its own result.
+A round is judged by the processor time that the host withheld ("steal" in /proc/stat), never by a latency.
 """
 import collections
 
-Round = collections.namedtuple("Round", "before beside after")  # The p99 without the neighbour, with it, and without it again.
+Round = collections.namedtuple("Round", "alone beside stolen")  # The p99 without and with the neighbour; a share of all cores' time.
 
-MOST_NOISE = 1.5    # Times the lowest p99 of the run.
-MOST_ATTEMPTS = 4   # For each round that is wanted.
+MOST_STOLEN = 0.005
+MOST_ATTEMPTS = 4  # For each round that is wanted.
 
 
-def noise(one):
-    return max(one.before, one.after)
+def ticks():
+    """Stolen ones, and all."""
+    with open("/proc/stat") as figures:
+        each = [int(word) for word in figures.readline().split()[1:9]]
+    return each[7], sum(each)
+
+
+def stolen_since(then):
+    stolen, whole = ticks()
+    return (stolen - then[0]) / max(whole - then[1], 1)
 
 
 def count(rounds):
     """How many are quiet."""
-    lowest = min((min(one.before, one.after) for one in rounds), default=0)
-    return sum(noise(one) <= MOST_NOISE * lowest for one in rounds)
+    return sum(one.stolen <= MOST_STOLEN for one in rounds)
 
 
 def has_enough(rounds, wanted):
@@ -25,4 +32,4 @@ def has_enough(rounds, wanted):
 
 
 def quietest(rounds, wanted):
-    return sorted(rounds, key=noise)[:wanted]
+    return sorted(rounds, key=lambda one: one.stolen)[:wanted]

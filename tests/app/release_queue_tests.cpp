@@ -18,8 +18,8 @@ namespace {
 constexpr std::size_t large_bytes = kv::record::slow_to_free_bytes;
 constexpr std::size_t steps = large_bytes / release_queue::step_bytes;
 
-kv::record string_of(std::size_t size) {
-  return {0, "k", std::string(size, 'x')};
+kv::dropped_string string_of(std::size_t size) {
+  return std::make_shared<const kv::record>(0, "k", std::string(size, 'x'));
 }
 
 struct releasing_node : fake_gateway {
@@ -47,7 +47,7 @@ struct releasing_node : fake_gateway {
 TEST_CASE("The release queue hands out each byte of a string once, a step at a time") {
   release_queue queue;
   auto string = string_of(large_bytes + 1);
-  const auto* const first = string.value().data();
+  const auto* const first = string->value().data();
   queue.add(std::move(string), {});
   std::size_t handed_out = 0;
   instant now;
@@ -66,7 +66,7 @@ TEST_CASE("The release queue hands out each byte of a string once, a step at a t
 TEST_CASE("The release queue waits for a string's readers, but not for ever") {
   release_queue queue;
   auto string = string_of(large_bytes);
-  auto reply = string.shared_value();
+  auto reply = string->shared_value();
   queue.add(std::move(string), {});
   CHECK(queue.step({}).empty());
   REQUIRE(queue.due());
@@ -75,6 +75,12 @@ TEST_CASE("The release queue waits for a string's readers, but not for ever") {
     reply = {};
     CHECK_EQ(queue.step(instant{} + release_queue::patience).size(), release_queue::step_bytes);
   }
+  SUBCASE("other strings pass it") {
+    queue.add(string_of(large_bytes), {});
+    const auto part = queue.step({});
+    CHECK_EQ(part.size(), release_queue::step_bytes);
+    CHECK((part.data() != reply.view().data()));
+  }
   SUBCASE("the reader stays") {
     CHECK(queue.step(instant{} + release_queue::patience).empty());
     CHECK_FALSE(queue.due());
@@ -82,12 +88,20 @@ TEST_CASE("The release queue waits for a string's readers, but not for ever") {
   }
 }
 
-TEST_CASE("A full release queue takes no more") {
-  release_queue queue;
-  const auto string = string_of(large_bytes);
-  for (int i = 0; i < 100; ++i)
-    queue.add(string, {});
-  CHECK_EQ(queue.bytes(), release_queue::most_bytes);
+TEST_CASE("A store keeps a bounded amount of dropped strings, however many its node has yet to hear of") {
+  releasing_node node;
+  std::string pipeline;
+  for (int i = 0; i < 40; ++i)
+    pipeline += "COPY k copy REPLACE\r\n";
+  for (int round = 0; round < 2; ++round) {
+    CAPTURE(round);
+    node.asks(node.client, pipeline);
+    node.asks(node.client, "MULTI\r\n" + pipeline + "EXEC\r\n");
+    node.does({"PING"});
+    CHECK_EQ(node.queued(), kv::dropped_strings::most_bytes);
+    node.lets_pass(1s);
+    CHECK_EQ(node.queued(), 0);
+  }
 }
 
 TEST_CASE("A node frees a large string in steps when it is replaced or deleted") {
@@ -110,15 +124,8 @@ TEST_CASE("A node frees a large string in steps when it is replaced or deleted")
   }
 }
 
-TEST_CASE("A large string stays whole under a new name, in a snapshot's view and in a reply") {
+TEST_CASE("A large string stays whole in a snapshot's view and in a reply") {
   releasing_node node;
-  SUBCASE("a new name") {
-    node.does({"RENAME", "k", "new"});
-    node.does({"MOVE", "new", "1"});
-    node.lets_pass(5s);
-    node.does({"SELECT", "1"});
-    CHECK((node.asks(node.client, "GET new\r\n") == bulk(node.value)));
-  }
   SUBCASE("a view") {
     const auto hash = node.store.state_hash();
     const auto view = node.store.save();

@@ -5,11 +5,15 @@
 
 #include <doctest/doctest.h>
 
+#include <tuple>
 #include <type_traits>
 
 namespace troupe::test::released_fields_test {
 
 using namespace std::chrono_literals;
+
+// Other tuples are left alone, even those that only list types and could never be made.
+static_assert(std::is_void_v<std::tuple_element_t<0, std::tuple<void, state_machine>>>);
 
 TEST_CASE("A structured binding of a reply names the released members, by value or by reference") {
   start_reply reply{log_index{7}, term_number{2}, true};

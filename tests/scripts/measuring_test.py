@@ -91,14 +91,14 @@ class Tables(unittest.TestCase):
 
 
 class QuietRounds(unittest.TestCase):
-    def test_a_round_counts_by_the_measurements_around_it_whatever_its_result(self):
-        rounds = [quiet.Round(1, 9, 1.2), quiet.Round(1.2, 2, 8), quiet.Round(8, 1, 1.1), quiet.Round(1.1, 7, 1.4)]
+    def test_a_round_counts_by_the_stolen_time_whatever_its_result(self):
+        rounds = [quiet.Round(1, 9, 0), quiet.Round(1, 2, 0.2), quiet.Round(1, 1, 0.01), quiet.Round(8, 7, 0.002)]
         self.assertEqual([one.beside for one in quiet.quietest(rounds, 2)], [9, 7])
         self.assertTrue(quiet.has_enough(rounds, 2))
         self.assertFalse(quiet.has_enough(rounds, 3))
 
     def test_a_machine_that_stays_busy_ends_the_attempts(self):
-        rounds = [quiet.Round(1, 5, 9)] * (2 * quiet.MOST_ATTEMPTS)
+        rounds = [quiet.Round(1, 5, 0.1)] * (2 * quiet.MOST_ATTEMPTS)
         self.assertFalse(quiet.has_enough([], 2))
         self.assertFalse(quiet.has_enough(rounds[1:], 2))
         self.assertTrue(quiet.has_enough(rounds, 2))
