@@ -13,8 +13,8 @@ namespace troupe {
 /// has forgotten votes and entries that the others count on.
 inline const std::string keep_the_directory =
     "Nothing of the log was changed. Keep the directory, and put back what was moved or changed, if anything was; an "
-    "older copy of it is no remedy, for it lacks what was promised since. A member whose disk is lost cannot be "
-    "replaced yet: the others go on without it";
+    "older copy of it is no remedy, for it lacks what was promised since. If the disk is lost, the others go on "
+    "without this member, and `troupe member replace` puts a new one in its place";
 
 /// A call of the operating system failed. `what()` reads "cannot sync /a/b: Input/output error".
 class io_error : public std::runtime_error {
