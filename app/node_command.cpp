@@ -24,6 +24,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <filesystem>
 #include <iostream>
 #include <random>
@@ -77,6 +78,9 @@ void end_soon() {
 [[noreturn]] void end_at_once(const node_end& end) {
   const bool bad_data = end.why == node_end::reason::bad_data;
   bad_data ? end_soon<exit_code::bad_data>() : end_soon<exit_code::failed>();
+  // The log's thread writes through this stream, so it can add no line now. The lock is never given back, and the alarm
+  // bounds the wait for it.
+  ::flockfile(stderr);
   say_last(end.words);
   ::_exit(static_cast<int>(bad_data ? exit_code::bad_data : exit_code::failed));
 }

@@ -3,7 +3,7 @@
 //
 //   /tmp/d.stall         while it exists, fdatasync and fsync do not return
 //   /tmp/d.stall-writes  while it exists, pwrite and pwritev do not return
-//   /tmp/d.fail          while it exists, fdatasync and fsync fail with EIO
+//   /tmp/d.fail          while it exists, fdatasync and fsync fail with EIO, and _exit takes half a second
 //   /tmp/d.fail-at       holds a number: that fdatasync or fsync of the process, counted from 1, fails with EIO
 //   /tmp/d.full          while it exists, pwrite and pwritev fail with ENOSPC
 //   /tmp/d.short         while it exists, pwrite and pwritev write about half of what they are given
@@ -201,4 +201,12 @@ ssize_t pwritev(int file, const iovec* from, int count, off_t offset) {
 ssize_t pwritev64(int file, const iovec* from, int count, off_t offset) {
   return write(file, from, count, offset);
 }
+}
+
+// On a busy machine the other threads run on between a node's last line and its end.
+extern "C" void _exit(int code) {
+  if (const timespec pause{0, 500'000'000}; control_file{"fail"}.exists())
+    ::nanosleep(&pause, nullptr);
+  next<void (*)(int)>("_exit")(code);
+  std::abort();
 }
