@@ -133,7 +133,7 @@ void write_whole(const descriptor& handle, const std::string& path, std::uint64_
   }
 }
 
-/// Whether the file has no name left, and nobody else has it open. Only then does the kernel grant a write lease.
+/// Whether the file has no name left, and nobody else has it open. The kernel refuses a write lease if anybody has.
 bool is_last_user(const descriptor& handle) {
   struct stat facts {};
   // Breaking a lease sends its holder a signal. The default, SIGIO, would end the process; SIGURG is ignored.
@@ -142,7 +142,7 @@ bool is_last_user(const descriptor& handle) {
 }
 
 /// Mounted with `discard`, a file system tells the device of freed blocks, and other requests may wait behind that.
-/// Each step is followed by as long a pause.
+/// So each step is followed by as long a pause, at most 1 ms, in which group commits have the device.
 void shrink_in_steps(const descriptor& handle, off_t size, off_t most_steps) {
   constexpr std::chrono::steady_clock::duration longest_pause = std::chrono::milliseconds{1};
   const auto step = least_removal_step * (1 + (size - 1) / (most_steps * least_removal_step));
