@@ -5,6 +5,7 @@
 #include "troupe/assert.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace troupe {
@@ -234,6 +235,10 @@ std::optional<bad_record> log_reader::take_start(const std::string& path, std::s
   const auto start = start_of(header, payload);
   if (!start)
     return bad_record{end.offset, record_bytes(header.payload_bytes), "the start does not match its checksum"};
+  if (start->before.index.value() == std::numeric_limits<log_index::rep>::max())
+    throw storage_error{path, end.offset,
+                        "the log of group " + std::to_string(header.group.value())
+                            + " begins behind the greatest index, which no entry can follow"};
   auto& group = this->group(header.group);
   // After a loss a log can begin anew where an older snapshot ends, or at its first entry.
   const auto goes_back = start->before.index < group.start().before.index;

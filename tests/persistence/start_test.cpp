@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include <limits>
+
 namespace troupe::test {
 
 namespace {
@@ -112,6 +114,16 @@ TEST_CASE("a log may begin with a start") {
   CHECK(log->recover(g0, 0).last == log_index{7});
   submit(*log, {appending(g0, {batch(4, 8, {"8"})})});
   expect(disk, log, {{term_number{4}, peer_id{1}}, {{4, "8"}}, {{term_number{3}, log_index{7}}, 7, {}}});
+}
+
+TEST_CASE("a log that begins behind the greatest index is refused, because no entry could follow") {
+  simulated_disk disk{1};
+  {
+    log_storage log{disk, "d/log", small_segments()};
+    submit(log, {voting(g0, 4, 1), beginning(g0, 3, std::numeric_limits<std::uint64_t>::max())});
+  }
+  CHECK_THROWS_WITH_AS((log_storage{disk, "d/log", small_segments()}), doctest::Contains("no entry can follow"),
+                       storage_error);
 }
 
 } // namespace troupe::test
