@@ -5,6 +5,7 @@
 #pragma once
 
 #include "messages/application.hpp"
+#include "messages/background_work.hpp"
 #include "messages/founding.hpp"
 #include "messages/persistence.hpp"
 #include "messages/replication.hpp"
@@ -66,7 +67,16 @@ struct read_log_request {
 struct gather_due {};
 /// The group that was submitted is durable.
 struct group_durable {};
-struct chore_finished {};
+struct chore_finished {
+  instant began;
+  instant ended;
+};
+/// The pause before the next chore may be over.
+struct chore_due {};
+/// The disk worker's snapshots have used up their turn. It waits for `turn_given`.
+struct turn_wanted {
+  background_work work;
+};
 /// A full disk is looked at again; nothing has been written for a while.
 struct room_due {};
 struct idle_due {
@@ -96,7 +106,7 @@ using persister_actor =
                      caf::reacts_to<persist_request>, caf::reacts_to<read_log_request>, caf::reacts_to<gather_due>,
                      caf::reacts_to<group_durable>, caf::reacts_to<chore_finished>, caf::reacts_to<room_due>,
                      caf::reacts_to<idle_due>, caf::reacts_to<snapshot_job>, caf::reacts_to<build_job>,
-                     caf::reacts_to<let_go>>;
+                     caf::reacts_to<let_go>, caf::reacts_to<chore_due>, caf::reacts_to<turn_wanted>>;
 
 /// A read with its plan, for the disk worker.
 struct carry_out_read {
@@ -121,6 +131,7 @@ struct carry_out_job {
   snapshot_job job;
   snapshot_write_plan write;
   snapshot_read_plan read;
+  persister_actor paced_by;
 };
 
 struct carry_out_build {
@@ -130,6 +141,11 @@ struct carry_out_build {
 
 /// A disk worker's own: goes on with long work, behind what has arrived meanwhile.
 struct disk_work_due {};
+
+/// Snapshots may go on for so long. Then the disk worker asks again.
+struct turn_given {
+  duration lasts{};
+};
 
 /// A snapshot's sink has finished; null if the snapshot is durable.
 struct sink_finished {
@@ -141,7 +157,7 @@ struct sink_finished {
 using disk_worker_actor =
     caf::typed_actor<caf::reacts_to<carry_out_read>, caf::reacts_to<carry_out_chore>, caf::reacts_to<carry_out_quietly>,
                      caf::reacts_to<carry_out_job>, caf::reacts_to<carry_out_build>, caf::reacts_to<disk_work_due>,
-                     caf::reacts_to<sink_finished>>;
+                     caf::reacts_to<turn_given>, caf::reacts_to<sink_finished>>;
 
 /// It reports to the peer that sends it work.
 using applier_actor =
@@ -197,6 +213,9 @@ TROUPE_LOCAL_MESSAGE(log_read)
 TROUPE_LOCAL_MESSAGE(gather_due)
 TROUPE_LOCAL_MESSAGE(group_durable)
 TROUPE_LOCAL_MESSAGE(chore_finished)
+TROUPE_LOCAL_MESSAGE(chore_due)
+TROUPE_LOCAL_MESSAGE(turn_wanted)
+TROUPE_LOCAL_MESSAGE(turn_given)
 TROUPE_LOCAL_MESSAGE(carry_out_read)
 TROUPE_LOCAL_MESSAGE(carry_out_chore)
 TROUPE_LOCAL_MESSAGE(apply_entries)

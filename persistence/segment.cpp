@@ -3,6 +3,7 @@
 #include "messages/mutant.hpp"
 #include "persistence/little_endian.hpp"
 #include "persistence/readable_part.hpp"
+#include "persistence/zero_file.hpp"
 #include "troupe/entry.hpp"
 
 #include <algorithm>
@@ -20,24 +21,6 @@ constexpr std::size_t segment_checksum_at = segment_header_bytes - 4;
 constexpr std::size_t segment_digits = 16;
 constexpr std::string_view retired = "retired-";
 constexpr std::string_view damaged = "damaged-";
-
-/// Zeros are synced after this many bytes, so that a group commit finds no more of them in the device's cache.
-constexpr std::uint64_t zeros_per_sync = std::uint64_t{1} << 20;
-static_assert(zeros_per_sync % file::write_back_bytes == 0);
-
-/// Writes zeros over the first `size_bytes`, and syncs them. False if there is no room.
-bool write_zeros(file& target, std::uint64_t size_bytes) {
-  const std::string zeros(static_cast<std::size_t>(std::min<std::uint64_t>(size_bytes, file::write_back_bytes)), '\0');
-  return if_room([&] {
-    for (std::uint64_t at = 0; at < size_bytes; at += zeros.size()) {
-      target.write_at(at, std::string_view{zeros}.substr(0, static_cast<std::size_t>(size_bytes - at)));
-      if (const auto end = at + zeros.size(); end >= size_bytes || end % zeros_per_sync == 0)
-        target.sync_data();
-      else
-        target.write_back(at, zeros.size());
-    }
-  });
-}
 
 /// Makes a file with room for so many bytes, and lets `finish` do the rest. False, and nothing is left of it, if there
 /// is no room.
@@ -153,28 +136,13 @@ bool is_leftover(const std::string& name) {
 }
 
 bool prepare_zeros(file_system& files, const std::string& path, std::uint64_t size_bytes) {
-  const auto draft = path + ".tmp";
-  if (!make_draft(files, draft, size_bytes, [&](file& target) { return write_zeros(target, size_bytes); }))
-    return false;
-  files.rename(draft, path);
-  files.sync_directory(directory_of(path));
-  return true;
+  const auto zeros = zero_file::create(files, path, size_bytes);
+  return zeros && zeros->finish();
 }
 
 bool holds_only_zeros(file_system& files, const std::string& path) {
   readable_file source{files, path};
   return source.is_zero_from(0) && !source.unreadable_at();
-}
-
-bool recycle(file_system& files, const std::string& from, const std::string& to) {
-  {
-    const auto target = files.open(from, open_mode::update);
-    if (!write_zeros(*target, target->size())) // Even bytes that are there can lack room, where nothing is overwritten.
-      return false;
-  }
-  files.rename(from, to);
-  files.sync_directory(directory_of(to));
-  return true;
 }
 
 std::unique_ptr<file> make_segment(file_system& files, const std::string& directory, const segment_header& header,
@@ -189,8 +157,9 @@ std::unique_ptr<file> make_segment(file_system& files, const std::string& direct
   auto draft = name + ".tmp";
   switch (source) {
   case segment_source::prewritten:
-    if (!make_draft(files, draft, header.size_bytes,
-                    [&](file& target) { return write_zeros(target, header.size_bytes) && put_header(target); }))
+    if (!make_draft(files, draft, header.size_bytes, [&](file& target) {
+          return write_zeros(target, 0, header.size_bytes, header.size_bytes) && put_header(target);
+        }))
       return nullptr;
     break;
   case segment_source::allocated:

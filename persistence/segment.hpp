@@ -126,9 +126,6 @@ void with_reserve(file_system& files, const std::string& directory, Work work) {
   }
 }
 
-/// Makes a retired segment a file of zeros at `to`, durably. Slow, too.
-[[nodiscard]] bool recycle(file_system& files, const std::string& from, const std::string& to);
-
 /// How a segment comes to be.
 enum class segment_source {
   prewritten, ///< Zeros are written first: slow.

@@ -2,6 +2,7 @@
 
 #include "troupe/assert.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 #include <vector>
@@ -15,6 +16,9 @@ constexpr std::uint64_t prepare_after_part = 4;
 
 /// Until it is urgent, room is looked for again when this part of the current segment was used meanwhile.
 constexpr std::uint64_t try_again_after_part = 64;
+
+/// The most that one step of a spare zeroes. A smaller spare is made at once.
+constexpr std::uint64_t most_step_bytes = std::uint64_t{1} << 20;
 
 /// Is there a file of that size? One of another size, left by other settings, is removed.
 bool finds(file_system& files, const std::string& path, std::uint64_t size_bytes) {
@@ -97,6 +101,8 @@ bool segment_supply::give_up_reserve() {
 
 std::optional<chore> segment_supply::next_chore(std::uint64_t used_bytes, bool is_urgent) {
   TROUPE_ASSERT(!under_way_, "one chore at a time");
+  if (unfinished_spare_)
+    return continue_spare(used_bytes);
   const auto is_soon =
       used_bytes >= tried_at_bytes_ && used_bytes < tried_at_bytes_ + segment_bytes_ / try_again_after_part;
   if (lacks_room_ && !finds_spare_ && !is_urgent && is_soon)
@@ -109,7 +115,12 @@ std::optional<chore> segment_supply::next_chore(std::uint64_t used_bytes, bool i
   is_attempt_ = true;
   tried_at_bytes_ = used_bytes;
   return [&files = files_, directory = directory_, size_bytes = segment_bytes_, wants_spare,
-          wants_reserve = !has_reserve_, made = under_way_] {
+          wants_reserve = !has_reserve_, in_steps = may_take_steps(), made = under_way_] {
+    if (in_steps && !files.exists(spare_path(directory))) {
+      made->unfinished_spare = zero_file::create(files, spare_path(directory), size_bytes);
+      made->found_room = made->unfinished_spare != nullptr;
+      return;
+    }
     if (wants_spare)
       made->spare = provide_zeros(files, spare_path(directory), size_bytes);
     if (wants_reserve && made->spare == wants_spare)
@@ -118,12 +129,34 @@ std::optional<chore> segment_supply::next_chore(std::uint64_t used_bytes, bool i
   };
 }
 
+/// Otherwise writes may be waiting for room, or the disk may fill up before the reserve is there.
+bool segment_supply::may_take_steps() const {
+  return segment_bytes_ > most_step_bytes && has_reserve_ && !lacks_room_;
+}
+
+/// A step zeroes twice what was logged since the last one, so that the spare is ready in time.
+chore segment_supply::continue_spare(std::uint64_t used_bytes) {
+  const auto before = std::exchange(stepped_at_bytes_, used_bytes).value_or(used_bytes);
+  const auto logged_bytes = used_bytes >= before ? used_bytes - before : used_bytes; // Less in a new segment.
+  under_way_ = std::make_shared<outcome>();
+  is_attempt_ = true;
+  const auto bytes = may_take_steps() ? std::clamp<std::uint64_t>(2 * logged_bytes, 1, most_step_bytes) : segment_bytes_;
+  return [spare = std::exchange(unfinished_spare_, nullptr), bytes, made = under_way_] {
+    const auto state = spare->advance(bytes);
+    made->spare = state == zero_file::state::whole;
+    made->found_room = state != zero_file::state::no_room;
+    if (state == zero_file::state::unfinished)
+      made->unfinished_spare = spare;
+  };
+}
+
 chore segment_supply::retire(std::uint32_t first, std::uint32_t behind) {
   TROUPE_ASSERT(!under_way_, "one chore at a time");
   under_way_ = std::make_shared<outcome>();
   is_attempt_ = false;
   return [&files = files_, directory = directory_, first, behind, size_bytes = segment_bytes_,
-          wants_spare = !has_spare_ && (prewrite_ || lacks_room_), wants_reserve = !has_reserve_, made = under_way_] {
+          wants_spare = !has_spare_ && !unfinished_spare_ && (prewrite_ || lacks_room_), wants_reserve = !has_reserve_,
+          in_steps = may_take_steps(), made = under_way_] {
     const auto retired = [&](std::uint32_t number) { return directory + "/" + retired_name(number); };
     for (auto number = first; number < behind; ++number)
       files.rename(directory + "/" + segment_name(number), retired(number));
@@ -131,17 +164,17 @@ chore segment_supply::retire(std::uint32_t first, std::uint32_t behind) {
     std::vector<std::string> unused;
     for (auto number = first; number < behind; ++number) {
       const auto is_usual = files.open(retired(number), open_mode::read)->size() == size_bytes;
-      if (is_usual && wants_reserve && !made->reserve) {
-        made->reserve = recycle(files, retired(number), reserve_path(directory));
-        if (!made->reserve)
-          files.remove(retired(number));
-      } else if (is_usual && wants_spare && !made->spare) {
-        made->spare = recycle(files, retired(number), spare_path(directory));
-        if (!made->spare)
-          files.remove(retired(number));
-      } else {
+      const auto reuse_as = [&](const std::string& path) {
+        return zero_file::reuse(files, retired(number), path, size_bytes);
+      };
+      if (is_usual && wants_reserve && !made->reserve)
+        made->reserve = reuse_as(reserve_path(directory))->finish();
+      else if (!is_usual || !wants_spare || made->spare || made->unfinished_spare)
         unused.push_back(retired(number));
-      }
+      else if (in_steps)
+        made->unfinished_spare = reuse_as(spare_path(directory));
+      else
+        made->spare = reuse_as(spare_path(directory))->finish();
     }
     files.remove_in_steps(unused);
   };
@@ -150,6 +183,10 @@ chore segment_supply::retire(std::uint32_t first, std::uint32_t behind) {
 void segment_supply::chore_done() {
   if (const auto made = std::exchange(under_way_, nullptr)) {
     has_spare_ = has_spare_ || made->spare;
+    if (made->unfinished_spare)
+      unfinished_spare_ = std::move(made->unfinished_spare);
+    if (!unfinished_spare_)
+      stepped_at_bytes_.reset();
     finds_spare_ = false;
     has_reserve_ = has_reserve_ || made->reserve;
     lacks_room_ = lacks_room_ || (std::exchange(is_attempt_, false) && !made->found_room);

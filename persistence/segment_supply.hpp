@@ -7,6 +7,7 @@
 
 #include "persistence/file_system.hpp"
 #include "persistence/segment.hpp"
+#include "persistence/zero_file.hpp"
 #include "troupe/storage.hpp"
 
 #include <cstdint>
@@ -43,6 +44,7 @@ public:
 
   /// The chore that is due when `used_bytes` of the current segment are used: making what is missing of spare and
   /// reserve. After one that found no room there is none for a while, unless it `is_urgent`: then at the asker's pace.
+  /// While there is room and a reserve, a spare of over 1 MiB takes many short chores. So the asker can pause between.
   [[nodiscard]] std::optional<chore> next_chore(std::uint64_t used_bytes, bool is_urgent);
 
   /// A chore that takes segments [`first`, `behind`) out of the log, each atomically. It reuses them for a missing
@@ -58,13 +60,21 @@ private:
     bool spare = false;
     bool reserve = false;
     bool found_room = false;
+    std::shared_ptr<zero_file> unfinished_spare;
   };
+
+  [[nodiscard]] bool may_take_steps() const;
+  [[nodiscard]] chore continue_spare(std::uint64_t used_bytes);
 
   file_system& files_;
   std::string directory_;
   std::uint64_t segment_bytes_;
   bool prewrite_;
   bool has_spare_ = false;
+  /// Between its chores.
+  std::shared_ptr<zero_file> unfinished_spare_;
+  /// Bytes used when its last step was given out.
+  std::optional<std::uint64_t> stepped_at_bytes_;
   /// There is one that has not been read yet.
   bool finds_spare_ = false;
   bool has_reserve_ = false;

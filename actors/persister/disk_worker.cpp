@@ -1,5 +1,6 @@
 #include "actors/persister/disk_worker.hpp"
 
+#include "actors/persister/background_pace.hpp"
 #include "messages/snapshot_content.hpp"
 
 #include <deque>
@@ -9,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -22,7 +24,12 @@ struct writing {
   snapshot_written report; ///< Its size grows with what is written.
   std::unique_ptr<snapshot_sink> sink;
   snapshot_content content;
+  std::string chunk = {};
+  std::size_t appended = 0; ///< Of `chunk`.
 };
+
+/// The most that one step appends to a snapshot. A group commit may have to wait for a step.
+constexpr std::size_t step_bytes = std::size_t{64} << 10;
 
 /// A snapshot that is being read back.
 struct checking {
@@ -57,8 +64,9 @@ public:
                                           }); },
         [this](const carry_out_chore& m) {
           guarded([&] {
+            const auto began = clock().now();
             m.work();
-            send(m.done_to, chore_finished{});
+            send(m.done_to, chore_finished{began, clock().now()});
           });
         },
         [this](const carry_out_quietly& m) { guarded([&] { m.work(); }); },
@@ -66,8 +74,9 @@ public:
           guarded([&] { std::visit([&](const auto& what) { begin(m, what); }, m.job.what); });
         },
         [this](const carry_out_build& m) { build(m); },
-        [this](const disk_work_due&) {
-          is_due_ = false;
+        [this](const disk_work_due&) { guarded([&] { go_on(); }); },
+        [this](const turn_given& m) {
+          turn_ = m.lasts;
           guarded([&] { go_on(); });
         },
         [this](const sink_finished& m) { guarded([&] { conclude(m); }); },
@@ -76,6 +85,7 @@ public:
 
   void on_exit() override {
     jobs_.clear();
+    pacer_ = nullptr;
     receptions_.clear();
     finishing_.clear();
   }
@@ -91,6 +101,7 @@ private:
       report.trouble = full.what();
       send(m.job.from, std::move(report));
     }
+    pacer_ = m.paced_by;
     arm();
   }
 
@@ -102,31 +113,49 @@ private:
       report.trouble = failure.what();
       send(m.job.from, std::move(report));
     }
+    pacer_ = m.paced_by;
     arm();
   }
 
   void go_on() {
+    is_due_ = false;
     if (jobs_.empty())
       return;
+    const auto began = clock().now();
     auto job = std::move(jobs_.front());
     jobs_.pop_front();
     if (std::visit([this](auto& each) { return advance(each); }, job))
       jobs_.push_back(std::move(job));
+    add_step(work_, began, clock().now());
     arm();
   }
 
   void arm() {
-    if (!jobs_.empty() && !std::exchange(is_due_, true))
-      send(this, disk_work_due{});
+    if (jobs_.empty()) {
+      work_.reset();
+      turn_ = background_pace::short_turn;
+      pacer_ = nullptr; // The two would keep each other alive.
+      return;
+    }
+    if (std::exchange(is_due_, true))
+      return;
+    if (!work_ || work_->worked < turn_)
+      return send(this, disk_work_due{});
+    send(pacer_, turn_wanted{*work_});
+    work_->worked = {};
   }
 
   /// Each returns whether there is more to do.
   bool advance(writing& job) {
     try {
-      const auto chunk = job.content.next_chunk();
-      if (!chunk.empty()) {
-        job.sink->append(chunk);
-        job.report.what.size_bytes += chunk.size();
+      if (job.appended == job.chunk.size()) {
+        job.chunk = job.content.next_chunk();
+        job.appended = 0;
+      }
+      if (const auto part = std::string_view{job.chunk}.substr(job.appended, step_bytes); !part.empty()) {
+        job.sink->append(part);
+        job.appended += part.size();
+        job.report.what.size_bytes += part.size();
         return true;
       }
     } catch (const out_of_space& full) {
@@ -265,7 +294,10 @@ private:
   std::map<group_id, receiving> receptions_;
   std::map<std::uint64_t, finishing> finishing_; ///< By ticket.
   std::uint64_t last_ticket_ = 0;
-  bool is_due_ = false;
+  bool is_due_ = false;                 ///< `disk_work_due` or `turn_given` will come.
+  std::optional<background_work> work_; ///< Of all jobs, since there last were none.
+  duration turn_ = background_pace::short_turn;
+  persister_actor pacer_;
 };
 
 } // namespace

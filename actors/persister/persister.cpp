@@ -1,5 +1,6 @@
 #include "actors/persister/persister.hpp"
 
+#include "actors/persister/background_pace.hpp"
 #include "messages/disk_write.hpp"
 #include "messages/mutant.hpp"
 
@@ -8,6 +9,7 @@
 #include <exception>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -51,7 +53,12 @@ public:
         [this](const read_log_request& m) { guarded([&] { plan_read(m); }); },
         [this](const gather_due&) { guarded([&] { submit_group(); }); },
         [this](const group_durable&) { guarded([&] { finish_group(); }); },
-        [this](const chore_finished&) { guarded([&] { finish_chore(); }); },
+        [this](const chore_finished& m) { guarded([&] { finish_chore(m); }); },
+        [this](const chore_due&) {
+          is_chore_due_ = false;
+          guarded([&] { begin_chore(); });
+        },
+        [this](const turn_wanted& m) { give_turn(m); },
         [this](const room_due&) {
           is_room_due_ = false;
           is_starting_ = false;
@@ -139,9 +146,11 @@ private:
     is_busy_ = true;
     ++epoch_;
     std::size_t count = 0;
-    for (std::size_t bytes = 0; count < writes_.size() && bytes < disk_write_bytes; ++count)
+    std::size_t bytes = 0;
+    for (; count < writes_.size() && bytes < disk_write_bytes; ++count)
       for (const auto& batch : writes_[count].append)
         bytes += batch.size_bytes();
+    pace_.note_commit(bytes, clock().now());
     submitted_ = take_front(waiting_, count);
     // A store may finish on any thread, later.
     store_->submit(take_front(writes_, count),
@@ -166,20 +175,37 @@ private:
   }
 
   void begin_chore() {
-    if (!is_chore_running_)
+    if (!is_chore_running_) {
       if (auto work = store_->next_chore()) {
         is_chore_running_ = true;
         postponed_ = std::move(*work);
+      } else {
+        chores_.reset();
       }
-    if (postponed_ && !waits_for_start())
+    }
+    if (postponed_ && !waits_for_start() && take_chore_turn())
       send(disk_worker_, carry_out_chore{persister_actor{this}, std::exchange(postponed_, nullptr)});
+  }
+
+  /// False if the chores pause; `chore_due` comes then. On a full disk writes may be waiting for them.
+  [[nodiscard]] bool take_chore_turn() {
+    if (!chores_ || chores_->worked < background_pace::short_turn || store_->is_full())
+      return true;
+    if (const auto turn = pace_.step(*chores_, clock().now()); turn.pause > duration::zero()) {
+      if (!std::exchange(is_chore_due_, true))
+        delayed_send(this, turn.pause, chore_due{});
+      return false;
+    }
+    chores_->worked = {};
+    return true;
   }
 
   /// A chore may read or write hundreds of MiB. At startup that would delay the first votes and the log replay, which
   /// all clients wait for. Many writes show that startup is over.
   [[nodiscard]] bool waits_for_start() const { return is_starting_ && epoch_ < writes_of_start && !store_->is_full(); }
 
-  void finish_chore() {
+  void finish_chore(const chore_finished& m) {
+    add_step(chores_, m.began, m.ended);
     is_chore_running_ = false;
     store_->chore_done();
     notice_room();
@@ -228,7 +254,14 @@ private:
     if (!store_->keeps_snapshots())
       return std::visit([&](const auto& what) { decline(m.from, what); }, m.what);
     auto [write, read] = std::visit([&](const auto& what) { return way_to(m.group, what); }, m.what);
-    send(disk_worker_, carry_out_job{std::move(m), std::move(write), std::move(read)});
+    send(disk_worker_, carry_out_job{std::move(m), std::move(write), std::move(read), persister_actor{this}});
+  }
+
+  void give_turn(const turn_wanted& m) {
+    if (const auto turn = pace_.step(m.work, clock().now()); turn.pause > duration::zero())
+      delayed_send(this, turn.pause, m);
+    else
+      send(disk_worker_, turn_given{turn.lasts});
   }
 
   void find_way(build_job& m) {
@@ -287,6 +320,9 @@ private:
   bool is_gathering_ = false;
   bool is_busy_ = false;
   bool is_chore_running_ = false;
+  background_pace pace_;
+  std::optional<background_work> chores_; ///< Since the store last had none.
+  bool is_chore_due_ = false;
   /// How often a full disk is checked, and how long without writes counts as a pause.
   static constexpr auto look_again = std::chrono::milliseconds{500};
   static constexpr auto pause = std::chrono::milliseconds{5};
@@ -294,7 +330,7 @@ private:
   static constexpr auto start_takes = std::chrono::seconds{1};
   static constexpr std::uint64_t writes_of_start = 64;
   bool is_starting_; ///< False for a new log: its reserve must exist before the disk fills up.
-  chore postponed_;                              ///< Until the start is over.
+  chore postponed_;                              ///< Until the start or a pause is over.
   std::map<group_id, log_writer_actor> writers_; ///< Who is told when there is no room.
   bool is_full_ = false;
   bool is_room_due_ = false;

@@ -1,0 +1,77 @@
+/// \file
+/// When snapshots and chores may use the disk and a core. They pause between their steps, so that clients wait less.
+#pragma once
+
+#include "messages/background_work.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+
+namespace troupe {
+
+/// Spreads background work while the log is in light use. It never pauses work that the log would outgrow.
+class background_pace {
+public:
+  /// Work goes on for so long before it pauses.
+  static constexpr duration short_turn = std::chrono::microseconds{250};
+  /// Work that need not pause asks again after so long.
+  static constexpr duration long_turn = std::chrono::milliseconds{100};
+  /// Work that is older pauses no more. So a large snapshot ends at most this much later.
+  static constexpr duration most_delay = std::chrono::seconds{4};
+
+  /// What the work does next.
+  struct turn {
+    duration pause{}; ///< If not zero, it asks again after so long.
+    duration lasts{}; ///< Otherwise it may go on for so long.
+  };
+
+  /// A group commit with so many bytes of entries has begun.
+  void note_commit(std::size_t bytes, instant now) {
+    excess_bytes_ = std::min(excess_at(now) + static_cast<double>(bytes), most_excess_bytes);
+    committed_at_ = now;
+    if (bytes >= large_commit_bytes)
+      held_until_ = now + hold;
+  }
+
+  [[nodiscard]] turn step(const background_work& work, instant now) const {
+    const auto is_in_use = committed_at_ && now - *committed_at_ < idle_after;
+    if (!is_in_use || excess_at(now) > heavy_excess_bytes || now - work.began >= most_delay)
+      return {{}, long_turn};
+    const auto rested_at = work.stepped + std::min(work.worked * pause_ratio, longest_pause);
+    const auto due = work.worked < short_turn ? now : std::max(rested_at, held_until_);
+    return due > now ? turn{due - now, {}} : turn{{}, short_turn};
+  }
+
+private:
+  static constexpr int pause_ratio = 5;
+  static constexpr duration longest_pause = std::chrono::milliseconds{10};
+  static constexpr duration idle_after = std::chrono::milliseconds{100};
+  /// Large commits keep the disk busy enough. The pieces of a large value follow each other more closely than `hold`.
+  static constexpr std::size_t large_commit_bytes = std::size_t{64} << 10;
+  static constexpr duration hold = std::chrono::milliseconds{10};
+  /// The load is heavy when the log is so far ahead of the light rate. It stays so for up to a second.
+  static constexpr double light_bytes_per_second = 16 << 20;
+  static constexpr double heavy_excess_bytes = 32 << 20;
+  static constexpr double most_excess_bytes = heavy_excess_bytes + light_bytes_per_second;
+
+  [[nodiscard]] double excess_at(instant now) const {
+    const std::chrono::duration<double> passed = now - committed_at_.value_or(now);
+    return std::max(0.0, excess_bytes_ - passed.count() * light_bytes_per_second);
+  }
+
+  std::optional<instant> committed_at_;
+  instant held_until_ = instant::min();
+  double excess_bytes_ = 0; ///< As of the last commit.
+};
+
+/// Counts a step of `work`, which may be its first.
+inline void add_step(std::optional<background_work>& work, instant began, instant ended) {
+  if (!work)
+    work = background_work{began, began, {}};
+  work->stepped = ended;
+  work->worked += ended - began;
+}
+
+} // namespace troupe

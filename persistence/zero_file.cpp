@@ -1,0 +1,77 @@
+#include "persistence/zero_file.hpp"
+
+#include "troupe/assert.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// Zeros are synced after this many bytes, so that a group commit finds no more of them in the device's cache.
+constexpr std::uint64_t zeros_per_sync = std::uint64_t{1} << 20;
+static_assert(zeros_per_sync % file::write_back_bytes == 0);
+
+} // namespace
+
+bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes) {
+  const std::string zeros(static_cast<std::size_t>(std::min<std::uint64_t>(size_bytes, file::write_back_bytes)), '\0');
+  return if_room([&] {
+    for (auto at = from; at < behind; at += zeros.size()) {
+      target.write_at(at, std::string_view{zeros}.substr(0, static_cast<std::size_t>(size_bytes - at)));
+      if (const auto end = at + zeros.size(); end >= size_bytes || end % zeros_per_sync == 0)
+        target.sync_data();
+      else
+        target.write_back(at, zeros.size());
+    }
+  });
+}
+
+zero_file::zero_file(file_system& files, std::string draft, std::string path, std::uint64_t size_bytes)
+    : files_{files}, draft_{std::move(draft)}, path_{std::move(path)}, size_bytes_{size_bytes} {}
+
+std::unique_ptr<zero_file> zero_file::create(file_system& files, const std::string& path, std::uint64_t size_bytes) {
+  std::unique_ptr<zero_file> made{new zero_file{files, path + ".tmp", path, size_bytes}};
+  const auto has_room = if_room([&] {
+    made->target_ = files.open(made->draft_, open_mode::create);
+    made->target_->allocate(size_bytes);
+  });
+  if (has_room)
+    return made;
+  made->discard();
+  return nullptr;
+}
+
+std::unique_ptr<zero_file> zero_file::reuse(file_system& files, const std::string& draft, const std::string& path,
+                                            std::uint64_t size_bytes) {
+  std::unique_ptr<zero_file> made{new zero_file{files, draft, path, size_bytes}};
+  made->target_ = files.open(draft, open_mode::update);
+  return made;
+}
+
+zero_file::state zero_file::advance(std::uint64_t bytes) {
+  TROUPE_ASSERT(target_ != nullptr, "the file is unfinished");
+  const auto parts = (bytes + file::write_back_bytes - 1) / file::write_back_bytes;
+  const auto behind = std::min(size_bytes_, zeroed_bytes_ + parts * file::write_back_bytes);
+  // Even a reused file can lack room, where the file system overwrites nothing in place.
+  if (!write_zeros(*target_, zeroed_bytes_, behind, size_bytes_)) {
+    discard();
+    return state::no_room;
+  }
+  zeroed_bytes_ = behind;
+  if (zeroed_bytes_ < size_bytes_)
+    return state::unfinished;
+  target_.reset();
+  files_.rename(draft_, path_);
+  files_.sync_directory(directory_of(path_));
+  return state::whole;
+}
+
+void zero_file::discard() {
+  target_.reset(); // First: an open file keeps its room.
+  if (files_.exists(draft_))
+    files_.remove(draft_);
+}
+
+} // namespace troupe

@@ -1,0 +1,52 @@
+/// \file
+/// Makes a durable file of zeros, at once or in steps. It gets its name only when it is whole.
+#pragma once
+
+#include "persistence/file_system.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+namespace troupe {
+
+/// Writes zeros over the bytes [`from`, `behind`). Syncs after each MiB, and at the end of the file, which has
+/// `size_bytes`. `from` is a multiple of `file::write_back_bytes`. False if there is no room.
+[[nodiscard]] bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes);
+
+/// A draft that is being zeroed. One thread at a time may use it. Its calls throw `io_error`, but not for lack of room.
+class zero_file {
+public:
+  enum class state {
+    unfinished,
+    whole,   ///< Content and name are durable.
+    no_room, ///< The draft is removed.
+  };
+
+  /// Sets room aside for a new file, as `path`.tmp. Null, and nothing is left, if there is no room.
+  [[nodiscard]] static std::unique_ptr<zero_file> create(file_system& files, const std::string& path,
+                                                         std::uint64_t size_bytes);
+
+  /// Reuses the file at `draft`, which must have no other name that counts.
+  [[nodiscard]] static std::unique_ptr<zero_file> reuse(file_system& files, const std::string& draft,
+                                                        const std::string& path, std::uint64_t size_bytes);
+
+  /// Zeroes up to `bytes` more, rounded up to `file::write_back_bytes`. Only while it is unfinished.
+  [[nodiscard]] state advance(std::uint64_t bytes);
+
+  /// Zeroes the rest. False if there is no room.
+  [[nodiscard]] bool finish() { return advance(size_bytes_) == state::whole; }
+
+private:
+  zero_file(file_system& files, std::string draft, std::string path, std::uint64_t size_bytes);
+  void discard();
+
+  file_system& files_;
+  std::string draft_;
+  std::string path_;
+  std::uint64_t size_bytes_;
+  std::uint64_t zeroed_bytes_ = 0;
+  std::unique_ptr<file> target_; ///< One handle for all steps: another might not hear of a failed write.
+};
+
+} // namespace troupe

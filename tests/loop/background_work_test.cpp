@@ -1,0 +1,149 @@
+// The persister and the disk worker carry out the pauses of background work. The clock is virtual.
+#include "actors/persister/disk_worker.hpp"
+#include "messages/snapshot_content.hpp"
+
+#include <caf/scheduler/test_coordinator.hpp>
+#include <doctest/doctest.h>
+
+namespace troupe::background_work_test {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr int all_steps = 20;
+constexpr std::size_t step_bytes = std::size_t{64} << 10;
+
+struct virtual_config : caf::actor_system_config {
+  virtual_config() { set("scheduler.policy", caf::atom("testing")); }
+};
+
+/// Each chore, and each part of a snapshot, takes a millisecond.
+class slow_store final : public storage {
+public:
+  explicit slow_store(instant& now) : now_{now} {}
+
+  recovered_group recover(group_id, std::size_t) override { return {}; }
+  void submit(std::vector<log_write>, std::function<void()> done) override { done(); }
+  read_plan plan_read(const log_range&) override { return {}; }
+  std::optional<chore> next_chore() override {
+    if (chores_left == 0)
+      return std::nullopt;
+    --chores_left;
+    return [this] { take_step(); };
+  }
+  [[nodiscard]] bool is_full() const override { return is_disk_full; }
+  [[nodiscard]] bool keeps_snapshots() const override { return true; }
+  snapshot_write_plan plan_snapshot(group_id, const snapshot_mark&) override {
+    return [this] { return std::make_unique<sink>(*this); };
+  }
+
+  int chores_left = 0;
+  bool is_disk_full = false;
+  std::vector<instant> steps;
+  std::string snapshot;
+  bool is_snapshot_whole = false;
+
+private:
+  struct sink final : snapshot_sink {
+    explicit sink(slow_store& of) : store{of} {}
+    void append(std::string_view bytes) override {
+      CHECK(bytes.size() <= step_bytes);
+      store.snapshot += bytes;
+      if (bytes.size() == step_bytes)
+        store.take_step();
+    }
+    void finish() override { store.is_snapshot_whole = true; }
+    slow_store& store;
+  };
+
+  void take_step() {
+    steps.push_back(now_);
+    now_ += 1ms;
+  }
+
+  instant& now_;
+};
+
+struct slow_disk {
+  slow_disk() = default;
+  slow_disk(const slow_disk&) = delete;
+  slow_disk& operator=(const slow_disk&) = delete;
+  ~slow_disk() {
+    for (const auto& each : {caf::actor_cast<caf::actor>(persister), caf::actor_cast<caf::actor>(worker), peer})
+      caf::anon_send_exit(each, caf::exit_reason::user_shutdown);
+    scheduler.run();
+    scheduler.clock().cancel_all();
+  }
+
+  void commit() { caf::anon_send(persister, persist_request{caf::actor_cast<log_writer_actor>(peer), {}}); }
+
+  /// `is_in_use`: with a commit in each millisecond.
+  void let_pass(duration time, bool is_in_use) {
+    for (const auto end = scheduler.clock().now() + time; scheduler.clock().now() < end;) {
+      if (is_in_use)
+        commit();
+      scheduler.run();
+      scheduler.clock().advance_time(1ms);
+    }
+  }
+
+  [[nodiscard]] duration mean_interval() const {
+    REQUIRE(store->steps.size() == all_steps);
+    return (store->steps.back() - store->steps.front()) / (all_steps - 1);
+  }
+
+  virtual_config config;
+  caf::actor_system system{config};
+  caf::scheduler::test_coordinator& scheduler = dynamic_cast<caf::scheduler::test_coordinator&>(system.scheduler());
+  std::shared_ptr<slow_store> store = std::make_shared<slow_store>(scheduler.clock().current_time);
+  fatal_handler on_fatal = [](const std::string& why) { FAIL_CHECK(why); };
+  disk_worker_actor worker = spawn_disk_worker(system, placement::scheduled, on_fatal);
+  persister_actor persister = spawn_persister(system, placement::scheduled, store, worker, on_fatal);
+  caf::actor peer = system.spawn([]() -> caf::behavior {
+    return {[](const persisted&) {}, [](const disk_room&) {}, [](const snapshot_written&) {}};
+  });
+};
+
+} // namespace
+
+TEST_CASE("Chores pause between group commits, and end also when no commit follows") {
+  slow_disk disk;
+  disk.store->chores_left = all_steps;
+  disk.commit();
+  SUBCASE("commits go on") {
+    disk.let_pass(200ms, true);
+    CHECK(disk.mean_interval() == 6ms);
+  }
+  SUBCASE("no commit follows") {
+    disk.let_pass(200ms, false);
+    CHECK(disk.mean_interval() < 6ms);
+  }
+  SUBCASE("the disk is full") {
+    disk.store->is_disk_full = true;
+    disk.let_pass(200ms, true);
+    CHECK(disk.mean_interval() <= 2ms); // Each commit begins one.
+  }
+}
+
+TEST_CASE("A snapshot pauses only while the log is in use, and is whole either way") {
+  for (const bool is_in_use : {false, true}) {
+    CAPTURE(is_in_use);
+    slow_disk disk;
+    std::string state;
+    while (state.size() < all_steps * step_bytes + 100)
+      state += std::to_string(state.size());
+    if (is_in_use)
+      disk.commit();
+    caf::anon_send(disk.persister,
+                   snapshot_job{caf::actor_cast<snapshot_listener>(disk.peer), group_id{},
+                                write_snapshot{group_id{}, {}, "head", view_of(state)}});
+    disk.let_pass(200ms, is_in_use);
+    CHECK(disk.mean_interval() == (is_in_use ? 6ms : 1ms));
+    CHECK(disk.store->is_snapshot_whole);
+    snapshot_content wanted{"head", view_of(state)};
+    CHECK((disk.store->snapshot == read_all(wanted)));
+  }
+}
+
+} // namespace troupe::background_work_test
