@@ -126,6 +126,7 @@ public:
 
   /// Whether the client is in the middle of sending an argument of more than `piece_bytes`.
   [[nodiscard]] bool sends_large_value() const { return parser_.awaited_argument_bytes() > limits_->piece_bytes; }
+  [[nodiscard]] std::string_view input_room() const { return parser_.room(); }
 
   /// The client has taken `bytes` of what was said.
   void taken(std::size_t bytes, output& out);

@@ -70,6 +70,9 @@ public:
     return held_bytes() + places_.size() * (sizeof(place) + sizeof(std::string_view));
   }
 
+  /// Room that is set aside for bytes to come. Nobody may read it. Valid until `feed` or `settle`.
+  [[nodiscard]] std::string_view room() const { return {kept_.data() + kept_.size(), kept_.capacity() - kept_.size()}; }
+
 private:
   struct place {
     std::size_t at;

@@ -26,6 +26,14 @@ std::uint64_t resident_bytes() {
   return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
+void advise_whole_pages(std::string_view within, int advice) {
+  const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  void* first = const_cast<char*>(within.data());
+  auto bytes = within.size();
+  if (std::align(page, page, first, bytes) != nullptr)
+    (void)::madvise(first, bytes / page * page, advice);
+}
+
 } // namespace
 
 std::uint64_t memory_in_use(std::uint64_t bound) {
@@ -73,11 +81,11 @@ void give_back_memory() {
 }
 
 void give_back_pages(std::string_view unused) {
-  const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
-  void* first = const_cast<char*>(unused.data());
-  auto bytes = unused.size();
-  if (std::align(page, page, first, bytes) != nullptr)
-    (void)::madvise(first, bytes / page * page, MADV_DONTNEED); // If it fails, `free` does the work.
+  advise_whole_pages(unused, MADV_DONTNEED); // If it fails, `free` does the work.
+}
+
+void prefer_small_pages(std::string_view unused) {
+  advise_whole_pages(unused, MADV_NOHUGEPAGE);
 }
 
 std::string allocator_report() {

@@ -32,6 +32,9 @@ void give_back_memory();
 /// Gives the system the whole pages within `unused`. They stay allocated, and their content is lost.
 void give_back_pages(std::string_view unused);
 
+/// Asks the system for no huge pages within `unused`. Clearing a fresh one stops a thread for up to milliseconds.
+void prefer_small_pages(std::string_view unused);
+
 /// What malloc tells of its arenas, as XML.
 [[nodiscard]] std::string allocator_report();
 

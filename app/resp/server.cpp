@@ -42,7 +42,7 @@ void server::handle(const event::received& input, client_connection& from) {
   records_.seen.input_bytes += input.bytes.size();
   from.core.hear(input.bytes, from.replies.end());
   if (from.core.sends_large_value())
-    count_transfer(from, input.bytes.size());
+    pace_input(from, input.bytes.size());
   tend(from);
   // Whoever holds most makes room: commands that never end cannot keep out those that do.
   while (input_bytes_ > limits_.together.input_bytes)
@@ -156,12 +156,6 @@ void server::hand_over_replies(client_connection& one) {
   emit(action::write{one.line, from, out_.bytes.size() - from});
   if (is_large)
     count_transfer(one, out_.bytes.size() - from);
-}
-
-/// A connection that is about to end has little time left for its replies.
-void server::count_transfer(client_connection& one, std::size_t bytes) {
-  if (!one.core.is_ending() && records_.requests.has_others_than(one.id(), now()))
-    one.pace.count(bytes, limits_.each.transfer_rate, now());
 }
 
 void server::watch(client_connection& one) {

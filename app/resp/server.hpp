@@ -54,16 +54,17 @@ struct client_connection {
   conversation core;
   outbox replies;
   transfer_pace pace;
-  std::size_t input_bytes = 0;  ///< Of its input, as counted in the sum of all.
-  std::size_t output_bytes = 0; ///< Of its conversation, as counted in the sum of all.
-  bool is_read = true;          ///< Bytes are wanted from it.
-  bool is_watched = false;      ///< Its commands wait until it takes its replies.
-  bool has_taken = false;       ///< It has taken some of them since it is watched.
-  bool is_waiting = false;      ///< For elements, as counted in the sum of all.
-  bool touched = false;         ///< Something was said to it since it was last tended.
-  std::optional<instant> alarm; ///< When it is to be woken.
-  bool leaving = false;         ///< It has been told its last word.
-  bool silent = false;          ///< It has ended its input.
+  const char* room_end = nullptr; ///< Of its input buffer, when `pace_input` last saw it.
+  std::size_t input_bytes = 0;    ///< Of its input, as counted in the sum of all.
+  std::size_t output_bytes = 0;   ///< Of its conversation, as counted in the sum of all.
+  bool is_read = true;            ///< Bytes are wanted from it.
+  bool is_watched = false;        ///< Its commands wait until it takes its replies.
+  bool has_taken = false;         ///< It has taken some of them since it is watched.
+  bool is_waiting = false;        ///< For elements, as counted in the sum of all.
+  bool touched = false;           ///< Something was said to it since it was last tended.
+  std::optional<instant> alarm;   ///< When it is to be woken.
+  bool leaving = false;           ///< It has been told its last word.
+  bool silent = false;            ///< It has ended its input.
 };
 
 /// The core of a gateway: each client's conversation, and the batches that they fill together. Production runs it over
@@ -155,7 +156,9 @@ private:
   void tend(client_connection& one);
   void tend_touched();
   void hand_over_replies(client_connection& one);
+  [[nodiscard]] bool is_paced(const client_connection& one) const;
   void count_transfer(client_connection& one, std::size_t bytes);
+  void pace_input(client_connection& from, std::size_t bytes);
   void watch(client_connection& one);
   client_connection* touch(std::uint64_t id);
   void count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes);

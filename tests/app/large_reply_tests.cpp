@@ -6,6 +6,10 @@
 
 #include <doctest/doctest.h>
 
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+
 namespace troupe::resp::large_reply_tests {
 
 using namespace std::chrono_literals;
@@ -57,6 +61,19 @@ struct sharing_node : fake_gateway {
   std::uint64_t reader = client_comes();
   std::uint64_t other = client_comes();
 };
+
+/// Of this process, as the kernel lists its mappings.
+std::size_t bytes_barred_from_huge_pages() {
+  std::ifstream mappings{"/proc/self/smaps"};
+  std::size_t sum = 0;
+  std::size_t size = 0;
+  for (std::string line; std::getline(mappings, line);)
+    if (line.starts_with("Size:"))
+      size = std::stoull(line.substr(5)) * 1024;
+    else if (line.starts_with("VmFlags:") && line.find(" nh") != std::string::npos)
+      sum += size;
+  return sum;
+}
 
 words drawn_command(dice& chance) {
   const auto key = [&] { return "k" + std::to_string(chance.below(3)); };
@@ -195,6 +212,22 @@ TEST_CASE("A large argument is read at the transfer rate beside others") {
   CHECK_GE(milliseconds, least);
   CHECK_LE(milliseconds, most);
   CHECK((node.hears(node.reader) == bulk(value_of(2 * mebibyte))));
+}
+
+TEST_CASE("A large argument fills small pages beside others") {
+  if (!std::filesystem::exists("/sys/kernel/mm/transparent_hugepage")) {
+    std::puts("skipped: this test needs a kernel with transparent huge pages");
+    return;
+  }
+  for (const bool is_beside_others : {false, true}) {
+    CAPTURE(is_beside_others);
+    sharing_node node;
+    if (is_beside_others)
+      REQUIRE_EQ(node.asks(node.other, "GET none\r\n"), "$-1\r\n");
+    const auto before = bytes_barred_from_huge_pages();
+    node.says(node.reader, "*2\r\n$4\r\nECHO\r\n$" + std::to_string(8 * mebibyte) + "\r\n" + value_of(2 * mebibyte));
+    CHECK((bytes_barred_from_huge_pages() >= before + 5 * mebibyte) == is_beside_others);
+  }
 }
 
 TEST_CASE("A value counts whole against the bound of all replies, also when most of it is out") {
