@@ -12,6 +12,9 @@ case " $* " in
       [ "$output" = -o ] && rm -f "$argument"
       output=$argument
     done
+    # GCC knows a `#pragma once` header by all its bytes, so a changed comment needs a new precompiled header.
+    # Only ccache's depend mode sees that. This file counts too, so that nothing cached without that mode is used.
+    export CCACHE_DEPEND=1 CCACHE_EXTRAFILES="$0"
     ;;
 esac
 # A precompiled header and ccache agree only with these words to ccache.
