@@ -78,12 +78,12 @@ constinit spare_buffers spare;
 void* allocate(std::size_t bytes) {
   if (bytes < least_bytes || bytes > SIZE_MAX - huge_page_bytes)
     return std::malloc(bytes == 0 ? 1 : bytes);
-  if (auto* place = spare.take(bytes))
-    return place;
   const auto whole = (bytes + huge_page_bytes - 1) / huge_page_bytes * huge_page_bytes;
-  auto* place = std::aligned_alloc(huge_page_bytes, whole);
+  auto* place = spare.take(whole);
+  if (place == nullptr)
+    place = std::aligned_alloc(huge_page_bytes, whole);
   if (place != nullptr)
-    ::madvise(place, whole, MADV_HUGEPAGE); // A wish: it may fail.
+    ::madvise(place, whole, MADV_HUGEPAGE); // A wish: it may fail. A spare's last user may have wished otherwise.
   return place;
 }
 

@@ -2,7 +2,6 @@
 
 #include "troupe/assert.hpp"
 
-#include <algorithm>
 #include <cerrno>
 #include <utility>
 #include <vector>
@@ -17,8 +16,12 @@ constexpr std::uint64_t prepare_after_part = 4;
 /// Until it is urgent, room is looked for again when this part of the current segment was used meanwhile.
 constexpr std::uint64_t try_again_after_part = 64;
 
-/// The most that one step of a spare zeroes. A smaller spare is made at once.
-constexpr std::uint64_t most_step_bytes = std::uint64_t{1} << 20;
+/// A spare of up to this size is made in one chore.
+constexpr std::uint64_t small_spare_bytes = std::uint64_t{1} << 20;
+/// A larger one is to be ready when this part of the current segment is left. Steps count on zeroing so many bytes
+/// while the log writes one.
+constexpr std::uint64_t ready_before_part = 16;
+constexpr std::uint64_t zeros_per_logged = 3;
 
 /// Is there a file of that size? One of another size, left by other settings, is removed.
 bool finds(file_system& files, const std::string& path, std::uint64_t size_bytes) {
@@ -131,16 +134,17 @@ std::optional<chore> segment_supply::next_chore(std::uint64_t used_bytes, bool i
 
 /// Otherwise writes may be waiting for room, or the disk may fill up before the reserve is there.
 bool segment_supply::may_take_steps() const {
-  return segment_bytes_ > most_step_bytes && has_reserve_ && !lacks_room_;
+  return segment_bytes_ > small_spare_bytes && has_reserve_ && !lacks_room_;
 }
 
-/// A step zeroes twice what was logged since the last one, so that the spare is ready in time.
+/// A step is as short as can be, unless the spare would be late. The longer it has waited, the more it makes up for.
 chore segment_supply::continue_spare(std::uint64_t used_bytes) {
-  const auto before = std::exchange(stepped_at_bytes_, used_bytes).value_or(used_bytes);
-  const auto logged_bytes = used_bytes >= before ? used_bytes - before : used_bytes; // Less in a new segment.
+  const auto ready_at = segment_bytes_ - segment_bytes_ / ready_before_part;
+  const auto may_be_left = may_take_steps() && used_bytes < ready_at ? (ready_at - used_bytes) * zeros_per_logged : 0;
+  const auto left = unfinished_spare_->left_bytes();
+  const auto bytes = left > may_be_left ? left - may_be_left : 1;
   under_way_ = std::make_shared<outcome>();
   is_attempt_ = true;
-  const auto bytes = may_take_steps() ? std::clamp<std::uint64_t>(2 * logged_bytes, 1, most_step_bytes) : segment_bytes_;
   return [spare = std::exchange(unfinished_spare_, nullptr), bytes, made = under_way_] {
     const auto state = spare->advance(bytes);
     made->spare = state == zero_file::state::whole;
@@ -185,8 +189,6 @@ void segment_supply::chore_done() {
     has_spare_ = has_spare_ || made->spare;
     if (made->unfinished_spare)
       unfinished_spare_ = std::move(made->unfinished_spare);
-    if (!unfinished_spare_)
-      stepped_at_bytes_.reset();
     finds_spare_ = false;
     has_reserve_ = has_reserve_ || made->reserve;
     lacks_room_ = lacks_room_ || (std::exchange(is_attempt_, false) && !made->found_room);

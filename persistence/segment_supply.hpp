@@ -73,8 +73,6 @@ private:
   bool has_spare_ = false;
   /// Between its chores.
   std::shared_ptr<zero_file> unfinished_spare_;
-  /// Bytes used when its last step was given out.
-  std::optional<std::uint64_t> stepped_at_bytes_;
   /// There is one that has not been read yet.
   bool finds_spare_ = false;
   bool has_reserve_ = false;

@@ -34,6 +34,8 @@ public:
   /// Zeroes up to `bytes` more, rounded up to `file::write_back_bytes`. Only while it is unfinished.
   [[nodiscard]] state advance(std::uint64_t bytes);
 
+  [[nodiscard]] std::uint64_t left_bytes() const { return size_bytes_ - zeroed_bytes_; }
+
   /// Zeroes the rest. False if there is no room.
   [[nodiscard]] bool finish() { return advance(size_bytes_) == state::whole; }
 

@@ -11,7 +11,7 @@
 
 namespace troupe {
 
-/// Spreads background work while the log is in light use. It never pauses work that the log would outgrow.
+/// Spreads background work while the log is in light use. No pause is longer than 50 ms.
 class background_pace {
 public:
   /// Work goes on for so long before it pauses.
@@ -27,7 +27,7 @@ public:
     duration lasts{}; ///< Otherwise it may go on for so long.
   };
 
-  /// A group commit with so many bytes of entries has begun.
+  /// A group commit with so many bytes of entries has ended.
   void note_commit(std::size_t bytes, instant now) {
     excess_bytes_ = std::min(excess_at(now) + static_cast<double>(bytes), most_excess_bytes);
     committed_at_ = now;
@@ -40,7 +40,8 @@ public:
     if (!is_in_use || excess_at(now) > heavy_excess_bytes || now - work.began >= most_delay)
       return {{}, long_turn};
     const auto rested_at = work.stepped + std::min(work.worked * pause_ratio, longest_pause);
-    const auto due = work.worked < short_turn ? now : std::max(rested_at, held_until_);
+    const auto released_at = std::min(held_until_, work.stepped + longest_hold);
+    const auto due = work.worked < short_turn ? now : std::max(rested_at, released_at);
     return due > now ? turn{due - now, {}} : turn{{}, short_turn};
   }
 
@@ -51,6 +52,8 @@ private:
   /// Large commits keep the disk busy enough. The pieces of a large value follow each other more closely than `hold`.
   static constexpr std::size_t large_commit_bytes = std::size_t{64} << 10;
   static constexpr duration hold = std::chrono::milliseconds{10};
+  /// Chores also sync the hint and free disk space, which must not wait long.
+  static constexpr duration longest_hold = std::chrono::milliseconds{50};
   /// The load is heavy when the log is so far ahead of the light rate. It stays so for up to a second.
   static constexpr double light_bytes_per_second = 16 << 20;
   static constexpr double heavy_excess_bytes = 32 << 20;

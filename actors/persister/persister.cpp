@@ -146,11 +146,9 @@ private:
     is_busy_ = true;
     ++epoch_;
     std::size_t count = 0;
-    std::size_t bytes = 0;
-    for (; count < writes_.size() && bytes < disk_write_bytes; ++count)
+    for (submitted_bytes_ = 0; count < writes_.size() && submitted_bytes_ < disk_write_bytes; ++count)
       for (const auto& batch : writes_[count].append)
-        bytes += batch.size_bytes();
-    pace_.note_commit(bytes, clock().now());
+        submitted_bytes_ += batch.size_bytes();
     submitted_ = take_front(waiting_, count);
     // A store may finish on any thread, later.
     store_->submit(take_front(writes_, count),
@@ -160,6 +158,7 @@ private:
 
   void finish_group() {
     is_busy_ = false;
+    pace_.note_commit(submitted_bytes_, clock().now());
     const auto done = std::exchange(submitted_, {});
     for (std::size_t i = 0; i < done.size(); ++i) {
       // A report covers all earlier writes of its group. So only the last of a run from one writer is reported.
@@ -175,7 +174,7 @@ private:
   }
 
   void begin_chore() {
-    if (!is_chore_running_) {
+    if (!is_chore_running_ && take_chore_turn()) {
       if (auto work = store_->next_chore()) {
         is_chore_running_ = true;
         postponed_ = std::move(*work);
@@ -183,11 +182,12 @@ private:
         chores_.reset();
       }
     }
-    if (postponed_ && !waits_for_start() && take_chore_turn())
+    if (postponed_ && !waits_for_start())
       send(disk_worker_, carry_out_chore{persister_actor{this}, std::exchange(postponed_, nullptr)});
   }
 
   /// False if the chores pause; `chore_due` comes then. On a full disk writes may be waiting for them.
+  /// They pause before the store is asked: its next `submit` may wait for a chore that it has given out.
   [[nodiscard]] bool take_chore_turn() {
     if (!chores_ || chores_->worked < background_pace::short_turn || store_->is_full())
       return true;
@@ -315,6 +315,7 @@ private:
   std::vector<promise> waiting_;
   std::vector<log_write> writes_;
   std::vector<promise> submitted_;
+  std::size_t submitted_bytes_ = 0;
   std::vector<recovery> recoveries_; ///< Of groups with writes under way.
   std::set<group_id> taken_;         ///< Groups of running peers, on a shared disk.
   bool is_gathering_ = false;
@@ -330,7 +331,7 @@ private:
   static constexpr auto start_takes = std::chrono::seconds{1};
   static constexpr std::uint64_t writes_of_start = 64;
   bool is_starting_; ///< False for a new log: its reserve must exist before the disk fills up.
-  chore postponed_;                              ///< Until the start or a pause is over.
+  chore postponed_;                              ///< Until the start is over.
   std::map<group_id, log_writer_actor> writers_; ///< Who is told when there is no room.
   bool is_full_ = false;
   bool is_room_due_ = false;

@@ -157,8 +157,8 @@ public:
   [[nodiscard]] virtual read_plan plan_read(const log_range& range) = 0;
 
   /// The next chore, if one is due. The persister asks after each submit, and twice a second while the store is full.
-  /// After it gets a chore, it asks again only after `chore_done`. Split long work into short chores: while the log is
-  /// in light use, the persister pauses between them, for at most 4 s.
+  /// After it gets a chore, it asks again only after `chore_done`. While the log is in light use, it then waits up to
+  /// 50 ms before it asks. So long work disturbs writes less if it is split into short chores.
   [[nodiscard]] virtual std::optional<chore> next_chore() { return std::nullopt; }
   virtual void chore_done() {}
 

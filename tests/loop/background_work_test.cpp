@@ -24,13 +24,20 @@ public:
   explicit slow_store(instant& now) : now_{now} {}
 
   recovered_group recover(group_id, std::size_t) override { return {}; }
-  void submit(std::vector<log_write>, std::function<void()> done) override { done(); }
+  void submit(std::vector<log_write>, std::function<void()> done) override {
+    CHECK_FALSE(has_chore_out); // Otherwise a store that waits for its chore here would wait for ever.
+    done();
+  }
   read_plan plan_read(const log_range&) override { return {}; }
   std::optional<chore> next_chore() override {
     if (chores_left == 0)
       return std::nullopt;
     --chores_left;
-    return [this] { take_step(); };
+    has_chore_out = true;
+    return [this] {
+      take_step();
+      has_chore_out = false;
+    };
   }
   [[nodiscard]] bool is_full() const override { return is_disk_full; }
   [[nodiscard]] bool keeps_snapshots() const override { return true; }
@@ -39,6 +46,7 @@ public:
   }
 
   int chores_left = 0;
+  bool has_chore_out = false;
   bool is_disk_full = false;
   std::vector<instant> steps;
   std::string snapshot;
@@ -76,14 +84,21 @@ struct slow_disk {
     scheduler.clock().cancel_all();
   }
 
-  void commit() { caf::anon_send(persister, persist_request{caf::actor_cast<log_writer_actor>(peer), {}}); }
+  void commit() {
+    entry_block_builder block;
+    block.add(entry_kind::command, std::string(commit_bytes, 'x'));
+    persist what;
+    what.what.append = {entry_batch::stamp(block.take(), term_number{1}, log_index{1}, 0)};
+    caf::anon_send(persister, persist_request{caf::actor_cast<log_writer_actor>(peer), std::move(what)});
+    scheduler.run();
+  }
 
   /// `is_in_use`: with a commit in each millisecond.
   void let_pass(duration time, bool is_in_use) {
     for (const auto end = scheduler.clock().now() + time; scheduler.clock().now() < end;) {
+      scheduler.run();
       if (is_in_use)
         commit();
-      scheduler.run();
       scheduler.clock().advance_time(1ms);
     }
   }
@@ -93,6 +108,7 @@ struct slow_disk {
     return (store->steps.back() - store->steps.front()) / (all_steps - 1);
   }
 
+  std::size_t commit_bytes = 100;
   virtual_config config;
   caf::actor_system system{config};
   caf::scheduler::test_coordinator& scheduler = dynamic_cast<caf::scheduler::test_coordinator&>(system.scheduler());
@@ -114,6 +130,14 @@ TEST_CASE("Chores pause between group commits, and end also when no commit follo
   SUBCASE("commits go on") {
     disk.let_pass(200ms, true);
     CHECK(disk.mean_interval() == 6ms);
+  }
+  SUBCASE("large commits go on, until the load counts as heavy") {
+    disk.commit_bytes = step_bytes;
+    disk.let_pass(1100ms, true);
+    const auto& steps = disk.store->steps;
+    REQUIRE(steps.size() == all_steps);
+    CHECK(steps[2] - steps[1] == 51ms);
+    CHECK(steps[all_steps - 1] - steps[all_steps - 2] == 1ms);
   }
   SUBCASE("no commit follows") {
     disk.let_pass(200ms, false);

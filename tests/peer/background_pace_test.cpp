@@ -45,14 +45,19 @@ TEST_CASE("Background work pauses five times as long as it worked, at most 10 ms
   CHECK(disk.after(1ms).lasts == background_pace::long_turn);
 }
 
-TEST_CASE("Background work waits for the pieces of one large value") {
+TEST_CASE("Background work takes a step each 50 ms while the pieces of one large value pass") {
   paced_disk disk;
-  const background_work work{disk.now, disk.now, 1ms};
+  background_work work{disk.now, disk.now, 1ms};
+  int steps = 0;
   for (int piece = 0; piece < 512; ++piece) {
     disk.pace.note_commit(64 * kibibyte, disk.now);
     disk.now += 2ms;
-    REQUIRE(disk.pace.step(work, disk.now).pause > 0ms);
+    if (disk.pace.step(work, disk.now).pause == 0ms) {
+      work.stepped = disk.now;
+      ++steps;
+    }
   }
+  CHECK(steps == 20);
   disk.commits(100, 10ms);
   CHECK(disk.pace.step(work, disk.now).pause == 0ms);
 }

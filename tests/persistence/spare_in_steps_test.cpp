@@ -81,14 +81,17 @@ TEST_CASE("A large spare is zeroed in short chores, and a crash at any call lose
   }
 }
 
-TEST_CASE("The steps of a spare grow with the log, up to 1 MiB") {
+TEST_CASE("A spare is ready in time, also if it gets one step for each large commit") {
+  constexpr std::size_t commit_bytes = 130'000; // Up to a sixteenth of a segment.
   growing_log one{false};
   one.step();
   CHECK(one.step() == step_bytes);
-  one.append(step_bytes);
-  CHECK(one.step() == 3 * step_bytes); // Twice the record, rounded up.
-  one.append(6 * step_bytes);
-  CHECK(one.step() == 8 * step_bytes);
+  while (!one.disk.exists(spare)) {
+    one.append(commit_bytes);
+    REQUIRE_FALSE(one.disk.exists("d/log/" + segment_name(2)));
+    CHECK(one.step() <= 3 * commit_bytes + step_bytes);
+  }
+  CHECK(one.has_whole_spare());
 }
 
 TEST_CASE("A log outruns its unfinished spare, retires segments meanwhile, and uses the spare later") {
