@@ -142,6 +142,12 @@ public:
     return heard;
   }
 
+  /// Whether `hear` would find bytes, or the end of the stream, at once.
+  [[nodiscard]] bool has_news() const {
+    auto ready = pollfd{socket_, POLLIN, 0};
+    return ::poll(&ready, 1, 0) == 1;
+  }
+
   /// Gives the socket to the caller. It sends small writes at once from now on.
   [[nodiscard]] int release() {
     const int yes = 1;

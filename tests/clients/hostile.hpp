@@ -6,6 +6,7 @@
 
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
@@ -59,8 +60,9 @@ public:
   [[nodiscard]] std::string log() const { return text_of(log_); }
 
   /// The most it has ever held is at most `bytes` more than `before`.
+  /// The kernel notes that peak from approximate counters, so it can fall by a few pages.
   void check_grew_at_most(std::size_t bytes, std::size_t before) const {
-    const auto grown = most_resident_bytes() - before;
+    const auto grown = std::max(most_resident_bytes(), before) - before;
     MESSAGE("grew by " << (grown >> 10) << " KiB, allowed are " << (bytes >> 10));
     CHECK(grown <= bytes);
   }

@@ -1,6 +1,7 @@
 // What Redis clients do to a node that mean it ill, or know no better.
 #include "tests/clients/hostile.hpp"
 
+#include <algorithm>
 #include <deque>
 
 using namespace troupe;
@@ -120,6 +121,8 @@ TEST_CASE("commands that never end: who holds most is told BUSY, and the sum is 
     const auto whole = set_of("k", 4_MiB);
     hogs.back().say(whole.substr(0, whole.size() - 1), 3000);
   }
+  // The node reads large values at a pace. A command that ended now would make room for those still in their sockets.
+  REQUIRE(becomes_true([&] { return std::ranges::count_if(hogs, &raw_connection::has_news) >= 32; }));
   CHECK(node.logs("why=\"BUSY too much input of all clients is waiting"));
   // The bound, as much again because a string grows by doubling, and as much again for holes that the allocator leaves
   // (65 to 82 MiB in a dozen runs); and what each is read with. Without the bound it would be 160 MiB and more.
