@@ -77,7 +77,6 @@ public:
     submitted_.clear();
     recoveries_.clear();
     writers_.clear();
-    postponed_ = nullptr;
     store_.reset();
   }
 
@@ -173,21 +172,19 @@ private:
     await_pause();
   }
 
+  /// Chores wait before the store is asked: its next `submit` may wait for a chore that it has given out.
   void begin_chore() {
-    if (!is_chore_running_ && take_chore_turn()) {
-      if (auto work = store_->next_chore()) {
-        is_chore_running_ = true;
-        postponed_ = std::move(*work);
-      } else {
-        chores_.reset();
-      }
-    }
-    if (postponed_ && !waits_for_start())
-      send(disk_worker_, carry_out_chore{persister_actor{this}, std::exchange(postponed_, nullptr)});
+    if (is_chore_running_ || waits_for_start() || !take_chore_turn())
+      return;
+    auto work = store_->next_chore();
+    is_chore_running_ = work.has_value();
+    if (work)
+      send(disk_worker_, carry_out_chore{persister_actor{this}, std::move(*work)});
+    else
+      chores_.reset();
   }
 
   /// False if the chores pause; `chore_due` comes then. On a full disk writes may be waiting for them.
-  /// They pause before the store is asked: its next `submit` may wait for a chore that it has given out.
   [[nodiscard]] bool take_chore_turn() {
     if (!chores_ || chores_->worked < background_pace::short_turn || store_->is_full())
       return true;
@@ -331,7 +328,6 @@ private:
   static constexpr auto start_takes = std::chrono::seconds{1};
   static constexpr std::uint64_t writes_of_start = 64;
   bool is_starting_; ///< False for a new log: its reserve must exist before the disk fills up.
-  chore postponed_;                              ///< Until the start is over.
   std::map<group_id, log_writer_actor> writers_; ///< Who is told when there is no room.
   bool is_full_ = false;
   bool is_room_due_ = false;

@@ -74,7 +74,7 @@ private:
 };
 
 struct slow_disk {
-  slow_disk() = default;
+  explicit slow_disk(bool is_restart = false) : has_log{is_restart} {}
   slow_disk(const slow_disk&) = delete;
   slow_disk& operator=(const slow_disk&) = delete;
   ~slow_disk() {
@@ -108,6 +108,7 @@ struct slow_disk {
     return (store->steps.back() - store->steps.front()) / (all_steps - 1);
   }
 
+  bool has_log;
   std::size_t commit_bytes = 100;
   virtual_config config;
   caf::actor_system system{config};
@@ -115,7 +116,7 @@ struct slow_disk {
   std::shared_ptr<slow_store> store = std::make_shared<slow_store>(scheduler.clock().current_time);
   fatal_handler on_fatal = [](const std::string& why) { FAIL_CHECK(why); };
   disk_worker_actor worker = spawn_disk_worker(system, placement::scheduled, on_fatal);
-  persister_actor persister = spawn_persister(system, placement::scheduled, store, worker, on_fatal);
+  persister_actor persister = spawn_persister(system, placement::scheduled, store, worker, on_fatal, has_log);
   caf::actor peer = system.spawn([]() -> caf::behavior {
     return {[](const persisted&) {}, [](const disk_room&) {}, [](const snapshot_written&) {}};
   });
@@ -148,6 +149,27 @@ TEST_CASE("Chores pause between group commits, and end also when no commit follo
     disk.let_pass(200ms, true);
     CHECK(disk.mean_interval() <= 2ms); // Each commit begins one.
   }
+}
+
+TEST_CASE("After a restart chores wait for a second, or for many commits, and the store is not asked for one before") {
+  slow_disk disk{true};
+  disk.store->chores_left = all_steps;
+  disk.commit();
+  disk.let_pass(30ms, true);
+  CHECK(disk.store->chores_left == all_steps);
+  SUBCASE("no commit follows") {
+    disk.let_pass(900ms, false);
+    CHECK(disk.store->chores_left == all_steps);
+    disk.let_pass(200ms, false);
+  }
+  SUBCASE("commits go on") {
+    disk.let_pass(300ms, true);
+  }
+  SUBCASE("the disk is full") {
+    disk.store->is_disk_full = true;
+    disk.let_pass(45ms, true);
+  }
+  CHECK(disk.store->steps.size() == all_steps);
 }
 
 TEST_CASE("A snapshot pauses only while the log is in use, and is whole either way") {
