@@ -26,16 +26,12 @@ constexpr std::string_view damaged = "damaged-";
 /// is no room.
 template <class Finish>
 bool make_draft(file_system& files, const std::string& draft, std::uint64_t size_bytes, Finish finish) {
-  std::unique_ptr<file> target;
-  const auto has_room = if_room([&] {
-    target = files.open(draft, open_mode::create);
-    target->allocate(size_bytes);
-  });
-  if (has_room && finish(*target))
+  auto target = create_draft(files, draft, size_bytes);
+  if (!target)
+    return false;
+  if (finish(*target))
     return true;
-  target.reset(); // First: an open file keeps its room.
-  if (files.exists(draft))
-    files.remove(draft);
+  discard_draft(files, draft, std::move(target));
   return false;
 }
 

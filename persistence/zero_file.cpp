@@ -28,19 +28,31 @@ bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::ui
   });
 }
 
+std::unique_ptr<file> create_draft(file_system& files, const std::string& draft, std::uint64_t size_bytes) {
+  std::unique_ptr<file> target;
+  const auto has_room = if_room([&] {
+    target = files.open(draft, open_mode::create);
+    target->allocate(size_bytes);
+  });
+  if (has_room)
+    return target;
+  discard_draft(files, draft, std::move(target));
+  return nullptr;
+}
+
+void discard_draft(file_system& files, const std::string& draft, std::unique_ptr<file> target) {
+  target.reset(); // First: an open file keeps its room.
+  if (files.exists(draft))
+    files.remove(draft);
+}
+
 zero_file::zero_file(file_system& files, std::string draft, std::string path, std::uint64_t size_bytes)
     : files_{files}, draft_{std::move(draft)}, path_{std::move(path)}, size_bytes_{size_bytes} {}
 
 std::unique_ptr<zero_file> zero_file::create(file_system& files, const std::string& path, std::uint64_t size_bytes) {
   std::unique_ptr<zero_file> made{new zero_file{files, path + ".tmp", path, size_bytes}};
-  const auto has_room = if_room([&] {
-    made->target_ = files.open(made->draft_, open_mode::create);
-    made->target_->allocate(size_bytes);
-  });
-  if (has_room)
-    return made;
-  made->discard();
-  return nullptr;
+  made->target_ = create_draft(files, made->draft_, size_bytes);
+  return made->target_ ? std::move(made) : nullptr;
 }
 
 std::unique_ptr<zero_file> zero_file::reuse(file_system& files, const std::string& draft, const std::string& path,
@@ -56,7 +68,7 @@ zero_file::state zero_file::advance(std::uint64_t bytes) {
   const auto behind = std::min(size_bytes_, zeroed_bytes_ + parts * file::write_back_bytes);
   // Even a reused file can lack room, where the file system overwrites nothing in place.
   if (!write_zeros(*target_, zeroed_bytes_, behind, size_bytes_)) {
-    discard();
+    discard_draft(files_, draft_, std::move(target_));
     return state::no_room;
   }
   zeroed_bytes_ = behind;
@@ -66,12 +78,6 @@ zero_file::state zero_file::advance(std::uint64_t bytes) {
   files_.rename(draft_, path_);
   files_.sync_directory(directory_of(path_));
   return state::whole;
-}
-
-void zero_file::discard() {
-  target_.reset(); // First: an open file keeps its room.
-  if (files_.exists(draft_))
-    files_.remove(draft_);
 }
 
 } // namespace troupe

@@ -14,6 +14,12 @@ namespace troupe {
 /// `size_bytes`. `from` is a multiple of `file::write_back_bytes`. False if there is no room.
 [[nodiscard]] bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes);
 
+/// Creates the file `draft` with room for `size_bytes`. Null, and nothing is left, if there is no room.
+[[nodiscard]] std::unique_ptr<file> create_draft(file_system& files, const std::string& draft, std::uint64_t size_bytes);
+
+/// Closes `target`, which may be null, and removes `draft` if it exists.
+void discard_draft(file_system& files, const std::string& draft, std::unique_ptr<file> target);
+
 /// A draft that is being zeroed. One thread at a time may use it. Its calls throw `io_error`, but not for lack of room.
 class zero_file {
 public:
@@ -41,7 +47,6 @@ public:
 
 private:
   zero_file(file_system& files, std::string draft, std::string path, std::uint64_t size_bytes);
-  void discard();
 
   file_system& files_;
   std::string draft_;
