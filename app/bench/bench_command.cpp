@@ -11,6 +11,9 @@
 
 #include <sys/resource.h>
 
+#include <algorithm>
+#include <cctype>
+#include <filesystem>
 #include <iostream>
 #include <optional>
 #include <utility>
@@ -142,13 +145,23 @@ private:
   bool is_read_only_ = false;
 };
 
+/// Empty if the drawing can be written there. A viewer would not open SVG under the name of another format.
+std::string why_no_plot(const std::string& path) {
+  auto ending = std::filesystem::path{path}.extension().string();
+  std::ranges::transform(ending, ending.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  for (const auto* other : {".png", ".jpg", ".jpeg", ".gif", ".webp", ".pdf"})
+    if (ending == other)
+      return "the drawing is SVG; give a name that ends in .svg";
+  return why_no_new_file(path);
+}
+
 } // namespace
 
 exit_code run_bench(const bench_settings& settings) {
   if (const auto wrong = allow_files_for(settings.clients))
     return refuse(exit_code::usage, *wrong);
   if (!settings.plot.empty())
-    if (const auto wrong = why_no_new_file(settings.plot); !wrong.empty())
+    if (const auto wrong = why_no_plot(settings.plot); !wrong.empty())
       return refuse(exit_code::usage, "plot: " + wrong);
   const auto found = find_server(settings);
   if (const auto* none = std::get_if<no_server>(&found))

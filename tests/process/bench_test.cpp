@@ -124,6 +124,7 @@ TEST_CASE("Bench names cause and remedy where there is nothing to measure") {
       {{"--at", at, "--password-file", secrets / "shut"}, 1, "WRONGPASS"},
       {{"--at", at, "--password-file", secrets / "open", "--value-size", "64MiB"}, 1, "give a smaller --value-size"},
       {{"--at", at, "--plot", one.scratch / "none/a.svg"}, 2, "its folder is not there; make that first"},
+      {{"--at", at, "--plot", one.scratch / "a.PNG"}, 2, "the drawing is SVG; give a name that ends in .svg"},
   };
   for (const auto& each : rows) {
     auto arguments = each.arguments;
