@@ -15,7 +15,8 @@ namespace troupe {
 [[nodiscard]] bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes);
 
 /// Creates the file `draft` with room for `size_bytes`. Null, and nothing is left, if there is no room.
-[[nodiscard]] std::unique_ptr<file> create_draft(file_system& files, const std::string& draft, std::uint64_t size_bytes);
+[[nodiscard]] std::unique_ptr<file> create_draft(file_system& files, const std::string& draft,
+                                                 std::uint64_t size_bytes);
 
 /// Closes `target`, which may be null, and removes `draft` if it exists.
 void discard_draft(file_system& files, const std::string& draft, std::unique_ptr<file> target);
