@@ -126,7 +126,8 @@ std::optional<chore> segment_supply::next_chore(std::uint64_t used_bytes, bool i
     }
     if (wants_spare)
       made->spare = provide_zeros(files, spare_path(directory), size_bytes);
-    if (wants_reserve && made->spare == wants_spare)
+    // A new reserve would take the spare's room. One of an earlier run has its own.
+    if (wants_reserve && (made->spare == wants_spare || files.exists(reserve_path(directory))))
       made->reserve = provide_zeros(files, reserve_path(directory), size_bytes);
     made->found_room = made->spare == wants_spare && made->reserve == wants_reserve;
   };

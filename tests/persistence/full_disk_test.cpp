@@ -134,6 +134,24 @@ TEST_CASE("Z3: when the reserve is used up, too, writes are held in order, votes
   }
 }
 
+TEST_CASE("a store that restarts without room for a spare still uses the reserve that it has") {
+  small_disk place{0};
+  while (!place.log->is_full()) {
+    place.add();
+    run_chores(*place.log);
+    REQUIRE(place.index < 100);
+  }
+  place.log.reset();
+  place.open();
+  run_chores(*place.log);
+  while (place.disk.exists("d/log/reserve")) {
+    place.add();
+    REQUIRE(place.done_upto == place.index);
+  }
+  CHECK(place.disk.exists(path(2)));
+  place.expect_all_told();
+}
+
 TEST_CASE("a vote beside entries that are held is durable all the same") {
   small_disk place{0};
   while (!place.disk.exists(path(2)))
