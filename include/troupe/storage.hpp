@@ -159,7 +159,7 @@ public:
   /// The next chore, if one is due. The persister asks after each submit, and twice a second while the store is full.
   /// After it gets a chore, it asks again only after `chore_done`. While the log is in light use, it then waits up to
   /// 50 ms before it asks. So long work disturbs writes less if it is split into short chores. After a restart it
-  /// first asks when a second or 64 submits have passed, or when the store is full. It never holds a chore back.
+  /// may wait up to a second before it first asks. It never holds back a chore that it has got.
   [[nodiscard]] virtual std::optional<chore> next_chore() { return std::nullopt; }
   virtual void chore_done() {}
 
