@@ -26,6 +26,10 @@ double rounded_microseconds(duration time) {
   return thousandths(std::chrono::duration<double, std::micro>(time).count());
 }
 
+std::string requests_words(std::uint64_t count) {
+  return std::to_string(count) + (count == 1 ? " request" : " requests");
+}
+
 std::string line(std::string name, const std::string& value) {
   constexpr std::size_t column = 12;
   name.resize(std::max(column, name.size() + 1), ' ');
@@ -81,7 +85,7 @@ std::string table_of(const result& of) {
   const auto percentile = [&](std::uint64_t of_a_million) { return latency_words(latencies.at(of_a_million)); };
   auto text = line("server", to_string(of.settings.at)) + line("asked", asked_words(of.settings))
       + line("answered",
-             std::to_string(latencies.count()) + " requests in " + fixed(rounded_seconds(measured.lasted()), 1) + " s")
+             requests_words(latencies.count()) + " in " + fixed(rounded_seconds(measured.lasted()), 1) + " s")
       + line("throughput", fixed(measured.per_second(), 0) + " requests/s");
   if (latencies.count() > 0)
     text += line("p50", percentile(500'000)) + line("p90", percentile(900'000)) + line("p99", percentile(990'000))
@@ -92,7 +96,7 @@ std::string table_of(const result& of) {
     text += line("never asked",
                  std::to_string(of.never_asked) + " requests that were due: no client was connected and had room");
   if (measured.errors().total() > 0)
-    text += line("failed", std::to_string(measured.errors().total()) + " requests");
+    text += line("failed", requests_words(measured.errors().total()));
   for (const auto& [words, requests] : measured.errors().sorted())
     text += line("", std::to_string(requests) + " x " + in_plain(words, most_error_bytes));
   return text;
@@ -147,8 +151,7 @@ std::optional<std::string> complaint_about(const result& of) {
   const auto& errors = of.measured.errors();
   if (errors.total() > 0) {
     const auto [words, requests] = errors.sorted().front();
-    return std::to_string(errors.total()) + (errors.total() == 1 ? " request" : " requests") + " failed, "
-        + std::to_string(requests) + " with: " + with_remedy(words);
+    return requests_words(errors.total()) + " failed, " + std::to_string(requests) + " with: " + with_remedy(words);
   }
   if (!of.kept_rate())
     return std::to_string(of.settings.rate) + " requests/s were wanted, and " + fixed(of.measured.per_second(), 0)

@@ -27,9 +27,13 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
 
 std::optional<near_name> nearest(std::string_view typed, const std::vector<std::string>& known) {
   std::optional<near_name> best;
-  for (const auto& name : known)
-    if (const auto distance = edit_distance(typed, name); !best || distance < best->distance)
+  for (const auto& name : known) {
+    const auto distance = edit_distance(typed, name);
+    const auto completes =
+        best && distance == best->distance && name.starts_with(typed) && !best->name.starts_with(typed);
+    if (!best || distance < best->distance || completes)
       best = near_name{name, distance, distance <= std::max<std::size_t>(1, typed.size() / 4)};
+  }
   return best;
 }
 

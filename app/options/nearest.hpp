@@ -21,7 +21,7 @@ struct near_name {
   bool is_close = false;
 };
 
-/// The first of the nearest names; nothing if none is known.
+/// The first of the nearest names, preferring one that begins with `typed`; nothing if none is known.
 [[nodiscard]] std::optional<near_name> nearest(std::string_view typed, const std::vector<std::string>& known);
 
 } // namespace troupe

@@ -435,5 +435,7 @@ TEST_CASE("Names that are near are found, others are not made up") {
   CHECK_FALSE(nearest("x", {}));
   CHECK(nearest("hartbeat", {"data", "heartbeat"})->name == "heartbeat");
   CHECK(nearest("hartbeat", {"data", "heartbeat"})->is_close);
+  CHECK(nearest("--rat", {"--at", "--rate"})->name == "--rate");
+  CHECK(nearest("--rat", {"--rate", "--at"})->name == "--rate");
   CHECK_FALSE(nearest("something", {"data", "heartbeat"})->is_close);
 }
