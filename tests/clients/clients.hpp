@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -29,18 +30,16 @@ namespace troupe {
 }
 
 /// A cluster of real processes in a directory of its own, with a leader.
+/// Unless `flags` name an election timeout it is long, so that a disk that stalls on a busy machine deposes nobody.
 class served_cluster {
 public:
   explicit served_cluster(std::vector<std::string> flags = {}, std::uint64_t peers = 3)
-      : directory_{make_directory()}, cluster{{peers, directory_, 0, std::move(flags)}, program_under_test()} {
+      : directory_{make_directory()}, cluster{{peers, directory_, 0, patient(std::move(flags))}, program_under_test()} {
     const auto wrong = cluster.start_all(std::chrono::seconds{30});
     REQUIRE_MESSAGE(!wrong, *wrong);
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{20};
-    auto found = cluster.leader();
-    for (; !found && std::chrono::steady_clock::now() < deadline; found = cluster.leader())
-      ::usleep(5000);
-    REQUIRE(found);
-    leader = found->id;
+    const auto found = await_leader();
+    leader = found.id;
+    term = found.term;
     follower = peer_id{leader.value() % peers + 1};
   }
   ~served_cluster() {
@@ -49,6 +48,23 @@ public:
         cluster.kill_hard(one.id);
     std::error_code ignored;
     std::filesystem::remove_all(directory_, ignored);
+  }
+
+  /// The status of whoever leads now. Nodes that answer late are asked again.
+  [[nodiscard]] node_status await_leader() {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{20};
+    auto found = cluster.leader();
+    for (; !found && std::chrono::steady_clock::now() < deadline; found = cluster.leader())
+      ::usleep(5000);
+    REQUIRE(found);
+    return *found;
+  }
+
+  /// The first leader still leads, in its first term.
+  void check_same_leader() {
+    const auto now = await_leader();
+    CHECK_EQ(now.id.value(), leader.value());
+    CHECK_EQ(now.term.value(), term.value());
   }
 
   [[nodiscard]] std::uint16_t port(peer_id id) { return cluster.at(id).client.port; }
@@ -62,6 +78,12 @@ public:
   [[nodiscard]] const std::string& directory() const { return directory_; }
 
 private:
+  static std::vector<std::string> patient(std::vector<std::string> flags) {
+    if (std::ranges::find(flags, "--election-timeout") == flags.end())
+      flags.insert(flags.end(), {"--election-timeout", "3s..4s"});
+    return flags;
+  }
+
   static std::string make_directory() {
     auto pattern = (std::filesystem::temp_directory_path() / "troupe-clients-XXXXXX").string();
     REQUIRE(::mkdtemp(pattern.data()) != nullptr);
@@ -74,6 +96,7 @@ public:
   demo_cluster cluster;
   peer_id leader;
   peer_id follower;
+  term_number term;
 };
 
 /// What a shell command printed, stdout and stderr together, and how it ended.

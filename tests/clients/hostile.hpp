@@ -132,29 +132,16 @@ private:
 class besieged_cluster : public served_cluster {
 public:
   explicit besieged_cluster(std::vector<std::string> flags = {})
-      : served_cluster{patient(std::move(flags))}, term_{cluster.leader()->term}, good{cluster.at(leader).client} {}
+      : served_cluster{std::move(flags)}, good{cluster.at(leader).client} {}
 
   void check_unshaken() {
     CHECK(good.is_served());
     CHECK(good.stop() == "");
-    const auto now = cluster.leader();
-    REQUIRE(now);
-    CHECK(now->id == leader);
-    CHECK(now->term.value() == term_.value());
+    check_same_leader();
   }
 
   [[nodiscard]] observed_node observe(peer_id id) { return {*this, id}; }
 
-private:
-  /// A disk that stalls on a busy machine is no attack: it must not cost the leader its office.
-  static std::vector<std::string> patient(std::vector<std::string> flags) {
-    flags.insert(flags.end(), {"--election-timeout", "3s..4s"});
-    return flags;
-  }
-
-  term_number term_;
-
-public:
   bystander good;
 };
 

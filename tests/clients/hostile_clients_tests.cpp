@@ -1,4 +1,4 @@
-#include "tests/clients/clients.hpp"
+#include "tests/clients/hostile.hpp"
 
 #include <deque>
 
@@ -137,7 +137,7 @@ TEST_CASE("clients that hang up in the middle of a pipeline harm nobody") {
 }
 
 TEST_CASE("without a quorum a write on its way is UNCERTAIN, and a read ends with CLUSTERDOWN") {
-  auto three = served_cluster{{"--client-deadline", "1s"}};
+  auto three = served_cluster{{"--client-deadline", "1s", "--election-timeout", "500ms..1s"}};
   auto writer = raw_connection{three.port(three.leader)};
   writer.say("SET k 0\r\n"); // A leader that has never had a quorum refuses the write: it does not know the users yet.
   REQUIRE_EQ(writer.hear(5), "+OK\r\n");
@@ -149,7 +149,11 @@ TEST_CASE("without a quorum a write on its way is UNCERTAIN, and a read ends wit
   reader.say("GET k\r\n");
   CHECK_EQ(writer.hear(11), "-UNCERTAIN ");
   CHECK_EQ(reader.hear(13), "-CLUSTERDOWN ");
-  // By now nobody leads: what comes is refused, and certainly not carried out.
+  // Once nobody leads, what comes is refused, and certainly not carried out.
+  REQUIRE(becomes_true([&] {
+    const auto status = three.cluster.status_of(three.leader);
+    return status && status->role != "leader";
+  }));
   auto later = raw_connection{three.port(three.leader)};
   later.say("SET k 2\r\n");
   CHECK_EQ(later.hear(13), "-CLUSTERDOWN ");

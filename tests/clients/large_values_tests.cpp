@@ -16,9 +16,7 @@ std::uint64_t resident_bytes(served_cluster& nodes) {
 } // namespace
 
 TEST_CASE("values of 32 MiB are written and read through leader and follower, and the leader stays") {
-  auto three = served_cluster{};
-  const auto before = three.cluster.leader();
-  REQUIRE(before);
+  auto three = served_cluster{{"--election-timeout", "500ms..1s"}}; // The default of a node.
   for (const auto writer : {three.follower, three.leader}) {
     const auto value = std::string(std::size_t{32} << 20, writer == three.leader ? 'l' : 'f');
     const auto written = three.call(writer, {"SET", "large", value});
@@ -29,10 +27,7 @@ TEST_CASE("values of 32 MiB are written and read through leader and follower, an
       CHECK((read.text == value)); // Not shown if it fails.
     }
   }
-  const auto after = three.cluster.leader();
-  REQUIRE(after);
-  CHECK_EQ(after->id.value(), before->id.value());
-  CHECK_EQ(after->term.value(), before->term.value());
+  three.check_same_leader();
 }
 
 TEST_CASE("a large value that is under way outlives snapshots and a follower's restart, and others are served") {

@@ -351,6 +351,8 @@ SCENARIO("a managed node restarts from a snapshot of its own and the log behind 
     REQUIRE(three.add_one(static_cast<std::size_t>(k) % 3) == std::to_string(k));
   for (std::size_t i = 0; i < 3; ++i)
     REQUIRE(three.value_at(i) == std::to_string(many));
+  for (const auto* id : {"1", "2", "3"})
+    REQUIRE(eventually([&] { return !snapshots_in(three.disk / id).empty(); }));
   WHEN("all are stopped and started again") {
     for (auto& each : three.nodes)
       each.reset();

@@ -211,6 +211,21 @@ TEST_CASE("a sign of life does not break into a message of many megabytes") {
   CHECK(hears(link_frame::ping));
 }
 
+namespace {
+
+/// Sends small pieces off the front of `bytes` until `to` has a message. Pieces that are read at once count as one.
+void dribble_until_heard(raw_end& end, std::string_view& bytes, host& to) {
+  constexpr std::size_t piece = 1024;
+  do {
+    REQUIRE(bytes.size() > piece);
+    REQUIRE(end.say(bytes.substr(0, piece)));
+    bytes.remove_prefix(piece);
+    std::this_thread::sleep_for(10ms);
+  } while (!to.local->has_next_message());
+}
+
+} // namespace
+
 TEST_CASE("N9: a leader whose entries take long to come in is heard all the while") {
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
@@ -218,23 +233,25 @@ TEST_CASE("N9: a leader whose entries take long to come in is heard all the whil
   CHECK(await<link_sighting>(one.local).what == link_sight::inward_open);
   std::vector<char> wire;
   append_frame(wire, encode(request_of(2, 1, std::size_t{1} << 20)));
-  const std::string_view bytes{wire.data(), wire.size()};
-  constexpr std::size_t piece = std::size_t{1} << 17;
+  std::string_view bytes{wire.data(), wire.size()};
   int signs = 0;
   const auto begin = std::chrono::steady_clock::now();
-  for (std::size_t sent = 0; sent < bytes.size(); sent += piece) {
-    REQUIRE(end.say(bytes.substr(sent, piece)));
-    std::this_thread::sleep_for(50ms);
-    while (one.local->has_next_message()) {
-      const auto came = await<append_entries>(one.local);
-      if (!came.batches.empty())
-        break;
-      CHECK(came.about.from == peer_id{2});
-      CHECK(came.number == 0);
-      ++signs;
-    }
+  const auto hears_sign = [&] {
+    const auto came = await<append_entries>(one.local);
+    if (!came.batches.empty())
+      return false;
+    CHECK(came.about.from == peer_id{2});
+    CHECK(came.number == 0);
+    ++signs;
+    return true;
+  };
+  while (signs < 8) {
+    dribble_until_heard(end, bytes, one);
+    REQUIRE(hears_sign());
   }
-  CHECK(signs >= 4);
+  REQUIRE(end.say(bytes));
+  while (hears_sign()) {
+  }
   CHECK(signs <= (std::chrono::steady_clock::now() - begin) / 20ms + 1);
 }
 
@@ -242,6 +259,7 @@ TEST_CASE("a follower whose client's operation takes long to come in is heard al
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
   auto end = enter(one.door.bound.port, node_two, peer_id{1});
+  CHECK(await<link_sighting>(one.local).what == link_sight::inward_open);
   forward passed_on;
   passed_on.about = {{}, peer_id{2}, peer_id{1}, term_number{}};
   passed_on.number = 4711;
@@ -250,15 +268,12 @@ TEST_CASE("a follower whose client's operation takes long to come in is heard al
   passed_on.block = block.take();
   std::vector<char> wire;
   append_frame(wire, encode(passed_on));
-  const std::string_view bytes{wire.data(), wire.size()};
-  const auto half = bytes.size() / 2;
-  REQUIRE(end.say(bytes.substr(0, half)));
-  std::this_thread::sleep_for(50ms);
-  REQUIRE(end.say(bytes.substr(half, half / 2)));
+  std::string_view bytes{wire.data(), wire.size()};
+  dribble_until_heard(end, bytes, one);
   const auto sign = await<forward>(one.local);
   CHECK(sign.about.from == peer_id{2});
   CHECK(sign.block.count == 0);
-  REQUIRE(end.say(bytes.substr(half + half / 2)));
+  REQUIRE(end.say(bytes));
   CHECK(await<forward>(one.local, [](const forward& m) { return m.block.count == 1; }).number == 4711);
 }
 

@@ -58,9 +58,10 @@ public:
         },
         [this](note m) {
           if (m.what == 'b') { // The first one that is asked for.
-            this->delayed_send(worker{this}, 30ms, note{'3'});
+            // Each call reads the clock anew, and the thread may be preempted between them.
+            this->delayed_send(worker{this}, 510ms, note{'3'});
             this->delayed_send(worker{this}, 10ms, note{'1'});
-            this->delayed_send(worker{this}, 20ms, note{'2'});
+            this->delayed_send(worker{this}, 260ms, note{'2'});
           } else {
             heard_ += m.what;
           }

@@ -88,11 +88,7 @@ struct written_cluster {
       CHECK_MESSAGE(three.get(at, key) == value, key);
   }
 
-  [[nodiscard]] node_status status(peer_id id) {
-    std::optional<node_status> found;
-    REQUIRE(comes_true([&] { return (found = three.cluster.status_of(id)).has_value(); }, fault_patience));
-    return *found;
-  }
+  [[nodiscard]] node_status status(peer_id id) { return three.await_status(id); }
 
   // What Redis clients see.
   [[nodiscard]] bool is_told(peer_id by, const std::string& line) {

@@ -47,12 +47,8 @@ private:
 struct cluster_on_small_disks {
   cluster_on_small_disks() { three.start_all(); }
 
-  [[nodiscard]] std::optional<node_status> status(peer_id id) { return three.cluster.status_of(id); }
-
-  [[nodiscard]] bool is_full(peer_id id) {
-    const auto own = status(id);
-    return own && own->is_disk_full;
-  }
+  [[nodiscard]] node_status status(peer_id id) { return three.await_status(id); }
+  [[nodiscard]] bool is_full(peer_id id) { return status(id).is_disk_full; }
 
   // Leaves a node no room until it says so. It uses up what it has set aside first, and what it gives back in between
   // (a file that could not be made in full) goes to the balloon too.
@@ -67,7 +63,7 @@ struct cluster_on_small_disks {
   // Whether the node takes part as before: has room, and has everything that was committed when this was called.
   [[nodiscard]] bool is_well(peer_id id, log_index committed) {
     const auto own = status(id);
-    return own && !own->is_disk_full && own->applied >= committed;
+    return !own.is_disk_full && own.applied >= committed;
   }
 
   void nobody_has_ended() {
@@ -116,7 +112,7 @@ TEST_CASE(
       REQUIRE_MESSAGE(load.is_served(fault_patience), "under another leader, ", cycle, three.log_tails());
     CHECK(on.is_full(full));
 
-    const auto committed = on.status(heir)->commit;
+    const auto committed = on.status(heir).commit;
     const auto emptied = now();
     on.disks.empty(full);
     REQUIRE_MESSAGE(comes_true([&] { return on.is_well(full, committed); }, fault_patience), three.log_tails());
@@ -146,22 +142,19 @@ TEST_CASE("Z1 a follower whose disk is full acknowledges nothing new and holds u
     const auto full = three.other_than(leader);
     on.fill_until_noticed(full);
     const auto before = on.status(full);
-    REQUIRE(before);
     for (int i = 0; i < 3; ++i)
       REQUIRE_MESSAGE(load.is_served(fault_patience), "without node ", full.value(), three.log_tails());
 
     // What it had said before is all that it says. Only a new leader may open its term in there.
     const auto theirs = on.status(leader);
     const auto own = on.status(full);
-    REQUIRE(theirs);
-    REQUIRE(own);
-    CHECK(own->is_disk_full);
-    if (theirs->role == "leader" && theirs->term == before->term && own->term == before->term) {
-      CHECK(theirs->commit > before->last);
-      CHECK(own->last == before->last);
-      for (const auto& each : theirs->followers)
+    CHECK(own.is_disk_full);
+    if (theirs.role == "leader" && theirs.term == before.term && own.term == before.term) {
+      CHECK(theirs.commit > before.last);
+      CHECK(own.last == before.last);
+      for (const auto& each : theirs.followers)
         if (each.id == full)
-          CHECK(each.match <= before->last);
+          CHECK(each.match <= before.last);
     }
     // Its clients are served: what they ask for is the leader's to say.
     CHECK(three.call(full, {"PING"}).text == "PONG");
@@ -170,7 +163,7 @@ TEST_CASE("Z1 a follower whose disk is full acknowledges nothing new and holds u
 
     const auto emptied = now();
     on.disks.empty(full);
-    REQUIRE_MESSAGE(comes_true([&] { return on.is_well(full, theirs->commit); }, fault_patience), three.log_tails());
+    REQUIRE_MESSAGE(comes_true([&] { return on.is_well(full, theirs.commit); }, fault_patience), three.log_tails());
     resumed.note(now() - emptied);
     on.nobody_has_ended();
   }

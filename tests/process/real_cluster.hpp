@@ -52,6 +52,14 @@ struct real_cluster {
     return found->id;
   }
 
+  /// The status of a node that runs. It is asked again if it answers late.
+  [[nodiscard]] node_status await_status(peer_id id) {
+    std::optional<node_status> found;
+    REQUIRE_MESSAGE(comes_true([&] { return (found = cluster.status_of(id)).has_value(); }, std::chrono::seconds{60}),
+                    log_tails());
+    return *found;
+  }
+
   /// Says one command on a connection of its own.
   resp_reply call(peer_id at, const std::vector<std::string>& words, duration patience = std::chrono::seconds{10}) {
     auto client = resp_client::connect(cluster.at(at).client, std::chrono::seconds{5});

@@ -57,9 +57,10 @@ public:
   }
 
   // Segments that have left the log, and are not yet gone or used anew.
-  [[nodiscard]] bool has_retired_segments() const {
-    const auto all = names(log_);
-    return std::any_of(all.begin(), all.end(), [](const auto& each) { return each.starts_with("retired-"); });
+  [[nodiscard]] std::vector<std::string> retired_segments() const {
+    auto all = names(log_);
+    std::erase_if(all, [](const auto& each) { return !each.starts_with("retired-"); });
+    return all;
   }
 
 private:
@@ -94,12 +95,7 @@ struct snapshotting_cluster {
     load.emplace(three.doors(), snapshot_clients, seed);
   }
 
-  [[nodiscard]] node_status status(peer_id id) {
-    std::optional<node_status> found;
-    REQUIRE_MESSAGE(comes_true([&] { return (found = three.cluster.status_of(id)).has_value(); }, fault_patience),
-                    three.log_tails());
-    return *found;
-  }
+  [[nodiscard]] node_status status(peer_id id) { return three.await_status(id); }
 
   [[nodiscard]] directory_of directory(peer_id id) { return directory_of{three.cluster.at(id)}; }
 
@@ -232,20 +228,22 @@ TEST_CASE("S1 kill -9 while a snapshot is written or the log is let go behind it
     three.cluster.kill_hard(victim);
     on.must_be_readable(victim);
     drafts += directory.draft_behind() ? 1 : 0;
-    retired += directory.has_retired_segments() ? 1 : 0;
+    const auto left = directory.retired_segments();
+    retired += left.empty() ? 0 : 1;
     if (dice.below(2) == 0)
       REQUIRE_MESSAGE(on.is_served(), "after kill ", cycle, " of node ", victim.value(), three.log_tails());
     three.start(victim);
     // What was said to be durable is.
     CHECK(on.status(victim).snapshot >= before.snapshot);
-    CHECK_FALSE(directory.has_retired_segments());
+    for (const auto& each : directory.retired_segments()) // Under load it soon retires others.
+      CHECK(std::count(left.begin(), left.end(), each) == 0);
     if (cycle % 10 == 0)
       say_progress("kill " + std::to_string(cycle) + " of " + std::to_string(cycles) + ", " + dice.words());
   }
   on.judge();
   for (const auto& each : three.cluster.members()) {
-    CHECK(on.status(each.id).snapshot > first.snapshot);
-    CHECK(on.status(each.id).log_start > first.log_start);
+    CHECK(comes_true([&] { return on.status(each.id).snapshot > first.snapshot; }));
+    CHECK(comes_true([&] { return on.status(each.id).log_start > first.log_start; }));
   }
   say_figure(std::to_string(cycles) + " kills: " + std::to_string(drafts) + " left a part of a snapshot, "
              + std::to_string(retired) + " segments that had left the log");

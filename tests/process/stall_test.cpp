@@ -40,8 +40,8 @@ struct stalling_cluster {
 
   // Follows another and has applied all that was committed there when this was called.
   [[nodiscard]] bool comes_back_as_follower(peer_id id) {
-    const auto leader = leader_other_than(id);
-    return leader
+    std::optional<node_status> leader;
+    return comes_true([&] { return (leader = leader_other_than(id)).has_value(); }, fault_patience)
         && comes_true(
                [&] {
                  const auto own = three.cluster.status_of(id);
