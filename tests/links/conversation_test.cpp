@@ -37,6 +37,12 @@ Message carried(pair& hosts, Message m) {
   return came;
 }
 
+/// The next request that was sent. Passes over the heartbeats, all of number 0, that the acceptor makes up while a
+/// request comes in slowly.
+append_entries await_sent(host& at) {
+  return await<append_entries>(at.local, [](const append_entries& m) { return m.number != 0 || !m.batches.empty(); });
+}
+
 } // namespace
 
 TEST_CASE("a link carries every kind of message that peers have") {
@@ -68,7 +74,7 @@ TEST_CASE("entries of a mebibyte arrive byte for byte, under the checksum their 
   pair hosts;
   const auto sent = request_of(1, 2, std::size_t{1} << 20);
   hosts.one.tell(2, sent);
-  const auto came = await<append_entries>(hosts.two.local);
+  const auto came = await_sent(hosts.two);
   REQUIRE(came.batches.size() == 1);
   CHECK(came.batches[0].checksum() == sent.batches[0].checksum());
   CHECK(came.batches[0].payload().view() == sent.batches[0].payload().view());
@@ -83,8 +89,8 @@ TEST_CASE("messages of one sender arrive in order, small between large, both way
     hosts.two.tell(1, request_of(2, 1, bytes, n));
   }
   for (std::uint64_t n = 1; n <= many; ++n) {
-    REQUIRE(await<append_entries>(hosts.two.local).number == n);
-    REQUIRE(await<append_entries>(hosts.one.local).number == n);
+    REQUIRE(await_sent(hosts.two).number == n);
+    REQUIRE(await_sent(hosts.one).number == n);
   }
 }
 

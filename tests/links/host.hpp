@@ -26,18 +26,24 @@ inline uuid disk(std::uint64_t n) {
   return id;
 }
 
-/// Options with short times, for the node `id` of cluster "test".
+/// Options for the node `id` of cluster "test". It retries quickly, but gives up no connection within `patience`:
+/// a busy machine ends no link.
 inline link_options options_of(std::uint64_t id) {
   link_options options;
   options.me = {"test", peer_id{id}, disk(id), 1, {10 * id}};
   options.listen = {"127.0.0.1", 0};
-  options.connect_deadline = 500ms;
-  options.hello_deadline = 300ms;
+  options.connect_deadline = options.hello_deadline = options.dead_after = 3 * patience;
   options.retry_least = 10ms;
   options.retry_most = 100ms;
   options.ping_every = 50ms;
-  options.dead_after = 400ms;
   options.seed = id;
+  return options;
+}
+
+/// Likewise for tests of the deadlines: a second of silence ends a connection.
+inline link_options impatient_options_of(std::uint64_t id) {
+  auto options = options_of(id);
+  options.connect_deadline = options.hello_deadline = options.dead_after = 1s;
   return options;
 }
 

@@ -47,25 +47,26 @@ TEST_CASE("law 6: operations that a link's queue has no room for are refused at 
   raw_door door;
   auto options = options_of(1);
   options.queue_bytes = std::size_t{1} << 20;
-  options.dead_after = 30s;
   host one{options};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
-  auto end = door.welcome(node_two); // It reads nothing from here on.
+  auto end = door.welcome(node_two); // It reads nothing until the first refusal.
   one.await_up(2);
   constexpr std::uint64_t all = 200;
   for (std::uint64_t number = 1; number <= all; ++number)
     pass_on(one, request_batch_of(std::size_t{1} << 18, number));
   CHECK(await<forward_reply>(one.local).refused == static_cast<std::uint8_t>(refusal::busy));
   std::uint64_t refused = 1;
-  while (comes<forward_reply>(one.local, 200ms))
-    ++refused;
-  CHECK(refused < all);
-  // What was not refused was sent, and nothing else.
-  for (auto left = all - refused; left > 0;) {
+  // What was not refused was sent, and nothing else. Pings end each wait for a frame.
+  for (std::uint64_t sent = 0; refused + sent < all;) {
+    if (comes<forward_reply>(one.local, 0ms)) {
+      ++refused;
+      continue;
+    }
     const auto came = end.hear();
     REQUIRE(came);
-    left -= came->first == static_cast<link_frame>(message_type::forward) ? 1 : 0;
+    sent += came->first == static_cast<link_frame>(message_type::forward) ? 1 : 0;
   }
+  CHECK(refused < all);
   pass_on(one, request_batch_of(100, all + 1));
   for (;;) {
     const auto came = end.hear();

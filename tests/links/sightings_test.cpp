@@ -71,7 +71,7 @@ TEST_CASE("a link that the other side closes is dialed again at once, however lo
 
 TEST_CASE("silence, and a link that is ended here, is no sight") {
   raw_door door;
-  host one{options_of(1)};
+  host one{impatient_options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
   const auto end = door.welcome(seen_node);
   sees(one, link_sight::outward_open);

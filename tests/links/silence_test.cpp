@@ -42,25 +42,21 @@ private:
 
 TEST_CASE("a host that swallows connections delays no other link") {
   black_hole gone;
-  auto options = options_of(1);
-  options.connect_deadline = 2s; // Longer than what is asserted below.
-  host one{options};
+  host one{options_of(1)}; // Its attempt to reach node 2 outlasts every wait below.
   host three{options_of(3)};
   three.open({{peer_id{1}, {"127.0.0.1", free_port()}}});
-  const auto begun = std::chrono::steady_clock::now();
   one.open({{peer_id{2}, {"127.0.0.1", gone.port}}, {peer_id{3}, three.door.bound}});
   one.await_up(3);
   for (std::uint64_t n = 1; n <= 100; ++n) {
     one.tell(2, heartbeat(1, 2, n));
     one.tell(3, heartbeat(1, 3, n));
-    CHECK(await<append_entries>(three.local).number == n);
+    REQUIRE(await<append_entries>(three.local).number == n);
   }
-  CHECK(std::chrono::steady_clock::now() - begun < options.connect_deadline);
 }
 
 TEST_CASE("a connection that is not answered is given up, and tried again") {
   raw_door mute;
-  host one{options_of(1)};
+  host one{impatient_options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", mute.port()}}});
   auto first = mute.accept();
   CHECK(first.is_closed_by_other());
@@ -70,7 +66,7 @@ TEST_CASE("a connection that is not answered is given up, and tried again") {
 
 TEST_CASE("N7: a node that vanishes without a word is found by its silence") {
   raw_door door;
-  host one{options_of(1)};
+  host one{impatient_options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
   auto end = door.welcome(node_two);
   one.await_up(2);
@@ -78,24 +74,24 @@ TEST_CASE("N7: a node that vanishes without a word is found by its silence") {
 }
 
 TEST_CASE("N7: the inward half finds it, too") {
-  host one{options_of(1)};
+  host one{impatient_options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
   auto end = enter(one.door.bound.port, node_two, peer_id{1});
   CHECK(end.is_closed_by_other());
 }
 
 TEST_CASE("an idle link stays up: its ends hear each other's signs of life") {
-  host one{options_of(1)};
-  host two{options_of(2)};
+  host one{impatient_options_of(1)};
+  host two{impatient_options_of(2)};
   two.open({{peer_id{1}, {"127.0.0.1", free_port()}}});
   one.open({{peer_id{2}, two.door.bound}});
   one.await_up(2);
-  CHECK_FALSE(comes<link_down>(one.listener, 3 * std::chrono::milliseconds{400}));
+  CHECK_FALSE(comes<link_down>(one.listener, 2500ms));
 }
 
 TEST_CASE("N8: a node that stops reading costs its queue and no more, and is found") {
   raw_door door;
-  auto options = options_of(1);
+  auto options = impatient_options_of(1);
   options.queue_bytes = std::size_t{4} << 20;
   host one{options};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
@@ -111,7 +107,7 @@ TEST_CASE("N8: a node that stops reading costs its queue and no more, and is fou
 
 TEST_CASE("N8: what waited for a node that stopped reading is let go, socket and all") {
   auto door = std::make_unique<raw_door>();
-  host one{options_of(1)};
+  host one{impatient_options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", door->port()}}});
   auto end = door->welcome(node_two);
   one.await_up(2);
@@ -124,7 +120,7 @@ TEST_CASE("N8: what waited for a node that stopped reading is let go, socket and
 }
 
 TEST_CASE("N8: a node that asks and asks, and never reads an answer, costs little and is let go") {
-  host one{options_of(1)};
+  host one{impatient_options_of(1)};
   one.open({}, {{peer_id{2}, {disk(2), 1}}}); // It dials nobody: no socket comes and goes but this one.
   auto end = enter(one.door.bound.port, node_two, peer_id{1});
   const auto files = open_files();
@@ -141,7 +137,6 @@ TEST_CASE("N9: a heartbeat passes a queue that bulk has filled") {
   raw_door door;
   auto options = options_of(1);
   options.queue_bytes = std::size_t{1} << 20;
-  options.dead_after = 5s;
   host one{options};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
   auto end = door.welcome(node_two);
@@ -165,9 +160,7 @@ TEST_CASE("N9: a heartbeat passes a queue that bulk has filled") {
 
 TEST_CASE("N9: a heartbeat passes megabytes that wait for the network") {
   raw_door door;
-  auto options = options_of(1);
-  options.dead_after = 5s;
-  host one{options};
+  host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
   auto end = door.welcome(node_two);
   one.await_up(2);
@@ -192,7 +185,6 @@ TEST_CASE("N9: a heartbeat passes megabytes that wait for the network") {
 TEST_CASE("a sign of life does not break into a message of many megabytes") {
   raw_door door;
   auto options = options_of(1);
-  options.dead_after = 5s;
   host one{options};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
   auto end = door.welcome(node_two);

@@ -13,7 +13,9 @@ const link_identity node_two{"test", peer_id{2}, disk(2), 1, {20}};
 
 /// Node 1 with an open door, that knows of a node 2 and dials nobody.
 struct open_door {
-  open_door() : one{options_of(1)} { one.open({}, {{peer_id{2}, {disk(2), 1}}}); }
+  explicit open_door(const link_options& options = options_of(1)) : one{options} {
+    one.open({}, {{peer_id{2}, {disk(2), 1}}});
+  }
 
   raw_end dial() { return raw_end::dial(one.door.bound.port); }
   raw_end enter() { return testing::enter(one.door.bound.port, node_two, peer_id{1}); }
@@ -77,7 +79,7 @@ TEST_CASE("nothing but an introduction is heard before an introduction") {
 }
 
 TEST_CASE("whoever says nothing, or half a word, is closed upon") {
-  open_door door;
+  open_door door{impatient_options_of(1)};
   auto silent = door.dial();
   auto half = door.dial();
   half.say(claim(1, 100).substr(0, 7));
@@ -117,7 +119,7 @@ TEST_CASE("I-5: a member that says what cannot be is closed upon, and the peer d
 }
 
 TEST_CASE("a member that claims 64 MiB and sends none costs no memory") {
-  open_door door;
+  open_door door{impatient_options_of(1)};
   const auto before = resident_bytes();
   auto end = door.enter();
   end.say(claim(18, frame_limit_bytes));
