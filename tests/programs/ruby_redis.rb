@@ -148,7 +148,8 @@ def lend_books(r)
       r.set(loan, "Emma")
       noted << loan
       next
-    rescue Redis::BaseConnectionError
+    # redis-rb 4.8 does not wrap a reset that comes while it connects to a dying node.
+    rescue Redis::BaseConnectionError, Errno::ECONNRESET
       doubtful += 1
     rescue Redis::CommandError => e
       case e.message
