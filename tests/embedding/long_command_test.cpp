@@ -49,7 +49,8 @@ TEST_CASE("A command that takes two seconds deposes no leader, and what comes be
     config.applier = applier;
     nodes.push_back(std::make_unique<node>(config, std::make_shared<slow_machine>()));
   }
-  REQUIRE(eventually([&] { return nodes[0]->submit("first").get().is_answered(); }));
+  for (const auto& each : nodes) // A quorum answers before the third node knows the leader.
+    REQUIRE(eventually([&] { return each->submit("first").get().is_answered(); }));
   const auto before = nodes[0]->state();
   auto computed = nodes[0]->submit("long");
   auto behind = nodes[1]->submit("short");

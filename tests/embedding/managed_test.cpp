@@ -96,6 +96,8 @@ TEST_CASE("plain threads are called back, and CAF actors request") {
   cluster three;
   three.start_all();
   REQUIRE(three.add(0, "1") == "1");
+  for (const std::size_t i : {1u, 2u}) // A quorum answers before the third node knows the leader.
+    REQUIRE(three.value_at(i) == "1");
   std::promise<std::string> called;
   three.nodes[1]->submit("1", [&](outcome how) { called.set_value(how.answer); });
   CHECK(called.get_future().get() == "2");

@@ -373,6 +373,12 @@ SCENARIO("a managed node restarts from a snapshot of its own and the log behind 
   WHEN("one of them has lost nothing but was away for long") {
     const auto last = three.nodes[2]->state().last.value();
     three.nodes[2].reset();
+    // A command for a leader whose end is not yet noticed has an unknown outcome.
+    for (const std::size_t i : {0u, 1u})
+      REQUIRE(eventually([&] {
+        const auto leader = three.nodes[i]->state().leader;
+        return leader != nobody && leader != peer_id{3};
+      }));
     auto value = many;
     // When a snapshot is gone, so is the log up to the next. Disks may be slow, and then there are fewer snapshots.
     const auto has_forgotten = [&](std::size_t i) {

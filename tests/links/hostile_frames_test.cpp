@@ -55,17 +55,17 @@ link_options impatient() {
 } // namespace
 
 TEST_CASE("a link on which any one bit is flipped carries nothing that was not said, and is closed") {
-  const auto whole = session();
-  {
-    host patient{options_of(1)};
-    patient.open({}, {{peer_id{2}, {disk(2), 1, 20}}});
-    auto end = raw_end::dial(patient.door.bound.port);
-    end.say(whole);
-    CHECK(await<append_entries>(patient.local).number == first_number);
-    CHECK(await<append_entries>(patient.local).number == second_number);
-  }
   host one{impatient()};
   one.open({}, {{peer_id{2}, {disk(2), 1, 20}}}); // Nothing is to be remembered first.
+  const auto whole = session();
+  // Without a flip it is heard. On a busy machine the node may hang up before the test speaks.
+  REQUIRE(becomes_true([&] {
+    auto end = raw_end::dial(one.door.bound.port);
+    end.say(whole);
+    return end.hear().value_or(std::pair{link_frame::closing, ""}).first == link_frame::hello_ack;
+  }));
+  CHECK(await<append_entries>(one.local).number == first_number);
+  CHECK(await<append_entries>(one.local).number == second_number);
   const auto before = resident_bytes();
   for (std::size_t bit = 0; bit < whole.size() * 8; ++bit) {
     auto flipped = whole;

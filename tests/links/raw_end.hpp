@@ -77,6 +77,16 @@ public:
     }
   }
 
+  /// The next frame that is no ping. Fails if the other end closes.
+  std::pair<link_frame, std::string> hear_past_pings() {
+    for (;;) {
+      const auto came = hear();
+      REQUIRE(came);
+      if (came->first != link_frame::ping)
+        return *came;
+    }
+  }
+
   /// The next bytes as they are, before any frame is heard.
   std::string hear_bytes(std::size_t count) {
     std::string bytes(count, '\0');

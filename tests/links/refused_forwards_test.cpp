@@ -67,12 +67,8 @@ TEST_CASE("law 6: operations that a link's queue has no room for are refused at 
     sent += came->first == static_cast<link_frame>(message_type::forward) ? 1 : 0;
   }
   CHECK(refused < all);
-  pass_on(one, request_batch_of(100, all + 1));
-  for (;;) {
-    const auto came = end.hear();
-    REQUIRE(came);
-    if (came->first != link_frame::ping)
-      break;
-  }
+  const auto last = request_batch_of(100, all + 1);
+  pass_on(one, last);
+  CHECK((end.hear_past_pings().second == encode(last).head));
   CHECK_FALSE(comes<forward_reply>(one.local, 50ms)); // There is room again.
 }

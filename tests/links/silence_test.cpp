@@ -45,6 +45,7 @@ TEST_CASE("a host that swallows connections delays no other link") {
   host one{options_of(1)}; // Its attempt to reach node 2 outlasts every wait below.
   host three{options_of(3)};
   three.open({{peer_id{1}, {"127.0.0.1", free_port()}}});
+  const auto begun = std::chrono::steady_clock::now();
   one.open({{peer_id{2}, {"127.0.0.1", gone.port}}, {peer_id{3}, three.door.bound}});
   one.await_up(3);
   for (std::uint64_t n = 1; n <= 100; ++n) {
@@ -52,6 +53,7 @@ TEST_CASE("a host that swallows connections delays no other link") {
     one.tell(3, heartbeat(1, 3, n));
     REQUIRE(await<append_entries>(three.local).number == n);
   }
+  CHECK(std::chrono::steady_clock::now() - begun < patience);
 }
 
 TEST_CASE("a connection that is not answered is given up, and tried again") {
@@ -184,13 +186,12 @@ TEST_CASE("N9: a heartbeat passes megabytes that wait for the network") {
 
 TEST_CASE("a sign of life does not break into a message of many megabytes") {
   raw_door door;
-  auto options = options_of(1);
-  host one{options};
+  host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
   auto end = door.welcome(node_two);
   one.await_up(2);
   one.tell(2, request_of(1, 2, std::size_t{16} << 20));
-  std::this_thread::sleep_for(4 * options.ping_every); // Some are due while the other end takes nothing.
+  std::this_thread::sleep_for(4 * one.options.ping_every); // Some are due while the other end takes nothing.
   const auto hears = [&](link_frame what) {
     for (;;) {
       const auto came = end.hear();

@@ -65,7 +65,7 @@ TEST_CASE("a node that is refused for its version asks again in version 1, and i
     auto old = welcome_as_old(door);
     one.await_up(2);
     one.tell(2, heartbeat(1, 2, 7));
-    CHECK(old.hear().value().first == static_cast<link_frame>(message_type::append_entries));
+    CHECK(old.hear_past_pings().first == static_cast<link_frame>(message_type::append_entries));
   }
   auto old = welcome_as_old(door);
   one.await_up(2);

@@ -59,9 +59,9 @@ public:
         [this](note m) {
           if (m.what == 'b') { // The first one that is asked for.
             // Each call reads the clock anew, and the thread may be preempted between them.
-            this->delayed_send(worker{this}, 510ms, note{'3'});
+            this->delayed_send(worker{this}, 1210ms, note{'3'});
             this->delayed_send(worker{this}, 10ms, note{'1'});
-            this->delayed_send(worker{this}, 260ms, note{'2'});
+            this->delayed_send(worker{this}, 610ms, note{'2'});
           } else {
             heard_ += m.what;
           }

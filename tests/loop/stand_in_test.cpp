@@ -41,10 +41,10 @@ TEST_CASE("Short work is left alone, however much of it there is") {
   std::atomic<int> taken{0};
   stand_in other{[&] { ++taken; }, [] {}};
   long done = 0;
-  for (const auto until = std::chrono::steady_clock::now() + 50ms; std::chrono::steady_clock::now() < until; ++done) {
+  const auto until = std::chrono::steady_clock::now() + 50ms;
+  for (; done < 1000 || std::chrono::steady_clock::now() < until; ++done) {
     REQUIRE(other.begin());
     other.end();
   }
-  CHECK(done > 0);
   MESSAGE(done << " pieces of work, and " << taken << " turns were taken"); // Some, if this thread was kept waiting.
 }
