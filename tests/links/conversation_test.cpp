@@ -40,7 +40,7 @@ Message carried(pair& hosts, Message m) {
 /// The next request that was sent. Passes over the heartbeats, all of number 0, that the acceptor makes up while a
 /// request comes in slowly.
 append_entries await_sent(host& at) {
-  return await<append_entries>(at.local, [](const append_entries& m) { return m.number != 0 || !m.batches.empty(); });
+  return await<append_entries>(at.local, [](const append_entries& m) { return m.number != 0; });
 }
 
 } // namespace

@@ -120,7 +120,7 @@ TEST_CASE("Actors that keep each other busy do not keep timers waiting, and thos
   caf::actor_system system{config};
   const auto one = spawn_on_loop<on_shared>(system);
   const auto two = spawn_on_loop<on_shared>(system, one);
-  caf::anon_send(two, count_down{2'000'000});
+  caf::anon_send(two, count_down{2'000'000'000}); // They stay busy for longer than the test waits.
   caf::anon_send(one, note{'b'});
   const auto until = std::chrono::steady_clock::now() + patience;
   std::string heard;
