@@ -82,6 +82,7 @@ sockets::sockets(io_interface wanted)
 }
 
 sockets::~sockets() {
+  close_waiting(closing_.size());
   for (const auto& [id, each] : streams_)
     ::close(each->descriptor_);
   for (const int each : {spare_, wake_, epoll_})
@@ -129,8 +130,10 @@ void sockets::wake() {
 }
 
 void sockets::wait(std::optional<instant> until) {
-  if (has_handshakes() || !failed_.empty()) // Who hears of an end may have work for the loop.
+  if (has_handshakes() || !closing_.empty() || !failed_.empty()) // Who hears of an end may have work for the loop.
     until = instant{};
+  close_waiting(turn_sockets);
+  closes_left_ = turn_sockets;
   for (auto* each : std::exchange(failed_, {}))
     if (!each->is_closed_)
       end(*each);
@@ -175,6 +178,7 @@ void sockets::hear(stream& from, std::uint32_t events) {
 
 void sockets::accept_from(const stream& listener) {
   for (int i = 0; i < most_accepted && !listener.is_closed_; ++i) {
+    close_waiting(1); // So the queue does not raise the number of open descriptors.
     const int socket = ::accept4(listener.descriptor_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (socket < 0 && (errno == EMFILE || errno == ENFILE))
       return refuse_one(listener);
@@ -320,15 +324,30 @@ void sockets::end(stream& which) {
 void sockets::close(stream& which) {
   if (std::exchange(which.is_closed_, true))
     return;
-  send_last_record(which);
   // A copy of the descriptor may live on in a process that this one has forked.
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, which.descriptor_, nullptr);
-  ::shutdown(which.descriptor_, SHUT_RDWR); // Closing alone would keep it until a stuck peer has read.
-  ::close(which.descriptor_);
-  const auto at = streams_.find(which.id_);
-  TROUPE_ASSERT(at != streams_.end(), "an open stream is known");
-  closed_.push_back(std::move(at->second));
-  streams_.erase(at);
+  auto known = streams_.extract(which.id_);
+  TROUPE_ASSERT(!known.empty(), "an open stream is known");
+  if (which.is_listening_) // Its port is free at once.
+    return close_descriptor(std::move(known.mapped()));
+  if (closes_left_ == 0)
+    return closing_.push_back(std::move(known.mapped()));
+  --closes_left_;
+  close_descriptor(std::move(known.mapped()));
+}
+
+void sockets::close_waiting(std::size_t most) {
+  for (; most > 0 && !closing_.empty(); --most) {
+    close_descriptor(std::move(closing_.front()));
+    closing_.pop_front();
+  }
+}
+
+void sockets::close_descriptor(std::unique_ptr<stream> which) {
+  send_last_record(*which);
+  ::shutdown(which->descriptor_, SHUT_RDWR); // Closing alone would keep it until a stuck peer has read.
+  ::close(which->descriptor_);
+  closed_.push_back(std::move(which));
 }
 
 } // namespace troupe

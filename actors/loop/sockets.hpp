@@ -20,6 +20,9 @@ namespace troupe {
 ///
 /// A turn reads each readable socket once, `turn_sockets` of them at most, and they share `turn_bytes`. So
 /// megabytes from many clients hold up neither heartbeats nor timers. The next turn goes on with those that were left.
+///
+/// Closing a connection costs as much as dozens of commands. So a turn ends `turn_sockets` connections at once, and
+/// further ones wait in a queue. Each later turn ends as many of those.
 class sockets {
 public:
   /// Throws `std::system_error` if the kernel gives no descriptors.
@@ -70,6 +73,8 @@ private:
   void end(stream& which);
   void flush(stream& which);
   void close(stream& which);
+  void close_waiting(std::size_t most);
+  void close_descriptor(std::unique_ptr<stream> which);
   void refuse_one(const stream& listener);
   void end_input(stream& of);
   static void release(std::vector<char>& output);
@@ -99,6 +104,8 @@ private:
   std::unordered_map<std::uint64_t, std::unique_ptr<stream>> streams_;
   std::vector<stream*> flushed_;
   std::vector<stream*> failed_;                 ///< TLS or epoll has refused them: they end in the next turn.
+  std::size_t closes_left_ = turn_sockets;      ///< So many more descriptors are closed at once in this turn.
+  std::deque<std::unique_ptr<stream>> closing_; ///< Closed for their owners; their descriptors are still open.
   std::vector<std::unique_ptr<stream>> closed_; ///< Until nobody can be about to look at them.
 };
 

@@ -67,7 +67,8 @@ public:
   /// Whether bytes are to be read. It begins with yes. What this turn has received already is still heard.
   void read(bool wanted);
 
-  /// Ends the connection at once, whatever waits in it. Its owner hears nothing more of it.
+  /// Ends the connection, whatever waits in it. Its owner hears nothing more of it. The other end learns it at once,
+  /// or some turns later if many are closed together.
   void close();
   [[nodiscard]] bool is_closed() const { return is_closed_; }
 

@@ -3,13 +3,17 @@
 #include <doctest/doctest.h>
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -57,6 +61,10 @@ struct pair_of_ends {
       all.append(some.data(), static_cast<std::size_t>(got));
     return all;
   }
+  [[nodiscard]] bool has_ended() const {
+    pollfd asked{other, POLLRDHUP, 0};
+    return ::poll(&asked, 1, 0) == 1;
+  }
   void hang_up() {
     if (other >= 0)
       ::close(std::exchange(other, -1));
@@ -74,6 +82,21 @@ io_interface each_interface() {
     which = io_interface::epoll;
   }
   return which;
+}
+
+/// Leaves a connection in the backlog of a new listening socket.
+void connect_once(sockets& all, stream_owner& owner) {
+  const int listening = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  sockaddr_un name{AF_UNIX, {}};
+  auto* address = reinterpret_cast<sockaddr*>(&name);
+  socklen_t size = sizeof name;
+  REQUIRE(::bind(listening, address, sizeof name.sun_family) == 0); // The kernel picks a name.
+  REQUIRE(::getsockname(listening, address, &size) == 0);
+  REQUIRE(::listen(listening, 1) == 0);
+  all.listen(listening, owner);
+  const int dialing = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  REQUIRE(::connect(dialing, address, size) == 0);
+  ::close(dialing);
 }
 
 void turn(sockets& all) {
@@ -237,4 +260,47 @@ TEST_CASE("A stream that brings much gets nearly a whole read among many that br
   turn(all);
   CHECK(of_clients.heard.size() == clients.size());
   CHECK(of_link.heard.size() > sockets::read_bytes * 9 / 10);
+}
+
+TEST_CASE("Hundreds of streams that are closed at once end over several turns, and others are served meanwhile") {
+  std::deque<pair_of_ends> crowd;
+  const auto count_ended = [&crowd] {
+    return static_cast<std::size_t>(std::ranges::count_if(crowd, &pair_of_ends::has_ended));
+  };
+  listener of_crowd;
+  listener of_link;
+  std::optional<sockets> all{std::in_place};
+  pair_of_ends link{*all, of_link};
+  while (crowd.size() < 5 * sockets::turn_sockets)
+    crowd.emplace_back(*all, of_crowd).say("never heard");
+  for (auto& each : crowd)
+    each.ours->close();
+  CHECK(count_ended() == sockets::turn_sockets);
+  link.say("a");
+  turn(*all);
+  CHECK(of_link.heard == "a");
+  CHECK(count_ended() == 2 * sockets::turn_sockets);
+
+  SUBCASE("one more does not wait behind them") {
+    link.ours->close();
+    CHECK(link.has_ended());
+  }
+  SUBCASE("a new connection takes the descriptor of one of them") {
+    connect_once(*all, of_link);
+    turn(*all);
+    CHECK(of_link.heard == "a+");
+    CHECK(count_ended() > 3 * sockets::turn_sockets);
+  }
+  SUBCASE("the loop does not sleep before the last has ended") {
+    const auto late = std::chrono::steady_clock::now() + 20s;
+    for (int i = 0; i < 3; ++i)
+      all->wait(late);
+    CHECK(std::chrono::steady_clock::now() < late);
+    CHECK(count_ended() == crowd.size());
+  }
+  SUBCASE("a loop that ends leaves none open") {
+    all.reset();
+    CHECK(count_ended() == crowd.size());
+  }
+  CHECK(of_crowd.heard == "");
 }
