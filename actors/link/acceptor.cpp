@@ -411,6 +411,7 @@ private:
       return dismiss(link, *notice);
     }
     replace_older(words.from);
+    link.socket->prioritize();
     link.peer = words.from;
     link.boot = words.boot;
     link.disk = words.disk;

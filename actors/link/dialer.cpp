@@ -376,6 +376,7 @@ private:
     if (m.notice)
       return refuse(*m.notice);
     progress_ = progress::up;
+    link_->socket->prioritize();
     backoff_.reset();
     said_ = log_throttle{};
     logs().info("event=link_up peer={} boot={} disk={} tls={}", remote_.value(), link_->boot, to_string(link_->disk),

@@ -68,6 +68,11 @@ void stream::read(bool wanted) {
     home_->watch(*this);
 }
 
+void stream::prioritize() {
+  if (auto& all = home_->prioritized_; !is_closed_ && std::ranges::find(all, this) == all.end())
+    all.push_back(this);
+}
+
 void stream::close() {
   home_->close(*this);
 }
@@ -138,22 +143,51 @@ void sockets::wait(std::optional<instant> until) {
     if (!each->is_closed_)
       end(*each);
   forget_closed();
-  std::array<epoll_event, turn_sockets> room;
-  int count = 0;
-  do // Signals interrupt the wait, and so does the kernel when it takes a ring down.
-    count = ::epoll_wait(epoll_, room.data(), turn_sockets, milliseconds_until(until));
-  while (count < 0 && errno == EINTR);
-  const auto events = std::span{room}.first(static_cast<std::size_t>(std::max(count, 0)));
+  collect_events(until);
   batch_.clear();
-  for (const auto& event : events)
+  for (const auto& event : events_)
     if (auto* from = static_cast<stream*>(event.data.ptr); from != nullptr && !from->is_listening_ && !from->is_closed_)
       hear(*from, event.events);
   receive_all();
   if (has_handshakes())
     run_handshakes();
-  for (const auto& event : events)
+  for (const auto& event : events_)
     if (const auto* listener = static_cast<stream*>(event.data.ptr); listener != nullptr && listener->is_listening_)
       accept_from(*listener);
+}
+
+void sockets::collect_events(std::optional<instant> until) {
+  std::array<epoll_event, turn_sockets> room;
+  int count = 0;
+  do // Signals interrupt the wait, and so does the kernel when it takes a ring down.
+    count = ::epoll_wait(epoll_, room.data(), turn_sockets, milliseconds_until(until));
+  while (count < 0 && errno == EINTR);
+  events_.assign(room.begin(), room.begin() + std::max(count, 0));
+  if (events_.size() < turn_sockets)
+    return priority_due_.reset();
+  const auto now = std::chrono::steady_clock::now();
+  if (priority_due_ && now < *priority_due_)
+    return;
+  if (std::exchange(priority_due_, now + priority_wait))
+    add_priority_events();
+}
+
+/// epoll reports sockets in the order in which they became ready. Thousands of clients may stand before a link.
+void sockets::add_priority_events() {
+  static_assert(POLLIN == EPOLLIN && POLLOUT == EPOLLOUT && POLLERR == EPOLLERR && POLLHUP == EPOLLHUP);
+  priority_polls_.clear();
+  for (const auto* each : prioritized_)
+    priority_polls_.push_back({each->descriptor_, static_cast<short>(each->watched_), 0});
+  if (::poll(priority_polls_.data(), priority_polls_.size(), 0) <= 0)
+    return;
+  for (std::size_t i = 0; i < prioritized_.size(); ++i) {
+    epoll_event event{};
+    event.events = static_cast<std::uint32_t>(priority_polls_[i].revents);
+    event.data.ptr = prioritized_[i];
+    const auto is_same = [&event](const epoll_event& other) { return other.data.ptr == event.data.ptr; };
+    if (event.events != 0 && std::ranges::none_of(events_, is_same))
+      events_.push_back(event);
+  }
 }
 
 /// Lets go of the streams that are closed, wherever they are still listed.
@@ -326,6 +360,7 @@ void sockets::close(stream& which) {
     return;
   // A copy of the descriptor may live on in a process that this one has forked.
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, which.descriptor_, nullptr);
+  std::erase(prioritized_, &which);
   auto known = streams_.extract(which.id_);
   TROUPE_ASSERT(!known.empty(), "an open stream is known");
   if (which.is_listening_) // Its port is free at once.

@@ -6,7 +6,11 @@
 #include "actors/loop/stream.hpp"
 #include "troupe/types.hpp"
 
+#include <poll.h>
+#include <sys/epoll.h>
+
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -20,6 +24,7 @@ namespace troupe {
 ///
 /// A turn reads each readable socket once, `turn_sockets` of them at most, and they share `turn_bytes`. So
 /// megabytes from many clients hold up neither heartbeats nor timers. The next turn goes on with those that were left.
+/// Streams with priority may pass the others: see `stream::prioritize`.
 ///
 /// Closing a connection costs as much as dozens of commands. So a turn ends `turn_sockets` connections at once, and
 /// further ones wait in a queue. Each later turn ends as many of those.
@@ -57,12 +62,16 @@ public:
   static constexpr std::size_t read_bytes = std::size_t{64} << 10;
   static constexpr std::size_t turn_bytes = std::size_t{1} << 20;
   static constexpr std::size_t turn_sockets = 64;
+  /// Well below an election timeout. With less, a leader with thousands of clients would write smaller batches.
+  static constexpr duration priority_wait = std::chrono::milliseconds{20};
 
 private:
   friend class stream;
 
   socket_calls& calls();
   void forget_closed();
+  void collect_events(std::optional<instant> until);
+  void add_priority_events();
   stream& take(int descriptor, stream_owner& owner, bool is_listening);
   void accept_from(const stream& listener);
   void hear(stream& from, std::uint32_t events);
@@ -99,6 +108,10 @@ private:
   std::array<std::deque<handshake_step>, 2> handshakes_; ///< Of nodes and of clients: neither waits behind the other.
   io_interface wanted_;
   std::optional<socket_calls> calls_;
+  std::vector<epoll_event> events_;      ///< Of this turn.
+  std::vector<stream*> prioritized_;     ///< Open ones only.
+  std::vector<pollfd> priority_polls_;   ///< One for each of them.
+  std::optional<instant> priority_due_;  ///< While more sockets are ready than a turn takes.
   std::vector<stream*> batch_;           ///< The streams that are received from, or sent to, together.
   std::vector<socket_call> batch_calls_; ///< One for each of them.
   std::unordered_map<std::uint64_t, std::unique_ptr<stream>> streams_;

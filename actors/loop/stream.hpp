@@ -67,6 +67,10 @@ public:
   /// Whether bytes are to be read. It begins with yes. What this turn has received already is still heard.
   void read(bool wanted);
 
+  /// From now on it waits for `sockets::priority_wait` and a turn at most, however many other streams are ready.
+  /// For the few links between nodes.
+  void prioritize();
+
   /// Ends the connection, whatever waits in it. Its owner hears nothing more of it. The other end learns it at once,
   /// or some turns later if many are closed together.
   void close();

@@ -1,6 +1,8 @@
 // The settings of a node's event loop, as clients meet them.
 #include "actors/loop/socket_calls.hpp"
-#include "tests/clients/clients.hpp"
+#include "tests/clients/hostile.hpp"
+
+#include <deque>
 
 using namespace troupe;
 
@@ -23,4 +25,19 @@ TEST_CASE("with --applier thread clients write, read and wait, while snapshots a
   CHECK(three.call(three.leader, {"RPUSH", "jobs", "a"}).what == resp_reply::kind::integer);
   const std::string served = "*2\r\n$4\r\njobs\r\n$1\r\na\r\n";
   CHECK_EQ(waiting.hear(served.size()), served);
+}
+
+TEST_CASE("3,000 clients that ask for much work at once depose no leader") {
+  TROUPE_NEEDS_FILES(4000);
+  besieged_cluster three{{"--segment-size", "1MiB", "--election-timeout", "1200ms..1500ms"}};
+  std::deque<raw_connection> crowd;
+  while (crowd.size() < 3000)
+    crowd.emplace_back(three.port(three.leader)).say("PING\r\n");
+  for (auto& each : crowd)
+    REQUIRE(each.hear(7) == "+PONG\r\n");
+  for (auto& each : crowd)
+    each.say("COMMAND\r\n"); // Together they keep the loop busy for longer than an election timeout.
+  for (; !crowd.empty(); crowd.pop_front())
+    REQUIRE(crowd.front().hear(1) == "*");
+  three.check_unshaken();
 }

@@ -15,6 +15,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 
 using namespace troupe;
@@ -303,4 +304,69 @@ TEST_CASE("Hundreds of streams that are closed at once end over several turns, a
     CHECK(count_ended() == crowd.size());
   }
   CHECK(of_crowd.heard == "");
+}
+
+TEST_CASE("A stream with priority does not wait behind hundreds that were ready before it") {
+  sockets all;
+  listener of_crowd;
+  listener of_link;
+  pair_of_ends link{all, of_link};
+  link.ours->prioritize();
+  link.ours->output().assign(std::size_t{1} << 20, 'x'); // More than the kernel takes.
+  link.ours->flush();
+  turn(all);
+  const auto sent_at_first = of_link.sent;
+  std::deque<pair_of_ends> crowd;
+  while (crowd.size() < 5 * sockets::turn_sockets)
+    crowd.emplace_back(all, of_crowd).say("c");
+  turn(all);
+  std::this_thread::sleep_for(sockets::priority_wait);
+
+  SUBCASE("it is read") {
+    link.say("a");
+    turn(all);
+    CHECK(of_link.heard == "a");
+    CHECK(of_crowd.heard.size() == 2 * sockets::turn_sockets);
+  }
+  SUBCASE("it sends when there is room again") {
+    REQUIRE(link.take().size() == sent_at_first);
+    turn(all);
+    CHECK(of_link.sent > sent_at_first);
+  }
+  SUBCASE("its end is heard") {
+    link.hang_up();
+    turn(all);
+    CHECK(of_link.heard == "!");
+    turn(all);
+    turn(all);
+    CHECK(of_link.heard == "!");
+  }
+  SUBCASE("it is not read against its owner's will") {
+    link.ours->read(false);
+    link.say("a");
+    turn(all);
+    CHECK(of_link.heard == "");
+  }
+}
+
+TEST_CASE("A stream with priority that epoll reports too is read once in a turn") {
+  sockets all;
+  listener of_crowd;
+  listener of_link;
+  pair_of_ends link{all, of_link};
+  link.ours->prioritize();
+  std::size_t reads = 0;
+  of_link.on_bytes = [&reads](stream&) { ++reads; };
+  std::deque<pair_of_ends> crowd;
+  while (crowd.size() < sockets::turn_sockets)
+    crowd.emplace_back(all, of_crowd).say("c");
+  turn(all);
+  std::this_thread::sleep_for(sockets::priority_wait);
+  link.say(std::string(sockets::read_bytes, 'l'));
+  crowd.front().ours->close(); // So the link is the last of a full turn.
+  crowd.pop_front();
+  for (const auto& each : crowd)
+    each.say("c");
+  turn(all);
+  CHECK(reads == 1);
 }
