@@ -93,8 +93,8 @@ std::string table_of(const result& of) {
   if (measured.missing() > 0)
     text += line("missing", std::to_string(measured.missing()) + " of the keys that were read were not there");
   if (of.never_asked > 0)
-    text += line("never asked",
-                 std::to_string(of.never_asked) + " requests that were due: no client was connected and had room");
+    text +=
+        line("never asked", requests_words(of.never_asked) + " came due while no client was connected and had room");
   if (measured.errors().total() > 0)
     text += line("failed", requests_words(measured.errors().total()));
   for (const auto& [words, requests] : measured.errors().sorted())
