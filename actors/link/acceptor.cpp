@@ -59,7 +59,7 @@ public:
 private:
   behavior_type make_behavior() override {
     for (const int socket : sockets_)
-      listen_at(socket);
+      listen_at(socket).prioritize();
     if (options_.is_founded)
       begin_dialing_all();
     arm_timer();
@@ -130,7 +130,7 @@ private:
       return;
     if (const auto opened = listen_on(*where); const auto* listening = std::get_if<listening_sockets>(&opened))
       for (const int socket : listening->sockets)
-        listen_at(socket);
+        listen_at(socket).prioritize();
   }
 
   /// The peer hears who is who before it hears any message of theirs.
@@ -186,6 +186,7 @@ private:
 
   void let_in(stream& from) override {
     make_place();
+    from.prioritize(); // Its hello has a deadline.
     const auto now = clock().now();
     auto& link = connections_[from.id()];
     link.socket = &from;
@@ -411,7 +412,6 @@ private:
       return dismiss(link, *notice);
     }
     replace_older(words.from);
-    link.socket->prioritize();
     link.peer = words.from;
     link.boot = words.boot;
     link.disk = words.disk;

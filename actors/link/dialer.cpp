@@ -250,6 +250,7 @@ private:
     const auto now = clock().now();
     link_.emplace();
     link_->socket = &add_stream(socket);
+    link_->socket->prioritize();
     if (options_.tls != tls_mode::off && !is_plain)
       link_->socket->start_tls(options_.credentials, tls::to_node(options_.me.cluster, remote_));
     link_->begun = link_->heard = link_->pinged = now;
@@ -376,7 +377,6 @@ private:
     if (m.notice)
       return refuse(*m.notice);
     progress_ = progress::up;
-    link_->socket->prioritize();
     backoff_.reset();
     said_ = log_throttle{};
     logs().info("event=link_up peer={} boot={} disk={} tls={}", remote_.value(), link_->boot, to_string(link_->disk),

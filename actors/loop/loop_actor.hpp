@@ -98,9 +98,9 @@ protected:
     return this->loop().its_sockets().add(socket, *this);
   }
   /// Takes over a listening socket.
-  void listen_at(int socket) {
+  stream& listen_at(int socket) {
     myself_ = this->ctrl();
-    this->loop().its_sockets().listen(socket, *this);
+    return this->loop().its_sockets().listen(socket, *this);
   }
 
   /// See `sockets::renew_tls`.

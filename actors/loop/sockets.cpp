@@ -69,8 +69,8 @@ void stream::read(bool wanted) {
 }
 
 void stream::prioritize() {
-  if (auto& all = home_->prioritized_; !is_closed_ && std::ranges::find(all, this) == all.end())
-    all.push_back(this);
+  if (!is_closed_ && !std::exchange(has_priority_, true))
+    home_->prioritized_.push_back(this);
 }
 
 void stream::close() {
@@ -116,8 +116,8 @@ stream& sockets::add(int descriptor, stream_owner& owner) {
   return take(descriptor, owner, false);
 }
 
-void sockets::listen(int descriptor, stream_owner& owner) {
-  take(descriptor, owner, true);
+stream& sockets::listen(int descriptor, stream_owner& owner) {
+  return take(descriptor, owner, true);
 }
 
 void sockets::close_all(const stream_owner& owner) {
@@ -291,7 +291,10 @@ void sockets::flush(stream& which) {
 void sockets::send_flushed() {
   batch_.clear();
   batch_calls_.clear();
-  for (auto* each : flushed_) {
+  if (flushed_.size() > turn_sends)
+    std::ranges::stable_partition(flushed_, &stream::has_priority_);
+  const auto taken = std::min(flushed_.size(), turn_sends);
+  for (auto* each : std::span{flushed_}.first(taken)) {
     each->is_flushing_ = false;
     if (each->is_closed_)
       continue;
@@ -300,7 +303,7 @@ void sockets::send_flushed() {
     batch_.push_back(each);
     batch_calls_.push_back({each->descriptor_, std::span{each->output_}.subspan(each->sent_)});
   }
-  flushed_.clear();
+  flushed_.erase(flushed_.begin(), flushed_.begin() + static_cast<std::ptrdiff_t>(taken));
   if (batch_.empty())
     return;
   calls().send(batch_calls_);
@@ -360,10 +363,11 @@ void sockets::close(stream& which) {
     return;
   // A copy of the descriptor may live on in a process that this one has forked.
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, which.descriptor_, nullptr);
-  std::erase(prioritized_, &which);
+  if (which.has_priority_)
+    std::erase(prioritized_, &which);
   auto known = streams_.extract(which.id_);
   TROUPE_ASSERT(!known.empty(), "an open stream is known");
-  if (which.is_listening_) // Its port is free at once.
+  if (which.is_listening_ || which.has_priority_) // A port must be free, and failover waits for the end of a link.
     return close_descriptor(std::move(known.mapped()));
   if (closes_left_ == 0)
     return closing_.push_back(std::move(known.mapped()));

@@ -26,8 +26,8 @@ namespace troupe {
 /// megabytes from many clients hold up neither heartbeats nor timers. The next turn goes on with those that were left.
 /// Streams with priority may pass the others: see `stream::prioritize`.
 ///
-/// Closing a connection costs as much as dozens of commands. So a turn ends `turn_sockets` connections at once, and
-/// further ones wait in a queue. Each later turn ends as many of those.
+/// Sends and closes are limited, too. The first `turn_sockets` connections that a turn closes end immediately; further
+/// ones queue. Each later turn ends as many from the queue, and one more for each connection that it accepts.
 class sockets {
 public:
   /// Throws `std::system_error` if the kernel gives no descriptors.
@@ -39,7 +39,7 @@ public:
   /// Takes over a connected socket, or one whose connection is under way.
   stream& add(int descriptor, stream_owner& owner);
   /// Takes over a listening socket; `owner` hears of connections.
-  void listen(int descriptor, stream_owner& owner);
+  stream& listen(int descriptor, stream_owner& owner);
   /// Closes all sockets of `owner`.
   void close_all(const stream_owner& owner);
   /// Gives reloaded credentials to the TLS streams of `owner`. Those that are no longer trusted end in the next turn.
@@ -50,9 +50,9 @@ public:
   void wait(std::optional<instant> until);
   /// Ends `wait`, or the next one, from any thread.
   void wake();
-  /// Sends what was flushed since the last time, once for each stream.
+  /// Sends what was flushed, once for each stream, and to `turn_sends` streams at most.
   void send_flushed();
-  /// Whether anything was.
+  /// Whether anything is left to send.
   [[nodiscard]] bool has_flushed() const { return !flushed_.empty(); }
 
   /// The interface in use, which is `epoll` where the kernel forbids io_uring.
@@ -62,6 +62,7 @@ public:
   static constexpr std::size_t read_bytes = std::size_t{64} << 10;
   static constexpr std::size_t turn_bytes = std::size_t{1} << 20;
   static constexpr std::size_t turn_sockets = 64;
+  static constexpr std::size_t turn_sends = 256;
   /// Well below an election timeout. With less, a leader with thousands of clients would write smaller batches.
   static constexpr duration priority_wait = std::chrono::milliseconds{20};
 
@@ -117,7 +118,7 @@ private:
   std::unordered_map<std::uint64_t, std::unique_ptr<stream>> streams_;
   std::vector<stream*> flushed_;
   std::vector<stream*> failed_;                 ///< TLS or epoll has refused them: they end in the next turn.
-  std::size_t closes_left_ = turn_sockets;      ///< So many more descriptors are closed at once in this turn.
+  std::size_t closes_left_ = turn_sockets;      ///< So many more descriptors are closed immediately in this turn.
   std::deque<std::unique_ptr<stream>> closing_; ///< Closed for their owners; their descriptors are still open.
   std::vector<std::unique_ptr<stream>> closed_; ///< Until nobody can be about to look at them.
 };

@@ -58,6 +58,7 @@ public:
   /// What is to be sent is appended here; then `flush`.
   [[nodiscard]] std::vector<char>& output() { return tls_ ? plain_output_ : output_; }
   /// Sends the output by the end of the loop's turn, together with whatever is said until then.
+  /// If hundreds of streams do so, some are sent in the next turns.
   void flush();
   /// What the kernel has not taken yet.
   [[nodiscard]] std::size_t unsent() const { return tls_ ? plain_output_.size() + encrypted_ : wire_bytes(); }
@@ -67,8 +68,8 @@ public:
   /// Whether bytes are to be read. It begins with yes. What this turn has received already is still heard.
   void read(bool wanted);
 
-  /// From now on it waits for `sockets::priority_wait` and a turn at most, however many other streams are ready.
-  /// For the few links between nodes.
+  /// For the few sockets between nodes. However many other streams are ready, this one is then read every
+  /// `sockets::priority_wait`, or every second turn if turns are longer. Its output and its end never queue.
   void prioritize();
 
   /// Ends the connection, whatever waits in it. Its owner hears nothing more of it. The other end learns it at once,
@@ -94,6 +95,7 @@ private:
   std::uint32_t watched_ = 0;      ///< The events that epoll watches.
   bool is_listening_ = false;      ///< It has no other end: it brings connections.
   bool brings_much_ = false;       ///< Its last read filled all the room it was given.
+  bool has_priority_ = false;
   bool wants_input_ = true;
   bool has_input_ended_ = false;
   bool is_queued_ = false;   ///< Bytes of its handshake wait for their turn.

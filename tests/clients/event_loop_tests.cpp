@@ -29,15 +29,16 @@ TEST_CASE("with --applier thread clients write, read and wait, while snapshots a
 
 TEST_CASE("3,000 clients that ask for much work at once depose no leader") {
   TROUPE_NEEDS_FILES(4000);
-  besieged_cluster three{{"--segment-size", "1MiB", "--election-timeout", "1200ms..1500ms"}};
+  served_cluster three{{"--segment-size", "1MiB", "--election-timeout", "1200ms..1500ms"}};
   std::deque<raw_connection> crowd;
   while (crowd.size() < 3000)
     crowd.emplace_back(three.port(three.leader)).say("PING\r\n");
   for (auto& each : crowd)
     REQUIRE(each.hear(7) == "+PONG\r\n");
   for (auto& each : crowd)
-    each.say("COMMAND\r\n"); // Together they keep the loop busy for longer than an election timeout.
+    each.say("COMMAND\r\n"); // Seconds of work together, unless the machine is fast.
   for (; !crowd.empty(); crowd.pop_front())
     REQUIRE(crowd.front().hear(1) == "*");
-  three.check_unshaken();
+  three.check_same_leader();
+  CHECK(three.call(three.follower, {"SET", "k", "v"}).is_ok());
 }

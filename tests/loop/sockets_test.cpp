@@ -86,7 +86,7 @@ io_interface each_interface() {
 }
 
 /// Leaves a connection in the backlog of a new listening socket.
-void connect_once(sockets& all, stream_owner& owner) {
+stream& connect_once(sockets& all, stream_owner& owner) {
   const int listening = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   sockaddr_un name{AF_UNIX, {}};
   auto* address = reinterpret_cast<sockaddr*>(&name);
@@ -94,10 +94,10 @@ void connect_once(sockets& all, stream_owner& owner) {
   REQUIRE(::bind(listening, address, sizeof name.sun_family) == 0); // The kernel picks a name.
   REQUIRE(::getsockname(listening, address, &size) == 0);
   REQUIRE(::listen(listening, 1) == 0);
-  all.listen(listening, owner);
   const int dialing = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
   REQUIRE(::connect(dialing, address, size) == 0);
   ::close(dialing);
+  return all.listen(listening, owner);
 }
 
 void turn(sockets& all) {
@@ -286,6 +286,16 @@ TEST_CASE("Hundreds of streams that are closed at once end over several turns, a
     link.ours->close();
     CHECK(link.has_ended());
   }
+  SUBCASE("a listener and a stream with priority never queue") {
+    auto& port = connect_once(*all, of_link);
+    while (crowd.size() < 6 * sockets::turn_sockets)
+      crowd.emplace_back(*all, of_crowd).ours->close();
+    link.ours->prioritize();
+    link.ours->close();
+    CHECK(link.has_ended());
+    port.close();
+    CHECK(::fcntl(port.descriptor(), F_GETFD) == -1);
+  }
   SUBCASE("a new connection takes the descriptor of one of them") {
     connect_once(*all, of_link);
     turn(*all);
@@ -312,6 +322,8 @@ TEST_CASE("A stream with priority does not wait behind hundreds that were ready 
   listener of_link;
   pair_of_ends link{all, of_link};
   link.ours->prioritize();
+  const int room = 64 << 10;
+  REQUIRE(::setsockopt(link.ours->descriptor(), SOL_SOCKET, SO_SNDBUF, &room, sizeof room) == 0);
   link.ours->output().assign(std::size_t{1} << 20, 'x'); // More than the kernel takes.
   link.ours->flush();
   turn(all);
@@ -327,6 +339,15 @@ TEST_CASE("A stream with priority does not wait behind hundreds that were ready 
     turn(all);
     CHECK(of_link.heard == "a");
     CHECK(of_crowd.heard.size() == 2 * sockets::turn_sockets);
+    std::this_thread::sleep_for(sockets::priority_wait);
+    link.say("b");
+    turn(all);
+    CHECK(of_link.heard == "ab");
+  }
+  SUBCASE("a listener with priority accepts") {
+    connect_once(all, of_link).prioritize();
+    turn(all);
+    CHECK(of_link.heard == "+");
   }
   SUBCASE("it sends when there is room again") {
     REQUIRE(link.take().size() == sent_at_first);
@@ -337,9 +358,13 @@ TEST_CASE("A stream with priority does not wait behind hundreds that were ready 
     link.hang_up();
     turn(all);
     CHECK(of_link.heard == "!");
-    turn(all);
+    listener of_next;
+    pair_of_ends next{all, of_next}; // It gets the link's descriptor, and not its priority.
+    next.say("n");
+    std::this_thread::sleep_for(sockets::priority_wait);
     turn(all);
     CHECK(of_link.heard == "!");
+    CHECK(of_next.heard == "");
   }
   SUBCASE("it is not read against its owner's will") {
     link.ours->read(false);
@@ -368,5 +393,35 @@ TEST_CASE("A stream with priority that epoll reports too is read once in a turn"
   for (const auto& each : crowd)
     each.say("c");
   turn(all);
+  CHECK(of_crowd.heard.size() == 2 * sockets::turn_sockets - 1);
   CHECK(reads == 1);
+}
+
+TEST_CASE("Output to hundreds of streams leaves over several turns, in order, and that with priority first") {
+  sockets all;
+  listener of_crowd;
+  listener of_link;
+  std::deque<pair_of_ends> crowd;
+  const auto send_to = [](const pair_of_ends& ends) {
+    ends.ours->output().push_back('x');
+    ends.ours->flush();
+  };
+  while (crowd.size() < sockets::turn_sends + 10)
+    send_to(crowd.emplace_back(all, of_crowd));
+  pair_of_ends link{all, of_link};
+  link.ours->prioritize();
+  send_to(link);
+  all.send_flushed();
+  CHECK(link.take() == "x");
+  CHECK(of_crowd.sent == sockets::turn_sends - 1);
+  CHECK(crowd.front().take() == "x");
+  CHECK(crowd.back().take() == "");
+  REQUIRE(all.has_flushed());
+
+  send_to(crowd.back());
+  crowd[crowd.size() - 2].ours->close(); // While its output waits.
+  turn(all);
+  CHECK(crowd.back().take() == "xx");
+  CHECK(of_crowd.sent == crowd.size());
+  CHECK_FALSE(all.has_flushed());
 }
