@@ -176,8 +176,10 @@ void sockets::collect_events(std::optional<instant> until) {
 void sockets::add_priority_events() {
   static_assert(POLLIN == EPOLLIN && POLLOUT == EPOLLOUT && POLLERR == EPOLLERR && POLLHUP == EPOLLHUP);
   priority_polls_.clear();
-  for (const auto* each : prioritized_)
+  for (const auto* each : prioritized_) {
+    TROUPE_ASSERT(!each->is_closed_, "a stream loses its priority when it is closed");
     priority_polls_.push_back({each->descriptor_, static_cast<short>(each->watched_), 0});
+  }
   if (::poll(priority_polls_.data(), priority_polls_.size(), 0) <= 0)
     return;
   for (std::size_t i = 0; i < prioritized_.size(); ++i) {

@@ -27,16 +27,20 @@ TEST_CASE("with --applier thread clients write, read and wait, while snapshots a
   CHECK_EQ(waiting.hear(served.size()), served);
 }
 
-TEST_CASE("3,000 clients that ask for much work at once depose no leader") {
-  TROUPE_NEEDS_FILES(4000);
+TEST_CASE("9,000 clients that ask for much work at once depose no leader") {
+  TROUPE_NEEDS_FILES(10000);
   served_cluster three{{"--segment-size", "1MiB", "--election-timeout", "1200ms..1500ms"}};
   std::deque<raw_connection> crowd;
-  while (crowd.size() < 3000)
+  while (crowd.size() < 9000)
     crowd.emplace_back(three.port(three.leader)).say("PING\r\n");
   for (auto& each : crowd)
     REQUIRE(each.hear(7) == "+PONG\r\n");
+  // Together these take seconds. Each is small, so that one turn stays short on a slow machine, too.
+  std::string commands;
+  for (int i = 0; i < 8; ++i)
+    commands += "CONFIG GET *\r\n";
   for (auto& each : crowd)
-    each.say("COMMAND\r\n"); // Seconds of work together, unless the machine is fast.
+    each.say(commands);
   for (; !crowd.empty(); crowd.pop_front())
     REQUIRE(crowd.front().hear(1) == "*");
   three.check_same_leader();
