@@ -294,7 +294,7 @@ void sockets::send_flushed() {
   batch_.clear();
   batch_calls_.clear();
   if (flushed_.size() > turn_sends)
-    std::ranges::stable_partition(flushed_, &stream::has_priority_);
+    std::stable_partition(flushed_.begin(), flushed_.end(), [](const auto* each) { return each->has_priority_; });
   const auto taken = std::min(flushed_.size(), turn_sends);
   for (auto* each : std::span{flushed_}.first(taken)) {
     each->is_flushing_ = false;
