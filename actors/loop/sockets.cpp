@@ -165,10 +165,11 @@ void sockets::collect_events(std::optional<instant> until) {
   events_.assign(room.begin(), room.begin() + std::max(count, 0));
   if (events_.size() < turn_sockets)
     return priority_due_.reset();
+  // The real clock: the wait is weighed against election timeouts, and the simulator has no sockets.
   const auto now = std::chrono::steady_clock::now();
   if (priority_due_ && now < *priority_due_)
     return;
-  if (std::exchange(priority_due_, now + priority_wait))
+  if (std::exchange(priority_due_, now + priority_wait)) // The first full turn only starts the wait.
     add_priority_events();
 }
 

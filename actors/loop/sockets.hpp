@@ -27,7 +27,7 @@ namespace troupe {
 /// Streams with priority may pass the others: see `stream::prioritize`.
 ///
 /// Sends and closes are limited, too. The first `turn_sockets` connections that a turn closes end immediately; further
-/// ones queue. Each later turn ends as many from the queue, and one more for each connection that it accepts.
+/// ones queue. Each later turn ends as many from the queue, and one more before each accept.
 class sockets {
 public:
   /// Throws `std::system_error` if the kernel gives no descriptors.

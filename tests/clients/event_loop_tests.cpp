@@ -1,4 +1,4 @@
-// The settings of a node's event loop, as clients meet them.
+// A node's event loop, as clients meet it: its settings, and a crowd.
 #include "actors/loop/socket_calls.hpp"
 #include "tests/clients/hostile.hpp"
 
