@@ -3,22 +3,28 @@ import contextlib
 import signal
 import socket
 import threading
+from collections.abc import Callable, Iterator
+
+from measuring.servers import Troupe
+
+Doing = contextlib.AbstractContextManager[None]
 
 
-def command(*words):
+def command(*words: bytes) -> bytes:
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
 
 
-def connect(port):
+def connect(port: int) -> socket.socket:
     return socket.create_connection(("127.0.0.1", port), 30)
 
 
 @contextlib.contextmanager
-def thread(work):
+def thread(work: Callable[[threading.Event], None]) -> Iterator[None]:
     """Calls `work(ended)` on a thread; it is to return soon after `ended` is set."""
-    ended, troubles = threading.Event(), []
+    ended = threading.Event()
+    troubles: list[OSError] = []
 
-    def run():
+    def run() -> None:
         try:
             work(ended)
         except OSError as trouble:
@@ -35,11 +41,11 @@ def thread(work):
         raise troubles[0]
 
 
-def slow_follower(nodes):
+def slow_follower(nodes: Troupe) -> Doing:
     """One follower stands still for half a second, runs for as long, and so on."""
     follower = nodes.all[nodes.leader() % nodes.voters]
 
-    def work(ended):
+    def work(ended: threading.Event) -> None:
         while not ended.is_set():
             follower.send_signal(signal.SIGSTOP)
             ended.wait(0.5)
@@ -48,35 +54,35 @@ def slow_follower(nodes):
     return thread(work)
 
 
-def write_large(client, words):
+def write_large(client: socket.socket, words: bytes) -> None:
     client.sendall(words)
     if not (answer := client.recv(1024)).startswith(b"+OK"):
         raise OSError(f"a value of 32 MiB was not taken: {answer.decode(errors='replace').strip() or 'closed'}")
 
 
-def single_writer(nodes):
+def single_writer(nodes: Troupe) -> Doing:
     """One client writes 32 MiB, when the others have been asking for half a second."""
     words = command(b"SET", b"large", b"x" * (32 << 20))
 
-    def work(ended):
+    def work(ended: threading.Event) -> None:
         with connect(nodes.port()) as client:
             ended.wait(0.5)
             write_large(client, words)
     return thread(work)
 
 
-def large_writer(nodes):
+def large_writer(nodes: Troupe) -> Doing:
     """One client writes 32 MiB, waits for its answer, and so on."""
     words = command(b"SET", b"large", b"x" * (32 << 20))
 
-    def work(ended):
+    def work(ended: threading.Event) -> None:
         with connect(nodes.port()) as client:
             while not ended.is_set():
                 write_large(client, words)
     return thread(work)
 
 
-def large_reader(nodes):
+def large_reader(nodes: Troupe) -> Doing:
     """One client reads 32 MiB, and so on."""
     size = 32 << 20
     client = connect(nodes.port())
@@ -84,7 +90,7 @@ def large_reader(nodes):
     client.recv(1024)
     room = bytearray(1 << 20)
 
-    def work(ended):
+    def work(ended: threading.Event) -> None:
         with client:
             while not ended.is_set():
                 client.sendall(command(b"GET", b"large"))
@@ -96,9 +102,9 @@ def large_reader(nodes):
     return thread(work)
 
 
-def silent_reader(nodes):
+def silent_reader(nodes: Troupe) -> Doing:
     """One client asks for 1 MiB over and over, and reads none of it."""
-    def work(ended):
+    def work(ended: threading.Event) -> None:
         with connect(nodes.port()) as client:
             client.sendall(command(b"SET", b"read by nobody", b"x" * (1 << 20)))
             client.recv(1024)
@@ -112,7 +118,7 @@ def silent_reader(nodes):
 
 
 @contextlib.contextmanager
-def idle_clients(nodes):
+def idle_clients(nodes: Troupe) -> Iterator[None]:
     """10,000 connections that ask nothing."""
     port = nodes.port()
     with contextlib.ExitStack() as clients:

@@ -1,30 +1,40 @@
 """The words behind a script's name."""
 import os
 import sys
+from typing import NamedTuple, NoReturn
 
 
-def refuse(script, words, usage):
+class Options(NamedTuple):
+    """The value of each option, by the kind of value that the option takes."""
+
+    numbers: dict[str, int]
+    names: dict[str, list[str]]
+    directories: dict[str, str]
+
+
+def refuse(script: str, words: str, usage: str) -> NoReturn:
     print(f"{script}: {words}\n\n{usage.split(chr(10) * 2)[1]}", file=sys.stderr)
     sys.exit(2)
 
 
-def directory_of(script, option, value, usage):
+def directory_of(script: str, option: str, value: str, usage: str) -> str:
     if not os.access(value, os.W_OK | os.X_OK) or not os.path.isdir(value):
         refuse(script, f"{option}: '{value}' is no directory that can be written to", usage)
     return value
 
 
-def read_options(script, usage, words, numbers, names, directories):
-    """`numbers` and `directories` are options with their defaults; `names` are options with all names that they take, which is the default,
-    too. Found under their names without dashes. Ends the script if one makes no sense, or asks for help."""
-    found = {option.strip("-"): default for option, default in {**numbers, **names, **directories}.items()}
+def read_options(script: str, usage: str, words: list[str],
+                 numbers: dict[str, int], names: dict[str, list[str]], directories: dict[str, str]) -> Options:
+    """`numbers` and `directories` are options with their defaults; `names` are options with all names that they take,
+    which is the default, too. Ends the script if one makes no sense, or asks for help."""
+    found = Options(dict(numbers), dict(names), dict(directories))
     words = list(words)
     while words:
         option = words.pop(0)
         if option in ("--help", "-h"):
             print(usage.strip())
             sys.exit(0)
-        if option.strip("-") not in found or not option.startswith("--"):
+        if option not in (*numbers, *names, *directories):
             refuse(script, f"there is no option '{option}'", usage)
         if not words:
             refuse(script, f"{option} needs a value", usage)
@@ -32,14 +42,14 @@ def read_options(script, usage, words, numbers, names, directories):
         if option in numbers:
             if not value.isdecimal() or int(value) == 0:
                 refuse(script, f"{option} wants a number from 1 on, not '{value}'", usage)
-            found[option.strip("-")] = int(value)
+            found.numbers[option] = int(value)
             continue
         if option in directories:
-            found[option.strip("-")] = directory_of(script, option, value, usage)
+            found.directories[option] = directory_of(script, option, value, usage)
             continue
         chosen = value.split(",")
         for name in chosen:
             if name not in names[option]:
                 refuse(script, f"{option}: '{name}' is none of {', '.join(names[option])}", usage)
-        found[option.strip("-")] = chosen
+        found.names[option] = chosen
     return found

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator, Sequence
 
 from measuring.servers import Impossible
 
@@ -13,12 +14,12 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 FIRST_RELEASE = "022c53a"
 
 
-def say(words):
+def say(words: str) -> None:
     print(words, file=sys.stderr, flush=True)
 
 
 @contextlib.contextmanager
-def directory(script, within):
+def directory(script: str, within: str) -> Iterator[str]:
     """A new one; gone in the end, also if the script is told to end."""
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     place = tempfile.mkdtemp(prefix=f"troupe-{script}-", dir=within)
@@ -28,12 +29,12 @@ def directory(script, within):
         shutil.rmtree(place, ignore_errors=True)
 
 
-def is_installed(package):
+def is_installed(package: str) -> bool:
     found = subprocess.run(["dpkg-query", "-W", "-f=${db:Status-Status}", package], capture_output=True, text=True)
     return found.stdout == "installed"
 
 
-def install(packages):
+def install(packages: list[str]) -> None:
     """Debian's packages, if they are missing."""
     missing = [package for package in packages if not is_installed(package)]
     if not missing:
@@ -44,12 +45,13 @@ def install(packages):
             raise Impossible(f"{' '.join(missing)}: not installed, and this is neither root nor has it sudo")
         command = ["sudo", *command]
     say(f"installing {' '.join(missing)}")
-    done = subprocess.run(command, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive"}, capture_output=True, text=True)
+    done = subprocess.run(command, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive"},
+                          capture_output=True, text=True)
     if done.returncode != 0:
         raise Impossible(f"{' '.join(missing)}: cannot be installed: {done.stderr.strip().splitlines()[-1:]}")
 
 
-def build(*targets):
+def build(*targets: str) -> list[str]:
     """The paths of these programs, in release builds; of those in $TROUPE_BUILD, if it is set."""
     if there := os.environ.get("TROUPE_BUILD"):
         for target in targets:
@@ -59,20 +61,20 @@ def build(*targets):
     return build_in(TOP, targets)
 
 
-def run_step(command, place):
+def run_step(command: list[str], place: str) -> None:
     done = subprocess.run(command, cwd=place, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode != 0:
         raise Impossible(f"{' '.join(command)} failed: {done.stdout.strip().splitlines()[-1]}")
 
 
-def build_in(tree, targets):
+def build_in(tree: str, targets: Sequence[str]) -> list[str]:
     say(f"building {' '.join(targets)} in {tree} (minutes, the first time)")
     run_step(["cmake", "--preset", "release"], tree)
     run_step(["cmake", "--build", "--preset", "release", "--target", *targets], tree)
     return [f"{tree}/build/release/bin/{target}" for target in targets]
 
 
-def build_first_release(target):
+def build_first_release(target: str) -> str:
     """The path of that program of the first release. Its library_bench is today's, linked with the library of then."""
     tree = f"{TOP}/build/first-release"
     os.makedirs(tree, exist_ok=True)
@@ -85,9 +87,10 @@ def build_first_release(target):
     return build_in(tree, [target])[0]
 
 
-def machine(place):
+def machine(place: str) -> str:
     """In a few words, with the disk of this directory."""
     with open("/proc/cpuinfo") as info:
-        model = next((line.partition(":")[2].strip() for line in info if line.startswith("model name")), "unknown processor")
+        model = next((line.partition(":")[2].strip() for line in info if line.startswith("model name")),
+                     "unknown processor")
     disk = subprocess.run(["df", "--output=fstype", place], capture_output=True, text=True).stdout.split()[-1]
     return f"{os.cpu_count()} cores ({model}), data on {disk}, load average {os.getloadavg()[0]:.1f} at the end"

@@ -8,29 +8,42 @@ import struct
 import subprocess
 import time
 import urllib.request
+from collections.abc import Callable, Sequence
+from typing import NotRequired, TypedDict, TypeVar
 
 PATIENCE = 30  # Seconds for anything to start.
+
+Found = TypeVar("Found")
 
 
 class Impossible(Exception):
     """Something cannot be measured; says why."""
 
 
-class Processes:
-    """Some processes that are measured together. They run once the object is there, and serve once `await_ready` returns."""
+def name_of(process: subprocess.Popen[str]) -> str:
+    """Its program, without the directory."""
+    assert isinstance(process.args, list)
+    return os.path.basename(os.fsdecode(process.args[0]))
 
-    def __init__(self, directory):
+
+class Processes:
+    """Some processes that are measured together. They run once the object is there, and serve once `await_ready`
+    returns."""
+
+    def __init__(self, directory: str) -> None:
         self.directory = directory
-        self.all = []
-        self.stopped = set()  # Those of them that were meant to end.
+        self.all: list[subprocess.Popen[str]] = []
+        self.stopped: set[subprocess.Popen[str]] = set()  # Those of them that were meant to end.
         os.makedirs(directory, exist_ok=True)
 
-    def start(self, command, name, **more):
+    def start(self, command: list[str], name: str, piped: bool = False) -> subprocess.Popen[str]:
+        """A process that is `piped` is asked on its stdin, and answers on its stdout."""
         with open(f"{self.directory}/{name}.log", "ab") as log:
-            self.all.append(subprocess.Popen(command, **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **more}))
+            self.all.append(subprocess.Popen(command, stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
+                                             stdout=subprocess.PIPE if piped else log, stderr=log, text=True))
         return self.all[-1]
 
-    def log_end(self):
+    def log_end(self) -> str:
         """The last words of all their logs."""
         lines = []
         for name in sorted(os.listdir(self.directory)):
@@ -39,13 +52,13 @@ class Processes:
                     lines += log.read().splitlines()[-2:]
         return " ".join(lines[-2:]) or "it logged nothing"
 
-    def until(self, what, condition):
+    def until(self, what: str, condition: Callable[[], Found | None]) -> Found:
         """Waits for a value that counts as true."""
         end = time.monotonic() + PATIENCE
         while time.monotonic() < end:
             for process in self.all:
                 if process not in self.stopped and process.poll() is not None:
-                    raise Impossible(f"{os.path.basename(process.args[0])} ended with {process.returncode}: {self.log_end()}")
+                    raise Impossible(f"{name_of(process)} ended with {process.returncode}: {self.log_end()}")
             try:
                 if found := condition():
                     return found
@@ -54,7 +67,7 @@ class Processes:
             time.sleep(0.05)
         raise Impossible(f"{what} took more than {PATIENCE} s: {self.log_end()}")
 
-    def cpu_seconds(self):
+    def cpu_seconds(self) -> float:
         """What all of them have used, user and system."""
         ticks = 0
         for process in self.all:
@@ -63,15 +76,16 @@ class Processes:
             ticks += int(fields[11]) + int(fields[12])
         return ticks / os.sysconf("SC_CLK_TCK")
 
-    def schedules(self):
+    def schedules(self) -> list[tuple[float, int]]:
         """For each of them: the seconds that its threads have run, exactly, and how often they were woken."""
         found = []
         for process in self.all:
-            threads = [pathlib.Path(path).read_text().split() for path in glob.glob(f"/proc/{process.pid}/task/*/schedstat")]
+            threads = [pathlib.Path(path).read_text().split()
+                       for path in glob.glob(f"/proc/{process.pid}/task/*/schedstat")]
             found.append((sum(int(each[0]) for each in threads) / 1e9, sum(int(each[2]) for each in threads)))
         return found
 
-    def stop(self):
+    def stop(self) -> None:
         for process in self.all:
             if process.stdin:
                 process.stdin.close()
@@ -85,53 +99,65 @@ class Processes:
         self.all = []
 
 
-def ask(port, *words, timeout=5):
+def ask(port: int, *words: str, timeout: float = 5) -> str:
     """One command in RESP, whose answer is a line or a bulk string."""
     with socket.create_connection(("127.0.0.1", port), timeout) as connection:
-        connection.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word.encode()) for word in words))
+        connection.sendall(b"*%d\r\n" % len(words)
+                           + b"".join(b"$%d\r\n%s\r\n" % (len(word), word.encode()) for word in words))
         with connection.makefile("rb") as answer:
             line = answer.readline().decode().rstrip()
             return answer.read(int(line[1:])).decode() if line.startswith("$") else line
 
 
-class Troupe(Processes):
-    """Nodes of one cluster. Clients reach node N at `base` + N, other nodes at `base` + 20 + N. In `options`, {id} is N."""
+class TroupeStatus(TypedDict):
+    """What is used of the answer to TROUPE STATUS."""
 
-    def __init__(self, program, directory, base, voters=3, options=()):
+    leader: int | None
+    commit: int
+    applied: int
+
+
+class Troupe(Processes):
+    """Nodes of one cluster. Clients reach node N at `base` + N, other nodes at `base` + 20 + N.
+    In `options`, {id} is N."""
+
+    def __init__(self, program: str, directory: str, base: int, voters: int = 3, options: Sequence[str] = ()) -> None:
         super().__init__(directory)
         self.base, self.voters = base, voters
         peers = ",".join(f"{i}={self.address(20 + i)}" for i in range(1, voters + 1))
-        self.commands = [[program, "node", "--id", str(i), "--peers", peers, "--client", self.address(i), "--data", f"{directory}/{i}",
-                          "--log-level", "warn", *(word.replace("{id}", str(i)) for word in options)]
+        self.commands = [[program, "node", "--id", str(i), "--peers", peers, "--client", self.address(i),
+                          "--data", f"{directory}/{i}", "--log-level", "warn",
+                          *(word.replace("{id}", str(i)) for word in options)]
                          for i in range(1, voters + 1)]
         for number, command in enumerate(self.commands, 1):
             self.start(command, f"node-{number}")
 
-    def address(self, number):
+    def address(self, number: int) -> str:
         return f"127.0.0.1:{self.base + number}"
 
-    def status(self, number):
-        return json.loads(ask(self.base + number, "TROUPE", "STATUS"))
+    def status(self, number: int) -> TroupeStatus:
+        status: TroupeStatus = json.loads(ask(self.base + number, "TROUPE", "STATUS"))
+        return status
 
-    def leader(self):
+    def leader(self) -> int:
         """Its number, once all nodes agree."""
-        def agreed():
+        def agreed() -> int | None:
             leaders = {self.status(i)["leader"] for i in range(1, self.voters + 1)}
             return leaders.pop() if len(leaders) == 1 else None
         return self.until("an election", agreed)
 
     await_ready = leader
 
-    def port(self):
+    def port(self) -> int:
         return self.base + self.leader()
 
-    def stop_one(self, number):
+    def stop_one(self, number: int) -> None:
         process = self.all[number - 1]
         self.stopped.add(process)
         process.terminate()
         process.wait()
 
-    def start_again(self, number):
+    def start_again(self, number: int) -> None:
         self.start(self.commands[number - 1], f"node-{number}")
         self.all[number - 1] = self.all.pop()
 
@@ -139,39 +165,54 @@ class Troupe(Processes):
 class Redis(Processes):
     """One node, which syncs its log before it answers."""
 
-    def __init__(self, directory, port):
+    def __init__(self, directory: str, port: int) -> None:
         super().__init__(directory)
         self.at = port
-        self.start(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", directory, "--save", "", "--appendonly", "yes",
-                    "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"], "redis")
+        self.start(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", directory, "--save", "",
+                    "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"], "redis")
 
-    def await_ready(self):
+    def await_ready(self) -> None:
         self.until("the start of redis-server", lambda: ask(self.at, "PING") == "+PONG")
 
-    def port(self):
+    def port(self) -> int:
         return self.at
+
+
+class EtcdHeader(TypedDict):
+    member_id: str
+    revision: str
+
+
+class EtcdStatus(TypedDict):
+    """What is used of an etcd node's status. etcd writes its numbers as texts."""
+
+    header: EtcdHeader
+    leader: NotRequired[str]
 
 
 class Etcd(Processes):
     """Three nodes with etcd's own settings."""
 
-    def __init__(self, directory, base):
+    def __init__(self, directory: str, base: int) -> None:
         super().__init__(directory)
         self.ports = [base + i for i in (1, 2, 3)]
         cluster = ",".join(f"node{port}=http://127.0.0.1:{port + 20}" for port in self.ports)
         for port in self.ports:
             clients, peers = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{port + 20}"
-            self.start(["etcd", "--name", f"node{port}", "--data-dir", f"{directory}/{port}", "--initial-cluster", cluster,
-                        "--listen-client-urls", clients, "--advertise-client-urls", clients, "--listen-peer-urls", peers,
-                        "--initial-advertise-peer-urls", peers, "--logger", "zap", "--log-level", "error"], f"etcd-{port}")
+            self.start(["etcd", "--name", f"node{port}", "--data-dir", f"{directory}/{port}",
+                        "--initial-cluster", cluster,
+                        "--listen-client-urls", clients, "--advertise-client-urls", clients,
+                        "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
+                        "--logger", "zap", "--log-level", "error"], f"etcd-{port}")
 
-    def status(self, port):
+    def status(self, port: int) -> EtcdStatus:
         request = urllib.request.Request(f"http://127.0.0.1:{port}/v3/maintenance/status", b"{}")
         with urllib.request.urlopen(request, timeout=5) as answer:
-            return json.load(answer)
+            status: EtcdStatus = json.load(answer)
+        return status
 
-    def port(self):
-        def leads():
+    def port(self) -> int:
+        def leads() -> int | None:
             for port in self.ports:
                 status = self.status(port)
                 if status["header"]["member_id"] == status.get("leader"):
@@ -181,12 +222,12 @@ class Etcd(Processes):
 
     await_ready = port
 
-    def writes(self):
+    def writes(self) -> int:
         """How many were committed."""
         return int(self.status(self.port())["header"]["revision"])
 
     @staticmethod
-    def framed(*fields):
+    def framed(*fields: bytes) -> bytes:
         """A request of etcd's gRPC interface: fields of bytes, counted from 1, shorter than 16 KiB."""
         message = b""
         for number, field in enumerate(fields, 1):
@@ -198,19 +239,19 @@ class Etcd(Processes):
 class Counters(Processes):
     """Three nodes of a program that embeds a Raft library; see tests/bench/library_bench.cpp."""
 
-    def __init__(self, program, directory, base):
+    def __init__(self, program: str, directory: str, base: int) -> None:
         super().__init__(directory)
         for number in (1, 2, 3):
             os.makedirs(f"{directory}/{number}", exist_ok=True)
-            self.start([program, str(number), f"{directory}/{number}", str(base + 1)], f"node-{number}",
-                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            self.start([program, str(number), f"{directory}/{number}", str(base + 1)], f"node-{number}", piped=True)
 
-    def await_ready(self):
+    def await_ready(self) -> None:
         self.until("an election", lambda: self.run(1, 1, 0))
 
-    def run(self, entries, proposals, seconds):
+    def run(self, entries: int, proposals: int, seconds: float) -> tuple[int, float] | None:
         """How many entries were answered, and in how many seconds; nothing if nobody leads."""
         for process in self.all:
+            assert process.stdin and process.stdout
             process.stdin.write(f"run {entries} {proposals} {seconds}\n")
             process.stdin.flush()
             answer = process.stdout.readline().strip()
@@ -220,3 +261,6 @@ class Counters(Processes):
                 count, took = answer.split()
                 return int(count), float(took)
         return None
+
+
+Server = Troupe | Redis | Etcd | Counters

@@ -10,11 +10,11 @@ import unittest
 
 sys.dont_write_bytecode = True
 SCRIPTS = os.path.abspath(f"{os.path.dirname(__file__)}/../../script")
-sys.path.insert(0, SCRIPTS)
-from measuring import quiet
-from measuring.loads import Speed
-from measuring.servers import Etcd, Impossible
-from measuring.table import markdown, number
+sys.path.insert(0, SCRIPTS)  # The imports below are found there.
+from measuring import quiet  # noqa: E402
+from measuring.loads import Speed, figure  # noqa: E402
+from measuring.servers import Etcd, Impossible  # noqa: E402
+from measuring.table import markdown, number  # noqa: E402
 
 
 def load(script):
@@ -25,7 +25,8 @@ def load(script):
 
 
 def run(script, *words, **environment):
-    return subprocess.run([f"{SCRIPTS}/{script}", *words], capture_output=True, text=True, timeout=60, env={**os.environ, **environment})
+    return subprocess.run([f"{SCRIPTS}/{script}", *words], capture_output=True, text=True, timeout=60,
+                          env={**os.environ, **environment})
 
 
 class Options(unittest.TestCase):
@@ -36,6 +37,7 @@ class Options(unittest.TestCase):
                                  (["--seconds"], "--seconds needs a value"),
                                  (["--rows", "nothing"], "--rows: 'nothing' is none of "),
                                  (["--dir", "/nowhere"], "--dir: '/nowhere' is no directory that can be written to"),
+                                 (["--rounds-", "1"], "there is no option '--rounds-'"),
                                  (["5"], "there is no option '5'")):
                 with self.subTest(script=script, words=words):
                     done = run(script, *words)
@@ -71,10 +73,11 @@ class Tables(unittest.TestCase):
 
         def fail(server, seconds):
             raise Impossible("nobody answers")
-        rows = [compare.Row("good", "SET", "redis", lambda _: (ask, ask)), compare.Row("bad", "GET", "redis", lambda _: (ask, fail))]
+        rows = [compare.Row("good", "SET", "redis", lambda _: (ask, ask)),
+                compare.Row("bad", "GET", "redis", lambda _: (ask, fail))]
         one, other = Server([100, 1, 300, 200]), Server([400, 800, 600])
         with contextlib.redirect_stderr(io.StringIO()):
-            found = compare.measure(rows, (one, other), "", {"rounds": 3, "seconds": 1})
+            found = compare.measure(rows, (one, other), "", rounds=3, seconds=1)
         self.assertEqual(asked, [one, other, one, other, one, one, other])  # By turns, and the failed row once.
         self.assertEqual(compare.cells(rows[0], found[rows[0]]), ["SET", "redis", "200", "600", "0.33", "7", "7"])
         self.assertEqual(compare.cells(rows[1], found[rows[1]]), ["GET", "redis", "not measured: nobody answers"])
@@ -82,12 +85,14 @@ class Tables(unittest.TestCase):
     def test_the_first_release_is_held_against_the_same_other(self):
         compare = load("compare")
         found = [[Speed(300, 3, 0)], [Speed(400, 2, 0)], [Speed(100, 9, 0)]]
-        self.assertEqual(compare.cells(compare.ROWS[0], found)[2:], ["300", "400", "0.75", "3", "2", "100", "0.25", "9"])
+        self.assertEqual(compare.cells(compare.ROWS[0], found)[2:],
+                         ["300", "400", "0.75", "3", "2", "100", "0.25", "9"])
 
     def test_servers_that_do_not_start_leave_a_table_that_says_so(self):
         done = run("compare", "--rows", "set-1", TROUPE_BUILD="/nowhere")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("| SET, 1 client | redis | not measured: TROUPE_BUILD=/nowhere: there is no program bin/troupe |", done.stdout)
+        self.assertIn("| SET, 1 client | redis | not measured: "
+                      "TROUPE_BUILD=/nowhere: there is no program bin/troupe |", done.stdout)
 
 
 class QuietRounds(unittest.TestCase):
@@ -107,7 +112,13 @@ class QuietRounds(unittest.TestCase):
 
 class Requests(unittest.TestCase):
     def test_etcd_is_asked_in_its_own_format(self):
-        self.assertEqual(Etcd.framed(b"key", b"x" * 200), b"\0\0\0\0\xd0" + b"\x0a\x03key" + b"\x12\xc8\x01" + b"x" * 200)
+        self.assertEqual(Etcd.framed(b"key", b"x" * 200),
+                         b"\0\0\0\0\xd0" + b"\x0a\x03key" + b"\x12\xc8\x01" + b"x" * 200)
+
+    def test_a_report_of_h2load_without_a_figure_is_no_measurement(self):
+        self.assertEqual(figure(r"(\d+) 2xx", "status codes: 7 2xx"), "7")
+        with self.assertRaisesRegex(Impossible, "lacks a figure: other words"):
+            figure(r"(\d+) 2xx", "other\nwords")
 
 
 if __name__ == "__main__":
