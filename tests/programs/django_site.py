@@ -13,6 +13,7 @@ import threading
 import time
 
 import django
+import redis
 from django.conf import settings
 
 settings.configure(
@@ -31,13 +32,12 @@ settings.configure(
 )
 django.setup()
 
-# pylint: disable=wrong-import-position
-import redis
-from django.core.cache import cache
-from django.http import HttpResponse
-from django.test import Client
-from django.urls import path
-from django.views.decorators.cache import cache_page
+# Django is set up before its parts are imported.
+from django.core.cache import cache  # noqa: E402
+from django.http import HttpResponse  # noqa: E402
+from django.test import Client  # noqa: E402
+from django.urls import path  # noqa: E402
+from django.views.decorators.cache import cache_page  # noqa: E402
 
 drawn = []
 

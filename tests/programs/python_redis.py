@@ -50,7 +50,8 @@ def streams(r):
     assert r.xlen("deliveries") == 2
     assert r.xrange("deliveries") == [(first, {"item": "chair"}), (second, {"item": "table"})]
     assert r.xgroup_create("deliveries", "drivers", id="0") is True
-    assert r.xreadgroup("drivers", "ann", {"deliveries": ">"}, count=1) == [["deliveries", [(first, {"item": "chair"})]]]
+    given = r.xreadgroup("drivers", "ann", {"deliveries": ">"}, count=1)
+    assert given == [["deliveries", [(first, {"item": "chair"})]]]
     assert r.xpending("deliveries", "drivers")["pending"] == 1
     assert r.xack("deliveries", "drivers", first) == 1
 
@@ -128,7 +129,8 @@ def workers(r):
 def reconnects(r):
     """A client that may try again finds its way back when the server has closed the connection."""
     port = r.connection_pool.connection_kwargs["port"]
-    steady = redis.Redis("127.0.0.1", port, retry=Retry(ExponentialBackoff(0.1, 0.01), 3), retry_on_error=[redis.ConnectionError])
+    steady = redis.Redis("127.0.0.1", port, retry=Retry(ExponentialBackoff(0.1, 0.01), 3),
+                         retry_on_error=[redis.ConnectionError])
     for _ in range(20):
         assert steady.execute_command("QUIT")
         assert steady.ping()
@@ -142,8 +144,8 @@ def ordinary_day(r):
 
 
 def take_orders(r):
-    """Each order has a key of its own and is counted, in one transaction. The reply says whether it is taken or refused;
-    without one it is in doubt."""
+    """Each order has a key of its own and is counted, in one transaction. The reply says whether it is taken or
+    refused; without one it is in doubt."""
     taken, refused, doubtful = [], [], []
     closing = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: closing.set())
