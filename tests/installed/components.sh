@@ -19,8 +19,12 @@ configure() { cmake -S "$examples/bank" -B "$scratch/bank" -DCMAKE_PREFIX_PATH="
 mkdir -p "$scratch"
 
 add library
-has libtroupe.a && has node.hpp && has troupe.pc || fail "the library is not whole"
-[ ! -e "$prefix/bin" ] && ! has '*stage*' || fail "with the library came more"
+for part in libtroupe.a node.hpp troupe.pc; do
+  has "$part" || fail "the library is not whole"
+done
+if [ -e "$prefix/bin" ] || has '*stage*'; then
+  fail "with the library came more"
+fi
 ! configure "$@" || fail "the stage was found where it is not"
 grep -q 'the stage is not installed' "$scratch/configure.out" || fail "nothing says that the stage is missing: $(cat "$scratch/configure.out")"
 
@@ -30,6 +34,7 @@ configure "$@" || fail "the stage is not found: $(cat "$scratch/configure.out")"
 add program
 "$prefix/bin/troupe" --version >/dev/null || fail "the program does not run"
 
-for file in $(find "$prefix" -name '*.a' -o -path '*/bin/troupe'); do
+mapfile -t files < <(find "$prefix" -name '*.a' -o -path '*/bin/troupe')
+for file in "${files[@]}"; do
   ! readelf --wide --sections "$file" | grep -q '\.debug_info' || fail "$file has debug information"
 done

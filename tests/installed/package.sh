@@ -43,7 +43,7 @@ fi
 # As it comes, a node does not start, says what is missing, and the unit does not try again.
 status=0
 said=$("$troupe" node --config "$settings" 2>&1) || status=$?
-[ "$status" = 2 ] && [[ $said == *"id: not set"* && $said == *"peers: not set"* ]] || fail "without settings, with code $status: $said"
+[[ $status == 2 && $said == *"id: not set"* && $said == *"peers: not set"* ]] || fail "without settings, with code $status: $said"
 unit=$machine/lib/systemd/system/troupe.service
 grep -q '^RestartPreventExitStatus=2 ' "$unit" || fail "the unit starts a node again that has no settings"
 if command -v systemd-analyze >/dev/null; then

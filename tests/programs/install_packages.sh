@@ -2,7 +2,7 @@
 # install_packages.sh DIRECTORY: has DIRECTORY/node_modules hold what package-lock.json names, from npm's registry.
 # When it does, there is nothing to do and nothing is asked for.
 set -uo pipefail
-cd "$(dirname "$0")"
+cd "$(dirname "$0")" || exit
 to=$1
 mark=$to/node_modules/installed.json
 

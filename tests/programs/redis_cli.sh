@@ -77,6 +77,7 @@ measure() {
 load_and_scan() {
   local number
   for ((number = 0; number < 5000; number++)); do
+    # shellcheck disable=SC2016 # The dollar signs are RESP's, not the shell's.
     printf '*3\r\n$3\r\nSET\r\n$%d\r\nload:%d\r\n$1\r\n1\r\n' $((5 + ${#number})) "$number"
   done | expect_line 'errors: 0, replies: 5000' --pipe
   number=$("${cli[@]}" --scan --pattern 'load:*' | sort -u | wc -l)
@@ -86,7 +87,7 @@ load_and_scan() {
 }
 
 set_keys() {
-  local kept=() refused=() doubtful=0 closing= key reply
+  local kept=() refused=() doubtful=0 closing='' key reply
   trap 'closing=1' TERM
   echo open
   while [ -z "$closing" ]; do
