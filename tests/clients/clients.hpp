@@ -3,6 +3,8 @@
 #pragma once
 
 #include "app/demo_cluster.hpp"
+#include "tests/support/free_ports.hpp"
+#include "tests/support/patience.hpp"
 
 #include <doctest/doctest.h>
 
@@ -30,12 +32,14 @@ namespace troupe {
 }
 
 /// A cluster of real processes in a directory of its own, with a leader.
-/// Unless `flags` name an election timeout it is long, so that a disk that stalls on a busy machine deposes nobody.
+/// The nodes have ports of their own, and `testing::patient` flags.
 class served_cluster {
 public:
   explicit served_cluster(std::vector<std::string> flags = {}, std::uint64_t peers = 3)
-      : directory_{make_directory()}, cluster{{peers, directory_, 0, patient(std::move(flags))}, program_under_test()} {
-    const auto wrong = cluster.start_all(std::chrono::seconds{30});
+      : directory_{make_directory()},
+        cluster{{peers, directory_, testing::cluster_ports(peers), testing::patient(std::move(flags))},
+                program_under_test()} {
+    const auto wrong = cluster.start_all(testing::longest_wait);
     REQUIRE_MESSAGE(!wrong, *wrong);
     const auto found = await_leader();
     leader = found.id;
@@ -52,7 +56,7 @@ public:
 
   /// The status of whoever leads now. Nodes that answer late are asked again.
   [[nodiscard]] node_status await_leader() {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{20};
+    const auto deadline = std::chrono::steady_clock::now() + testing::longest_wait;
     auto found = cluster.leader();
     for (; !found && std::chrono::steady_clock::now() < deadline; found = cluster.leader())
       ::usleep(5000);
@@ -72,18 +76,12 @@ public:
   /// Says one command on a connection of its own.
   [[nodiscard]] resp_reply call(peer_id at, const std::vector<std::string>& words) {
     auto client = resp_client::connect(cluster.at(at).client, std::chrono::seconds{5});
-    return client.call(words, std::chrono::seconds{20});
+    return client.call(words, testing::longest_wait);
   }
 
   [[nodiscard]] const std::string& directory() const { return directory_; }
 
 private:
-  static std::vector<std::string> patient(std::vector<std::string> flags) {
-    if (std::ranges::find(flags, "--election-timeout") == flags.end())
-      flags.insert(flags.end(), {"--election-timeout", "3s..4s"});
-    return flags;
-  }
-
   static std::string make_directory() {
     auto pattern = (std::filesystem::temp_directory_path() / "troupe-clients-XXXXXX").string();
     REQUIRE(::mkdtemp(pattern.data()) != nullptr);
@@ -134,7 +132,7 @@ public:
   raw_connection& operator=(const raw_connection&) = delete;
 
   /// Says bytes, as many as are taken within `patience`; returns how many were.
-  std::size_t say(std::string_view bytes, int patience_milliseconds = 10000) {
+  std::size_t say(std::string_view bytes, int patience_milliseconds = 60000) {
     std::size_t said = 0;
     while (said < bytes.size()) {
       auto ready = pollfd{socket_, POLLOUT, 0};
@@ -148,13 +146,13 @@ public:
     return said;
   }
 
-  /// Hears `bytes` bytes, or fewer if the stream ends or nothing comes for ten seconds.
+  /// Hears `bytes` bytes, or fewer if the stream ends or nothing comes for a minute.
   std::string hear(std::size_t bytes) {
     auto heard = std::string{};
     char piece[65536];
     while (heard.size() < bytes && !ended) {
       auto ready = pollfd{socket_, POLLIN, 0};
-      if (::poll(&ready, 1, 10000) != 1)
+      if (::poll(&ready, 1, 60000) != 1)
         break;
       const auto n = ::recv(socket_, piece, std::min(sizeof piece, bytes - heard.size()), 0);
       ended = n <= 0;

@@ -29,7 +29,7 @@ TEST_CASE("with --applier thread clients write, read and wait, while snapshots a
 
 TEST_CASE("9,000 clients that ask for much work at once depose no leader") {
   TROUPE_NEEDS_FILES(10000);
-  served_cluster three{{"--segment-size", "1MiB", "--election-timeout", "1200ms..1500ms"}};
+  served_cluster three;
   std::deque<raw_connection> crowd;
   while (crowd.size() < 9000)
     crowd.emplace_back(three.port(three.leader)).say("PING\r\n");
@@ -39,10 +39,12 @@ TEST_CASE("9,000 clients that ask for much work at once depose no leader") {
   std::string commands;
   for (int i = 0; i < 8; ++i)
     commands += "CONFIG GET *\r\n";
+  auto probe = probe_of(three);
   for (auto& each : crowd)
     each.say(commands);
   for (; !crowd.empty(); crowd.pop_front())
     REQUIRE(crowd.front().hear(1) == "*");
+  probe.check_below(std::chrono::seconds{1}); // The longest election timeout by default.
   three.check_same_leader();
   CHECK(three.call(three.follower, {"SET", "k", "v"}).is_ok());
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "tests/clients/clients.hpp"
+#include "tests/support/leader_probe.hpp"
 
 #include <sys/resource.h>
 
@@ -20,10 +21,10 @@
 
 namespace troupe {
 
-/// Looks again and again, until `done` says yes or a minute has passed.
+/// Looks again and again, until `done` says yes or `longest_wait` has passed.
 template <class Done>
 [[nodiscard]] bool becomes_true(Done done) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes{1};
+  const auto deadline = std::chrono::steady_clock::now() + testing::longest_wait;
   while (!done()) {
     if (std::chrono::steady_clock::now() > deadline)
       return false;
@@ -120,7 +121,7 @@ private:
     }
   }
 
-  static constexpr duration patience = std::chrono::seconds{20};
+  static constexpr duration patience = testing::longest_wait;
   std::atomic<bool> stopping_ = false;
   std::atomic<std::uint64_t> served_ = 0;
   std::string trouble_;
@@ -144,6 +145,12 @@ public:
 
   bystander good;
 };
+
+/// Returns a probe of the first leader of `three`.
+[[nodiscard]] inline testing::leader_probe probe_of(served_cluster& three) {
+  return {three.cluster.at(three.leader).process->id(),
+          resp_client::connect(three.cluster.at(three.follower).client, testing::longest_wait)};
+}
 
 /// Lets this process have `files` open at a time; false where the system does not let it.
 [[nodiscard]] inline bool may_open(std::size_t files) {

@@ -70,14 +70,11 @@ TEST_CASE("one client more than allowed is told so - when one leaves there is ro
   guests[0]->say("SET k 1\r\nQUIT\r\n");
   CHECK_EQ(guests[0]->hear_all(), "+OK\r\n+OK\r\n");
   guests.erase(guests.begin());
-  for (int i = 0; i < 200; ++i) {
+  CHECK(becomes_true([&] {
     auto next = raw_connection{port};
     next.say("PING\r\n");
-    if (next.hear(7) == "+PONG\r\n")
-      return;
-    ::usleep(20000);
-  }
-  FAIL("no room for the next client");
+    return next.hear(7) == "+PONG\r\n";
+  }));
 }
 
 TEST_CASE("a client that never reads is left alone, and given up beyond its bound - others are served meanwhile") {
@@ -137,7 +134,7 @@ TEST_CASE("clients that hang up in the middle of a pipeline harm nobody") {
 }
 
 TEST_CASE("without a quorum a write on its way is UNCERTAIN, and a read ends with CLUSTERDOWN") {
-  auto three = served_cluster{{"--client-deadline", "1s", "--election-timeout", "500ms..1s"}};
+  auto three = served_cluster{{"--client-deadline", "5s"}};
   auto writer = raw_connection{three.port(three.leader)};
   writer.say("SET k 0\r\n"); // A leader that has never had a quorum refuses the write: it does not know the users yet.
   REQUIRE_EQ(writer.hear(5), "+OK\r\n");

@@ -119,7 +119,7 @@ TEST_CASE("commands that never end: who holds most is told BUSY, and the sum is 
   for (int i = 0; i < 40; ++i) {
     hogs.emplace_back(three.port(three.leader));
     const auto whole = set_of("k", 4_MiB);
-    hogs.back().say(whole.substr(0, whole.size() - 1), 3000);
+    hogs.back().say(whole.substr(0, whole.size() - 1));
   }
   // The node reads large values at a pace. A command that ended now would make room for those still in their sockets.
   REQUIRE(becomes_true([&] { return std::ranges::count_if(hogs, &raw_connection::has_news) >= 32; }));
@@ -129,7 +129,7 @@ TEST_CASE("commands that never end: who holds most is told BUSY, and the sum is 
   node.check_grew_at_most(3 * 32_MiB + 8_MiB, before);
   int busy = 0;
   for (auto& hog : hogs) {
-    hog.say("\n", 1000);
+    hog.say("\n");
     const auto reply = hog.hear(5);
     CHECK((reply == "+OK\r\n" || reply == "-BUSY"));
     busy += reply == "-BUSY" ? 1 : 0;

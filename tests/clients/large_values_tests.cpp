@@ -1,5 +1,5 @@
 // Values as large as a node takes by default.
-#include "tests/clients/clients.hpp"
+#include "tests/clients/hostile.hpp"
 
 #include <deque>
 
@@ -16,17 +16,21 @@ std::uint64_t resident_bytes(served_cluster& nodes) {
 } // namespace
 
 TEST_CASE("values of 32 MiB are written and read through leader and follower, and the leader stays") {
-  auto three = served_cluster{{"--election-timeout", "500ms..1s"}}; // The default of a node.
+  auto three = served_cluster{{"--segment-size", "64MiB"}}; // The default of a node.
+  auto probe = probe_of(three);
   for (const auto writer : {three.follower, three.leader}) {
     const auto value = std::string(std::size_t{32} << 20, writer == three.leader ? 'l' : 'f');
+    const auto last_before = three.await_leader().last.value();
     const auto written = three.call(writer, {"SET", "large", value});
     REQUIRE_MESSAGE(written.is_ok(), written.text);
+    CHECK(three.await_leader().last.value() >= last_before + 32); // In pieces, between which heartbeats pass.
     for (const auto reader : {three.follower, three.leader}) {
       const auto read = three.call(reader, {"GET", "large"});
       REQUIRE_MESSAGE(read.what == resp_reply::kind::bulk, read.text);
       CHECK((read.text == value)); // Not shown if it fails.
     }
   }
+  probe.check_below(std::chrono::seconds{1}); // The longest election timeout by default.
   three.check_same_leader();
 }
 

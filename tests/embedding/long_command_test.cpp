@@ -13,14 +13,14 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Answers each command, but "long" only after two seconds.
+/// Answers each command, but "long" only after two election timeouts.
 class slow_machine final : public state_machine {
 public:
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     thread = std::this_thread::get_id();
     for (const auto& each : commands) {
       if (each.content == "long")
-        std::this_thread::sleep_for(2s); // As long as it would compute.
+        std::this_thread::sleep_for(2 * testing::long_election_timeout_max); // As long as it would compute.
       answers.add(each.content);
     }
     return commands.size();
@@ -34,7 +34,7 @@ public:
 
 } // namespace
 
-TEST_CASE("A command that takes two seconds deposes no leader, and what comes behind it waits") {
+TEST_CASE("A command that takes two election timeouts deposes no leader, and what comes behind it waits") {
   auto applier = applier_mode::loop;
   SUBCASE("on the loop") {}
   SUBCASE("on a thread of its own") {
@@ -66,18 +66,14 @@ TEST_CASE("A command that takes two seconds deposes no leader, and what comes be
     const auto now = each->state();
     CHECK(now.leader == before.leader);
     CHECK(now.term == before.term);
-    CHECK(now.longest_leader_silence < 1s);
+    CHECK(now.longest_leader_silence < testing::long_election_timeout_max);
   }
 }
 
 TEST_CASE("With a thread of its own the state machine is not called where callbacks are") {
   be_quiet();
   scratch_directory disk;
-  node_config config;
-  config.id = peer_id{1};
-  config.peers[config.id] = free_addresses(1).front();
-  config.data_directory = disk / "1";
-  config.segment_bytes = 64 << 10;
+  auto config = config_of(0, free_addresses(1), disk);
   config.applier = applier_mode::thread;
   const auto machine = std::make_shared<slow_machine>();
   std::promise<std::thread::id> called_back;

@@ -266,7 +266,7 @@ TEST_CASE("a node that cannot be is refused with words, and nothing is left of i
   config.segment_bytes = 12;
   says(config, "segment_bytes (12)");
   config = three.config(0);
-  config.options.times.heartbeat = 1s;
+  config.options.times.heartbeat = config.options.times.election_timeout_min;
   says(config, "times.election_timeout_min");
   CHECK_FALSE(std::filesystem::exists(three.disk / "1"));
 

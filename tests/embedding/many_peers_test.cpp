@@ -48,7 +48,7 @@ TEST_CASE("N5: a thousand peers are made at once on three disks, with eight thre
 
   std::map<peer_id, shared_disk> disks;
   for (const auto id : ids)
-    disks[id] = open_disk(system, open_durable_log(place / std::to_string(id.value()), {"many", id, ids}));
+    disks[id] = open_disk(system, open_durable_log(place / std::to_string(id.value()), {"many", id, ids}, 1 << 20));
   auto service = system.spawn(count_commands, caf::actor_cast<caf::actor>(test));
   std::vector<peer_handle> peers;
   std::vector<std::map<peer_id, raft_actor>> handles(groups);

@@ -16,6 +16,7 @@ TEST_CASE("an embedded node joins with a ticket over TLS, and goes on when the f
     node_config config;
     config.data_directory = disk / std::to_string(id);
     config.segment_bytes = 64 << 10;
+    testing::be_patient(config.options);
     config.tls = tls_mode::require;
     config.certificates = ca.write(config.data_directory, ca.node(id));
     return config;

@@ -182,12 +182,7 @@ struct snapshot_cluster {
   snapshot_cluster() { be_quiet(); }
 
   void start(std::size_t i) {
-    node_config config;
-    config.id = peer_id{i + 1};
-    for (std::size_t k = 0; k < addresses.size(); ++k)
-      config.peers[peer_id{k + 1}] = addresses[k];
-    config.data_directory = disk / std::to_string(i + 1);
-    config.segment_bytes = 64 << 10;
+    auto config = config_of(i, addresses, disk);
     config.options.snapshots = {.log_entries = 20, .ratio_percent = 0, .trailing_entries = 5, .kept = 2};
     lives[i] = std::make_shared<dated_counter::facts>();
     nodes[i] = std::make_unique<node>(config, std::make_shared<dated_counter>(lives[i]));

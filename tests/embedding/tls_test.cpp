@@ -11,11 +11,7 @@ TEST_CASE("embedded nodes link over TLS, and reload their certificates") {
   const testing::test_authority ca;
   const std::vector own{ca.node(1), ca.node(2)};
   const auto start = [&](std::uint64_t id, const cert::key_pair& shown, tls_mode mode = tls_mode::require) {
-    node_config config;
-    config.id = peer_id{id};
-    config.peers = {{peer_id{1}, addresses[0]}, {peer_id{2}, addresses[1]}};
-    config.data_directory = disk / std::to_string(id);
-    config.segment_bytes = 64 << 10;
+    auto config = embedding::config_of(id - 1, addresses, disk);
     config.tls = mode;
     config.certificates = ca.write(config.data_directory, shown);
     return std::make_unique<node>(config, std::make_shared<embedding::counter>());

@@ -44,6 +44,7 @@ struct trio {
     peer_parts made_of;
     made_of.self = id;
     made_of.members = configuration::of(ids);
+    testing::be_patient(made_of.options);
     made_of.options.term_start_no_op = false;
     if (!equal_seeds)
       made_of.options.seed = id.value();

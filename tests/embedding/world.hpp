@@ -2,6 +2,7 @@
 /// What the tests of embedding share: a counter, directories and ports that are nobody's, and what the process holds.
 #pragma once
 
+#include "tests/support/patience.hpp"
 #include "troupe/node.hpp"
 #include "troupe/state_machine.hpp"
 
@@ -19,7 +20,7 @@
 namespace troupe::embedding {
 
 /// Nothing in these tests takes this long unless it is broken.
-inline constexpr auto patience = std::chrono::seconds{30};
+inline constexpr auto patience = testing::longest_wait;
 
 /// The replicated counter: a command is a number to add, the answer to anything is the value.
 class counter final : public state_machine {
@@ -46,10 +47,10 @@ private:
   std::filesystem::path path_;
 };
 
-/// Loopback addresses with ports that were free a moment ago, all different.
+/// Loopback addresses with ports of their own.
 [[nodiscard]] std::vector<std::string> free_addresses(std::size_t count);
 
-/// The configuration of node `i + 1` among those addresses, with small segments.
+/// The configuration of node `i + 1` among those addresses, with small segments and long timeouts.
 [[nodiscard]] inline node_config config_of(std::size_t i, const std::vector<std::string>& addresses,
                                            const scratch_directory& disk) {
   node_config config;
@@ -58,6 +59,7 @@ private:
     config.peers[peer_id{k + 1}] = addresses[k];
   config.data_directory = disk / std::to_string(i + 1);
   config.segment_bytes = 64 << 10;
+  testing::be_patient(config.options);
   return config;
 }
 

@@ -34,12 +34,10 @@ void hosted_cluster::start(host_number host, const std::vector<std::string>& fla
                                         "--client", host_network::address_of(host) + ":" + std::to_string(client_port),
                                         "--data",   directory_ / ("node-" + std::to_string(host))};
   words.insert(words.end(), flags.begin(), flags.end());
-  if (std::find(words.begin(), words.end(), "--election-timeout") == words.end())
-    words.insert(words.end(), {"--election-timeout", "500ms..1000ms"});
   std::string why;
   const inside there{network.at(host)};
   auto& node = nodes_.at(host - 1);
-  node = child_process::start(troupe_program, words, log_path(host), {"TROUPE_CONFIG", "TROUPE_LISTEN"}, why);
+  node = child_process::start(troupe_program, patient(words), log_path(host), {"TROUPE_CONFIG", "TROUPE_LISTEN"}, why);
   REQUIRE_MESSAGE(node, why);
   const auto ready = node->read_line(patience);
   REQUIRE_MESSAGE((ready && ready->starts_with("ready ")), log_of(host));

@@ -27,10 +27,10 @@ namespace troupe::testing {
 using namespace std::chrono_literals;
 
 /// Whatever must come comes by then; only what is broken takes as long.
-inline constexpr duration patience = 60s;
+inline constexpr duration patience = longest_wait;
 
 /// The longest a node waits for a leader before it stands for election, as these nodes are started.
-inline constexpr duration election_timeout = 1s;
+inline constexpr duration election_timeout = long_election_timeout_max;
 
 using host_number = std::size_t;
 
@@ -51,13 +51,14 @@ public:
   void start(host_number host, const std::vector<std::string>& flags = {});
   void start_all(const std::vector<std::string>& flags = {});
   void kill_hard(host_number host);
+  [[nodiscard]] pid_t process_of(host_number host) const { return nodes_.at(host - 1)->id(); }
 
   /// A client of the node on `host`, from the host `from`.
   [[nodiscard]] resp_client client(host_number host, host_number from);
   [[nodiscard]] resp_client client(host_number host) { return client(host, host); }
 
   /// Says one command to a host's node, on the spot.
-  [[nodiscard]] resp_reply call(host_number host, const std::vector<std::string>& words, duration timeout = 20s);
+  [[nodiscard]] resp_reply call(host_number host, const std::vector<std::string>& words, duration timeout = patience);
 
   /// Writes through whichever of `hosts` takes it, until one has.
   void must_set(const std::vector<host_number>& hosts, const std::string& key, const std::string& value);

@@ -7,7 +7,7 @@ namespace {
 
 /// A new leader must be there by then: the old one has to be missed, and votes may split once or twice. Far above what
 /// it takes (about two election timeouts), and far below what a connection's own timeouts would take (minutes).
-constexpr duration few_election_timeouts = 15 * election_timeout;
+constexpr duration few_election_timeouts = 8 * election_timeout;
 
 /// Waits until a host's node does not lead any more.
 void await_stepping_down(hosted_cluster& three, host_number host) {
@@ -29,7 +29,7 @@ bool is_refusal(const resp_reply& reply) {
 TEST_CASE("N7 a leader that is cut off serves nothing, is replaced, and follows when it is back") {
   TROUPE_NEEDS_HOSTS();
   hosted_cluster three{3};
-  three.start_all({"--client-deadline", "2s"});
+  three.start_all();
   const auto first = three.await_leader();
   const auto old = host_of(first);
   three.must_set(three.all(), "before", "1");
@@ -88,14 +88,12 @@ TEST_CASE(
     "E6 a follower that can speak and not hear disturbs no healthy leader, neither then nor when it hears again") {
   TROUPE_NEEDS_HOSTS();
   hosted_cluster three{3};
-  // More patient than elsewhere: a disk that stalls on a busy machine must not cost the leader its office here.
-  constexpr duration longest = 3s;
-  three.start_all({"--election-timeout", "2s..3s"});
+  three.start_all();
   const auto leader = three.await_leader();
   const auto deaf = three.all_but(host_of(leader)).front();
   for (const auto other : three.all_but(deaf))
     three.network.swallow(other, deaf);
-  const auto until = std::chrono::steady_clock::now() + 3 * longest;
+  const auto until = std::chrono::steady_clock::now() + 3 * election_timeout;
   for (int n = 0; std::chrono::steady_clock::now() < until; ++n)
     REQUIRE(three.call(host_of(leader), {"SET", "k", std::to_string(n)}).is_ok());
   const auto meanwhile = three.status_of(host_of(leader));
@@ -112,7 +110,7 @@ TEST_CASE(
 TEST_CASE("without any link nobody serves, and when all are back one leads and nothing is lost") {
   TROUPE_NEEDS_HOSTS();
   hosted_cluster three{3};
-  three.start_all({"--client-deadline", "2s"});
+  three.start_all();
   const auto first = three.await_leader();
   three.must_set(three.all(), "k", "1");
   for (const auto host : three.all())

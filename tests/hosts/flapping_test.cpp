@@ -74,7 +74,7 @@ private:
 void flap(std::uint64_t seed, duration length) {
   INFO("seed " << seed << " (again: hosts_tests --seed " << seed << ")");
   hosted_cluster three{3};
-  three.start_all({"--client-deadline", "2s"});
+  three.start_all({"--client-deadline", "2s", "--election-timeout", "500ms..1s"}); // Shorter than many a cut.
   (void)three.await_leader();
   writers load{three, 6};
   mischief{three.network, seed}.play(length);
@@ -87,7 +87,11 @@ void flap(std::uint64_t seed, duration length) {
   three.await_agreement();
   for (const auto& record : known)
     for (const auto host : three.all()) {
-      auto reply = three.call(host, {"GET", record.key});
+      resp_reply reply;
+      REQUIRE(comes_true([&] {
+        reply = three.call(host, {"GET", record.key});
+        return reply.what == resp_reply::kind::bulk || reply.what == resp_reply::kind::null;
+      }));
       const auto wrong = what_is_wrong(record, reply.text);
       CHECK_MESSAGE(wrong.empty(), "node " << host << " of leader " << leader.id.value() << "\n" << wrong);
     }

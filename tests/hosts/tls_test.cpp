@@ -4,6 +4,7 @@
 #include "tests/hosts/cluster.hpp"
 #include "tests/security/certificates.hpp"
 #include "tests/security/checks.hpp"
+#include "tests/support/leader_probe.hpp"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -161,6 +162,7 @@ TEST_CASE("TLS: 3,000 silent connections and 3,000 handshakes that stop depose n
   const auto host = host_of(three.leader);
   auto standing = three.client(host);
   const auto first_flight = tls_end{three.credentials, {.is_dialing = true}}.take();
+  leader_probe probe{three.process_of(host), three.client(host % 3 + 1)};
   for (const auto port : {for_nodes, for_clients}) {
     std::deque<stranger> all;
     while (all.size() < 2 * crowd)
@@ -176,6 +178,7 @@ TEST_CASE("TLS: 3,000 silent connections and 3,000 handshakes that stop depose n
     CHECK(answered > 0);
     three.check_same_leader();
   }
+  probe.check_below(500ms); // The shortest election timeout by default.
   CHECK(three.log_of(host).size() < 20'000);
 }
 

@@ -94,12 +94,12 @@ set_tests_properties("foreign world: every scenario it has is a test here"
 add_test(NAME "counter: one of three is killed and values go on, all are restarted and the value is still there"
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/counter_survives.sh ${CMAKE_CURRENT_BINARY_DIR}/counter/counter)
 set_tests_properties("counter: one of three is killed and values go on, all are restarted and the value is still there"
-                     PROPERTIES FIXTURES_REQUIRED counter_program TIMEOUT 300 LABELS installed)
+                     PROPERTIES FIXTURES_REQUIRED counter_program TIMEOUT 300 LABELS installed RESOURCE_LOCK example_ports)
 
 add_test(NAME "embedded: the counter built so keeps its value, too"
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/counter_survives.sh ${CMAKE_CURRENT_BINARY_DIR}/embedded/build/counter)
 set_tests_properties("embedded: the counter built so keeps its value, too"
-                     PROPERTIES FIXTURES_REQUIRED embedded_counter TIMEOUT 300 LABELS installed)
+                     PROPERTIES FIXTURES_REQUIRED embedded_counter TIMEOUT 300 LABELS installed RESOURCE_LOCK example_ports)
 
 function(troupe_pkg_config_builds name module)
   set(test "installed: ${name} is built with pkg-config, too")
@@ -130,4 +130,4 @@ add_test(NAME "package: a node serves and the counter counts from the Debian pac
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR}/package
                  ${CMAKE_CXX_COMPILER} "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type_upper}}")
 set_tests_properties("package: a node serves and the counter counts from the Debian packages that cpack makes"
-                     PROPERTIES TIMEOUT 600 LABELS installed)
+                     PROPERTIES TIMEOUT 600 LABELS installed RESOURCE_LOCK example_ports)

@@ -36,5 +36,5 @@ add program
 
 mapfile -t files < <(find "$prefix" -name '*.a' -o -path '*/bin/troupe')
 for file in "${files[@]}"; do
-  ! readelf --wide --sections "$file" | grep -q '\.debug_info' || fail "$file has debug information"
+  ! readelf --wide --sections "$file" | grep '\.debug_info' >/dev/null || fail "$file has debug information"
 done

@@ -67,6 +67,15 @@ count() {
   local id=$1 number=$2 wanted=$3 answer=nothing
   for _ in $(seq 60); do
     answer=$(say "$id" "$number")
+    # On a busy machine the leader may change meanwhile. Counting 0 behind it shows whether NUMBER was counted.
+    if [[ $answer == *unknown* ]]; then
+      for _ in $(seq 60); do
+        answer=$(say "$id" 0)
+        [[ $answer =~ ^-?[0-9]+$ ]] && break
+        sleep 0.5
+      done
+      [ "$answer" != $((wanted - number)) ] || continue
+    fi
     [ "$answer" = "$wanted" ] && return
     [[ $answer == *unknown* || $answer =~ ^-?[0-9]+$ ]] && fail "node $id counts $number and says $answer, not $wanted"
     sleep 0.5

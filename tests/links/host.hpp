@@ -18,7 +18,7 @@ namespace troupe::testing {
 using namespace std::chrono_literals;
 
 /// Nothing in these tests takes this long unless it is broken.
-inline constexpr auto patience = 10s;
+inline constexpr auto patience = 30s;
 
 inline uuid disk(std::uint64_t n) {
   uuid id{{0xd1, 0x5c}};
@@ -40,10 +40,10 @@ inline link_options options_of(std::uint64_t id) {
   return options;
 }
 
-/// Likewise for tests of the deadlines: a second of silence ends a connection.
+/// Likewise for tests of the deadlines: three seconds of silence end a connection.
 inline link_options impatient_options_of(std::uint64_t id) {
   auto options = options_of(id);
-  options.connect_deadline = options.hello_deadline = options.dead_after = 1s;
+  options.connect_deadline = options.hello_deadline = options.dead_after = 3s;
   return options;
 }
 

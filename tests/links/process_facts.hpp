@@ -2,7 +2,6 @@
 /// What the kernel says of this process.
 #pragma once
 
-#include <sched.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -32,12 +31,12 @@ inline std::size_t open_files() {
 /// Whether a fact that is about to come true does so soon. For facts of the kernel, which sends no message.
 template <class Fact>
 bool becomes_true(Fact fact) {
-  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds{10};
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds{30};
   while (!fact())
     if (std::chrono::steady_clock::now() > until)
       return false;
     else
-      ::sched_yield();
+      ::usleep(1000);
   return true;
 }
 

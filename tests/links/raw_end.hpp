@@ -124,7 +124,7 @@ public:
 private:
   bool wait_for(short event) {
     pollfd fd{socket_, event, 0};
-    return ::poll(&fd, 1, 10000) == 1;
+    return ::poll(&fd, 1, 30000) == 1;
   }
 
   int socket_;
@@ -145,7 +145,7 @@ public:
   /// The next connection; fails if none comes.
   raw_end accept() {
     pollfd fd{socket(), POLLIN, 0};
-    REQUIRE(::poll(&fd, 1, 10000) == 1);
+    REQUIRE(::poll(&fd, 1, 30000) == 1);
     return raw_end{::accept4(socket(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
   }
 

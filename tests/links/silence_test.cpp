@@ -88,7 +88,7 @@ TEST_CASE("an idle link stays up: its ends hear each other's signs of life") {
   two.open({{peer_id{1}, {"127.0.0.1", free_port()}}});
   one.open({{peer_id{2}, two.door.bound}});
   one.await_up(2);
-  CHECK_FALSE(comes<link_down>(one.listener, 2500ms));
+  CHECK_FALSE(comes<link_down>(one.listener, 7500ms));
 }
 
 TEST_CASE("N8: a node that stops reading costs its queue and no more, and is found") {

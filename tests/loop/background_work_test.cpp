@@ -117,8 +117,10 @@ struct slow_disk {
   fatal_handler on_fatal = [](const std::string& why) { FAIL_CHECK(why); };
   disk_worker_actor worker = spawn_disk_worker(system, placement::scheduled, on_fatal);
   persister_actor persister = spawn_persister(system, placement::scheduled, store, worker, on_fatal, has_log);
-  caf::actor peer = system.spawn([]() -> caf::behavior {
-    return {[](const persisted&) {}, [](const disk_room&) {}, [](const snapshot_written&) {}};
+  bool is_reported_full = false;
+  caf::actor peer = system.spawn([this]() -> caf::behavior {
+    return {[](const persisted&) {}, [this](const disk_room& room) { is_reported_full = room.is_full; },
+            [](const snapshot_written&) {}};
   });
 };
 
@@ -170,6 +172,20 @@ TEST_CASE("After a restart chores wait for a second, or for many commits, and th
     disk.let_pass(45ms, true);
   }
   CHECK(disk.store->steps.size() == all_steps);
+}
+
+TEST_CASE("Z1 Z2 Z3: the peer learns within half a second that a full disk has room again, however long it was full") {
+  slow_disk disk;
+  for (const duration full_for : {1ms, 499ms, 501ms, 1234ms, 60'000ms}) {
+    CAPTURE(full_for / 1ms);
+    disk.store->is_disk_full = true;
+    disk.commit();
+    disk.let_pass(full_for, false);
+    CHECK(disk.is_reported_full);
+    disk.store->is_disk_full = false;
+    disk.let_pass(502ms, false);
+    CHECK_FALSE(disk.is_reported_full);
+  }
 }
 
 TEST_CASE("A snapshot pauses only while the log is in use, and is whole either way") {

@@ -18,7 +18,7 @@ std::string verdict(const outcome& of) {
 } // namespace
 
 TEST_CASE("A backup made under load, from a follower, while the leader is killed, has every write before it") {
-  real_cluster old{3, quick_elections()};
+  real_cluster old{3};
   old.start_all();
   const auto leader = old.await_leader();
   const auto follower = old.other_than(leader);

@@ -41,7 +41,7 @@ public:
   // Writes tokens until there have been some, or an answer does not come. False if the node ended.
   bool serves(token_ledger& ledger) {
     const auto why = one_.cluster.start(self_, fault_patience);
-    auto client = resp_client::connect(one_.cluster.at(self_).client, 1s);
+    auto client = resp_client::connect(one_.cluster.at(self_).client, 10s);
     while (!why && client.is_open() && ledger.acknowledged() < writes) {
       const auto token = ledger.asks();
       const auto reply = client.call({"APPEND", "log", std::to_string(token) + ","}, fault_patience);

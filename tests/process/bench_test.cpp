@@ -61,7 +61,8 @@ TEST_CASE("A rate that a stopped node cannot keep is told, and its latency count
   scratch_directory scratch;
   auto bench = child_process::start(
       troupe_program,
-      bench_at(node.client, {"--duration", "2", "--rate", "200", "--clients", "2", "--workload", "get", "--keys", "1"}),
+      bench_at(node.client,
+               {"--duration", "30", "--rate", "200", "--clients", "2", "--workload", "get", "--keys", "1"}),
       scratch / "err", {}, why);
   REQUIRE_MESSAGE(bench, why);
   // It has begun to measure once the node has answered some reads.
@@ -71,15 +72,15 @@ TEST_CASE("A rate that a stopped node cannot keep is told, and its latency count
     return at != std::string::npos && std::stoi(text.substr(at + 18)) > 10;
   }));
   node.process->send_signal(SIGSTOP);
-  std::this_thread::sleep_for(500ms); // This long it is silent.
+  std::this_thread::sleep_for(5s); // This long it is silent.
   node.process->send_signal(SIGCONT);
-  const auto said = nlohmann::json::parse(bench->read_rest(20s), nullptr, false);
+  const auto said = nlohmann::json::parse(bench->read_rest(fault_patience), nullptr, false);
   REQUIRE(said.is_object());
-  // Of 400 requests, some 100 were due in the pause: without them counted from then, only two would have waited.
-  CHECK(said["latency_us"]["max"] >= 400'000);
-  CHECK(said["latency_us"]["p90"] >= 50'000);
+  // Of 6,000 requests, some 1,000 were due in the pause: without them counted from then, only two would have waited.
+  CHECK(said["latency_us"]["max"] >= 4'000'000);
+  CHECK(said["latency_us"]["p90"] >= 500'000);
   CHECK(said["kept_rate"] == true);
-  CHECK(bench->wait(1s)->words() == "exit code 0");
+  CHECK(bench->wait(fault_patience)->words() == "exit code 0");
 }
 
 TEST_CASE("Ctrl-C ends bench early, and it prints what was measured") {
@@ -96,11 +97,11 @@ TEST_CASE("Ctrl-C ends bench early, and it prints what was measured") {
     return one.call(peer_id{1}, {"INFO", "commandstats"}).text.find("cmdstat_get:") != std::string::npos;
   }));
   bench->send_signal(SIGINT);
-  const auto said = nlohmann::json::parse(bench->read_rest(20s), nullptr, false);
+  const auto said = nlohmann::json::parse(bench->read_rest(fault_patience), nullptr, false);
   REQUIRE(said.is_object());
   CHECK(said["ended_early"] == true);
   CHECK(said["answered_requests"] > 0);
-  CHECK(bench->wait(1s)->words() == "exit code 0");
+  CHECK(bench->wait(fault_patience)->words() == "exit code 0");
 }
 
 TEST_CASE("Bench names cause and remedy where there is nothing to measure") {

@@ -28,6 +28,9 @@ namespace troupe {
   return asked ? std::max(1, static_cast<int>(*asked) / part) : usual;
 }
 
+/// A test that needs a lucky or an undisturbed round plays on until it has one, up to this many rounds.
+inline constexpr int most_rounds = 20;
+
 /// A test's own dice. The seed (TROUPE_SEED gives one back) decides what the test does and when, but not how the
 /// processes and the machine take it: the same seed makes the same fault likely again, not certain.
 class seeded_dice {

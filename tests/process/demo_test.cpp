@@ -1,4 +1,5 @@
 #include "tests/process/program.hpp"
+#include "tests/support/free_ports.hpp"
 
 #include <csignal>
 
@@ -6,6 +7,7 @@ using namespace troupe;
 using namespace std::chrono_literals;
 
 TEST_CASE("The demonstration of kill -9 succeeds, says so, and cleans up") {
+  testing::reserve_demo_ports();
   auto result = run_to_end({"demo", "--once", "--client-port", "0"}, 120s);
   CHECK_MESSAGE(result.end.words() == "exit code 0", result.out, result.err);
   for (auto words : {"1,000 keys written", "kill -9 of node", "1,000 keys read back", "restarted and caught up",
@@ -16,6 +18,7 @@ TEST_CASE("The demonstration of kill -9 succeeds, says so, and cleans up") {
 }
 
 TEST_CASE("A demonstration that cannot start its nodes ends with exit code 1 and says which and why") {
+  testing::reserve_demo_ports();
   scratch_directory scratch;
   std::ofstream{scratch / "node-2"} << "not a directory";
   auto result = run_to_end({"demo", "--once", "--client-port", "0", "--dir", scratch.path()}, 60s);
@@ -24,6 +27,7 @@ TEST_CASE("A demonstration that cannot start its nodes ends with exit code 1 and
 }
 
 TEST_CASE("A demo prints addresses, leaders and the end of a node, and Ctrl-C stops all of it cleanly") {
+  testing::reserve_demo_ports();
   scratch_directory scratch;
   std::string why;
   auto demo = child_process::start(troupe_program, {"demo", "--client-port", "0", "--dir", scratch / "data"},

@@ -17,7 +17,7 @@ struct growing_cluster : real_cluster {
   using words = std::vector<std::string>;
 
   explicit growing_cluster(std::uint64_t founders, const words& flags = {}, const std::string& program = troupe_program)
-      : real_cluster{founders, flags, program}, flags{flags} {
+      : real_cluster{founders, flags, program}, flags{testing::patient(flags)} {
     start_all();
     await_leader();
     const auto ports = testing::free_ports(14);
@@ -34,11 +34,11 @@ struct growing_cluster : real_cluster {
     return joiners.contains(id) ? joiners.at(id) : cluster.at(peer_id{id});
   }
   resp_reply ask(std::uint64_t id, const words& command) {
-    return resp_client::connect(node(id).client, std::chrono::seconds{5}).call(command, std::chrono::seconds{30});
+    return resp_client::connect(node(id).client, std::chrono::seconds{5}).call(command, fault_patience);
   }
   outcome tool(std::uint64_t at, words command) {
     command.insert(command.end(), {"--at", to_string(node(at).client)});
-    return run_to_end(command, std::chrono::seconds{90});
+    return run_to_end(command);
   }
   void await_all(std::uint64_t at) { require_end(tool(at, {"status", "--wait", "--timeout", "60s"}), 0); }
 

@@ -11,7 +11,6 @@ using namespace std::chrono_literals;
 namespace {
 
 const std::vector<std::string> small{"--segment-size", "1MiB", "--snapshot-log-entries", "500"};
-const auto impatient = quick_elections({"--segment-size", "1MiB", "--client-deadline", "2s"});
 
 } // namespace
 
@@ -20,7 +19,7 @@ TEST_CASE("members: a cluster grows from 1 to 5 nodes and back, and no client of
   std::map<std::uint64_t, steady_client> clients;
   const auto await_writes = [&] {
     for (const auto& each : clients)
-      REQUIRE(comes_true([&, before = each.second.written()] { return each.second.written() > before + 200; }, 60s));
+      REQUIRE(comes_true([&, before = each.second.written()] { return each.second.written() > before + 200; }));
   };
   const auto stop_client = [&](std::uint64_t id) {
     const auto failures = listed(clients.at(id).stop());
@@ -154,7 +153,7 @@ TEST_CASE("members: only the newest ticket lets a disk in, once, and only into i
 }
 
 TEST_CASE("members: a change that cannot be made is not done, and says why") {
-  growing_cluster all{3, impatient};
+  growing_cluster all{3, {"--client-deadline", "8s"}}; // A node names the cause of a wait at its deadline.
   const auto free_address = to_string(all.node(4).peer);
   for (const auto* action : {"remove", "promote", "replace"}) {
     require_end(all.tool(6, {"member", action, "3"}), 4, "not done");
@@ -172,7 +171,7 @@ TEST_CASE("members: a change that cannot be made is not done, and says why") {
     CHECK(all.ask(1, words).text.starts_with("ERR not done: "));
   all.node(3).process.reset();
   all.set(peer_id{1}, "k", "v");
-  require_end(all.tool(1, {"status", "--wait", "--timeout", "3s"}), 1, "node 3 is not connected");
+  require_end(all.tool(1, {"status", "--wait", "--timeout", "20s"}), 1, "node 3 is not connected");
   require_end(all.tool(1, {"member", "remove", "2"}), 1, "would have no majority");
   for (const auto* id : {"3", "3", "2"})
     require_end(all.tool(1, {"member", "remove", id}), 0);
@@ -180,7 +179,7 @@ TEST_CASE("members: a change that cannot be made is not done, and says why") {
 }
 
 TEST_CASE("members: two commands at once are made one after the other, and an unknown one may be sent again") {
-  growing_cluster all{3, {"--segment-size", "1MiB", "--client-deadline", "3s"}};
+  growing_cluster all{3};
   const auto add = [&](std::uint64_t id, std::uint64_t at) {
     return all.ask(at, {"RAFT.NODE", "ADD", std::to_string(id), to_string(all.node(id).peer)});
   };
@@ -234,7 +233,7 @@ TEST_CASE("members: a backup founds a cluster of one, which grows, and recover k
 }
 
 TEST_CASE("A connection that allows stale reads is answered without a leader, within its bound") {
-  growing_cluster all{3, impatient};
+  growing_cluster all{3};
   const auto leader = all.await_leader();
   const auto follower = all.other_than(leader);
   all.set(leader, "k", "v");
@@ -244,8 +243,8 @@ TEST_CASE("A connection that allows stale reads is answered without a leader, wi
   all.cluster.kill_hard(leader);
   auto client = resp_client::connect(all.cluster.at(follower).client, 5s);
   const auto read_with = [&](const std::vector<std::string>& how) {
-    REQUIRE(client.call(how, 10s).is_ok());
-    return client.call({"GET", "k"}, 10s);
+    REQUIRE(client.call(how, fault_patience).is_ok());
+    return client.call({"GET", "k"}, fault_patience);
   };
   CHECK(read_with({"TROUPE", "READS", "STALE", "600000"}).text == "v");
   CHECK(read_with({"TROUPE", "READS", "LINEARIZABLE"}).is_error("CLUSTERDOWN"));

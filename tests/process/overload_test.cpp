@@ -74,7 +74,7 @@ void expect_recovered(real_cluster& three) {
   CHECK(three.get(three.other_than(leader), "after") == "the flood");
   crowd later{
       three.cluster.at(leader).client.port, 4, {as_resp({"SET", "later", std::string(64 << 10, 'l')}), 100, true, 4}};
-  later.play(60s);
+  later.play(fault_patience);
   CHECK_MESSAGE(later.heard("+OK") == 400, later.words(), three.log_tails());
   CHECK_MESSAGE(comes_true([&] { return is_at_rest(three); }, 60s), three.log_tails());
 }
@@ -95,6 +95,17 @@ void expect_memory_below(real_cluster& three, peer_id id, std::uint64_t most, co
     CHECK_MESSAGE(peak < most, "memory grew to ", in_mebi(peak), three.log_tails());
 }
 
+/// Lets the flood run until it is refused. That must happen before any command ends for lack of a leader or of time.
+void expect_busy_at_once(crowd& flood) {
+  CHECK_MESSAGE(comes_true([&] {
+                  flood.play(20ms);
+                  return flood.heard("-BUSY") > 0 || flood.is_done();
+                }),
+                flood.words());
+  CHECK_MESSAGE(flood.heard("-BUSY") > 0, flood.words());
+  CHECK_MESSAGE(flood.replies().size() == 1, flood.words());
+}
+
 /// A flood of one kind of request at a node while the rest of the cluster is frozen.
 void flood_without_quorum(const std::string& request, const std::string& ok) {
   real_cluster three{3, small_bounds};
@@ -108,17 +119,16 @@ void flood_without_quorum(const std::string& request, const std::string& ok) {
   freeze_others(three, leader);
   crowd flood{node.client.port, members, {request, 50}};
   // The leader leads until it misses its quorum; clients hear of a full bound long before.
-  flood.play(3s);
-  CHECK_MESSAGE(flood.heard("-BUSY") > 0, flood.words());
-  CHECK_MESSAGE(flood.heard(ok) == 0, flood.words());
+  expect_busy_at_once(flood);
   // Whoever comes now is told at once, far from any deadline.
   const auto asked = std::chrono::steady_clock::now();
   const auto told = three.call(leader, {"PING"});
   CHECK_MESSAGE(told.text == "PONG", told.text);
   CHECK(std::chrono::steady_clock::now() - asked < 30s);
   // What fits waits for another leader until its client's deadline.
-  flood.play(60s);
+  flood.play(fault_patience);
   CHECK_MESSAGE(flood.is_done(), flood.words());
+  CHECK_MESSAGE(flood.heard(ok) == 0, flood.words());
   expect_memory_below(three, leader, most_after(before, members), flood);
   thaw_others(three, leader);
   expect_recovered(three);
@@ -151,9 +161,8 @@ TEST_CASE(
   freeze(*three.cluster.at(leader).process);
   constexpr std::size_t members = 100;
   crowd flood{node.client.port, members, {as_resp({"SET", "flood", std::string(128 << 10, 'w')}), 50}};
-  flood.play(3s);
-  CHECK_MESSAGE(flood.heard("-BUSY") > 0, flood.words());
-  flood.play(60s);
+  expect_busy_at_once(flood);
+  flood.play(fault_patience);
   CHECK_MESSAGE(flood.is_done(), flood.words());
   expect_memory_below(three, follower, most_after(before, members), flood);
   three.cluster.at(leader).process->send_signal(SIGCONT);

@@ -36,7 +36,7 @@ TEST_CASE("P1 P2 power that fails under all nodes, or under one, takes nothing t
   token_load load{three.doors(), power_clients, dice.seed};
   power_loss sum;
   const int cycles = rounds(15);
-  for (int cycle = 1; cycle <= cycles; ++cycle) {
+  for (int cycle = 1; cycle <= cycles || (sum.lost == 0 && cycle <= 5 * most_rounds); ++cycle) {
     REQUIRE_MESSAGE(load.is_served(fault_patience), "before failure ", cycle);
     std::this_thread::sleep_for(std::chrono::milliseconds{dice.below(50)});
     const peer_id victim{1 + dice.below(4)}; // The fourth stands for all.

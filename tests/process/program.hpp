@@ -4,6 +4,7 @@
 
 #include "app/child_process.hpp"
 #include "app/demo_cluster.hpp"
+#include "tests/support/patience.hpp"
 
 #include <doctest/doctest.h>
 
@@ -62,14 +63,14 @@ struct outcome {
 
 /// Runs the program to its end.
 [[nodiscard]] inline outcome run_to_end(const std::vector<std::string>& arguments,
-                                        duration timeout = std::chrono::seconds{20}) {
+                                        duration timeout = testing::longest_wait) {
   scratch_directory scratch;
   std::string why;
   auto process = child_process::start(troupe_program, arguments, scratch / "err", {}, why);
   REQUIRE_MESSAGE(process, why);
   outcome result;
   result.out = process->read_rest(timeout);
-  auto end = process->wait(std::chrono::seconds{1});
+  auto end = process->wait(std::chrono::seconds{20});
   REQUIRE_MESSAGE(end, "still running after its time");
   result.end = *end;
   result.err = contents(scratch / "err");
@@ -78,7 +79,7 @@ struct outcome {
 
 /// Looks again and again, until `done` says yes or `timeout` has passed.
 template <class Done>
-[[nodiscard]] bool comes_true(Done done, duration timeout = std::chrono::seconds{20}) {
+[[nodiscard]] bool comes_true(Done done, duration timeout = testing::longest_wait) {
   auto deadline = std::chrono::steady_clock::now() + timeout;
   while (!done()) {
     if (std::chrono::steady_clock::now() > deadline)

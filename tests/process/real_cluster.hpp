@@ -3,31 +3,34 @@
 #pragma once
 
 #include "tests/process/program.hpp"
+#include "tests/support/free_ports.hpp"
 
 #include <csignal>
 
 namespace troupe {
 
-/// Flags with which an election takes less time than a test has, and `more`.
+inline constexpr duration fault_patience = testing::longest_wait;
+
+/// Returns flags for short election timeouts, and `more`. Only for tests that let the leader change at any time.
 [[nodiscard]] inline std::vector<std::string> quick_elections(const std::vector<std::string>& more = {}) {
   std::vector<std::string> flags{"--heartbeat", "50ms", "--election-timeout", "250ms..500ms"};
   flags.insert(flags.end(), more.begin(), more.end());
   return flags;
 }
 
-/// Nodes to be started, killed and asked.
+/// Nodes to be started, killed and asked. They have ports of their own, and `testing::patient` flags.
 struct real_cluster {
   explicit real_cluster(std::uint64_t peers = 3, std::vector<std::string> flags = {},
                         const std::string& program = troupe_program)
-      : cluster{{peers, scratch.path(), 0, std::move(flags)}, program} {}
+      : cluster{{peers, scratch.path(), testing::cluster_ports(peers), testing::patient(std::move(flags))}, program} {}
 
   void start_all() {
-    auto wrong = cluster.start_all(std::chrono::seconds{60});
+    auto wrong = cluster.start_all(fault_patience);
     REQUIRE_MESSAGE(!wrong, *wrong, log_tails());
   }
 
   void start(peer_id id) {
-    auto wrong = cluster.start(id, std::chrono::seconds{60});
+    auto wrong = cluster.start(id, fault_patience);
     REQUIRE_MESSAGE(!wrong, *wrong, log_tails());
   }
 
@@ -47,7 +50,7 @@ struct real_cluster {
                           found = cluster.leader();
                           return found && found->id != deposed;
                         },
-                        std::chrono::seconds{60}),
+                        fault_patience),
                     log_tails());
     return found->id;
   }
@@ -55,13 +58,13 @@ struct real_cluster {
   /// The status of a node that runs. It is asked again if it answers late.
   [[nodiscard]] node_status await_status(peer_id id) {
     std::optional<node_status> found;
-    REQUIRE_MESSAGE(comes_true([&] { return (found = cluster.status_of(id)).has_value(); }, std::chrono::seconds{60}),
+    REQUIRE_MESSAGE(comes_true([&] { return (found = cluster.status_of(id)).has_value(); }, fault_patience),
                     log_tails());
     return *found;
   }
 
   /// Says one command on a connection of its own.
-  resp_reply call(peer_id at, const std::vector<std::string>& words, duration patience = std::chrono::seconds{10}) {
+  resp_reply call(peer_id at, const std::vector<std::string>& words, duration patience = fault_patience) {
     auto client = resp_client::connect(cluster.at(at).client, std::chrono::seconds{5});
     return client.call(words, patience);
   }
@@ -120,7 +123,5 @@ struct real_cluster {
   scratch_directory scratch;
   demo_cluster cluster;
 };
-
-inline constexpr duration fault_patience = std::chrono::seconds{60};
 
 } // namespace troupe

@@ -56,7 +56,7 @@ void copy(const std::string& from, const std::string& to) {
 
 /// Small segments: the directories are read, compared and copied as a whole.
 struct small_cluster : real_cluster {
-  explicit small_cluster(std::uint64_t peers) : real_cluster{peers, quick_elections({"--segment-size", "64KiB"})} {
+  explicit small_cluster(std::uint64_t peers) : real_cluster{peers, {"--segment-size", "64KiB"}} {
     start_all();
     await_leader();
   }
@@ -141,7 +141,7 @@ TEST_CASE("All members of a new cluster have the data of the best copy, and no n
   }
   old.kill_all();
 
-  real_cluster next{3, quick_elections({"--segment-size", "64KiB"})};
+  real_cluster next{3, {"--segment-size", "64KiB"}};
   const auto disk = [&](int id) { return next.cluster.at(peer_id{static_cast<std::uint64_t>(id)}).data_directory; };
   const auto recover_to = [&](std::vector<std::string> more, int code, const std::string& words) {
     more.insert(more.begin(), "recover");

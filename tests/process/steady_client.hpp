@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/resp_client.hpp"
+#include "tests/support/patience.hpp"
 
 #include <atomic>
 #include <thread>
@@ -33,7 +34,7 @@ private:
   void work(const std::string& key) {
     for (int i = 1; !is_over_; ++i) {
       const auto value = std::to_string(i);
-      const auto answers = client_.call_all({{"SET", key, value}, {"GET", key}}, std::chrono::seconds{20});
+      const auto answers = client_.call_all({{"SET", key, value}, {"GET", key}}, testing::longest_wait);
       if (!answers[0].is_ok() || answers[1].text != value)
         failures_.push_back(answers[0].text + " / " + answers[1].text);
       if (answers[1].is_lost())

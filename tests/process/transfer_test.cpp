@@ -17,7 +17,7 @@ TEST_CASE("Leadership goes round three nodes under load, and no client sees an e
     // Both clients are at work under each leader.
     const auto here = at_leader.written();
     const auto there = at_other.written();
-    CHECK(comes_true([&] { return at_leader.written() > here + 2 && at_other.written() > there + 2; }, 20s));
+    CHECK(comes_true([&] { return at_leader.written() > here + 2 && at_other.written() > there + 2; }));
     const auto heir = three.other_than(leader);
     std::vector<std::string> words{"transfer", "--at", to_string(three.cluster.at(leader).client)};
     if (i % 2 == 0)
@@ -57,7 +57,7 @@ TEST_CASE("While each node is restarted in turn, clients of the others see no er
     REQUIRE_MESSAGE(end, "node ", each.id.value(), " did not end");
     CHECK(end->words() == "exit code 0");
     three.start(each.id);
-    REQUIRE(comes_true([&] { return one.written() > 20 && other.written() > 20; }, 20s));
+    REQUIRE(comes_true([&] { return one.written() > 20 && other.written() > 20; }));
     auto wrong = one.stop();
     CHECK_MESSAGE(wrong.empty(), "without node ", each.id.value(), ": ", listed(wrong), three.log_tails());
     wrong = other.stop();

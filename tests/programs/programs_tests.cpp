@@ -57,7 +57,7 @@ public:
   }
 
   void await_opening() {
-    const auto line = process_->read_line(60s);
+    const auto line = process_->read_line(fault_patience);
     REQUIRE_MESSAGE((line && *line == "open"), name_, " does not open:\n", contents(errors_));
   }
 
@@ -66,8 +66,8 @@ public:
   /// It has checked its own results: they were right if it says so at its end. (Node.js ends with 0 if nothing is left
   /// to wait for, wherever the program stands.)
   void await_success() {
-    const auto said = process_->read_rest(60s);
-    const auto end = process_->wait(5s);
+    const auto said = process_->read_rest(fault_patience);
+    const auto end = process_->wait(20s);
     CHECK_MESSAGE((end && end->code == 0 && end->signal == 0 && !said.empty()), name_, " ended with ",
                   end ? end->words() : "nothing: it still runs", "\n", said, contents(errors_), cluster_.log_tails());
     std::fputs((name_ + ": " + said).c_str(), stdout);

@@ -102,9 +102,10 @@ def scans(r):
 
 
 def expiry(r):
-    r.set("offer", "today only", px=150)
+    r.set("offer", "today only", px=150_000)
     r.set("season", "summer", ex=1000)
-    assert 0 < r.pttl("offer") <= 150 and 990 < r.ttl("season") <= 1000
+    assert 0 < r.pttl("offer") <= 150_000 and 990 < r.ttl("season") <= 1000
+    r.set("offer", "last minute", px=150)
     assert r.persist("season") and r.ttl("season") == -1 and r.ttl("none") == -2
     deadline = time.monotonic() + 10
     while r.exists("offer"):

@@ -21,10 +21,17 @@ using namespace troupe::testing;
 
 namespace {
 
-/// Each server counts the seconds that have begun on its clock. One may begin between the two writes or the two reads.
-bool is_same_idle_time(const std::vector<std::string>& words, const std::string& one, const std::string& other) {
-  return words.size() == 3 && commands::is_word(words[1], "idletime") && one.starts_with(':') && other.starts_with(':')
-      && std::abs(std::stoll(one.substr(1)) - std::stoll(other.substr(1))) <= 1;
+/// Whether two replies are seconds that differ only because the servers were asked `skew` apart.
+/// TTL rounds to the nearest second. For the idle time, a second may begin between the two writes or the two reads.
+bool is_same_time(const std::vector<std::string>& words, const std::string& one, const std::string& other,
+                  std::chrono::nanoseconds skew) {
+  using namespace std::chrono_literals;
+  const bool is_idle_time = words.size() == 3 && commands::is_word(words[1], "idletime");
+  if (!(is_idle_time || commands::is_word(words[0], "ttl")) || !one.starts_with(':') || !other.starts_with(':'))
+    return false;
+  const auto first = std::stoll(one.substr(1));
+  const auto second = std::stoll(other.substr(1));
+  return std::min(first, second) >= 0 && std::abs(first - second) <= (skew + (is_idle_time ? 1s : 750ms)) / 1s;
 }
 
 /// Plays a file against both. Returns how many replies were compared.
@@ -35,6 +42,7 @@ std::size_t compare(const std::filesystem::path& file, bool resp3) {
   std::ifstream lines{file};
   std::size_t count = 0;
   int number = 0;
+  std::chrono::nanoseconds stalled{}; // The sum of the steps in which the machine did something else.
   for (std::string line; std::getline(lines, line);) {
     ++number;
     const bool has_order = !line.starts_with('~');
@@ -45,18 +53,21 @@ std::size_t compare(const std::filesystem::path& file, bool resp3) {
       std::this_thread::sleep_for(std::chrono::milliseconds{std::stoi(words.at(1))});
       continue;
     }
+    const auto began = std::chrono::steady_clock::now();
     auto wanted = redis.ask(words);
     if (commands::is_word(words.front(), "select")) {
       ours.select(words.at(1));
       continue;
     }
     auto reply = ours.ask(words);
+    if (const auto took = std::chrono::steady_clock::now() - began; took > std::chrono::milliseconds{20})
+      stalled += took;
     if (!has_order) {
       wanted = in_order(wanted);
       reply = in_order(reply);
     }
     ++count;
-    if (reply != wanted && !is_same_idle_time(words, reply, wanted))
+    if (reply != wanted && !is_same_time(words, reply, wanted, stalled))
       FAIL_CHECK((file.filename().string() + ":" + std::to_string(number) + (resp3 ? " in RESP3: " : ": ")
                   + line.substr(0, 200) + "\n  redis-server " + shown(wanted) + "\n  troupe       " + shown(reply)));
   }

@@ -56,10 +56,9 @@ private:
 } // namespace
 
 contestant_maker three_nodes() {
-  // The nodes also take snapshots and compare their states meanwhile. A busy machine must not cost them their leader.
+  // The nodes also take snapshots and compare their states meanwhile.
   const auto nodes = std::make_shared<served_cluster>(
-      std::vector<std::string>{"--segment-size", "4MiB", "--snapshot-log-entries", "2000", "--state-hash-entries",
-                               "100", "--election-timeout", "2s..4s"});
+      std::vector<std::string>{"--snapshot-log-entries", "2000", "--state-hash-entries", "100"});
   return [nodes](bool resp3) { return std::make_unique<cluster_client>(*nodes, resp3); };
 }
 

@@ -17,6 +17,8 @@
 #include <map>
 #include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
 using namespace troupe;
 using namespace troupe::testing;
@@ -96,8 +98,12 @@ void play(const std::filesystem::path& file, bool resp3) {
   redis_clients theirs;
   resp::waiting_room house;
   std::map<char, std::uint64_t> ours;
-  std::ifstream lines{file};
-  int number = 0;
+  std::map<char, std::string> early; // What redis-server has sent before the `sleep` that it belongs to.
+  std::vector<std::string> lines;
+  std::ifstream text{file};
+  for (std::string line; std::getline(text, line);)
+    lines.push_back(line);
+  std::size_t number = 0;
   const auto come = [&](char name) {
     if (ours.contains(name))
       return;
@@ -107,7 +113,7 @@ void play(const std::filesystem::path& file, bool resp3) {
     theirs.says(name, hello);
     static_cast<void>(theirs.hears(name));
   };
-  for (std::string line; std::getline(lines, line);) {
+  for (const auto& line : lines) {
     ++number;
     const auto words = words_of(line);
     if (words.empty() || line.starts_with('#'))
@@ -136,9 +142,12 @@ void play(const std::filesystem::path& file, bool resp3) {
     if (line.ends_with(" 0.0001"))
       continue; // redis-server's millisecond may be over already, or not: the next line compares.
     for (const auto& [name, id] : ours) {
-      const auto wanted = theirs.hears(name);
+      const auto wanted = std::exchange(early[name], {}) + theirs.hears(name);
       const auto heard = house.hears(id);
-      if (heard != wanted)
+      // On a busy machine redis-server's timeout may be over before the line that waits for it.
+      if (heard.empty() && number < lines.size() && lines[number].starts_with("sleep"))
+        early[name] = wanted;
+      else if (heard != wanted)
         FAIL_CHECK((file.filename().string() + ":" + std::to_string(number) + (resp3 ? " in RESP3: " : ": ") + line
                     + "\n  redis-server tells " + name + ": " + shown(wanted) + "\n  troupe       tells " + name + ": "
                     + shown(heard)));

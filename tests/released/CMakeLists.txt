@@ -22,6 +22,7 @@ endfunction()
 set(bin ${CMAKE_CURRENT_BINARY_DIR})
 troupe_released_test("counter of 022c53a counts on after kills" counter
                      bash ${PROJECT_SOURCE_DIR}/tests/installed/counter_survives.sh ${bin}/counter/counter)
+set_tests_properties("released: counter of 022c53a counts on after kills" PROPERTIES RESOURCE_LOCK example_ports)
 troupe_released_test("bank of 022c53a breaks no promise on the stage" bank
                      ${CMAKE_COMMAND} -E env ${bin}/bank/bank_on_stage --seeds 5)
 # An election, agreement without a node, the worst network, and a snapshot that is installed.

@@ -55,7 +55,7 @@ struct secured_cluster : real_cluster {
   resp_reply ask(resp_client& client, const flag_list& words) {
     resp_reply reply;
     const auto is_answered = [&] {
-      reply = client.call(words, 20s);
+      reply = client.call(words, fault_patience);
       return !reply.is_error("CLUSTERDOWN") && !reply.is_error("LOADING") && !reply.is_error("UNCERTAIN");
     };
     REQUIRE_MESSAGE(comes_true(is_answered, 60s), reply.text, log_tails());
@@ -142,7 +142,7 @@ TEST_CASE("expiry cuts no standing link, and log, INFO and status warn before it
   two.require_served(1); // Founded: the next start is quick.
   two.node(1).process->send_signal(SIGTERM);
   REQUIRE(two.node(1).process->wait(20s));
-  two.run(1, flags_of(two.ca.write(two.stem(1), two.ca.node(1, valid_for(8)))));
+  two.run(1, flags_of(two.ca.write(two.stem(1), two.ca.node(1, valid_for(25)))));
   auto standing = two.connect(1);
   check_says(two.tool(1, {"status"}).out, "warning   this node's certificate expires on");
   CHECK_FALSE(contains(two.tool(2, {"status"}).out, "warning"));

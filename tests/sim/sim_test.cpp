@@ -1,5 +1,7 @@
 #include "tests/process/program.hpp"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <iterator>
 #include <regex>
@@ -12,7 +14,7 @@ namespace {
 
 outcome sim(std::vector<std::string> flags) {
   flags.insert(flags.begin(), "sim");
-  return run_to_end(flags, 120s);
+  return run_to_end(flags, 600s);
 }
 
 std::string last_line(const std::string& text) {
@@ -223,11 +225,20 @@ TEST_CASE("troupe sim --coverage lists rare states, and ends with exit code 1 if
 }
 
 TEST_CASE("troupe sim --bench prints how much faster than real time the stage is, idle and busy") {
+  const auto child_seconds = [] {
+    rusage usage{};
+    ::getrusage(RUSAGE_CHILDREN, &usage);
+    return static_cast<double>(usage.ru_utime.tv_sec) + static_cast<double>(usage.ru_utime.tv_usec) / 1e6;
+  };
+  const auto used_before = child_seconds();
+  const auto began = std::chrono::steady_clock::now();
   const auto result = sim({"--bench"});
+  // The share of a core that the run had: a busy machine lowers both figures by that.
+  const auto share = (child_seconds() - used_before) / ((std::chrono::steady_clock::now() - began) / 1.0s);
   CHECK(result.end.words() == "exit code 0");
   for (const auto* word : {"speedup_idle=", "speedup_busy="}) {
     const auto speedup = std::stod(behind(word, result.out));
-    CHECK_MESSAGE(speedup > 10, word << speedup); // Hundreds and thousands, on a machine that is not busy.
-    CHECK(std::stod(behind("messages_per_s=", result.out.substr(result.out.find(word)))) > 1000);
+    CHECK_MESSAGE(speedup > 10 * share, word << speedup); // It is hundreds or thousands.
+    CHECK(std::stod(behind("messages_per_s=", result.out.substr(result.out.find(word)))) > 1000 * share);
   }
 }

@@ -1,11 +1,13 @@
 /// \file
-/// Ports for what is to listen later. Below the range from which the system takes ports for outgoing connections and
-/// for who asks for any port: else a dialer, or another test, could be given the very port before its owner listens
-/// there.
+/// Ports that belong to one test, so that tests can run side by side.
+///
+/// A process locks byte N of a shared file to reserve port N until it ends. So no other test takes the port while its
+/// node is down. The ports lie above those that Linux gives to outgoing connections, and those that `troupe demo` picks.
 #pragma once
 
 #include <doctest/doctest.h>
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -13,6 +15,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <random>
+#include <set>
+#include <string>
 #include <vector>
 
 namespace troupe::testing {
@@ -31,22 +35,62 @@ inline bool is_free_port(std::uint16_t port) {
   return is_bound;
 }
 
-/// Ports of loopback on which nobody listens now, all different.
-inline std::vector<std::uint16_t> free_ports(std::size_t count) {
+/// The file of the locks. It is opened before any test counts open files. Ports are shared whatever TMPDIR is.
+inline const int port_locks = ::open(("/tmp/troupe-test-ports-" + std::to_string(::getuid())).c_str(),
+                                     O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+/// Locks the byte of `port`. `command` is F_SETLK, or F_SETLKW to wait for it.
+inline bool lock_port(std::uint16_t port, int command = F_SETLK) {
+  REQUIRE_MESSAGE(port_locks >= 0, "cannot open /tmp/troupe-test-ports-", ::getuid());
+  struct flock byte {};
+  byte.l_type = F_WRLCK;
+  byte.l_start = port;
+  byte.l_len = 1;
+  return ::fcntl(port_locks, command, &byte) == 0;
+}
+
+/// Reserves a port at each of the ascending `offsets` from a first one, and returns that.
+inline std::uint16_t reserve_ports(const std::vector<int>& offsets) {
+  static std::set<int> own; // A process's locks do not exclude each other.
   std::random_device seed;
-  std::uniform_int_distribution<std::uint16_t> any{10'000, 32'000};
-  std::vector<std::uint16_t> ports;
-  for (int attempt = 0; ports.size() < count; ++attempt) {
+  std::uniform_int_distribution<int> any{61'000, 65'000};
+  for (int attempt = 0;; ++attempt) {
     REQUIRE_MESSAGE(attempt < 10'000, "no port is free");
-    const auto port = any(seed);
-    if (std::find(ports.begin(), ports.end(), port) == ports.end() && is_free_port(port))
-      ports.push_back(port);
+    const auto first = any(seed);
+    const auto is_available = [&](int offset) {
+      const auto port = static_cast<std::uint16_t>(first + offset);
+      return !own.contains(port) && lock_port(port) && is_free_port(port);
+    };
+    if (!std::all_of(offsets.begin(), offsets.end(), is_available))
+      continue;
+    for (const auto offset : offsets)
+      own.insert(first + offset);
+    return static_cast<std::uint16_t>(first);
   }
-  return ports;
 }
 
 inline std::uint16_t free_port() {
-  return free_ports(1).front();
+  return reserve_ports({0});
+}
+
+inline std::vector<std::uint16_t> free_ports(std::size_t count) {
+  std::vector<std::uint16_t> ports(count);
+  std::generate(ports.begin(), ports.end(), free_port);
+  return ports;
+}
+
+/// Reserves the client and peer ports of a `demo_cluster`, and returns its first client port.
+inline std::uint16_t cluster_ports(std::uint64_t peers) {
+  std::vector<int> offsets;
+  for (const int first : {0, 100})
+    for (int i = 0; i < static_cast<int>(peers); ++i)
+      offsets.push_back(first + i);
+  return reserve_ports(offsets);
+}
+
+/// Waits until no other test lets `troupe demo` pick ports.
+inline void reserve_demo_ports() {
+  REQUIRE(lock_port(0, F_SETLKW));
 }
 
 } // namespace troupe::testing
