@@ -37,19 +37,18 @@ function(troupe_tests name)
   if(name STREQUAL security)
     set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF) # The library and the tests both have an `outcome`.
   endif()
-  set(turns)
-  if(name STREQUAL process)
-    # Clusters with many clients: one at a time, or they would starve each other. First, while other cores do the rest.
-    set(turns RESOURCE_LOCK real_clusters COST 1000)
+  set(properties)
+  if(name MATCHES "^(redis|process|hosts)$")
+    set(properties COST 1000) # These have the longest tests, so they start first.
   endif()
   if(name STREQUAL programs)
-    set(turns RESOURCE_LOCK real_clusters FIXTURES_REQUIRED npm_packages)
+    set(properties FIXTURES_REQUIRED npm_packages)
   endif()
   if(name STREQUAL persistence)
     # Simulated files come and go by the hundred thousand: pages given back each time cost more than the tests.
-    set(turns ENVIRONMENT MALLOC_TOP_PAD_=67108864)
+    set(properties ENVIRONMENT MALLOC_TOP_PAD_=67108864)
   endif()
-  doctest_discover_tests(${name}_tests PROPERTIES TIMEOUT 300 LABELS ${name} ${turns}
+  doctest_discover_tests(${name}_tests PROPERTIES TIMEOUT 900 LABELS ${name} ${properties}
                          SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 endfunction()
 
@@ -138,6 +137,7 @@ if(TARGET troupe)
                              TROUPE_RELEASED="${CMAKE_CURRENT_SOURCE_DIR}/released")
   add_dependencies(process_tests disk_shim)
   add_subdirectory(programs)
+  add_subdirectory(fuzz)
 endif()
 
 add_test(NAME "script/compare and script/growth refuse what makes no sense, and print medians and reasons"

@@ -1,7 +1,21 @@
-# The fuzz targets: built alone, with clang (cmake --preset fuzz), and only what they look at, with coverage.
+# The fuzz targets. The preset `fuzz` builds them alone, with clang and libFuzzer. Other builds replay the corpus.
+if(NOT TROUPE_FUZZ)
+  add_library(troupe_replay OBJECT replay.cpp)
+  file(GLOB corpora CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/corpus corpus/*)
+  foreach(name ${corpora})
+    add_executable(fuzz_${name} ${name}.cpp)
+    target_link_libraries(fuzz_${name} PRIVATE troupe_replay troupe_app_cores)
+    target_precompile_headers(fuzz_${name} REUSE_FROM troupe_messages)
+    add_test(NAME "Fuzz corpus: ${name}" COMMAND fuzz_${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+    set_tests_properties("Fuzz corpus: ${name}" PROPERTIES TIMEOUT 300 LABELS corpus)
+  endforeach()
+  return()
+endif()
+
 # TROUPE_FUZZ_SECONDS is how long ctest lets each look for something new; script/fuzz lets them look longer.
 set(TROUPE_FUZZ_SECONDS 6 CACHE STRING "Seconds ctest gives each fuzz target")
 
+# Only what the targets look at is built, with coverage.
 set(coverage -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
 file(GLOB looked_at CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/app/kv/*.cpp
      ${PROJECT_SOURCE_DIR}/app/commands/*.cpp ${PROJECT_SOURCE_DIR}/app/resp/*.cpp
