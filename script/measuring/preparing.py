@@ -58,6 +58,7 @@ def build(*targets: str) -> list[str]:
             if not os.access(f"{there}/bin/{target}", os.X_OK):
                 raise Impossible(f"TROUPE_BUILD={there}: there is no program bin/{target}")
         return [f"{there}/bin/{target}" for target in targets]
+    run_step([f"{TOP}/script/setup"], TOP)
     return build_in(TOP, targets)
 
 
