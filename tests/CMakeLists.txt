@@ -37,6 +37,10 @@ function(troupe_tests name)
   if(name STREQUAL security)
     set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF) # The library and the tests both have an `outcome`.
   endif()
+  if(NOT name MATCHES "^(persistence|stories)$")
+    # The code of the other suites takes longer to compile than to run.
+    target_compile_options(${name}_tests PRIVATE $<$<CONFIG:Debug>:-Og>)
+  endif()
   set(properties)
   if(name MATCHES "^(redis|process|hosts)$")
     set(properties COST 1000) # These have the longest tests, so they start first.

@@ -44,7 +44,7 @@ TEST_CASE("9,000 clients that ask for much work at once depose no leader") {
     each.say(commands);
   for (; !crowd.empty(); crowd.pop_front())
     REQUIRE(crowd.front().hear(1) == "*");
-  probe.check_below(std::chrono::seconds{1}); // The longest election timeout by default.
+  CHECK(probe.finish() < 1000); // The longest election timeout by default.
   three.check_same_leader();
   CHECK(three.call(three.follower, {"SET", "k", "v"}).is_ok());
 }

@@ -75,6 +75,7 @@ TEST_CASE("a store's chores wait until a start is over, which many writes show")
   trio world;
   world.ids.resize(1);
   auto parts = world.parts(peer_id{1});
+  parts.options.times = {}; // It leads within the first second.
   parts.store = std::make_shared<busy_store>(chores);
   auto& peer = world.peers[peer_id{1}] = make(world.system, std::move(parts));
   world.begin_all();

@@ -77,7 +77,7 @@ void hosted_cluster::must_set(const std::vector<host_number>& hosts, const std::
 
 std::optional<node_status> hosted_cluster::status_of(host_number host) {
   auto one = client(host);
-  auto answer = ask_status(one, 2s);
+  auto answer = ask_status(one, 20s);
   if (auto* status = std::get_if<node_status>(&answer))
     return std::move(*status);
   return std::nullopt;

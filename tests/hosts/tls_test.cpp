@@ -178,7 +178,7 @@ TEST_CASE("TLS: 3,000 silent connections and 3,000 handshakes that stop depose n
     CHECK(answered > 0);
     three.check_same_leader();
   }
-  probe.check_below(500ms); // The shortest election timeout by default.
+  CHECK(probe.finish() < 500); // The shortest election timeout by default.
   CHECK(three.log_of(host).size() < 20'000);
 }
 

@@ -97,6 +97,7 @@ TEST_CASE("messages of one sender arrive in order, small between large, both way
 TEST_CASE("N6: a node that restarts is reached again through the same handle, in its new boot") {
   host one{options_of(1)};
   auto two = std::make_unique<host>(options_of(2));
+  two->options.listen.port = free_port();
   two->open({{peer_id{1}, {"127.0.0.1", free_port()}}});
   const auto address = two->door.bound;
   one.open({{peer_id{2}, address}});

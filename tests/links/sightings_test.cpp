@@ -24,6 +24,7 @@ TEST_CASE("a process that ends is seen to close both links, and to refuse") {
   auto two = std::make_unique<host>(options_of(2));
   const auto port = free_port();
   one.options.listen.port = port;
+  two->options.listen.port = free_port();
   two->open({{peer_id{1}, {"127.0.0.1", port}}});
   const auto address = two->door.bound;
   one.open({{peer_id{2}, address}});

@@ -293,6 +293,7 @@ TEST_CASE("attempts that fail leave no socket behind") {
 TEST_CASE("links that are stopped leave no socket behind, and their port is free") {
   host one{options_of(1)};
   host two{options_of(2)};
+  two.options.listen.port = free_port();
   const auto before = open_files();
   two.open({{peer_id{1}, {"127.0.0.1", free_port()}}});
   one.open({{peer_id{2}, two.door.bound}});

@@ -74,7 +74,7 @@ Result meet(system_call which, Result failure, Forward forward) {
 }
 
 ssize_t write(int file, const iovec* from, int count, off_t offset) {
-  const auto forward = next<ssize_t(int, const iovec*, int, off_t)>("pwritev");
+  static const auto forward = next<ssize_t(int, const iovec*, int, off_t)>("pwritev");
   const auto what = turn_of(system_call::write);
   if (!what)
     return forward(file, from, count, offset);
@@ -92,7 +92,7 @@ ssize_t write(int file, const iovec* from, int count, off_t offset) {
 }
 
 ssize_t read(int file, void* into, std::size_t size, off_t offset) {
-  const auto forward = next<ssize_t(int, void*, std::size_t, off_t)>("pread");
+  static const auto forward = next<ssize_t(int, void*, std::size_t, off_t)>("pread");
   const auto what = turn_of(system_call::read);
   if (what && !does_half(what)) {
     errno = number_of(*what);
@@ -102,8 +102,9 @@ ssize_t read(int file, void* into, std::size_t size, off_t offset) {
 }
 
 int open(const char* path, int flags, mode_t mode) {
+  static const auto forward = next<int(const char*, int, ...)>("open");
   return meet((flags & O_CREAT) != 0 ? system_call::create : system_call::open, -1,
-              [&] { return next<int(const char*, int, ...)>("open")(path, flags, mode); });
+              [&] { return forward(path, flags, mode); });
 }
 
 } // namespace

@@ -67,7 +67,13 @@ private:
 
   /// Some have several chunks.
   static std::string content_of(const log_position& at) {
-    return to_text(at) + (at.index.value() % 16 == 7 ? noise(at.index.value(), 70'000) : std::string{});
+    if (at.index.value() % 16 != 7)
+      return to_text(at);
+    thread_local std::map<std::uint64_t, std::string> made; // Thousands of runs ask for the same few.
+    auto& bytes = made[at.index.value()];
+    if (bytes.empty())
+      bytes = noise(at.index.value(), 70'000);
+    return to_text(at) + bytes;
   }
 
   static model_group group_of(const model& all, std::uint32_t group) {

@@ -1,4 +1,5 @@
 #include "tests/process/program.hpp"
+#include "tests/support/free_ports.hpp"
 
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -50,7 +51,7 @@ private:
 
 /// An address on which nobody listens now.
 std::string free_address() {
-  return taken_port{}.words();
+  return "127.0.0.1:" + std::to_string(testing::free_port());
 }
 
 /// A node on its own that would start, keeping its data in `data`.

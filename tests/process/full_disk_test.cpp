@@ -17,8 +17,9 @@ namespace {
 constexpr duration quick_timeout_max = 500ms; // As quick_elections has it.
 
 // From the moment there is room again. The fastest round tells what the nodes do, the others what else the machine has
-// to do. tests/loop/background_work_test.cpp holds every round to its limit, in virtual time.
+// to do. tests/loop/background_work_test.cpp checks in virtual time how soon a node notices the room.
 constexpr duration promised = 2s;
+constexpr duration tolerated = 20s;
 
 // The log of a long test fits. No snapshot makes room in it: that is another story.
 constexpr unsigned disk_mebibytes = 64;
@@ -88,6 +89,7 @@ void judge(token_load& load) {
 
 void check_promise(const stopwatch& watch) {
   CHECK_MESSAGE(watch.fastest() < promised, watch.words());
+  CHECK_MESSAGE(watch.slowest() < tolerated, watch.words());
 }
 
 } // namespace

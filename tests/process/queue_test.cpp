@@ -19,7 +19,7 @@ namespace {
 /// connection each; what they saw is behind one lock.
 class job_queue {
 public:
-  job_queue(const std::vector<endpoint>& doors, unsigned workers, unsigned producers) {
+  job_queue(const std::vector<endpoint>& doors, unsigned workers, unsigned producers) : door_{doors.front()} {
     for (unsigned i = 0; i < workers; ++i)
       workers_.emplace_back([this, door = doors[i % doors.size()]] { work(door); });
     for (unsigned i = 0; i < producers; ++i)
@@ -42,6 +42,11 @@ public:
       const std::lock_guard lock{seen_by_};
       return lost_jobs().empty();
     };
+    const auto is_empty = [this] {
+      const auto length = resp_client::connect(door_, 5s).call({"LLEN", "jobs"}, 30s);
+      return length.what == resp_reply::kind::integer && length.number == 0;
+    };
+    CHECK(comes_true(is_empty));
     static_cast<void>(comes_true(is_complete, 15s));
     stop();
   }
@@ -112,6 +117,7 @@ private:
     }
   }
 
+  endpoint door_;
   std::mutex seen_by_;
   std::map<std::string, int> received_;
   std::set<std::string> acknowledged_;

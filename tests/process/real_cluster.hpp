@@ -90,7 +90,7 @@ struct real_cluster {
   }
 
   outcome status(peer_id at, const std::string& output) {
-    return run_to_end({"status", "--at", to_string(cluster.at(at).client), "--output", output});
+    return run_to_end({"status", "--at", to_string(cluster.at(at).client), "--output", output, "--timeout", "60s"});
   }
 
   /// Another member than these.

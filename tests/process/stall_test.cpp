@@ -130,7 +130,7 @@ TEST_CASE("A follower whose disk stalls holds up nobody else, and its own client
   int asked = 0;
   int refused = 0;
   int read = 0;
-  for (const auto began = now(); asked <= 3 || now() - began < (is_long_form() ? 20s : 3s); ++asked) {
+  for (const auto began = now(); asked <= 3 || now() - began < (is_long_form() ? 20s : 12s); ++asked) {
     const auto value = std::to_string(asked);
     const asked_at_once others{three, {leader, third}, {"SET", "key", value}};
     slowest = std::max(slowest, others.took);
@@ -164,7 +164,7 @@ TEST_CASE("A follower whose disk stalls holds up nobody else, and its own client
 TEST_CASE("While all disks stall clients hear errors by the deadline, and afterwards the nodes serve without help") {
   seeded_dice dice;
   INFO(dice.words());
-  stalling_cluster on{{"--client-deadline", "1s"}};
+  stalling_cluster on{{"--client-deadline", "1s", "--election-timeout", "500ms..1s"}}; // The stalls outlast both.
   auto& three = on.three;
   INFO(three.log_tails());
   const std::vector<peer_id> all{peer_id{1}, peer_id{2}, peer_id{3}};

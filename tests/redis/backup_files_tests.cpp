@@ -107,7 +107,7 @@ std::string contents_of(F asks) {
 }
 
 /// The first lines that differ, for people.
-std::string difference(const std::string& one, const std::string& other) {
+std::string first_difference(const std::string& one, const std::string& other) {
   const auto at =
       static_cast<std::size_t>(std::mismatch(one.begin(), one.end(), other.begin(), other.end()).first - one.begin());
   const auto begin = at - std::min<std::size_t>(at, 100);
@@ -125,7 +125,7 @@ std::string written(troupe::kv::databases& all) {
 }
 
 /// As `troupe restore` writes the file's keys.
-void restore(const std::string& file, state_machine& to) {
+void restore(const std::string& file, troupe::testing::state_machine& to) {
   backup::rdb_reader from{file};
   REQUIRE_FALSE(backup::damage_of(file, [](std::size_t) {}));
   while (const auto key = from.next()) {
@@ -143,7 +143,7 @@ void restore(const std::string& file, state_machine& to) {
 }
 
 /// SELECT is the connection's, which the state machine does not know.
-auto asking(state_machine& one) {
+auto asking(troupe::testing::state_machine& one) {
   return [&one](const std::vector<std::string>& words) {
     if (words.front() != "SELECT")
       return one.ask(words);
@@ -155,7 +155,7 @@ auto asking(state_machine& one) {
 } // namespace
 
 TEST_CASE("a backup is loaded by redis-server, and what redis-server saves is restored, with the same values") {
-  state_machine ours{false, true};
+  troupe::testing::state_machine ours{false, true};
   fill(1, asking(ours));
   const auto file = written(ours.all());
 
@@ -165,20 +165,20 @@ TEST_CASE("a backup is loaded by redis-server, and what redis-server saves is re
   std::ofstream{directory + "/dump.rdb", std::ios::binary} << file;
   REQUIRE_EQ(redis.ask({"DEBUG", "RELOAD", "NOSAVE"}), "+OK\r\n");
   const auto wanted = contents_of(asking(ours));
-  CHECK_EQ(difference(contents_of(ask_redis), wanted), "");
+  CHECK_EQ(first_difference(contents_of(ask_redis), wanted), "");
 
   REQUIRE_EQ(redis.ask({"SAVE"}), "+OK\r\n");
   std::ostringstream saved;
   saved << std::ifstream{directory + "/dump.rdb", std::ios::binary}.rdbuf();
   for (const auto& each : {file, saved.str()}) {
-    state_machine anew{false, true};
+    troupe::testing::state_machine anew{false, true};
     restore(each, anew);
-    CHECK_EQ(difference(contents_of(asking(anew)), wanted), "");
+    CHECK_EQ(first_difference(contents_of(asking(anew)), wanted), "");
   }
 }
 
 TEST_CASE("a backup shows one moment, whatever changes while it is written") {
-  state_machine ours{false, true};
+  troupe::testing::state_machine ours{false, true};
   fill(2, asking(ours));
   const auto wanted = written(ours.all());
   troupe::commands::rdb_writer writer{ours.all()};
@@ -199,7 +199,7 @@ TEST_CASE("a backup shows one moment, whatever changes while it is written") {
 TEST_CASE("a backup is dropped when nobody reads it for a minute, whatever the clock of the node says that asks") {
   using troupe::commands::backup_step;
   constexpr std::int64_t minute = 60'000;
-  state_machine ours{false, true};
+  troupe::testing::state_machine ours{false, true};
   fill(5, asking(ours));
   troupe::commands::open_backups open;
   const auto ask = [&](backup_step step, std::uint64_t name, std::uint64_t number, std::int64_t now) {
@@ -229,7 +229,7 @@ TEST_CASE("a backup is dropped when nobody reads it for a minute, whatever the c
 }
 
 TEST_CASE("what is no whole backup is refused with words") {
-  state_machine ours{false, true};
+  troupe::testing::state_machine ours{false, true};
   fill(3, asking(ours));
   const auto whole = written(ours.all());
   const auto why = [](const std::string& file) -> std::string {

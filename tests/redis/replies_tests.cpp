@@ -9,9 +9,11 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <numeric>
 #include <string>
 #include <thread>
 #include <vector>
@@ -38,11 +40,11 @@ bool is_same_time(const std::vector<std::string>& words, const std::string& one,
 std::size_t compare(const std::filesystem::path& file, bool resp3) {
   oracle redis;
   static_cast<void>(redis.ask({"HELLO", resp3 ? "3" : "2"}));
-  state_machine ours{resp3, true};
+  troupe::testing::state_machine ours{resp3, true};
   std::ifstream lines{file};
   std::size_t count = 0;
   int number = 0;
-  std::chrono::nanoseconds stalled{}; // The sum of the steps in which the machine did something else.
+  std::array<std::chrono::nanoseconds, 100> took{}; // Of the latest steps, which have set the deadlines that TTL reads.
   for (std::string line; std::getline(lines, line);) {
     ++number;
     const bool has_order = !line.starts_with('~');
@@ -60,14 +62,13 @@ std::size_t compare(const std::filesystem::path& file, bool resp3) {
       continue;
     }
     auto reply = ours.ask(words);
-    if (const auto took = std::chrono::steady_clock::now() - began; took > std::chrono::milliseconds{20})
-      stalled += took;
+    took[count % took.size()] = std::chrono::steady_clock::now() - began;
     if (!has_order) {
       wanted = in_order(wanted);
       reply = in_order(reply);
     }
     ++count;
-    if (reply != wanted && !is_same_time(words, reply, wanted, stalled))
+    if (reply != wanted && !is_same_time(words, reply, wanted, std::reduce(took.begin(), took.end())))
       FAIL_CHECK((file.filename().string() + ":" + std::to_string(number) + (resp3 ? " in RESP3: " : ": ")
                   + line.substr(0, 200) + "\n  redis-server " + shown(wanted) + "\n  troupe       " + shown(reply)));
   }

@@ -70,7 +70,7 @@ std::string blocks_in(const std::string& reply) {
   return begin == std::string::npos ? "" : reply.substr(begin, reply.find("last-generated-id") - begin);
 }
 
-void compare(oracle& redis, state_machine& ours, const std::string& key) {
+void compare(oracle& redis, troupe::testing::state_machine& ours, const std::string& key) {
   for (const auto& question : questions(key)) {
     const auto wanted = redis.ask(question);
     const auto got = ours.ask(question);
@@ -85,7 +85,7 @@ void compare(oracle& redis, state_machine& ours, const std::string& key) {
 TEST_CASE("redis-server and Troupe restore the streams that the other one dumps") {
   oracle redis;
   static_cast<void>(redis.ask({"CONFIG", "SET", "sanitize-dump-payload", "yes"})); // It looks at all bytes then.
-  state_machine ours{false, true};
+  troupe::testing::state_machine ours{false, true};
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     histories random{seed};

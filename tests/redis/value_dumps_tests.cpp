@@ -66,7 +66,7 @@ bool is_same(const std::string& one, const std::string& other) {
 
 TEST_CASE("values that redis-server dumps compressed are restored, and those that Troupe dumps by it") {
   oracle redis;
-  state_machine ours{false, true};
+  troupe::testing::state_machine ours{false, true};
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CAPTURE(seed);
     const auto made = values{seed}.next();

@@ -2,7 +2,7 @@
 /// Ports that belong to one test, so that tests can run side by side.
 ///
 /// A process locks byte N of a shared file to reserve port N until it ends. So no other test takes the port while its
-/// node is down. The ports lie above those that Linux gives to outgoing connections, and those that `troupe demo` picks.
+/// node is down. The ports lie below those that Linux gives to outgoing connections, and those that `troupe demo` picks.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -53,7 +53,7 @@ inline bool lock_port(std::uint16_t port, int command = F_SETLK) {
 inline std::uint16_t reserve_ports(const std::vector<int>& offsets) {
   static std::set<int> own; // A process's locks do not exclude each other.
   std::random_device seed;
-  std::uniform_int_distribution<int> any{61'000, 65'000};
+  std::uniform_int_distribution<int> any{7'300, 9'800};
   for (int attempt = 0;; ++attempt) {
     REQUIRE_MESSAGE(attempt < 10'000, "no port is free");
     const auto first = any(seed);

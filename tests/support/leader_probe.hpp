@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <ctime>
 #include <string>
 #include <thread>
@@ -18,7 +19,7 @@ namespace troupe::testing {
 
 /// Reads through a follower again and again. For each read the leader must receive from its links twice.
 /// The probe counts the processor time that the leader uses meanwhile. Unlike the time that passes, that does not grow
-/// when the machine is busy.
+/// when the machine is busy. A leader that blocks uses none: only its election timeout reveals that.
 class leader_probe {
 public:
   leader_probe(pid_t leader, resp_client at_follower) : client_{std::move(at_follower)} {
@@ -27,13 +28,14 @@ public:
     thread_ = std::jthread{[this](const std::stop_token& stop) { read_until(stop); }};
   }
 
-  /// Ends the probe. Checks that each read was answered before the leader had worked for `limit`.
-  void check_below(std::chrono::milliseconds limit) {
+  /// Ends the probe, and checks that each read was answered. Returns the most milliseconds that the leader worked
+  /// during one.
+  [[nodiscard]] std::int64_t finish() {
     thread_ = {};
     const auto most = std::chrono::duration_cast<std::chrono::milliseconds>(most_);
     MESSAGE(reads_, " reads through a follower; the leader worked for at most ", most.count(), " ms during one");
     CHECK(error_ == "");
-    CHECK(most.count() < limit.count());
+    return most.count();
   }
 
 private:
