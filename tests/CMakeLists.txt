@@ -38,8 +38,8 @@ function(troupe_tests name)
     set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF) # The library and the tests both have an `outcome`.
   endif()
   if(NOT name MATCHES "^(persistence|stories)$")
-    # The code of the other suites takes longer to compile than to run.
-    target_compile_options(${name}_tests PRIVATE $<$<CONFIG:Debug>:-Og>)
+    # The code of the other suites takes longer to compile than to run. With -Og, GCC 12 warns wrongly about <regex>.
+    target_compile_options(${name}_tests PRIVATE "$<$<CONFIG:Debug>:-Og;$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>>")
   endif()
   set(properties)
   if(name MATCHES "^(redis|process|hosts)$")
