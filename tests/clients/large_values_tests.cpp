@@ -45,9 +45,9 @@ TEST_CASE("values of 32 MiB are written and read through leader and follower, an
 }
 
 TEST_CASE("a large value that is under way outlives snapshots and a follower's restart, and others are served") {
-  auto three = served_cluster{{"--upload-rate", "256KiB", "--snapshot-log-size", "256KiB", "--segment-size", "1MiB"}};
+  auto three = served_cluster{{"--upload-rate", "1MiB", "--snapshot-log-size", "256KiB", "--segment-size", "1MiB"}};
   std::string value;
-  while (value.size() < std::size_t{4} << 20)
+  while (value.size() < std::size_t{12} << 20) // Under way for 12 seconds.
     value += std::to_string(value.size());
   REQUIRE(three.call(three.leader, {"SET", "large", "old"}).is_ok());
   raw_connection writer{three.port(three.leader)};

@@ -192,7 +192,14 @@ TEST_CASE("Z3 with all disks full commands are refused as busy and reads go on, 
     const auto value = std::to_string(cycle);
     three.set(three.await_leader(), "known", value);
     REQUIRE_MESSAGE(load.is_served(fault_patience), "before balloon ", cycle);
+    // A full leader refuses commands while it hands over, too. Only a full majority refuses them for good.
     // The last that has room need not have used it up: alone it can keep no promise.
+    const auto majority_is_full = [&] {
+      for (const auto each : all)
+        on.disks.fill(each);
+      return std::count_if(all.begin(), all.end(), [&](peer_id id) { return on.is_full(id); }) >= 2;
+    };
+    REQUIRE_MESSAGE(comes_true(majority_is_full, fault_patience), three.log_tails());
     for (const auto id : all) {
       resp_reply refused;
       REQUIRE_MESSAGE(comes_true(
@@ -205,8 +212,6 @@ TEST_CASE("Z3 with all disks full commands are refused as busy and reads go on, 
                           fault_patience),
                       "without room a command is answered with '", refused.text, "'", three.log_tails());
     }
-    const auto full = std::count_if(all.begin(), all.end(), [&](peer_id id) { return on.is_full(id); });
-    CHECK(full >= 2);
     const auto leader = three.await_leader();
     for (int i = 0; i < 20; ++i) {
       const auto asked = now();
