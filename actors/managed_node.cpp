@@ -56,6 +56,9 @@ void require_sound(const node_config& config) {
   require(!config.cluster.empty(), "cluster is empty");
   require(config.tls != tls_mode::off || config.certificates.certificate.empty(),
           "certificates are given, and tls is off; set it to tls_mode::require");
+  require(config.max_feature_level >= 1 && config.max_feature_level <= highest_feature_level,
+          "max_feature_level (" + std::to_string(config.max_feature_level) + ") must be from 1 to "
+              + std::to_string(highest_feature_level));
   constexpr auto least_segment = std::size_t{4} << 10;
   constexpr auto most_segment = std::size_t{1} << 30;
   require(config.segment_bytes >= least_segment && config.segment_bytes <= most_segment,
@@ -104,6 +107,8 @@ node_options options_of(const node_config& config) {
   if (!config.keep_seed)
     options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
+  options.max_feature_level = config.max_feature_level;
+  options.wants_max_feature_level = true;
   return options;
 }
 

@@ -90,7 +90,8 @@ void close_disk(const shared_disk& disk) {
   caf::anon_send_exit(disk.archivist, caf::exit_reason::user_shutdown);
 }
 
-peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::optional<membership>& known) {
+peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::optional<membership>& known,
+                      const level_parts& levels) {
   if (known)
     parts.members = configuration::of({parts.self}); // Not looked at any further.
   require_whole(parts);
@@ -100,6 +101,8 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   made.group = parts.group;
   made.members.known = known.value_or(membership::of(parts.members));
   made.options = parts.options;
+  made.levels = levels.options;
+  made.promises = levels.promises;
   made.others = std::move(parts.others);
   made.replicators = parts.where.replicator;
   made.on_fatal = parts.on_fatal;
@@ -128,7 +131,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
     made.options.snapshots.trailing_entries = 0;
     made.options.snapshots.kept = 1;
   }
-  made.applier = spawn_applier(system, parts, made.persister);
+  made.applier = spawn_applier(system, parts, made.persister, levels.options.own.supported);
   peer_troupe result{{}, made.persister, made.disk_worker, made.applier};
   result.peer = spawn_peer(system, parts.where.peer, std::move(made));
   return result;

@@ -16,9 +16,15 @@ struct peer_troupe {
   applier_actor applier;
 };
 
+/// What a peer needs to raise the feature level. Without it, the peer stays at level 1.
+struct level_parts {
+  level_options options = {};
+  promise_keeper promises = {};
+};
+
 /// `make`, for those who want to see all of the peer's actors. Throws as `make` does. With `known`, the newest
 /// committed configuration that its node has noted, members can change; the peer then needs a store of its own.
 [[nodiscard]] peer_troupe make_peer(caf::actor_system& system, peer_parts parts,
-                                    const std::optional<membership>& known = {});
+                                    const std::optional<membership>& known = {}, const level_parts& levels = {});
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 #include "actors/logging.hpp"
 #include "actors/tls/names.hpp"
 #include "persistence/loss.hpp"
+#include "troupe/assert.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -21,10 +22,11 @@ constexpr auto look_for_room_every = std::chrono::milliseconds{500};
 /// A leader that has removed itself needs a moment to answer what it took.
 constexpr auto end_after_removal = std::chrono::milliseconds{500};
 
-using keeper_actor = link_listener::extend<caf::reacts_to<members_committed>, caf::reacts_to<link_due>>;
+using keeper_actor =
+    link_listener::extend<caf::reacts_to<members_committed>, caf::reacts_to<store_promise>, caf::reacts_to<link_due>>;
 
-/// Records other nodes' identities durably, and learns when they refuse this node. Detached, because it writes to disk
-/// once per start of a peer.
+/// Records other nodes' identities and this node's promise durably, and learns when they refuse this node. Detached,
+/// because it writes to disk once per start of a peer.
 class identity_keeper : public keeper_actor::base {
 public:
   identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end,
@@ -48,6 +50,10 @@ public:
           std::erase_if(unnoted_, [&](const auto& each) { return !m.members.has(each.first, each.second.met.disk); });
           note_all();
         },
+        [this](const store_promise& m) {
+          unnoted_promise_ = m;
+          note_all();
+        },
         [this](link_due) { on_end_({node_end::reason::bad_data, removed_from_cluster, true}); },
     };
   }
@@ -55,6 +61,7 @@ public:
   void on_exit() override {
     directory_.reset();
     unnoted_.clear();
+    unnoted_promise_.reset();
   }
 
 private:
@@ -93,6 +100,9 @@ private:
       unnoted_members_.reset();
       for (; !unnoted_.empty(); unnoted_.erase(unnoted_.begin()))
         note(unnoted_.begin()->second);
+      if (unnoted_promise_)
+        note(*unnoted_promise_);
+      unnoted_promise_.reset();
     } catch (const io_error& failure) {
       failure.is_lack_of_room() ? wait_for_room(failure) : fail(failure);
     } catch (const std::exception& failure) {
@@ -126,6 +136,11 @@ private:
     send(m.to, peer_noted{m.peer, m.met}); // Not if it failed.
   }
 
+  void note(const store_promise& m) {
+    directory_->remember_promise(m.level);
+    send(m.peer, level_promised{m.level});
+  }
+
   /// A full disk is a state and no failure. Until there is room the peer is not listened to; the others are.
   void wait_for_room(const std::exception& failure) {
     if (const auto times = said_.times("full", clock().now()); times > 0)
@@ -143,6 +158,7 @@ private:
   node_end_handler on_end_;
   std::map<peer_id, peer_identified> unnoted_;
   std::optional<membership> unnoted_members_;
+  std::optional<store_promise> unnoted_promise_;
   bool is_waiting_ = false; ///< For room.
   std::set<peer_id> unheard_; ///< Members of whom it is not known that they run a newer release than 022c53a.
   std::shared_ptr<known_releases> releases_;
@@ -182,6 +198,15 @@ void take_ticket(data_directory& directory, const join_ticket& ticket) {
                         "belongs to a cluster already, and a ticket is for a new disk: give an empty data directory",
                         damage::none};
   directory.remember_members(ticket.members, ticket.secret);
+}
+
+/// Only releases after the first give a cluster an id, or change its members.
+level_options levels_at_start(const data_directory& directory, const node_options& options) {
+  const bool may_have_first_release = directory.cluster_id() == 0 && directory.changed_members().version == 0;
+  const bool wants_max = options.wants_max_feature_level || !directory.is_founded();
+  return {{options.max_feature_level, directory.promised_level()},
+          may_have_first_release ? 0u : 1u,
+          wants_max ? options.max_feature_level : 1};
 }
 
 void log_recovery(peer_id self, const data_directory& directory, const recovery_report& report) {
@@ -235,6 +260,9 @@ running_node::running_node(caf::actor_system& system, file_system& files, node_o
 /// Returns the members as far as the directory knows them, and leaves exactly those in `options.peers`.
 membership running_node::open_directory(file_system& files, node_options& options) {
   const auto noted = data_directory::read_identity(files, options.data_directory);
+  if (noted && noted->promised_level > options.max_feature_level)
+    throw storage_error{options.data_directory, unsupported_level(noted->promised_level, options.max_feature_level),
+                        damage::none};
   const auto is_named = [&](peer_id id) { return options.peers.contains(id); };
   const bool is_named_alone = options.peers.size() == 1 && !options.ticket;
   std::vector<peer_id> founders;
@@ -272,8 +300,11 @@ membership running_node::open_directory(file_system& files, node_options& option
 
 void running_node::open(file_system& files, node_options options, std::shared_ptr<state_machine> machine,
                         const node_end_handler& handler) {
+  TROUPE_ASSERT(options.max_feature_level >= 1 && options.max_feature_level <= highest_feature_level,
+                "a node supports only levels that its release knows");
   const auto on_end = once_per_reason(handler);
   const auto members = open_directory(files, options);
+  const auto levels_now = levels_at_start(*directory_, options);
   log_options log;
   log.segment_bytes = options.segment_bytes;
   log.identity = directory_->identity();
@@ -293,7 +324,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
 
   link_options link;
   link.me = {options.cluster,    options.self,         directory_->uuid(), directory_->boot(),
-             directory_->start_ids(), directory_->cluster_id(), members, directory_->ticket()};
+             directory_->start_ids(), directory_->cluster_id(), members, directory_->ticket(), levels_now.own};
   link.is_founded = directory_->is_founded();
   link.listen = options.listen;
   link.insecure = options.insecure;
@@ -317,7 +348,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   parts.machine = std::move(machine);
   parts.where = options.where;
   parts.on_fatal = [on_end](const std::string& words) { on_end({node_end::reason::failed, words}); };
-  troupe_ = make_peer(system_, std::move(parts), members);
+  troupe_ = make_peer(system_, std::move(parts), members, {levels_now, caf::actor_cast<promise_keeper>(keeper_)});
 
   guard_ = system_.spawn(watch_over, troupe_.peer, on_end);
 
@@ -330,6 +361,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   auto& listening = std::get<open_acceptor>(opened);
   acceptor_ = std::move(listening.acceptor);
   bound_ = listening.bound;
+  caf::anon_send(levels(), watch_level{acceptor_});
   if (link.is_founded)
     caf::anon_send(troupe_.peer, begin{});
   else

@@ -47,6 +47,10 @@ struct node_options {
   uuid fresh_uuid;
   /// Is told when all members are known to run newer releases than 022c53a. May be null.
   std::shared_ptr<known_releases> releases;
+  /// The highest feature level that the node supports: from 1 to `highest_feature_level`.
+  feature_level max_feature_level = 1;
+  /// The node wants that level at once. Otherwise it does so only if it founds its cluster in this start.
+  bool wants_max_feature_level = false;
 };
 
 /// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls`
@@ -67,6 +71,8 @@ public:
   running_node& operator=(const running_node&) = delete;
 
   [[nodiscard]] const peer_actor& peer() const { return troupe_.peer; }
+  /// The same peer, for `want_level` and `watch_level`.
+  [[nodiscard]] level_actor levels() const { return caf::actor_cast<level_actor>(troupe_.peer); }
   /// Where peers' links are accepted.
   [[nodiscard]] const endpoint& bound() const { return bound_; }
 

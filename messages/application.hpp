@@ -32,6 +32,7 @@ struct applied {
   std::size_t bytes = 0;
   /// The newest place where the state was hashed.
   std::optional<hashed_place> hashed = {};
+  feature_level level = 1; ///< In force at `up_to`.
 };
 
 /// An actor, as a core holds it. Only actors look inside (actors/answering.hpp).

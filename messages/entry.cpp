@@ -27,11 +27,6 @@ std::size_t front_bytes(std::string_view payload) {
   return entry_overhead_bytes + load_u32(payload.data());
 }
 
-bool is_known(std::uint8_t kind) {
-  return kind >= static_cast<std::uint8_t>(entry_kind::command)
-      && kind <= static_cast<std::uint8_t>(entry_kind::state_hash);
-}
-
 /// Counts the entries of a payload; nothing if it is not a whole number of well-formed ones.
 std::optional<std::uint32_t> count_entries(std::string_view payload) {
   std::uint32_t count = 0;
@@ -39,7 +34,7 @@ std::optional<std::uint32_t> count_entries(std::string_view payload) {
     if (payload.size() < entry_overhead_bytes)
       return std::nullopt;
     const auto size = front_bytes(payload);
-    if (payload.size() < size || !is_known(static_cast<std::uint8_t>(payload[4])))
+    if (payload.size() < size || payload[4] == 0)
       return std::nullopt;
     payload.remove_prefix(size);
     ++count;

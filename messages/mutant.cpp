@@ -71,6 +71,9 @@ constexpr std::array rows{
     mutant_row{mutant::D4, "D4", "the change right behind a WATCH does not count", "-"},
     mutant_row{mutant::D5, "D5", "an element that a waiting client is given also goes back", "-"},
     mutant_row{mutant::D6, "D6", "what is held for clients of a dead node is lost", "-"},
+    mutant_row{mutant::F1, "F1", "the level entry precedes a member's promise", "-"},
+    mutant_row{mutant::F2, "F2", "a snapshot omits the feature level", "-"},
+    mutant_row{mutant::F3, "F3", "a new member joins before it has promised the level", "-"},
 };
 
 } // namespace

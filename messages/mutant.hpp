@@ -81,6 +81,9 @@ enum class mutant : std::uint8_t {
   D4,
   D5,
   D6,
+  F1,
+  F2,
+  F3,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

@@ -6,6 +6,7 @@
 
 #include "messages/application.hpp"
 #include "messages/background_work.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/founding.hpp"
 #include "messages/persistence.hpp"
 #include "messages/replication.hpp"
@@ -167,6 +168,27 @@ using applier_actor =
 
 using founding_watcher = caf::typed_actor<caf::reacts_to<founding_news>>;
 
+/// Receives a node's feature levels.
+using level_listener = caf::typed_actor<caf::reacts_to<level_state>>;
+
+/// The listener receives the present `level_state`, and then each change.
+struct watch_level {
+  level_listener listener;
+};
+
+/// A peer, as those see it who deal with the feature level: the node's program, its links and its data directory.
+using level_actor = caf::typed_actor<caf::replies_to<want_level>::with<level_outcome>, caf::reacts_to<watch_level>,
+                                     caf::reacts_to<level_report>, caf::reacts_to<level_promised>>;
+
+/// The receiver makes the promise durable, and then sends `level_promised` to the peer.
+struct store_promise {
+  feature_level level = 1;
+  level_actor peer;
+};
+
+/// Owns the file that holds a node's promise.
+using promise_keeper = caf::typed_actor<caf::reacts_to<store_promise>>;
+
 /// A peer sends itself this, so that it flushes behind all that has arrived.
 struct flush_due {};
 
@@ -233,3 +255,10 @@ TROUPE_LOCAL_MESSAGE(deadline_due)
 TROUPE_LOCAL_MESSAGE(flush_due)
 TROUPE_LOCAL_MESSAGE(founding_news)
 TROUPE_LOCAL_MESSAGE(lost_request)
+TROUPE_LOCAL_MESSAGE(level_state)
+TROUPE_LOCAL_MESSAGE(watch_level)
+TROUPE_LOCAL_MESSAGE(want_level)
+TROUPE_LOCAL_MESSAGE(level_outcome)
+TROUPE_LOCAL_MESSAGE(level_report)
+TROUPE_LOCAL_MESSAGE(level_promised)
+TROUPE_LOCAL_MESSAGE(store_promise)

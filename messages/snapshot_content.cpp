@@ -13,14 +13,18 @@ namespace troupe {
 namespace {
 
 constexpr std::string_view magic = "TROUPSTA";
-constexpr std::uint32_t content_version = 1;
+constexpr std::uint32_t newest_content_version = 2;
 constexpr std::size_t before_sections = 8 + 4 + 4;
 constexpr std::size_t checksum_bytes = 4;
 /// More than any head will ever need; damaged lengths end here.
 constexpr std::size_t most_section_bytes = std::size_t{64} << 20;
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 
-enum class section : std::uint8_t { configuration = 1, sessions = 2, removed = 3, cluster_version = 4, members = 5 };
+enum class section : std::uint8_t { configuration = 1, sessions = 2, removed = 3, level = 4, members = 5 };
+
+std::uint32_t content_version_at(feature_level level) {
+  return level < 2 ? 1 : 2;
+}
 
 void put_section(std::string& out, section type, std::string_view content) {
   wire_writer{out}.put(static_cast<std::uint8_t>(type)).put(static_cast<std::uint32_t>(content.size()));
@@ -64,10 +68,10 @@ std::optional<snapshot_head> decode_sections(std::string_view bytes) {
   if (!removed)
     return std::nullopt;
   head.removed = take_peers(*removed);
-  auto version = take_section(in, section::cluster_version);
+  auto version = take_section(in, section::level);
   if (!version)
     return std::nullopt;
-  head.cluster_version = version->take<std::uint32_t>();
+  head.level = version->take<std::uint32_t>();
   if (in.left() > 0) {
     auto changed = take_section(in, section::members);
     head.changed_members = changed ? decode_membership(changed->take_bytes(changed->left())) : std::nullopt;
@@ -96,23 +100,37 @@ std::string encode(const snapshot_head& head) {
   std::string removed;
   put_peers(removed, head.removed);
   std::string version;
-  wire_writer{version}.put(head.cluster_version);
+  wire_writer{version}.put(head.level);
   std::string sections;
   put_section(sections, section::configuration, members);
   put_section(sections, section::sessions, nothing);
   if (!TROUPE_MUTANT(S8))
     put_section(sections, section::removed, removed);
-  put_section(sections, section::cluster_version, version);
+  put_section(sections, section::level, version);
   if (head.changed_members)
     put_section(sections, section::members, encode(*head.changed_members));
   std::string bytes{magic};
-  wire_writer{bytes}.put(content_version).put(static_cast<std::uint32_t>(sections.size()));
+  wire_writer{bytes}.put(content_version_at(head.level)).put(static_cast<std::uint32_t>(sections.size()));
   return bytes + sections;
+}
+
+std::size_t missing_head_bytes(std::string_view first_bytes) {
+  if (first_bytes.size() < before_sections)
+    return before_sections - first_bytes.size();
+  const std::size_t size = wire_reader{first_bytes.substr(before_sections - 4)}.take<std::uint32_t>();
+  return size > most_section_bytes ? 0 : size - std::min(size, first_bytes.size() - before_sections);
+}
+
+std::string read_head(snapshot_reader& snapshot) {
+  std::string head;
+  while (head.size() < snapshot.mark().size_bytes && missing_head_bytes(head) > 0)
+    head += snapshot.read(head.size(), missing_head_bytes(head));
+  return head;
 }
 
 std::optional<membership> membership_in(std::string_view first_bytes) {
   wire_reader in{first_bytes};
-  static_cast<void>(in.take_bytes(magic.size() + sizeof content_version));
+  static_cast<void>(in.take_bytes(magic.size() + sizeof newest_content_version));
   const auto head = decode_sections(in.take_bytes(in.take<std::uint32_t>()));
   return head ? head->changed_members : std::nullopt;
 }
@@ -151,16 +169,18 @@ snapshot_state::snapshot_state(std::shared_ptr<snapshot_reader> reader) : reader
   const auto size = in.take<std::uint32_t>();
   if (name != magic)
     refuse(what, "does not begin as one");
-  if (version != content_version)
+  if (version == 0 || version > newest_content_version)
     refuse(what,
-           "has content of version " + std::to_string(version) + "; this program reads version "
-               + std::to_string(content_version));
+           "has content of version " + std::to_string(version) + "; this program reads versions 1 to "
+               + std::to_string(newest_content_version));
   if (size > most_section_bytes || size > what.size_bytes - before_sections - checksum_bytes)
     refuse(what, "claims more sections than it has bytes");
   const auto sections = size == 0 ? std::string{} : reader_->read(before_sections, size);
   auto head = decode_sections(sections);
   if (!head)
-    refuse(what, "lacks a mandatory section: members, sessions, removed members or cluster version");
+    refuse(what, "lacks a mandatory section: members, sessions, removed members or feature level");
+  if (version != content_version_at(head->level))
+    refuse(what, "has a feature level that does not fit its content version");
   head_ = std::move(*head);
   checksum_ = crc32c(sections, crc32c(begin));
   at_ = before_sections + size;

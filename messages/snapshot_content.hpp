@@ -1,16 +1,16 @@
 /// \file
 /// What is in a snapshot: what Raft must know besides the state, and then the state itself.
 ///
-/// Content, byte by byte (version 1, little-endian). Stores and links carry it as it is:
+/// Content, byte by byte (little-endian). Stores and links carry it as it is:
 ///
 ///      0  char[8]  "TROUPSTA"
-///      8  u32      content version: 1
+///      8  u32      content version: 1 below feature level 2, else 2
 ///     12  u32      bytes of the sections
 ///     16  sections, each: u8 type | u32 bytes | content; all of these, each once, in this order:
 ///           1  configuration: three lists (incoming, outgoing, learners), each u32 count | u64 peer...
 ///           2  client sessions: u32 count, 0 while there are none
 ///           3  removed members: u32 count | u64 peer...   (always 0: section 5 has them)
-///           4  cluster version: u32, 1
+///           4  feature level: u32, 1 in content version 1
 ///           5  the members with disks and addresses (membership.hpp), only once there is a configuration entry
 ///      .  the state, as the state machine saved it
 ///     -4  u32      CRC-32C of everything before
@@ -32,17 +32,21 @@ namespace troupe {
 struct snapshot_head {
   configuration members;
   std::vector<peer_id> removed;
-  std::uint32_t cluster_version = 1;
+  feature_level level = 1;
   std::optional<membership> changed_members = {};
   friend bool operator==(const snapshot_head&, const snapshot_head&) = default;
 };
 
 [[nodiscard]] std::string encode(const snapshot_head& head);
 
-/// A head with section 5 is no longer than this.
-inline constexpr std::size_t most_head_bytes = 2 * most_membership_bytes;
+/// How many more bytes the head needs, after the `first_bytes` of a snapshot. Ask again after reading them, until it is
+/// 0: the head states its own length. A length that no head can have also gives 0.
+[[nodiscard]] std::size_t missing_head_bytes(std::string_view first_bytes);
 
-/// Section 5, from the first `most_head_bytes` of a snapshot.
+/// Reads the whole head, or as much of it as the snapshot has.
+[[nodiscard]] std::string read_head(snapshot_reader& snapshot);
+
+/// Section 5, from bytes that begin with the whole head.
 [[nodiscard]] std::optional<membership> membership_in(std::string_view first_bytes);
 
 /// The content of a snapshot, chunk by chunk: head, state, checksum.

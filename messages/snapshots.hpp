@@ -75,6 +75,7 @@ struct build_state {
 struct state_built {
   std::shared_ptr<built_state> state;
   std::string trouble;
+  feature_level level = 1; ///< Of the snapshot, if its head was read.
 };
 
 /// The view. `index` is the last entry in it. None, if a snapshot took the state's place before its turn came.
@@ -82,6 +83,7 @@ struct state_view_taken {
   group_id group;
   log_index index;
   std::shared_ptr<state_view> view;
+  feature_level level = 1; ///< In force at `index`.
 };
 
 /// A view is to become a snapshot.

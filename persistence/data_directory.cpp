@@ -26,6 +26,8 @@ constexpr std::string_view format = "1";
 constexpr std::string_view founding_format = "2";
 /// Of a directory whose log may have configuration entries, which older programs would ignore.
 constexpr std::string_view members_format = "3";
+/// Of a directory that has promised a feature level, whose entries older programs would take for damage.
+constexpr std::string_view level_format = "4";
 constexpr std::size_t longest_cluster_name = 128;
 
 std::string list_of(const std::vector<peer_id>& members) {
@@ -57,7 +59,10 @@ std::string in_words(const data_directory::known_disk& disk) {
 std::string encode(const data_directory::content& content) {
   std::string text{first_line};
   const bool has_changed = content.changed_members.version > 0;
-  text += has_changed ? members_format : content.founding == founding_step::fresh ? format : founding_format;
+  const bool has_promise = content.promised_level > 1;
+  text += has_promise ? level_format
+      : has_changed   ? members_format
+                      : content.founding == founding_step::fresh ? format : founding_format;
   text += "\ncluster=" + content.cluster + "\nnode=" + std::to_string(content.node.value()) + "\nuuid="
       + to_string(content.disk) + "\nmembers=" + list_of(content.members) + "\nboot=" + std::to_string(content.boot)
       + "\n" + (content.start_ids.empty() ? "" : "lives=" + list_of(content.start_ids) + "\n")
@@ -69,6 +74,8 @@ std::string encode(const data_directory::content& content) {
     text += "configuration=" + to_hex(encode(content.changed_members)) + "\n";
   if (!content.ticket.empty())
     text += "ticket=" + to_hex(content.ticket) + "\n";
+  if (has_promise)
+    text += "level=" + std::to_string(content.promised_level) + "\n";
   for (const auto& [peer, disk] : content.peers)
     text += "peer=" + std::to_string(peer.value()) + ":" + in_words(disk) + "\n";
   char checksum[9];
@@ -128,6 +135,10 @@ bool take_line(data_directory::content& content, std::string_view key, std::stri
     content.ticket = from_hex(value);
     return true;
   }
+  if (key == "level") {
+    content.promised_level = static_cast<feature_level>(parse_number(value).value_or(0));
+    return true;
+  }
   if (key == "log") {
     content.has_log = value == "made";
     return content.has_log;
@@ -165,7 +176,7 @@ bool is_known_format(std::string_view text) {
   const auto line = text.substr(0, text.find('\n'));
   return text.size() > line.size() && line.starts_with(first_line)
       && (line.substr(first_line.size()) == format || line.substr(first_line.size()) == founding_format
-          || line.substr(first_line.size()) == members_format);
+          || line.substr(first_line.size()) == members_format || line.substr(first_line.size()) == level_format);
 }
 
 /// Returns nothing unless the text is exactly what `encode` writes. In the reserved block, zeros follow up to its end.
@@ -379,6 +390,18 @@ void data_directory::require_ours(const std::string& cluster, peer_id node, cons
 void data_directory::remember_log() {
   if (!std::exchange(content_.has_log, true))
     save();
+}
+
+void data_directory::remember_promise(feature_level level) {
+  if (level <= content_.promised_level)
+    return;
+  const auto before = std::exchange(content_.promised_level, level);
+  try {
+    save();
+  } catch (...) {
+    content_.promised_level = before;
+    throw;
+  }
 }
 
 void data_directory::remember_refusal() {

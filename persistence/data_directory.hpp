@@ -19,10 +19,12 @@
 ///     founding=agreed             (on the disks below, to found the cluster; `founded` once all members have)
 ///     configuration=HEX           (the newest committed one that is known: messages/membership.hpp)
 ///     ticket=HEX                  (its secret, until that names this disk)
+///     level=N                     (the promised feature level, from 2 on)
 ///     peer=ID:UUID:BOOT:START_ID:REFUSED   (none or more; without those at the end that were never noted)
 ///     checksum=HHHHHHHH           (CRC-32C of all lines above, hexadecimal)
 ///
-/// With a line `configuration` the first line says format 3, and `members` are its voters.
+/// With a line `level` the first line says format 4.
+/// Otherwise, with a line `configuration`, it says format 3. `members` are that configuration's voters.
 /// With a line `founding` it says format 2. Without that line, a vote in the log means that an older release founded
 /// the cluster. With neither line nor vote, the node is fresh.
 ///
@@ -123,6 +125,11 @@ public:
   /// again. With a `ticket`, a directory that has never been a member's now belongs to that cluster.
   void remember_members(const membership& committed, const std::string& ticket = {});
 
+  /// The feature level that this disk has promised; 1 if it has promised none.
+  [[nodiscard]] feature_level promised_level() const { return content_.promised_level; }
+  /// Records a promise; durable on return. Older programs then refuse the directory. A promise never falls.
+  void remember_promise(feature_level level);
+
   /// What to write into the files below.
   [[nodiscard]] disk_identity identity() const {
     return {uuid_of_name(content_.cluster), content_.disk, content_.node};
@@ -143,6 +150,7 @@ public:
     std::map<peer_id, known_disk> peers;
     membership changed_members = {};
     std::string ticket = {};
+    feature_level promised_level = 1;
   };
 
   /// Reads the identity of the directory at `path`, and nothing else; no lock, no change. Nothing if there is none.

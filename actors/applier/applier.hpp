@@ -10,6 +10,6 @@ namespace troupe {
 
 /// Runs `parts.machine`, or feeds `parts.service` and ends with that. States are built by way of `persister`.
 [[nodiscard]] applier_actor spawn_applier(caf::actor_system& system, const peer_parts& parts,
-                                          persister_actor persister);
+                                          persister_actor persister, feature_level supported);
 
 } // namespace troupe

@@ -1,5 +1,6 @@
 #include "actors/applier/applier_core.hpp"
 
+#include "messages/feature_level.hpp"
 #include "messages/text.hpp"
 
 #include <stdexcept>
@@ -27,9 +28,10 @@ public:
   shared_bytes loaded;
 };
 
-applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held)
+applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held,
+                           feature_level supported)
     : group_{group}, service_{machine ? nullptr : std::make_shared<service_machine>(self)},
-      machine_{machine ? std::move(machine) : service_}, max_held_{max_held} {}
+      machine_{machine ? std::move(machine) : service_}, max_held_{max_held}, supported_{supported} {}
 
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
 void applier_core::handle(work_on) try {
@@ -38,9 +40,14 @@ void applier_core::handle(work_on) try {
   if (!waits_)
     std::visit([this](auto& next) { advance(next); }, work_.front());
 } catch (const std::exception& failure) {
-  out_.failure = std::string{"state machine: "} + failure.what();
+  fail(std::string{"state machine: "} + failure.what());
 } catch (...) {
-  out_.failure = "state machine: threw something that is no std::exception";
+  fail("state machine: threw something that is no std::exception");
+}
+
+void applier_core::fail(std::string why) {
+  out_.failure = std::move(why);
+  waits_ = true;
 }
 
 // A client gets its answer here: the entry is committed, and now applied.
@@ -53,11 +60,32 @@ void applier_core::answer(answered_portion<awaiting> portion) {
 // A service gets more only when it is through, so its mailbox never holds more than the peer hands on at a time.
 void applier_core::advance(entries& batch) {
   if (!batch.is_done()) {
-    auto portion = batch.advance(*machine_);
-    portion.place ? compare_hashes(*portion.place) : answer(std::move(portion));
+    auto portion = batch.advance(*machine_, level_);
+    portion.place ? execute(*portion.place) : answer(std::move(portion));
   }
-  if (batch.is_done())
+  if (batch.is_done() && out_.failure.empty())
     finish_front();
+}
+
+// A node that skipped an unknown entry would diverge from those that know it.
+void applier_core::execute(const entry_view& entry) {
+  if (entry.kind == entry_kind::state_hash)
+    compare_hashes(entry);
+  else if (entry.kind == entry_kind::level)
+    raise_level(entry);
+  else
+    fail("entry " + text(entry.index) + " is of kind " + text(static_cast<std::uint64_t>(entry.kind))
+         + ", which this program does not know. Run a newer release");
+}
+
+void applier_core::raise_level(const entry_view& entry) {
+  const auto level = decode_level(entry.content);
+  if (!level)
+    fail("entry " + text(entry.index) + " holds a feature level that this program cannot read. Run a newer release");
+  else if (*level > supported_)
+    fail("entry " + text(entry.index) + ' ' + unsupported_level(*level, supported_));
+  else
+    level_ = std::max(level_, *level);
 }
 
 void applier_core::handle(service_done) {
@@ -71,14 +99,14 @@ void applier_core::finish_front() {
   const auto* batch = std::get_if<entries>(&work_.front());
   applied_ = batch != nullptr ? batch->last() : std::get<load_snapshot>(work_.front()).what.at.index;
   const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
-  out_.to_peer.emplace_back(applied{group_, applied_, batch != nullptr ? batch->bytes() : 0, hashed});
+  out_.to_peer.emplace_back(applied{group_, applied_, batch != nullptr ? batch->bytes() : 0, hashed, level_});
   work_.pop_front();
   while (!held_.empty() && held_.begin()->first <= applied_)
     handle(std::move(held_.extract(held_.begin()).mapped()));
 }
 
 // Every node hashes its state at this entry. The entry also says what the leader had at an earlier one.
-void applier_core::compare_hashes(const hash_place& place) {
+void applier_core::compare_hashes(const entry_view& place) {
   constexpr std::size_t remembered = 16;
   const auto claim = decode_hashed_place(place.content);
   for (const auto& mine : hashes_)
@@ -129,7 +157,7 @@ void applier_core::advance(queries& batch) {
 
 void applier_core::advance(take_state_view) {
   out_.to_peer.emplace_back(
-      state_view_taken{group_, TROUPE_MUTANT(P9) ? applied_.before() : applied_, machine_->save()});
+      state_view_taken{group_, TROUPE_MUTANT(P9) ? applied_.before() : applied_, machine_->save(), level_});
   work_.pop_front();
 }
 
@@ -144,6 +172,7 @@ void applier_core::advance(const load_snapshot& request) {
   if (!TROUPE_MUTANT(S7))
     built_->take_place();
   out_.old_state = std::exchange(built_, nullptr);
+  level_ = built_level_;
   hashes_.clear();
   if (const auto& at = request.what.at; service_)
     service_->gathered.emplace_back(
@@ -154,10 +183,13 @@ void applier_core::advance(const load_snapshot& request) {
 // The snapshot may have gone from the disk meanwhile. Then a later one is here, and stands for it.
 void applier_core::handle(state_built built) {
   waits_ = false;
-  if (built.trouble.empty())
+  built_level_ = built.level;
+  if (built.level > supported_)
+    fail("the snapshot " + unsupported_level(built.level, supported_));
+  else if (built.trouble.empty())
     built_ = std::move(built.state);
   else if (!skip_to_newest_snapshot())
-    out_.failure = "state machine: " + built.trouble;
+    fail("state machine: " + built.trouble);
 }
 
 bool applier_core::skip_to_newest_snapshot() {

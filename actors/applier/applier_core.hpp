@@ -24,13 +24,15 @@ struct applier_output {
   std::vector<std::variant<applied_command, installed_snapshot>> to_service; ///< `service_done` is to follow.
   bool yields = false;                ///< Others get the thread, and then `apply_due` comes.
   std::optional<instant> held_due_at; ///< `held_due` is to come then.
-  std::string failure;                ///< The state machine has failed, and the node must end.
+  std::string failure;                ///< The log cannot be applied, and the node must end.
 };
 
 class applier_core {
 public:
   /// Without `machine` a service holds the state. At most `max_held` batches of queries wait for their index.
-  applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held);
+  /// The applier fails at an entry or snapshot above the level `supported`.
+  applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held,
+               feature_level supported);
   applier_core(const applier_core&) = delete;
   applier_core& operator=(const applier_core&) = delete;
 
@@ -70,7 +72,10 @@ private:
   void advance(const load_snapshot& request);
   void advance(take_state_view);
   void answer(answered_portion<awaiting> portion);
-  void compare_hashes(const hash_place& place);
+  void execute(const entry_view& entry);
+  void raise_level(const entry_view& entry);
+  void compare_hashes(const entry_view& place);
+  void fail(std::string why);
   void finish_front();
   void abandon_front(refusal for_queries);
   bool skip_to_newest_snapshot();
@@ -79,6 +84,9 @@ private:
   std::shared_ptr<service_machine> service_; ///< Null without a service.
   std::shared_ptr<state_machine> machine_;
   std::size_t max_held_;
+  feature_level supported_;
+  feature_level level_ = 1;       ///< In force behind the last entry that was executed.
+  feature_level built_level_ = 1; ///< Of `built_`.
   std::deque<work> work_;
   bool waits_ = false;                 ///< For the service, the disk worker, or its next turn.
   std::shared_ptr<built_state> built_; ///< For the snapshot at the front of `work_`.

@@ -23,11 +23,10 @@ namespace troupe {
 
 constexpr std::size_t most_at_once = 256;
 
-/// An entry where the state is hashed, and what the leader says of an earlier one.
-struct hash_place {
-  log_index index;
-  std::string_view content; ///< See `decode_hashed_place`.
-};
+/// Whether the applier has nothing to do at an entry of this kind. A kind of a later release is never skipped.
+[[nodiscard]] constexpr bool is_skipped(entry_kind kind) {
+  return kind == entry_kind::no_op || kind == entry_kind::configuration || kind == entry_kind::session;
+}
 
 /// Answers for one who awaits them.
 template <class Who>
@@ -35,8 +34,8 @@ struct answered_portion {
   const Who* who = nullptr; ///< Nobody of this node, if null.
   std::uint32_t offset = 0; ///< Of the first answer within the batch.
   answer_list answers;
-  /// Instead of answers: the state is to be hashed now.
-  std::optional<hash_place> place = {};
+  /// Instead of answers: an entry that is for the applier itself.
+  std::optional<entry_view> place = {};
 };
 
 /// Committed entries on their way through the state machine. `Who` has `first`, `count` and `offset`, as in
@@ -58,8 +57,8 @@ public:
         if (entry.kind == entry_kind::command)
           add({entry.index, batch.term(), batch.leader_time(), 0, entry.content},
               is_awaited ? &waiting_[who] : nullptr);
-        else if (entry.kind == entry_kind::state_hash)
-          runs_.push_back({commands_.size(), commands_.size(), nullptr, hash_place{entry.index, entry.content}});
+        else if (!is_skipped(entry.kind))
+          runs_.push_back({commands_.size(), commands_.size(), nullptr, entry});
       }
     }
   }
@@ -72,8 +71,8 @@ public:
   [[nodiscard]] log_index last() const { return batches_.back().last(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
-  /// Applies the next portion; must not be done.
-  [[nodiscard]] answered_portion<Who> advance(state_machine& machine) {
+  /// Applies the next portion at feature level `level`; must not be done.
+  [[nodiscard]] answered_portion<Who> advance(state_machine& machine, feature_level level = 1) {
     const auto& run = runs_[run_];
     answered_portion<Who> portion;
     portion.place = run.place;
@@ -85,7 +84,10 @@ public:
     portion.offset = (run.who ? run.who->offset : 0) + static_cast<std::uint32_t>(next_ - run.begin);
     const auto given = std::min(run.end - next_, most_at_once);
     portion.answers.ends.reserve(given);
-    const auto applied = machine.apply(std::span{commands_}.subspan(next_, given), portion.answers);
+    const auto commands = std::span{commands_}.subspan(next_, given);
+    for (auto& each : commands)
+      each.level = level;
+    const auto applied = machine.apply(commands, portion.answers);
     TROUPE_ASSERT(applied > 0 && applied <= given && applied == portion.answers.count(),
                   "a state machine answers each command it applies, once");
     next_ += applied;
@@ -113,7 +115,7 @@ private:
     std::size_t begin = 0;
     std::size_t end = 0;
     const Who* who = nullptr;
-    std::optional<hash_place> place = {};
+    std::optional<entry_view> place = {};
   };
 
   void add(command next, const Who* who) {

@@ -40,6 +40,7 @@ struct inward {
   bool has_spoken = false;
   uuid disk;
   std::uint16_t version = 0;
+  node_levels levels;
   std::optional<instant> removed_at; ///< From then on it carries nothing that Raft counts.
   /// It has had our last word, and is not listened to. It ends when that is out.
   bool leaving = false;
@@ -71,6 +72,7 @@ private:
         [this](link_due) { timer_fired(); },
         [this](const credentials_reloaded& m) { reload(m); },
         [this](const members_committed& m) { carry_out(checks_.step(m.members)); },
+        [this](const level_state& m) { follow_levels(m); },
         [this](stop_link) { stop(); },
     };
   }
@@ -150,6 +152,32 @@ private:
       }
     }
     send(caf::actor_cast<member_changer>(local_), std::move(news));
+  }
+
+  // --- Feature levels ------------------------------------------------------------------------------------------------
+
+  void follow_levels(const level_state& m) {
+    options_.me.levels = m.own;
+    for (const auto& [id, dialer] : dialers_)
+      send(dialer, m);
+  }
+
+  /// A node counts as connected while its own link is open, because its promises arrive there.
+  void report_levels(peer_id peer, const uuid& disk, node_levels levels) {
+    const auto open = std::ranges::find_if(connections_, [&](const auto& each) {
+      return each.second.peer == peer && !each.second.leaving && !each.second.removed_at;
+    });
+    send(caf::actor_cast<level_actor>(local_),
+         open == connections_.end() ? level_report{peer, disk, levels, false}
+                                    : level_report{peer, open->second.disk, open->second.levels, true});
+  }
+
+  void receive_promise(inward& link, const frame& came) {
+    const auto level = decode_level(came.head);
+    if (link.version < levels_protocol_version || !level || *level > link.levels.supported || !came.tail.empty())
+      return dismiss(link, {link_refusal::malformed, "malformed promise"});
+    link.levels.promised = std::max(link.levels.promised, *level);
+    report_levels(link.peer, link.disk, link.levels);
   }
 
   // --- Certificates --------------------------------------------------------------------------------------------------
@@ -282,6 +310,7 @@ private:
       if (!at->second.leaving)
         send(witness_, link_sighting{at->second.peer, link_sight::inward_closed});
     }
+    leave(at->second);
     connections_.erase(at);
   }
 
@@ -300,7 +329,8 @@ private:
   }
 
   /// Ends a connection at once.
-  void drop(const inward& link) {
+  void drop(inward& link) {
+    leave(link);
     auto& socket = *link.socket;
     connections_.erase(socket.id());
     socket.close();
@@ -327,6 +357,7 @@ private:
     switch (static_cast<link_frame>(came.type)) {
     case link_frame::ping: return answer_ping(link, came);
     case link_frame::closing: return hear_closing(link, came);
+    case link_frame::promise: return receive_promise(link, came);
     default: return deliver(link, came);
     }
   }
@@ -400,7 +431,8 @@ private:
     if (notice) {
       if (notice->reason == link_refusal::joining)
         send(caf::actor_cast<member_changer>(local_),
-             ticket_shown{{change_request::kind::join, words.from, {}, false, tls::hash_of(words.ticket), words.disk}});
+             ticket_shown{{change_request::kind::join, words.from, {}, false, tls::hash_of(words.ticket), words.disk},
+                          words.levels.promised});
       // Whoever is to end for this must know who says so. Whoever joins learns whom else to dial.
       auto answer = introduce(options_.me, words.from, words.version);
       if (ends_node(notice->reason))
@@ -416,7 +448,9 @@ private:
     link.boot = words.boot;
     link.disk = words.disk;
     versions_[words.from] = link.version = words.version;
+    link.levels = words.levels;
     tell_peer();
+    report_levels(link.peer, link.disk, link.levels);
     link.parser.limit(frame_limit_bytes);
     put(link, link_frame::hello_ack, encode(introduce(options_.me, words.from, words.version)));
     logs().debug("event=inward_up peer={} boot={}", words.from.value(), words.boot);
@@ -451,8 +485,9 @@ private:
   }
 
   void leave(inward& link) {
-    link.leaving = true;
     link.left = clock().now();
+    if (!std::exchange(link.leaving, true) && link.peer != nobody)
+      report_levels(link.peer, link.disk, link.levels);
   }
 
   void deliver(inward& link, const frame& came) {
@@ -480,10 +515,13 @@ private:
       dismiss_earlier_start(peer, met.boot);
     }
     for (const auto& each : out.verdicts)
-      if (!each.is_inbound)
+      if (!each.is_inbound) {
         send(dialers_.at(each.words.from), vouched{each.link, each.refusal});
-      else if (auto* link = find(each.link); link != nullptr && !link->leaving)
+        if (!each.refusal) // No member dials a joining node, so only these replies show it their promises.
+          report_levels(each.words.from, each.words.disk, each.words.levels);
+      } else if (auto* link = find(each.link); link != nullptr && !link->leaving) {
         answer_hello(*link, each.words, each.refusal);
+      }
   }
 
   /// Our own dialer may meet a restarted node first. The link that this node dialed before its restart ends then, too.
@@ -540,7 +578,7 @@ private:
         overdue.push_back(id);
     }
     for (const auto id : overdue) {
-      const auto& link = *find(id);
+      auto& link = *find(id);
       if (!link.leaving)
         note_dismissal(link, {link_refusal::silent, why_overdue(link)});
       drop(link);

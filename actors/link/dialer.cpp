@@ -38,6 +38,7 @@ struct outward {
   send_queue waiting;
   std::size_t socket_bytes = 0; ///< Given to the socket, and not yet taken by the kernel.
   std::uint16_t version = protocol_version; ///< We introduced ourselves in.
+  feature_level promised = 1;               ///< As last reported on this connection.
   std::optional<hello> said;                ///< By whom we asked about the founding.
   uuid disk;
   std::uint64_t boot = 0;
@@ -80,6 +81,10 @@ private:
         [this](link_due m) { timer_fired(m.epoch); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
         [this](const members_committed& m) { follow(m.members); },
+        [this](const level_state& m) {
+          options_.me.levels = m.own;
+          report_promise();
+        },
         [this](stop_link) { stop(); },
     };
   }
@@ -159,6 +164,16 @@ private:
     append_frame(link_->socket->output(), type, head);
     link_->socket_bytes += frame_header_bytes + head.size();
     link_->socket->flush();
+  }
+
+  /// The frame goes through the queue, because a long message may be half sent.
+  void report_promise() {
+    const auto promised = options_.me.levels.promised;
+    if (progress_ != progress::up || link_->version < levels_protocol_version || link_->promised >= promised)
+      return;
+    link_->promised = promised;
+    link_->waiting.add({static_cast<message_type>(link_frame::promise), {}, encode_level(promised), {}});
+    feed_socket();
   }
 
   // --- Attempts ------------------------------------------------------------------------------------------------------
@@ -261,6 +276,7 @@ private:
                                : introduce(options_.me, remote_, link_->version);
     words.version = link_->version;
     words.ticket = options_.me.ticket;
+    link_->promised = words.levels.promised;
     put(link_frame::hello, encode(words));
     arm_timer(now + options_.connect_deadline);
   }
@@ -385,6 +401,7 @@ private:
     dials_again_ = tries_other_place_ = false;
     tell_witness(link_sight::outward_open, link_->boot);
     arm_timer(clock().now() + options_.ping_every);
+    report_promise();
   }
 
   void hear_closing(std::string_view head) {

@@ -41,7 +41,7 @@ using acceptor_actor =
     caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_progress>,
                      caf::reacts_to<open_to_peers>, caf::reacts_to<link_due>,
                      caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
-                     caf::reacts_to<stop_link>>;
+                     caf::reacts_to<level_state>, caf::reacts_to<stop_link>>;
 
 /// The record of `peer` has changed: it is new, it has restarted, or an older copy of it was refused. The receiver
 /// makes the record durable and then sends `peer_noted` to `to`. Until then the node does not listen to that peer. So
@@ -119,7 +119,7 @@ using dialer_actor =
     raft_actor::extend<caf::reacts_to<ask_standing>, caf::reacts_to<begin_dialing>, caf::reacts_to<dialed_by_peer>, caf::reacts_to<vouched>,
                        caf::reacts_to<addresses_resolved>, caf::reacts_to<link_flush_due>, caf::reacts_to<link_due>,
                        caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
-                       caf::reacts_to<stop_link>>;
+                       caf::reacts_to<level_state>, caf::reacts_to<stop_link>>;
 
 /// Asks whether the node that answered a dialer has the expected id and disk.
 struct vouch_for {

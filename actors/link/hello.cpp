@@ -82,6 +82,19 @@ bool take(wire_reader& in, founding_standing& standing) {
   return in.sound() && step <= static_cast<std::uint8_t>(founding_step::founded);
 }
 
+/// The levels of a node whose hello does not state them.
+node_levels levels_of_version(std::uint16_t version) {
+  return version == 1 ? node_levels{0, 0} : node_levels{1, 1};
+}
+
+/// Older programs log this code as a warning, and keep dialling.
+refusal_notice level_too_low(const link_identity& me, const hello& theirs) {
+  return {link_refusal::unknown_node,
+          node(theirs.from) + " supports only feature level " + std::to_string(theirs.levels.supported)
+              + ", and a new member needs level " + std::to_string(me.levels.promised)
+              + "; upgrade it, or raise its maximum level"};
+}
+
 /// Checks the node against the configuration.
 std::optional<refusal_notice> judge_membership(const link_identity& me, const hello& theirs) {
   if (theirs.members.version > me.members.version)
@@ -97,7 +110,9 @@ std::optional<refusal_notice> judge_membership(const link_identity& me, const he
   const auto* record = me.members.find(theirs.from);
   const bool is_invited = record != nullptr && record->is_invited();
   if (is_invited && tls::is_same_hash(tls::hash_of(theirs.ticket), record->ticket_hash))
-    return refusal_notice{link_refusal::joining, "the ticket is good; the leader is adding the disk"};
+    return theirs.levels.supported < me.levels.promised
+        ? level_too_low(me, theirs)
+        : refusal_notice{link_refusal::joining, "the ticket is good; the leader is adding the disk"};
   if (!theirs.ticket.empty() && !me.members.has(theirs.from, theirs.disk))
     return refusal_notice{link_refusal::changed_disk, "the ticket of " + node(theirs.from)
                                                           + " is used or withdrawn; get a new one with troupe member add or replace"};
@@ -162,6 +177,8 @@ std::string encode(const hello& words) {
     put(out, words.standing);
   if (words.version >= members_protocol_version && words.role == link_role::peer)
     out.text(words.members.version > 0 ? encode(words.members) : "").text(words.ticket);
+  if (words.version >= levels_protocol_version && words.role == link_role::peer)
+    out.put(words.levels.supported).put(words.levels.promised);
   return head;
 }
 
@@ -193,6 +210,12 @@ std::optional<hello> decode_hello(std::string_view head) {
     words.members = decode_membership(members).value_or(membership{});
     words.ticket = in.text();
     if (!members.empty() && words.members.version == 0)
+      return std::nullopt;
+  }
+  words.levels = levels_of_version(words.version);
+  if (words.version >= levels_protocol_version && words.role == link_role::peer) {
+    words.levels = {in.take<feature_level>(), in.take<feature_level>()};
+    if (words.levels.promised == 0 || words.levels.promised > words.levels.supported)
       return std::nullopt;
   }
   if (!in.complete() || words.cluster.size() > longest_cluster_name || !are_sound(words.boot, words.start_ids))
@@ -246,6 +269,7 @@ hello introduce(const link_identity& me, peer_id to, std::uint16_t version) {
     words.cluster_id = me.cluster_id;
   if (version >= members_protocol_version)
     words.members = me.members;
+  words.levels = version >= levels_protocol_version ? me.levels : levels_of_version(version);
   return words;
 }
 

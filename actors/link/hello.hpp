@@ -2,6 +2,7 @@
 /// The handshake of a link: how each end introduces itself and checks the other. A core.
 #pragma once
 
+#include "messages/feature_level.hpp"
 #include "messages/founding.hpp"
 #include "messages/start_ids.hpp"
 #include "messages/membership.hpp"
@@ -27,9 +28,11 @@ enum class link_role : std::uint8_t {
 inline constexpr std::uint32_t hello_magic = 0x4c505254; // "TRPL" on the wire
 /// The newest and oldest protocol versions of this release. A node dials with the newest, and answers in the caller's
 /// version. If the other end refuses a version, the node retries with the one before.
-inline constexpr std::uint16_t protocol_version = 3;
+inline constexpr std::uint16_t protocol_version = 4;
 /// From this version on a node understands configuration entries.
 inline constexpr std::uint16_t members_protocol_version = 3;
+/// From this version on a node reports its feature levels.
+inline constexpr std::uint16_t levels_protocol_version = 4;
 inline constexpr std::uint16_t oldest_protocol_version = 1;
 
 [[nodiscard]] constexpr bool is_spoken(std::uint16_t version) {
@@ -44,6 +47,7 @@ inline constexpr std::size_t longest_cluster_name = 255;
 /// each), cluster (u16 length and text). From version 2 on: cluster_id u64; and of a `founder`, and in answer to one:
 /// step u8, how many disks u16, and for each member its id u64 and the 16 bytes of the uuid, in order of id. From
 /// version 3 on, of a `peer`: the members (text: membership.hpp; empty at version 0), and the ticket's secret (text).
+/// From version 4 on, of a `peer`: the supported and the promised feature level, u32 each.
 struct hello {
   std::uint32_t magic = hello_magic;
   std::uint16_t version = protocol_version;
@@ -59,6 +63,7 @@ struct hello {
   founding_standing standing;   ///< Of a `founder` only.
   membership members = {};      ///< The newest committed configuration that it knows.
   std::string ticket = {};      ///< Sent until the node knows that it has joined.
+  node_levels levels = {};      ///< Version 1 stands for level 0, and versions 2 and 3 for level 1.
 };
 
 /// In the words' own version.
@@ -129,6 +134,7 @@ struct link_identity {
   std::uint64_t cluster_id = 0;
   membership members = {}; ///< The newest committed configuration that it knows.
   std::string ticket = {}; ///< The secret, until `members` names its disk.
+  node_levels levels = {};
 };
 
 /// What this node has recorded about a member.

@@ -30,6 +30,12 @@ struct change_request {
   std::uint64_t begun_with = 0; ///< The version of the last entry that was written for this request.
 };
 
+/// A disk has come with a good ticket. It dials all members again and again, so only the leader acts on this.
+struct ticket_shown {
+  change_request request;
+  feature_level promised = 1; ///< By that disk.
+};
+
 struct change_step {
   /// Never renumbered.
   enum class kind : std::uint8_t {

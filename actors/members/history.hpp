@@ -19,6 +19,8 @@ public:
   [[nodiscard]] const configuration& ids() const { return ids_; } ///< Of the newest.
   [[nodiscard]] const membership& at(log_index index) const;
   [[nodiscard]] const membership& committed() const { return committed_; }
+  /// The newest configuration, or the committed one while the log lacks it.
+  [[nodiscard]] const membership& latest() const { return is_behind() ? committed_ : newest(); }
   [[nodiscard]] const linked_members& linked() const { return linked_; }
 
   void append(const entry_batch& batch);

@@ -28,11 +28,6 @@ struct links_changed {
   members_listener links; ///< Hears what the peer learns from its log.
 };
 
-/// A disk has come with a good ticket. It dials all members again and again, so only the leader acts on this.
-struct ticket_shown {
-  change_request request;
-};
-
 /// A `change_request` is answered within `peer_options::client_deadline` or so.
 using member_changer =
     caf::typed_actor<caf::replies_to<change_request>::with<change_outcome>, caf::reacts_to<links_changed>,

@@ -11,7 +11,7 @@ std::map<log_index, membership> read_configurations(storage& store, group_id gro
   auto next = log.start.before.index.next();
   if (!log.snapshots.empty()) {
     const auto at = log.snapshots.back().at;
-    if (auto members = membership_in(store.plan_snapshot_read(group, at.index)()->read(0, most_head_bytes)))
+    if (auto members = membership_in(read_head(*store.plan_snapshot_read(group, at.index)())))
       found.emplace(at.index, std::move(*members));
     if (!raft_log{log}.has(at))
       return found; // The snapshot has made the log void.

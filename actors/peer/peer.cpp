@@ -9,7 +9,7 @@ namespace troupe {
 
 namespace {
 
-using whole_peer = peer_actor::extend_with<link_witness, governed_peer, member_changer>;
+using whole_peer = peer_actor::extend_with<link_witness, governed_peer, member_changer, level_actor>;
 
 class peer_impl : public on_loop<whole_peer::base> {
   template <class Message>
@@ -66,7 +66,15 @@ public:
             [this](ask_state) { return core_->describe(clock().now()); },
             [this](const begin& m) { introduce(m.others).step(raft_event::begin{}); },
             [this](stop_peer) { stop(); },
-            [this](ticket_shown& m) { step(m.request); },
+            on<ticket_shown>(),
+            on<level_report>(),
+            on<level_promised>(),
+            [this](const watch_level& m) { send(level_listeners_.emplace_back(m.listener), core_->levels()); },
+            [this](want_level m) {
+              auto asker = level_askers_[++last_asker_] = make_response_promise<level_outcome>();
+              step(level_asked{last_asker_, m.level});
+              return asker;
+            },
             [this](links_changed& m) { watchers_[0] = m.links, introduce(m.handles).step(m.linked); },
             [this](const watch_members& m) { watchers_[1] = m.listener, carry_out(core_->members()); },
             [this](const change_request& m) {
@@ -88,6 +96,8 @@ public:
       demonitor(part.address());
     core_.reset();
     askers_.clear();
+    level_askers_.clear();
+    level_listeners_.clear();
     watchers_ = {};
     parts_ = {};
   }
@@ -130,6 +140,12 @@ private:
   void carry_out(const set_timer& timer) { delayed_send(this, timer.after, deadline_due{timer.epoch}, timer.slack); }
   void carry_out(raft_event::flush) { send(this, flush_due{}); }
   void carry_out(const change_ended& end) { askers_.extract(end.asker).mapped().deliver(end.outcome); }
+  void carry_out(make_promise m) { send(parts_.promises, store_promise{m.level, level_actor{this}}); }
+  void carry_out(const level_reply& reply) { level_askers_.extract(reply.asker).mapped().deliver(reply.outcome); }
+  void carry_out(const level_state& levels) {
+    for (const auto& each : level_listeners_)
+      send(each, levels);
+  }
   void carry_out(const fact& line) { log_fact(parts_.self, parts_.group, line); }
   void carry_out(const membership& members) {
     for (const auto& each : watchers_)
@@ -185,6 +201,8 @@ private:
   std::map<peer_id, replicator_actor> replicators_;
   std::array<members_listener, 2> watchers_; ///< The node's links, and its program.
   std::map<std::uint64_t, caf::typed_response_promise<change_outcome>> askers_;
+  std::vector<level_listener> level_listeners_;
+  std::map<std::uint64_t, caf::typed_response_promise<level_outcome>> level_askers_;
   std::uint64_t last_asker_ = 0;
 };
 

@@ -15,6 +15,7 @@ struct peer_actor_parts : peer_core_parts {
   persister_actor persister;
   disk_worker_actor disk_worker;
   applier_actor applier;
+  promise_keeper promises;     ///< Needed only to support a level above 1.
   bool is_disk_shared = false; ///< Persister and disk worker do not end with this peer.
   bool may_be_closed = false;  ///< Others may end its disk or its service, and with it the peer.
   placement replicators = placement::scheduled;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/members/pending_changes.hpp"
+#include "actors/peer/level_agreement.hpp"
 #include "actors/peer/raft.hpp"
 #include "messages/application.hpp"
 #include "messages/timer_slack.hpp"
@@ -33,11 +34,15 @@ struct change_ended {
   std::uint64_t asker;
   change_outcome outcome;
 };
+/// `level_promised` is to come back once this promise is durable.
+struct make_promise {
+  feature_level level;
+};
 
 /// A `membership` says that this configuration is committed. A `flush` is to come back behind what is in the mailbox.
-using peer_action =
-    std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply, start_replicator,
-                 stop_replicator, to_replicator, set_timer, raft_event::flush, membership, change_ended, fact>;
+using peer_action = std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply,
+                                 start_replicator, stop_replicator, to_replicator, set_timer, raft_event::flush,
+                                 membership, change_ended, make_promise, level_state, level_reply, fact>;
 
 struct peer_output {
   std::vector<peer_action> actions; ///< To be carried out in this order.

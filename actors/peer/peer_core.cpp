@@ -6,7 +6,8 @@ namespace troupe {
 
 peer_core::peer_core(const peer_core_parts& parts, instant now)
     : raft_{parts.self, parts.group, parts.members, parts.recovered, parts.options}, peer_{raft_, state_, now},
-      snapshots_{peer_, parts.recovered, parts.has_state_views}, is_state_hashed_{parts.is_state_hashed} {}
+      snapshots_{peer_, parts.recovered, parts.has_state_views},
+      is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels} {}
 
 void peer_core::pass_on(raft_output& out) {
   const auto emit_all = [this](auto& actions) {
@@ -40,8 +41,8 @@ void peer_core::pass_on(raft_output& out) {
 peer_output peer_core::finish_step() {
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
-  const auto due =
-      std::min({raft_.next_deadline(), requests_.deadline(), changes_.is_empty() ? instant::max() : changes_due_});
+  const auto due = std::min({raft_.next_deadline(), requests_.deadline(), levels_.deadline(),
+                             changes_.is_empty() ? instant::max() : changes_due_});
   if (due < timer_due_) {
     timer_due_ = due;
     const auto after = std::max(due - peer_.now, duration::zero());
@@ -71,17 +72,20 @@ void peer_core::handle(const deadline_due& timer) {
   requests_.tick();
   snapshots_.look();
   ask_for_changes();
+  tick_levels();
 }
 
 void peer_core::handle(raft_event::begin event) {
   requests_.begin();
   run_raft(event);
+  tick_levels();
 }
 
 void peer_core::handle(raft_event::stop event) {
   run_raft(event);
   requests_.close();
   ask_for_changes();
+  tick_levels();
 }
 
 // -- links and replicators -------------------------------------------------------------------------------------------
@@ -172,6 +176,13 @@ void peer_core::handle(forward_reply&& reply) {
 void peer_core::handle(const linked_members& linked) {
   told_version_.reset(); // The founders' disks become known without a new version.
   run_raft(linked);
+  tick_levels();
+}
+
+// The joining node copies the promise from the reply to its hello, and shows its ticket again.
+void peer_core::handle(const ticket_shown& joiner) {
+  if (levels_.admits(joiner.promised))
+    run_raft(joiner.request);
 }
 
 void peer_core::handle(change_asked&& asked) {
@@ -203,12 +214,51 @@ void peer_core::pass_on(const pending_changes::output& out) {
                          single_entry(entry_kind::configuration, encode(request))});
 }
 
+// -- the feature level -----------------------------------------------------------------------------------------------
+
+void peer_core::handle(level_asked asked) {
+  run_levels(level_event::request{asked.asker, asked.level, peer_.now + state_.options.client_deadline});
+}
+
+void peer_core::tick_levels() {
+  if (!levels_.is_settled())
+    run_levels(level_event::tick{});
+}
+
+// A leader first applies the entries of earlier terms, which may hold the level already. Without the entry that opens
+// a term it cannot wait for that. A second `level` entry does no harm.
+level_agreement::context peer_core::level_context() const {
+  using phase = level_agreement::context::phase;
+  const bool is_ready =
+      raft_.is_leader() && (!state_.options.term_start_no_op || state_.log.has({state_.term(), feed_.applied_index()}));
+  const auto running = raft_.has_begun() ? phase::running : phase::waiting;
+  return {state_.history.latest(), raft_.is_stopped() ? phase::stopped : running, state_.leader,
+          is_ready ? state_.term() : term_number{}};
+}
+
+// Listeners receive the new level before any request for it gets its reply.
+void peer_core::pass_on(const level_agreement::output& out) {
+  if (out.changed) {
+    peer_.log(fact::weight::info, "event=feature_level level=", out.changed->in_force,
+              " promised=", out.changed->own.promised, " supported=", out.changed->own.supported);
+    peer_.emit(*out.changed);
+  }
+  for (const auto& reply : out.replies)
+    peer_.emit(reply);
+  if (out.promise)
+    peer_.emit(make_promise{*out.promise});
+  if (out.append && !run_raft(raft_event::propose{single_entry(entry_kind::level, encode_level(*out.append))}).refused)
+    run_levels(level_event::appended{*out.append});
+}
+
 // -- the state machine and its snapshots -----------------------------------------------------------------------------
 
 // Now and then the leader has everyone hash the state. The entry also tells its own hash of the time before.
 void peer_core::handle(const applied& report) {
   feed_.handle(report);
   snapshots_.handle(report);
+  if (report.level > levels_.state().in_force || !levels_.is_settled())
+    run_levels(level_event::applied{report.level});
   if (report.hashed && report.hashed->index > hashed_.index)
     hashed_ = *report.hashed;
   const auto every = state_.options.state_hash_entries;
@@ -236,7 +286,7 @@ void peer_core::compact(snapshot_schedule::compaction plan) {
 }
 
 peer_state peer_core::describe(instant now) const {
-  const auto& members = state_.history.is_behind() ? state_.history.committed() : state_.history.newest();
+  const auto& members = state_.history.latest();
   const auto snapshot = state_.snapshot.value_or(snapshot_mark{});
   peer_state told;
   told.id = state_.self;
@@ -260,6 +310,9 @@ peer_state peer_core::describe(instant now) const {
   told.waits_for = waits_for_;
   told.members = members.listed();
   told.members_version = members.version;
+  told.level = levels().in_force;
+  told.supported_level = levels().own.supported;
+  told.promised_level = levels().own.promised;
   if (const auto at = raft_.up_to_date_at(now))
     told.leader_heard_ago = now - *at;
   told.stale_replies_dropped = state_.counters.stale_replies_dropped + requests_.stale_replies();

@@ -16,6 +16,7 @@ struct peer_core_parts {
   recovered_group recovered;
   bool has_state_views = false; ///< Its state machine can be asked for snapshots. Otherwise a service offers them.
   bool is_state_hashed = false; ///< Its state machine has a checksum of its state.
+  level_options levels = {};
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.
@@ -28,6 +29,12 @@ struct member_introduced {
 struct change_asked {
   std::uint64_t asker;
   change_request request;
+};
+
+/// Ends with `level_reply`.
+struct level_asked {
+  std::uint64_t asker;
+  feature_level level;
 };
 
 class peer_core {
@@ -45,6 +52,7 @@ public:
 
   [[nodiscard]] peer_state describe(instant now) const;
   [[nodiscard]] const membership& members() const { return state_.history.committed(); }
+  [[nodiscard]] const level_state& levels() const { return levels_.state(); }
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
 
 private:
@@ -67,6 +75,11 @@ private:
   void handle(const hand_over& request) { peer_.out.why_not = run_raft(request).why_not; }
   void handle(change_asked&& asked);
   void handle(const founding_news& news) { waits_for_ = news.waits_for; }
+  void handle(const ticket_shown& joiner);
+
+  void handle(const level_report& report) { run_levels(report); }
+  void handle(level_promised durable) { run_levels(durable); }
+  void handle(level_asked asked);
 
   void handle(client_batch&& batch) { requests_.handle(std::move(batch)); }
   void handle(const start& request) { peer_.out.started = requests_.handle(request); }
@@ -93,6 +106,10 @@ private:
     pass_on(out);
     return out;
   }
+  void run_levels(const auto& event) { pass_on(levels_.step(event, level_context(), peer_.now)); }
+  void tick_levels();
+  [[nodiscard]] level_agreement::context level_context() const;
+  void pass_on(const level_agreement::output& out);
   void pass_on(raft_output& out);
   void pass_on(const pending_changes::output& out);
   [[nodiscard]] peer_output finish_step();
@@ -119,6 +136,8 @@ private:
   std::uint64_t change_numbers_ = requests_.numbers_for_others(); ///< An asker's forwards have this plus its count.
   instant changes_due_{};
   std::optional<std::uint64_t> told_version_; ///< Of the committed configuration.
+
+  level_agreement levels_;
 
   std::string waits_for_; ///< Why its cluster is not founded yet.
   bool is_flush_due_ = false;

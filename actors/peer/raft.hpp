@@ -36,6 +36,7 @@ public:
   [[nodiscard]] const role::leader* leadership() const { return std::get_if<role::leader>(&role_); }
   [[nodiscard]] bool is_leader() const { return leadership() != nullptr; }
   [[nodiscard]] bool is_candidate() const { return std::holds_alternative<role::candidate>(role_); }
+  [[nodiscard]] bool has_begun() const { return phase_ != phase::made; }
   [[nodiscard]] bool is_stopped() const { return phase_ == phase::stopped; }
   [[nodiscard]] bool is_handing_over() const { return is_leader() && leadership()->is_handing_over(); }
   /// Whether a request of that follower, term and incarnation comes from a present replicator.

@@ -22,7 +22,8 @@ void snapshot_receiver::handle(const install_snapshot& piece) {
     return answer(piece, open.stored_bytes);
   open.unanswered.emplace(piece).bytes = {};
   open.handed_bytes = piece.offset + piece.bytes.size();
-  open.head += piece.bytes.view().substr(0, most_head_bytes - open.head.size());
+  if (missing_head_bytes(open.head) > 0)
+    open.head += piece.bytes.view();
   peer_.out.pieces.push_back({peer_.group, mark, piece.offset, piece.bytes});
 }
 

@@ -28,7 +28,7 @@ private:
     snapshot_mark what;
     std::uint64_t stored_bytes = 0;
     std::uint64_t handed_bytes = 0; ///< To the disk.
-    std::string head = {};          ///< The first bytes, which name the members.
+    std::string head = {};          ///< The pieces that hold the head, which names the members.
     bool is_finishing = false;
     std::optional<install_snapshot> unanswered = {};
   };

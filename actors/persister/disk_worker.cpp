@@ -272,6 +272,7 @@ private:
     state_built report;
     try {
       snapshot_state state{m.read()};
+      report.level = state.head().level;
       report.state = m.job.what.machine->build(state);
     } catch (const std::exception& failure) {
       report.trouble = failure.what();

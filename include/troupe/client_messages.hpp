@@ -126,6 +126,12 @@ struct peer_state {
   /// The time since it last heard a leader and had all that leader's committed entries. On a leader: the time since a
   /// quorum heard it. Nothing if that has not happened since its start.
   std::optional<duration> leader_heard_ago = {};
+  /// The feature level in force at `applied`. After a restart it may lag until the log is applied again.
+  feature_level level = 1;
+  /// The highest level that this node supports.
+  feature_level supported_level = 1;
+  /// The node has durably promised never to support less. From level 2 on, older releases refuse its data directory.
+  feature_level promised_level = 1;
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
                          is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,

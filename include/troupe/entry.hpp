@@ -28,6 +28,7 @@ enum class entry_kind : std::uint8_t {
   configuration = 3, ///< A change of membership (paper §6). It is alone in its batch.
   session = 4,       ///< Client sessions (thesis 6.3); not yet produced.
   state_hash = 5,    ///< A checksum of the state to compare by; not yet produced.
+  level = 6,         ///< Raises the feature level for all later entries.
 };
 
 /// One entry, seen inside its batch. Valid as long as the batch is held.
@@ -102,7 +103,7 @@ public:
                                          std::int64_t leader_time);
 
   /// Verifies a batch read from disk or network. Returns nothing unless the checksum matches and the payload is exactly
-  /// `count` (at least one) well-formed entries.
+  /// `count` (at least one) well-formed entries. A later release's kind is well-formed: the applier stops there.
   [[nodiscard]] static std::optional<entry_batch> verify(term_number term, log_index first, std::uint32_t count,
                                                          std::int64_t leader_time, std::uint32_t checksum,
                                                          shared_bytes payload);

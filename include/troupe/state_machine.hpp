@@ -25,6 +25,10 @@ struct command {
   std::int64_t leader_time; ///< Log time, microseconds; see `entry_batch::leader_time`.
   std::uint64_t session;    ///< The client session it belongs to; 0 while there are none.
   std::string_view content; ///< Valid during the call only.
+  /// The feature level at this place in the log. It is 1 before the first `level` entry, and never 0.
+  feature_level level = 1;
+
+  TROUPE_RELEASED_FIELDS(index, term, leader_time, session, content)
 };
 
 /// Answers to a run of commands or queries, in order, in one buffer.
@@ -117,7 +121,7 @@ public:
 
   /// Applies `commands` in order, adds exactly one answer for each, and returns how many it has applied: at least one.
   /// It may stop early, and should when `answers.is_full()`; the rest is handed to it again. The entries are durable on
-  /// a quorum.
+  /// a quorum. If it throws, the node stops with the exception's text.
   [[nodiscard]] virtual std::size_t apply(std::span<const command> commands, answer_list& answers) = 0;
 
   /// Answers one query from the state as it is, changing nothing: adds exactly one answer. Linearizable: the caller has
@@ -148,4 +152,5 @@ public:
 
 } // namespace troupe
 
+TROUPE_BIND_RELEASED_FIELDS(command);
 TROUPE_BIND_RELEASED_FIELDS(answer_list);

@@ -64,6 +64,13 @@ using write_id = number<struct write_tag>;
 /// Identifies one client operation in the simulator. The code that simulates clients numbers them from 1.
 using operation_id = number<struct operation_id_tag>;
 
+/// One number for a whole cluster, which gates new formats of entries and snapshots. It never falls.
+/// Level 0 is release 0.1, level 1 is release 0.2, and each higher level begins with an entry in the log.
+using feature_level = std::uint32_t;
+
+/// The highest level that this release supports.
+inline constexpr feature_level highest_feature_level = 2;
+
 /// No peer: an unknown leader, a vote not cast.
 inline constexpr peer_id nobody{};
 

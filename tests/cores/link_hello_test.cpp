@@ -1,4 +1,5 @@
 #include "actors/link/hello.hpp"
+#include "actors/tls/secrets.hpp"
 
 #include <doctest/doctest.h>
 
@@ -228,4 +229,37 @@ TEST_CASE("a uuid reads as it is written") {
   CHECK_FALSE(parse_uuid("01234567-89ab-cdef-fedc-ba987654321"));
   CHECK_FALSE(parse_uuid("01234567-89ab-cdef-fedc-ba987654321g"));
   CHECK_FALSE(parse_uuid("01234567-89ab-cdef-fedc-ba98765432100"));
+}
+
+TEST_CASE("a hello of version 4 states feature levels, and older versions imply them") {
+  const link_identity two{"blue", peer_id{2}, disk_two, 1, {1}, 0, {}, {}, {3, 2}};
+  const auto levels_in = [&](std::uint16_t version) {
+    return decode_hello(encode(introduce(two, peer_id{1}, version))).value().levels;
+  };
+  CHECK(levels_in(4) == node_levels{3, 2});
+  CHECK(levels_in(3) == node_levels{1, 1});
+  CHECK(levels_in(2) == node_levels{1, 1});
+  CHECK(levels_in(1) == node_levels{0, 0});
+  auto words = introduce(two, peer_id{1});
+  for (const auto wrong : {node_levels{1, 2}, node_levels{2, 0}}) {
+    words.levels = wrong;
+    CHECK_FALSE(decode_hello(encode(words)));
+  }
+}
+
+TEST_CASE("a node that has promised a level refuses a new member that supports less, but no present member") {
+  auto promised = me;
+  promised.levels = {2, 2};
+  promised.members = {0, 1};
+  promised.members.members[peer_id{2}] = {.disk = disk_two, .votes = true};
+  promised.members.members[peer_id{3}] = {.ticket_hash = tls::hash_of("secret")};
+  CHECK_FALSE(judge(promised, known, from(2, disk_two)));
+  auto joiner = from(3, {7, 7});
+  joiner.ticket = "secret";
+  const auto notice = judge(promised, known, joiner).value();
+  CHECK(notice.words.starts_with("node 3 supports only feature level 1, and a new member needs level 2"));
+  CHECK(is_about_identity(notice.reason));
+  CHECK_FALSE(ends_node(notice.reason));
+  joiner.levels = {2, 1};
+  CHECK(judge(promised, known, joiner).value().reason == link_refusal::joining);
 }

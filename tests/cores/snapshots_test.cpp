@@ -585,3 +585,33 @@ TEST_CASE("Content that comes in pieces is whole when all of it came and matches
   other.take(damaged);
   CHECK_FALSE(other.is_whole());
 }
+
+TEST_CASE("A snapshot has content version 1 below feature level 2, and version 2 from there on") {
+  constexpr std::size_t version_at = 8;
+  snapshot_head head{configuration::of({peer_id{1}}), {}, 1};
+  auto old = content_of(head, "the state");
+  CHECK(old[version_at] == 1);
+  head.level = 2;
+  auto content = content_of(head, "the state");
+  CHECK(content[version_at] == 2);
+  CHECK(snapshot_state{std::make_shared<text_reader>(content)}.head() == head);
+  CHECK(read_back(content) == "the state");
+  content[version_at] = 3;
+  CHECK_THROWS_WITH(read_back(content), doctest::Contains("version 3; this program reads versions 1 to 2"));
+  old[version_at] = 2;
+  CHECK_THROWS_WITH(read_back(old), doctest::Contains("does not fit its content version"));
+}
+
+TEST_CASE("The members are found in a snapshot's head of any length") {
+  auto members = membership::of(configuration::of({peer_id{1}}));
+  members.version = 1;
+  const snapshot_head head{members.ids(), std::vector(20'000, peer_id{9}), 2, members};
+  const auto content = content_of(head, "the state");
+  text_reader whole{content};
+  CHECK(read_head(whole) == encode(head));
+  CHECK(membership_in(encode(head)) == members);
+  CHECK(missing_head_bytes(content.substr(0, 100)) == encode(head).size() - 100);
+  CHECK(missing_head_bytes(content) == 0);
+  text_reader cut{content.substr(0, 100)};
+  CHECK_FALSE(membership_in(read_head(cut)));
+}

@@ -36,6 +36,13 @@ TEST_CASE("A structured binding of a reply names the released members, by value 
   CHECK_EQ(words, "another disk");
 }
 
+TEST_CASE("A command is filled and taken apart in its released order") {
+  const command given{log_index{7}, term_number{2}, 5, 0, "text"};
+  const auto& [index, term, leader_time, session, content] = given;
+  CHECK(content == "text");
+  CHECK_EQ(given.level, 1);
+}
+
 TEST_CASE("Options are filled and taken apart in their released order") {
   const peer_options options{{1ms, 2ms, 3ms, 4ms}, {}, false, {}, 5, 6s, 42};
   const auto& [times, limits, no_op, snapshots, hash_entries, deadline, seed] = options;

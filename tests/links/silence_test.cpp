@@ -223,6 +223,7 @@ TEST_CASE("N9: a leader whose entries take long to come in is heard all the whil
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
   auto end = enter(one.door.bound.port, node_two, peer_id{1});
+  CHECK(await<level_report>(one.local).is_connected);
   CHECK(await<link_sighting>(one.local).what == link_sight::inward_open);
   std::vector<char> wire;
   append_frame(wire, encode(request_of(2, 1, std::size_t{1} << 20)));
@@ -252,6 +253,7 @@ TEST_CASE("a follower whose client's operation takes long to come in is heard al
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
   auto end = enter(one.door.bound.port, node_two, peer_id{1});
+  CHECK(await<level_report>(one.local).is_connected);
   CHECK(await<link_sighting>(one.local).what == link_sight::inward_open);
   forward passed_on;
   passed_on.about = {{}, peer_id{2}, peer_id{1}, term_number{}};

@@ -374,6 +374,41 @@ TEST_CASE("a directory with a vote and no note of a founding is founded, and sta
   CHECK(disk.contents("data/n1/identity").starts_with("troupe data directory, format 1\n"));
 }
 
+TEST_CASE("a promise of a feature level is durable on return, makes the identity format 4, and never falls") {
+  simulated_disk disk{1};
+  {
+    auto directory = open(disk);
+    use_log(disk, directory, {term_number{1}, peer_id{1}});
+    const auto before = disk.contents("data/n1/identity");
+    directory.remember_promise(1);
+    CHECK(disk.contents("data/n1/identity") == before);
+    directory.remember_promise(2);
+  }
+  disk.crash_losing_all();
+  auto directory = open(disk);
+  CHECK(directory.is_founded());
+  directory.remember_promise(1);
+  directory.remember_members({0, 1, {{peer_id{1}, {.disk = mine, .votes = true}}}});
+  CHECK(directory.promised_level() == 2);
+  CHECK(disk.contents("data/n1/identity").starts_with("troupe data directory, format 4\n"));
+  CHECK(disk.contents("data/n1/identity").find("\nlevel=2\n") != std::string::npos);
+  CHECK(data_directory::read_identity(disk, "data/n1").value().changed_members.version == 1);
+}
+
+TEST_CASE("a promise whose sync fails does not count, and is written again") {
+  simulated_disk disk{1};
+  {
+    auto directory = open(disk);
+    disk.fail(simulated_disk::operation::sync, 1, EIO);
+    CHECK_THROWS_AS(directory.remember_promise(2), io_error);
+    CHECK(directory.promised_level() == 1);
+    disk.on_call(nullptr);
+    directory.remember_promise(2);
+  }
+  disk.crash_losing_all();
+  CHECK(open(disk).promised_level() == 2);
+}
+
 TEST_CASE("P11: once there was a log it must be there: a node without it has forgotten its votes") {
   simulated_disk disk{1};
   log_options log;

@@ -1,0 +1,165 @@
+#include "actors/peer/level_agreement.hpp"
+
+#include "actors/members/change.hpp"
+#include "messages/mutant.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+namespace {
+
+feature_level supported_in(const level_report& report) {
+  return report.levels.supported;
+}
+
+// A node that is away may come back as an older program.
+feature_level supported_now_in(const level_report& report) {
+  return report.is_connected ? report.levels.supported : 0;
+}
+
+// A promise is durable, so it also counts while its node is away.
+feature_level promised_in(const level_report& report) {
+  return TROUPE_MUTANT(F1) ? report.levels.supported : report.levels.promised;
+}
+
+level_outcome prevented_by(peer_id id, const std::string& cause) {
+  return {false, id, node_name(id) + ' ' + cause};
+}
+
+} // namespace
+
+level_agreement::level_agreement(peer_id self, const level_options& options)
+    : self_{self}, state_{options.detected, options.own}, wanted_{options.wanted}, promising_{options.own.promised} {}
+
+// Reports come over two links, so an older one may arrive last.
+void level_agreement::handle(const level_report& report, const context&) {
+  auto& known = reports_.try_emplace(report.peer, report).first->second;
+  const auto promised = std::max(report.levels.promised, known.disk == report.disk ? known.levels.promised : 0);
+  known = report;
+  known.levels.promised = promised;
+  if (promised <= state_.own.supported)
+    to_copy_ = std::max(to_copy_, promised);
+}
+
+void level_agreement::handle(level_promised durable, const context&) {
+  state_.own.promised = std::max(state_.own.promised, durable.level);
+}
+
+// The applier starts at level 1, which proves nothing about the other members.
+// A log that was copied to a new disk may hold a level that this disk has not promised yet.
+void level_agreement::handle(level_event::applied event, const context&) {
+  if (event.level <= 1)
+    return;
+  state_.in_force = std::max(state_.in_force, event.level);
+  to_copy_ = std::max(to_copy_, event.level);
+}
+
+level_agreement::output level_agreement::decide(const level_state& before, const context& peer, instant now) {
+  output out;
+  // The first release can neither change members nor promise.
+  if (state_.in_force == 0 && (peer.members.version > 0 || promising_ > 1 || lowest(peer.members, supported_in) > 0))
+    state_.in_force = 1;
+  std::erase_if(requests_, [&](const auto& each) {
+    auto outcome = outcome_of(each, peer, now);
+    if (outcome)
+      out.replies.push_back({each.asker, *outcome});
+    return outcome.has_value();
+  });
+  if (const auto next = next_promise(peer.members); next > promising_ && peer.raft == context::phase::running)
+    out.promise = promising_ = next;
+  if (const auto agreed = lowest(peer.members, promised_in); agreed > std::max<feature_level>(state_.in_force, 1)
+      && promising_ >= agreed && peer.leading_term != term_number{} && appended_ < std::pair{peer.leading_term, agreed})
+    out.append = agreed;
+  if (state_ != before)
+    out.changed = state_;
+  return out;
+}
+
+// A report counts only for the disk that made it. A founder's disk may be unknown to the configuration.
+std::optional<level_report> level_agreement::report_of(peer_id id, const member_record& member) const {
+  if (id == self_)
+    return level_report{id, member.disk, state_.own, true};
+  const auto found = reports_.find(id);
+  if (found == reports_.end() || (member.disk != uuid{} && member.disk != found->second.disk))
+    return std::nullopt;
+  return found->second;
+}
+
+// Learners count, because they apply the log. An invited member has no disk yet, and `admits` decides on that.
+feature_level level_agreement::lowest(const membership& members, feature_level (*of)(const level_report&)) const {
+  auto level = state_.own.supported;
+  for (const auto& [id, member] : members.members)
+    if (!member.is_invited()) {
+      const auto report = report_of(id, member);
+      level = std::min(level, report ? of(*report) : 0);
+    }
+  return level;
+}
+
+// A request that has ended leaves no wish behind: it must not close the way back later.
+feature_level level_agreement::next_promise(const membership& members) const {
+  auto wanted = wanted_;
+  for (const auto& each : requests_)
+    wanted = std::max(wanted, each.level);
+  return std::max(to_copy_, std::min(wanted, lowest(members, supported_now_in)));
+}
+
+std::optional<level_outcome> level_agreement::outcome_of(const level_event::request& request, const context& peer,
+                                                         instant now) const {
+  if (request.level <= state_.in_force)
+    return level_outcome{true};
+  if (peer.raft == context::phase::stopped)
+    return level_outcome{false, nobody, "the node has stopped"};
+  const auto too_low = [&](peer_id id, feature_level supported) {
+    return prevented_by(id,
+                        "supports only feature level " + std::to_string(supported) + ", and level "
+                            + std::to_string(request.level) + " is needed; upgrade it, or raise its maximum level");
+  };
+  if (state_.own.supported < request.level)
+    return too_low(self_, state_.own.supported);
+  for (const auto& [id, member] : peer.members.members)
+    if (const auto report = member.is_invited() ? std::nullopt : report_of(id, member);
+        report && report->is_connected && report->levels.supported < request.level)
+      return too_low(id, report->levels.supported);
+  return now < request.deadline ? std::nullopt : std::optional{why_late(request.level, peer)};
+}
+
+// An absent member comes first, because it keeps all others from promising.
+level_outcome level_agreement::why_late(feature_level level, const context& peer) const {
+  if (peer.raft == context::phase::waiting)
+    return {false, nobody, "the cluster is not founded yet"};
+  auto slow = nobody;
+  for (const auto& [id, member] : peer.members.members) {
+    const auto report = report_of(id, member);
+    const bool has_promised = report && report->levels.promised >= level;
+    if (member.is_invited() || (has_promised && promising_ >= level))
+      continue;
+    if (!report || !report->is_connected)
+      return prevented_by(id, "is not connected; start it, or remove it");
+    if (!has_promised && (slow == nobody || id == self_))
+      slow = id;
+  }
+  if (slow != nobody)
+    return prevented_by(slow, "has not promised feature level " + std::to_string(level) + " yet; check its disk");
+  return {false, nobody,
+          std::string{"all members have promised the level, but "}
+              + (peer.leader == nobody ? "no leader is known" : "this node has not applied it yet")};
+}
+
+bool level_agreement::admits(feature_level promised) const {
+  return promised >= std::max(promising_, to_copy_) || TROUPE_MUTANT(F3);
+}
+
+bool level_agreement::is_settled() const {
+  return requests_.empty() && state_.in_force >= std::max(wanted_, promising_) && to_copy_ <= promising_;
+}
+
+instant level_agreement::deadline() const {
+  auto due = instant::max();
+  for (const auto& each : requests_)
+    due = std::min(due, each.deadline);
+  return due;
+}
+
+} // namespace troupe

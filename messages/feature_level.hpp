@@ -1,0 +1,69 @@
+/// \file
+/// The messages by which a cluster raises its feature level (docs/decisions/0019-feature-level.md).
+#pragma once
+
+#include "troupe/types.hpp"
+#include "troupe/uuid.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe {
+
+/// The levels that a node reports on its links.
+struct node_levels {
+  feature_level supported = 1;
+  /// The node durably refuses to run with less. Levels 0 and 1 need no promise.
+  feature_level promised = 1;
+  friend bool operator==(const node_levels&, const node_levels&) = default;
+};
+
+/// A peer's levels at its start. The defaults are those of a peer without links.
+struct level_options {
+  node_levels own = {};
+  feature_level detected = 1; ///< 0 if a member may still run the first release.
+  feature_level wanted = 1;   ///< The peer pursues this level without a request.
+};
+
+/// From the links to the peer: the levels of another node, whose hello was accepted.
+struct level_report {
+  peer_id peer;
+  uuid disk;
+  node_levels levels;
+  bool is_connected = false;
+};
+
+/// The promise of this level is durable. Only now may the node report it.
+struct level_promised {
+  feature_level level = 1;
+};
+
+/// A node's own levels. None of them falls while the node runs.
+struct level_state {
+  feature_level in_force = 1;
+  node_levels own = {};
+  friend bool operator==(const level_state&, const level_state&) = default;
+};
+
+/// Requests that this level comes into force. The peer replies within `peer_options::client_deadline`.
+struct want_level {
+  feature_level level = 1;
+};
+
+/// The reply to `want_level`.
+struct level_outcome {
+  bool is_in_force = false;
+  peer_id prevented_by = {}; ///< `nobody` if the cause is no single member.
+  std::string why_not = {};  ///< One line for the operator. It names that member.
+};
+
+/// The content of an entry of kind `level`: the level as a little-endian u32.
+[[nodiscard]] std::string encode_level(feature_level level);
+/// Returns nothing unless `bytes` are exactly one level.
+[[nodiscard]] std::optional<feature_level> decode_level(std::string_view bytes);
+
+/// Explains why a node that supports only `supported` cannot run at level `needed`, and names the remedy.
+[[nodiscard]] std::string unsupported_level(feature_level needed, feature_level supported);
+
+} // namespace troupe
