@@ -41,6 +41,14 @@ void change_members(std::uint64_t seed, const simulation_options& options, run_o
     add_member_faults(run.plan, chance, run.world.knobs.nodes, options.lasts, options.faults);
 }
 
+/// Likewise.
+void raise_levels(std::uint64_t seed, const simulation_options& options, run_options& run) {
+  dice chance{seed ^ 0x6c6576656c73ull};
+  if (options.faults_per_second > 0 && std::any_of(options.faults.begin(), options.faults.end(), is_of_levels)
+      && (options.faults.size() < fault_kinds || chance.chance(25)))
+    add_level_faults(run.plan, chance, run.world.knobs.nodes, options.lasts, options.faults);
+}
+
 } // namespace
 
 run_options plan_run(std::uint64_t seed, const simulation_options& options) {
@@ -55,6 +63,7 @@ run_options plan_run(std::uint64_t seed, const simulation_options& options) {
   run.lasts = options.lasts;
   give_clocks(seed, options, run);
   change_members(seed, options, run);
+  raise_levels(seed, options, run);
   if (options.gate)
     send_through_gates(seed, options.gate, run.world);
   return run;

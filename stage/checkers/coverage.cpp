@@ -55,6 +55,7 @@ std::string_view name_of(sometimes mark) {
   case sometimes::leader_removes_itself: return "a leader removes itself";
   case sometimes::change_unknown: return "a change of members ends unknown";
   case sometimes::cluster_restored: return "the best disk founds a new cluster";
+  case sometimes::level_raised: return "the feature level rises";
   case sometimes::count_: break;
   }
   return "?";

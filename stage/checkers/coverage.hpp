@@ -60,6 +60,7 @@ enum class sometimes : std::uint8_t {
   leader_removes_itself,
   change_unknown,
   cluster_restored,
+  level_raised,
   count_
 };
 

@@ -62,6 +62,8 @@ public:
 
   /// The last configuration in a node's log as written.
   [[nodiscard]] const membership& members_of(peer_id id) const;
+  /// The last committed configuration at or before `index`.
+  [[nodiscard]] const membership& committed_members_at(log_index index) const;
   /// The node has a new disk, which has cast no vote.
   void replace_disk(peer_id id, const uuid& disk);
   /// That node founds a new cluster alone: all of its log is committed.

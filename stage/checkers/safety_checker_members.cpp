@@ -19,6 +19,14 @@ const membership& safety_checker::members_of(peer_id id) const {
   return members_at(*disks_.at(id), disks_.at(id)->last_written(), false).second;
 }
 
+const membership& safety_checker::committed_members_at(log_index index) const {
+  const auto is_in_force = [&](const logged_members& each) {
+    const auto& [term, at] = each.first;
+    return at <= std::min(index, committed()) && ledger_[at.value() - 1].term == term;
+  };
+  return std::find_if(configurations_.rbegin(), std::prev(configurations_.rend()), is_in_force)->second;
+}
+
 /// Behind a joint entry the new voters are enough: the leader may have the next configuration in memory already.
 bool safety_checker::is_quorum_for(const durable_model& disk, log_index index,
                                    const std::function<bool(peer_id)>& holds) const {

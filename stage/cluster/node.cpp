@@ -52,12 +52,12 @@ void stage_node::preload(hard_state vote, std::vector<entry_batch> log) {
   model_->synced();
 }
 
-void stage_node::start(const std::optional<membership>& known) {
-  make(known);
+void stage_node::start(const std::optional<membership>& known, const level_parts& levels) {
+  make(known, levels);
   begin_playing();
 }
 
-void stage_node::make(const std::optional<membership>& known) {
+void stage_node::make(const std::optional<membership>& known, const level_parts& levels) {
   TROUPE_ASSERT(!alive(), "a node lives one life at a time");
   auto& [runtime, network, checker, self, group, members, options, disk, latency, chance, on_command, on_snapshot,
          machine, on_end] = parts_;
@@ -95,8 +95,8 @@ void stage_node::make(const std::optional<membership>& known) {
       return hears(why);
     runtime.judge().fail("node " + std::to_string(id.value()) + " ended itself: " + why);
   };
-  life_.emplace(life{make_peer(runtime.system(), std::move(made_of), known), caf::actor_cast<caf::strong_actor_ptr>(service),
-                     std::move(store)});
+  life_.emplace(life{make_peer(runtime.system(), std::move(made_of), known, levels),
+                     caf::actor_cast<caf::strong_actor_ptr>(service), std::move(store)});
   network.put(self, caf::actor_cast<raft_actor>(life_->actors.peer));
   const auto adopt = [&](const auto& actor) { runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(actor), self); };
   adopt(life_->actors.peer);

@@ -44,10 +44,10 @@ public:
   /// Puts a history on the disk before the first life.
   void preload(hard_state vote, std::vector<entry_batch> log);
 
-  /// Makes the actors and sets them going. The node must not be alive. For `known`, see `make_peer`.
-  void start(const std::optional<membership>& known = {});
+  /// Makes the actors and sets them going. The node must not be alive. For the arguments, see `make_peer`.
+  void start(const std::optional<membership>& known = {}, const level_parts& levels = {});
   /// Makes the actors, silent: they wait for `begin`.
-  void make(const std::optional<membership>& known = {});
+  void make(const std::optional<membership>& known = {}, const level_parts& levels = {});
   void begin_playing();
   /// The power goes.
   void crash();

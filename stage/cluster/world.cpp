@@ -99,6 +99,7 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
   };
   ledger_.on_each = [this](peer_id node, operation_id id, const command& what, std::string_view answer) {
     checker_.delivers(node, what.index, what.term, what.content);
+    check_level(node, what);
     if (runtime_.judge().failed())
       return; // The story ends with what broke the promise.
     at(node).applied = what.index;
@@ -162,6 +163,7 @@ stage_world::~stage_world() {
       each.node->crash();
   for (auto& each : nodes_)
     each.links = nullptr;
+  promises_ = nullptr;
   runtime_.strike();
 }
 
@@ -237,8 +239,9 @@ void stage_world::start(peer_id id) {
   ++node.life;
   node.started = runtime_.now();
   node.told_commit = node.applied = {};
+  const auto levels = levels_at_start(id);
   try {
-    node.node->start(node.members);
+    node.node->start(node.members, levels);
   } catch (const storage_error& refused) {
     network_.remove(id);
     if (!node.doomed && !node.lied)
@@ -258,7 +261,7 @@ void stage_world::start(peer_id id) {
         start(id);
     });
   }
-  node.identity = link_identity{"stage", id, node.disk->disk(), node.disk->boot(), node.disk->start_ids(), node.members.cluster_id, node.members, node.ticket};
+  node.identity = link_identity{"stage", id, node.disk->disk(), node.disk->boot(), node.disk->start_ids(), node.members.cluster_id, node.members, node.ticket, levels.options.own};
   node.links = nullptr;
   if (node.lied && !survives_lie(id))
     return;
@@ -413,6 +416,8 @@ void stage_world::heal(const std::set<peer_id>& core) {
   }
   for (const auto id : core) {
     auto& node = at(id);
+    if (std::exchange(node.downgrades, 0) > 0)
+      crash(id);
     node.pauses = node.slow_applies = node.stalls = node.fills = node.downs = node.failing_syncs = 0;
     node.has_ended = false;
     node.node->valve().break_sync = nullptr;

@@ -10,6 +10,7 @@
 
 #include "stage/cluster/clients.hpp"
 #include "stage/checkers/coverage.hpp"
+#include "stage/checkers/level_checker.hpp"
 #include "stage/disk/directory_disk.hpp"
 #include "stage/scenario/fault.hpp"
 #include "stage/cluster/knobs.hpp"
@@ -85,6 +86,9 @@ public:
   /// Has all faults of a plan befall at their times, counted from now.
   void follow(const fault_plan& plan);
 
+  /// Requests the highest feature level at a node. The reply appears in the result, unless the node crashes first.
+  std::shared_ptr<std::optional<level_outcome>> request_level(peer_id id);
+
   /// Who asks.
   [[nodiscard]] stage_clients& clients() { return clients_; }
 
@@ -148,6 +152,9 @@ private:
     membership members;                         ///< As its links know them; durable.
     std::string ticket;                         ///< Until they name its disk; durable.
     members_listener links;                     ///< Of this life.
+    unsigned downgrades = 0;                    ///< Faults that make it support only feature level 1.
+    bool has_promised = false;                  ///< Its disk has, even if a fault has undone that.
+    std::map<peer_id, level_report> level_reports; ///< The last ones that its peer got, in this life.
   };
 
   /// What the operator wants of a node.
@@ -195,6 +202,14 @@ private:
   void check_members(peer_id id);
   void demand_all_members();
 
+  // The feature level (world_levels.cpp).
+  [[nodiscard]] level_parts levels_at_start(peer_id id);
+  void store_promise_later(peer_id id, feature_level level);
+  void report_levels();
+  void report_levels(peer_id from, peer_id to);
+  void restart_killed(peer_id id);
+  void check_level(peer_id id, const command& what);
+
   void befall(const fault& f);
   void begin_fault(const fault& f);
   void end_fault(const fault& f);
@@ -222,6 +237,7 @@ private:
   packet_network network_;
   stage_links links_;
   safety_checker checker_;
+  level_checker levels_{runtime_.judge()};
   request_windows windows_;
   operation_ledger ledger_;
   trace_log trace_;
@@ -232,6 +248,8 @@ private:
   std::map<peer_id, wish> wishes_;                       ///< Empty until members are changed.
   std::map<std::uint64_t, membership> committed_members_; ///< As peers have said, by version.
   std::set<std::string> refused_tickets_;                 ///< Hashes of those whose change was not done.
+  promise_keeper promises_;                               ///< For all nodes.
+  bool are_levels_reported_ = false;                      ///< From the first request on.
   unsigned bad_networks_ = 0;
   std::map<std::uint64_t, fault> present_faults_; ///< By the order in which they befell.
   std::uint64_t fault_number_ = 0;

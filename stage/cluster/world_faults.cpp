@@ -183,6 +183,11 @@ void stage_world::begin_fault(const fault& f) {
   case fault_kind::replace:
   case fault_kind::transfer:
   case fault_kind::restore: begin_change(f); break;
+  case fault_kind::raise: request_level(f.node); break;
+  case fault_kind::downgrade:
+    ++node->downgrades;
+    restart_killed(f.node);
+    break;
   case fault_kind::clock: node->clock_ahead += f.ahead; break;
   }
 }
@@ -254,6 +259,11 @@ void stage_world::end_fault(const fault& f) {
     break;
   case fault_kind::lie: end_lying(f.node); break;
   case fault_kind::remove: --wishes_[f.node].removals; break;
+  case fault_kind::downgrade:
+    if (node->downgrades > 0 && --node->downgrades == 0)
+      restart_killed(f.node);
+    break;
+  case fault_kind::raise:
   case fault_kind::replace:
   case fault_kind::transfer:
   case fault_kind::restore:

@@ -29,7 +29,7 @@ bool stage_world::believes(peer_id from, peer_id to) {
     known->second = false;
     if (notice->reason == link_refusal::joining) {
       belief_.erase(known); // It shows its ticket at each call.
-      runtime_.tell(listener.node->peer(), ticket_shown{{change_request::kind::join, from, {}, false, tls::hash_of(words.ticket), words.disk}});
+      runtime_.tell(listener.node->peer(), ticket_shown{{change_request::kind::join, from, {}, false, tls::hash_of(words.ticket), words.disk}, words.levels.promised});
     }
     if (listener.book.contains(from))
       listener.book[from] = refused(listener.book[from], words, notice->reason);

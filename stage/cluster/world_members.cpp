@@ -161,6 +161,7 @@ void stage_world::join_anew(peer_id id, const membership& members) {
   node.node->doubt(false);
   node.retired = node.doomed = node.lied = node.is_impostor = wishes_[id].is_to_be_replaced = false;
   node.lost = node.lies = 0;
+  node.has_promised = false;
   node.in_last_life.reset();
   node.members = members;
   node.ticket = wishes_[id].secret;

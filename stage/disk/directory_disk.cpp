@@ -49,6 +49,17 @@ std::unique_ptr<two_step_storage> directory_disk::open() {
   return log;
 }
 
+feature_level directory_disk::promised_level() const try {
+  const auto identity = data_directory::read_identity(*files_, place);
+  return identity ? identity->promised_level : 1;
+} catch (const storage_error&) {
+  return 1; // `open` reports the damage.
+}
+
+bool directory_disk::remember_promise(feature_level level) {
+  return if_room([&] { directory_->remember_promise(level); });
+}
+
 void directory_disk::lose_power(dice& chance) {
   directory_.reset();
   // A cache that lies is written back here and there, or is lost as a whole.

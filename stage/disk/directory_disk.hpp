@@ -29,6 +29,11 @@ public:
   [[nodiscard]] std::uint64_t boot() const { return boot_; }
   [[nodiscard]] const recent_start_ids& start_ids() const { return start_ids_; }
 
+  /// The feature level that the file `identity` promises; 1 if that cannot be read.
+  [[nodiscard]] feature_level promised_level() const;
+  /// Records a promise in the open directory. Returns false if the disk is full.
+  [[nodiscard]] bool remember_promise(feature_level level);
+
   /// Whether the last start found a torn write, and undid it.
   [[nodiscard]] bool was_torn() const { return was_torn_; }
 

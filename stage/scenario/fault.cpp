@@ -49,6 +49,8 @@ constexpr std::array kinds{
     kind_name{fault_kind::replace, "replace", "members"},
     kind_name{fault_kind::transfer, "transfer", "members"},
     kind_name{fault_kind::restore, "restore", "members", fault_target::cluster},
+    kind_name{fault_kind::raise, "raise", "levels"},
+    kind_name{fault_kind::downgrade, "downgrade", "levels"},
     kind_name{fault_kind::clock, "clock", "clocks"},
 };
 
@@ -316,7 +318,7 @@ std::variant<std::set<fault_kind>, std::string> parse_fault_kinds(std::string_vi
       std::string all;
       for (const auto& each : kinds)
         all += ", " + std::string{each.name};
-      return "there are no faults called \"" + std::string{name} + "\"; there are: all, none, network, processes, disks, members"
+      return "there are no faults called \"" + std::string{name} + "\"; there are: all, none, network, processes, disks, members, levels"
           + all;
     }
   }

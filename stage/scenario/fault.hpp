@@ -41,6 +41,8 @@ enum class fault_kind : std::uint8_t {
   replace,    ///< The operator replaces `node`'s disk.
   transfer,   ///< Whoever leads is asked to hand over to `node`.
   restore,    ///< All crash. The best disk founds a new cluster alone, and the others join with new disks.
+  raise,      ///< The operator requests the highest feature level at `node`.
+  downgrade,  ///< `node` restarts, and supports only feature level 1 unless it has promised more. Again at the end.
   clock       ///< `node`'s wall clock is `ahead` of what it was; at the end it is set right again.
 };
 
@@ -97,8 +99,8 @@ void read_fault_arguments(line_of_words& line, fault& f);
 [[nodiscard]] std::string_view name_of(fault_kind what);
 [[nodiscard]] std::optional<fault_kind> fault_named(std::string_view name);
 
-/// Kinds by their names, or by the names of families: `all`, `none`, `network`, `processes`, `disks`, `members`;
-/// separated by commas. Or what is wrong.
+/// Kinds by their names, or by the names of families: `all`, `none`, `network`, `processes`, `disks`, `members`,
+/// `levels`; separated by commas. Or what is wrong.
 [[nodiscard]] std::variant<std::set<fault_kind>, std::string> parse_fault_kinds(std::string_view names);
 
 /// Draws a plan for nodes 1 to `nodes`: about `per_second` faults a second until `end`. Faults that a node does not
@@ -113,6 +115,14 @@ void read_fault_arguments(line_of_words& line, fault& f);
 /// Adds changes of members of those kinds to a plan. It may take faults out, so that a majority always stays able.
 void add_member_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, duration end,
                        const std::set<fault_kind>& kinds);
+
+[[nodiscard]] inline bool is_of_levels(fault_kind what) {
+  return what == fault_kind::raise || what == fault_kind::downgrade;
+}
+
+/// Adds requests for a higher feature level to a plan, and nodes that prevent it, as far as `kinds` has them.
+void add_level_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, duration end,
+                      const std::set<fault_kind>& kinds);
 
 /// Adds to a plan that wall clocks are wrong from the beginning, and jump.
 void add_clock_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, duration end);

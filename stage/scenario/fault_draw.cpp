@@ -71,6 +71,7 @@ fault_plan draw_plan(dice& chance, std::uint64_t nodes, duration end, double per
   auto chosen = kinds;
   chosen.erase(fault_kind::clock); // See `add_clock_faults`.
   std::erase_if(chosen, is_of_members);
+  std::erase_if(chosen, is_of_levels);
   if (chosen.empty() || per_second <= 0)
     return plan;
   const auto any_node = [&] { return peer_id{1 + chance.below(nodes)}; };
@@ -155,6 +156,33 @@ void add_member_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, dura
     f.node = peer_id{1 + chance.below(nodes)};
     if (kinds.contains(f.what) && chance.chance(50))
       plan.push_back(f);
+  }
+  std::stable_sort(plan.begin(), plan.end(), [](const fault& one, const fault& other) { return one.at < other.at; });
+}
+
+void add_level_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, duration end,
+                      const std::set<fault_kind>& kinds) {
+  const auto add = [&](fault_kind what, duration at, duration lasts) {
+    fault f;
+    f.what = what;
+    f.at = at;
+    f.lasts = lasts;
+    f.node = peer_id{1 + chance.below(nodes)};
+    if (kinds.contains(what) && at < end)
+      plan.push_back(f);
+  };
+  const auto pause = [&] { return draw_span(chance, milliseconds{100}, milliseconds{15'000}); };
+  for (auto at = pause(); at < end; at += pause()) {
+    if (chance.chance(30))
+      add(fault_kind::downgrade, at, pause());
+    at += draw_span(chance, microseconds{10}, milliseconds{1000});
+    add(fault_kind::raise, at, {});
+    // Raising takes a fraction of a second, so few other faults would meet it.
+    const auto soon = at + draw_span(chance, milliseconds{1}, milliseconds{300});
+    constexpr std::array meeting{fault_kind::crash, fault_kind::isolate, fault_kind::downgrade};
+    const auto what = meeting[chance.below(meeting.size())];
+    if (chance.chance(40))
+      add(what, soon, draw_span(chance, milliseconds{20}, milliseconds{3000}));
   }
   std::stable_sort(plan.begin(), plan.end(), [](const fault& one, const fault& other) { return one.at < other.at; });
 }

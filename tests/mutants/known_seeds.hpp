@@ -36,7 +36,8 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::D3, 2},       known_seed{mutant::D4, 2},   known_seed{mutant::D5, 4},
     known_seed{mutant::D6, 44},      known_seed{mutant::E13, 6},  known_seed{mutant::M1, 1},
     known_seed{mutant::M2, 13},      known_seed{mutant::M3, 48},  known_seed{mutant::M7, 31},
-    known_seed{mutant::M11, 6},
+    known_seed{mutant::M11, 6},      known_seed{mutant::F1, 20},  known_seed{mutant::F2, 6},
+    known_seed{mutant::F3, 6},
 };
 
 } // namespace troupe

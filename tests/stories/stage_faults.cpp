@@ -36,6 +36,7 @@ TEST_CASE("Every drawn plan is the same when it was written down and is read aga
     dice chance{seed};
     auto plan = draw_plan(chance, 1 + seed % 9, 60s, 3, all_kinds());
     add_clock_faults(plan, chance, 1 + seed % 9, 60s);
+    add_level_faults(plan, chance, 1 + seed % 9, 60s, all_kinds());
     if (seed % 2 == 0)
       add_member_faults(plan, chance, 1 + seed % 9, 60s, all_kinds());
     for (const auto& f : plan) {
@@ -100,7 +101,7 @@ TEST_CASE("Lines of every kind are read as docs/simulator.md has them") {
         "at 3s way 1 -> 2 loss 50% for 1s", "at 4s stall 1 for 2s", "at 4s slow-disk 1 20ms for 2s",
         "at 4s fill 1 4096 for 2s", "at 4s fail-sync 1 for 2s", "at 4s lie 2 for 2s", "at 5s rot 2 for 1s",
         "at 5s wipe 2 for 1s", "at 5s back-up 2", "at 5s put-back 2 for 1s", "at 6s slow-apply 3 for 1s",
-        "at 7s clock 2 -1.5s for 3s"}) {
+        "at 7s clock 2 -1.5s for 3s", "at 8s raise 1", "at 8s downgrade 2 for 3s"}) {
     REQUIRE_MESSAGE(trouble_with(line).empty(), line << ": " << trouble_with(line));
     met.insert(std::get<fault>(parse_fault(line)).what);
   }

@@ -1,0 +1,33 @@
+#include "stage/checkers/level_checker.hpp"
+
+#include "messages/text.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+void level_checker::promised(const uuid& disk, feature_level level) {
+  promises_[disk] = std::max(promises_[disk], level);
+}
+
+void level_checker::applies(peer_id node, log_index index, feature_level level, const membership& members) {
+  const auto fail = [&](const std::string& why) {
+    judge_.fail("I19: node " + text(node) + " applies entry " + text(index) + " at feature level " + text(level)
+                + ", and " + why);
+  };
+  for (const auto& [other, range] : ranges_) {
+    const auto conflict = other > level ? range.first : range.second;
+    if (other != level && (other > level ? conflict <= index : conflict >= index))
+      return fail("entry " + text(conflict) + " was applied at level " + text(other));
+  }
+  auto& [first, last] = ranges_.try_emplace(level, index, log_index{}).first->second;
+  first = std::min(first, index);
+  if (index <= last)
+    return; // The promises were checked when the first node applied it.
+  last = index;
+  for (const auto& [id, member] : members.members)
+    if (level > 1 && !member.is_invited() && promises_[member.disk] < level)
+      return fail("node " + text(id) + " has not promised that level");
+}
+
+} // namespace troupe
