@@ -1,18 +1,18 @@
 # Floor 5: the `troupe` program. Only the node command and the gateway's actors include CAF: what they share with the
 # rest is plain, and quick to compile.
-set(actors node_command.cpp resp/gateway.cpp resp/replica_news.cpp sim/clients_of.cpp sim/sim_command.cpp sim/scenario_command.cpp sim/bench.cpp
-           sim/resp_gateway.cpp sim/resp_gate.cpp)
+set(actors server/gateway.cpp server/replica_news.cpp cli/node_command.cpp cli/sim/clients_of.cpp cli/sim/sim_command.cpp
+           cli/sim/scenario_command.cpp cli/sim/bench.cpp cli/sim/resp_gateway.cpp cli/sim/resp_gate.cpp)
 
 # The command line's code does not run per request. Optimising it less makes the build shorter.
-file(GLOB tools CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp cert/*.cpp members/*.cpp options/*.cpp recover/*.cpp)
-list(REMOVE_ITEM tools main.cpp large_buffers.cpp ${actors})
+file(GLOB tools CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} cli/*.cpp cli/cert/*.cpp cli/members/*.cpp cli/options/*.cpp cli/recover/*.cpp)
+list(REMOVE_ITEM tools cli/main.cpp cli/large_buffers.cpp ${actors})
 add_library(troupe_app_tools OBJECT ${tools})
 target_compile_options(troupe_app_tools PRIVATE $<$<CONFIG:Release>:-O1>)
 target_compile_definitions(troupe_app_tools PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(troupe_app_tools PRIVATE CLI11::CLI11 tomlplusplus::tomlplusplus)
 
-file(GLOB plain CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp)
-list(REMOVE_ITEM plain ${tools} ${actors})
+file(GLOB_RECURSE plain CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
+list(REMOVE_ITEM plain cli/main.cpp cli/large_buffers.cpp ${tools} ${actors})
 add_library(troupe_app_cores STATIC ${plain})
 # Who links one file of a folder links all of them, and so needs what any of them needs.
 target_link_libraries(troupe_app_cores PRIVATE troupe_app_tools INTERFACE $<LINK_ONLY:troupe_stage>)
@@ -29,5 +29,5 @@ target_link_libraries(troupe_app PUBLIC troupe_app_cores troupe_stage)
 target_precompile_headers(troupe_app REUSE_FROM troupe_actors)
 set_target_properties(troupe_app PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 
-add_executable(troupe main.cpp large_buffers.cpp)
+add_executable(troupe cli/main.cpp cli/large_buffers.cpp)
 target_link_libraries(troupe PRIVATE troupe_app)

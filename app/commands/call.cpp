@@ -1,8 +1,8 @@
 #include "app/commands/call.hpp"
 
-#include "app/commands/numbers.hpp"
-#include "app/commands/waiting_calls.hpp"
-#include "app/kv/integer.hpp"
+#include "app/protocol/integer.hpp"
+#include "app/protocol/numbers.hpp"
+#include "app/store/waiting_calls.hpp"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 /// A command being carried out by the state machine: what its handler is given.
 #pragma once
 
-#include "app/commands/reply_writer.hpp"
 #include "app/kv/databases.hpp"
+#include "app/protocol/reply_writer.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -23,15 +23,15 @@ enum class opcode : std::uint8_t {
   add = 5,     ///< key, delta (8 bytes, little-endian, two's complement): INCR, DECR, INCRBY, DECRBY.
   append = 6,  ///< key, suffix.
   mset = 7,    ///< one or more of key, value.
-  call = 8,    ///< any command that changes something, as the client sent it: see app/commands/machine.hpp.
-  exec = 9,    ///< a transaction: see app/commands/transaction.hpp.
-  wait = 10,   ///< a command that may wait for elements: see app/commands/waiting_calls.hpp.
+  call = 8,    ///< any command that changes something, as the client sent it: see app/store/machine.hpp.
+  exec = 9,    ///< a transaction: see app/store/transaction.hpp.
+  wait = 10,   ///< a command that may wait for elements: see app/store/waiting_calls.hpp.
   end_wait = 11, ///< what becomes of one: see there.
   tick = 12,     ///< nothing. Moves the log's time on, and removes many keys that are due.
   memory = 13,   ///< one byte: 1 if memory has become full, 0 if there is room again.
   set_user = 14,     ///< ACL SETUSER: see app/users/user_table.hpp.
   delete_users = 15, ///< ACL DELUSER: see there.
-  piece = 16,        ///< a piece of a large argument: see app/commands/uploads.hpp.
+  piece = 16,        ///< a piece of a large argument: see app/store/uploads.hpp.
   uploaded_call = 17, ///< the command that it belongs to: see there.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.
@@ -42,7 +42,7 @@ enum class opcode : std::uint8_t {
   watch = 39,  ///< nothing. Answers the index of the last entry applied, as an integer.
   ask = 38,    ///< any command that changes nothing, in the same form as `call`.
   reload = 40, ///< nothing. The replica writes its state out and reads it back.
-  backup = 41, ///< a step of a backup: see app/commands/open_backups.hpp. Never an entry.
+  backup = 41, ///< a step of a backup: see app/store/open_backups.hpp. Never an entry.
   users = 42,  ///< asks for all users: see app/users/user_table.hpp.
 };
 

@@ -2,8 +2,8 @@
 
 #include "app/kv/command.hpp"
 #include "app/kv/hash.hpp"
-#include "app/kv/integer.hpp"
 #include "app/kv/stream_items.hpp"
+#include "app/protocol/integer.hpp"
 
 #include <algorithm>
 #include <bit>

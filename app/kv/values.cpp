@@ -1,7 +1,7 @@
 #include "app/kv/values.hpp"
 
 #include "app/kv/hash.hpp"
-#include "app/kv/integer.hpp"
+#include "app/protocol/integer.hpp"
 
 #include <algorithm>
 #include <bit>

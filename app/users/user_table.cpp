@@ -1,8 +1,8 @@
 #include "app/users/user_table.hpp"
 
 #include "app/kv/hash.hpp"
-#include "app/kv/reply.hpp"
 #include "app/kv/sequence.hpp"
+#include "app/protocol/reply.hpp"
 
 #include <algorithm>
 

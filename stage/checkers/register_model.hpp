@@ -1,5 +1,5 @@
 /// \file
-/// What a key of the key-value store does when it does one thing after another: app/commands/store.hpp in few words, without
+/// What a key of the key-value store does when it does one thing after another: app/store/store.hpp in few words, without
 /// its code. tests/app holds the two against each other.
 #pragma once
 

@@ -1,8 +1,8 @@
 // What `troupe bench` counts: latencies, due times, slices of a run, errors.
-#include "app/bench/due_times.hpp"
-#include "app/bench/latency_histogram.hpp"
-#include "app/bench/measurement.hpp"
-#include "app/bench/waiting_requests.hpp"
+#include "app/cli/bench/due_times.hpp"
+#include "app/cli/bench/latency_histogram.hpp"
+#include "app/cli/bench/measurement.hpp"
+#include "app/cli/bench/waiting_requests.hpp"
 #include "troupe/dice.hpp"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,6 @@
 // What `troupe bench` says to a server, and how it reads what comes back.
-#include "app/bench/reply_counter.hpp"
-#include "app/bench/requests.hpp"
+#include "app/cli/bench/reply_counter.hpp"
+#include "app/cli/bench/requests.hpp"
 
 #include <doctest/doctest.h>
 

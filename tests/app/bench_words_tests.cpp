@@ -1,8 +1,8 @@
 // What `troupe bench` prints and draws.
-#include "app/bench/axis.hpp"
-#include "app/bench/new_file.hpp"
-#include "app/bench/plot.hpp"
-#include "app/bench/result.hpp"
+#include "app/cli/bench/axis.hpp"
+#include "app/cli/bench/new_file.hpp"
+#include "app/cli/bench/plot.hpp"
+#include "app/cli/bench/result.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

@@ -1,5 +1,5 @@
 // Two nodes whose replicas are behind, and clients that cache: none keeps a value that is no longer there.
-#include "app/commands/key_changes.hpp"
+#include "app/store/key_changes.hpp"
 #include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,5 @@
 // CLIENT TRACKING as several clients of a node have it.
-#include "app/commands/store_figures.hpp"
+#include "app/store/store_figures.hpp"
 #include "tests/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // COMMAND GETKEYS, and whom CLIENT KILL and CLIENT LIST mean.
-#include "app/resp/client_filter.hpp"
-#include "app/resp/commands.hpp"
-#include "app/resp/key_places.hpp"
+#include "app/node/client_filter.hpp"
+#include "app/node/commands.hpp"
+#include "app/node/key_places.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // When a leader writes entries that only move the log's time on.
-#include "app/resp/clock_entries.hpp"
+#include "app/server/clock_entries.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // The documents list the commands that there are.
-#include "app/resp/commands.hpp"
+#include "app/node/commands.hpp"
 
 #include <doctest/doctest.h>
 

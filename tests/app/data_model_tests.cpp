@@ -1,7 +1,7 @@
 // The simulator's model of the data model against the store itself: whatever is asked, both answer the same.
-#include "app/commands/machine.hpp"
-#include "app/commands/store.hpp"
-#include "app/sim/data_oracle.hpp"
+#include "app/cli/sim/data_oracle.hpp"
+#include "app/store/machine.hpp"
+#include "app/store/store.hpp"
 #include "troupe/dice.hpp"
 
 #include <doctest/doctest.h>

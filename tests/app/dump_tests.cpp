@@ -1,7 +1,7 @@
 // RESTORE takes back what DUMP gave, and any other bytes without harm. That redis-server takes them, too, and what it
 // gives, is in tests/redis/dump.txt.
-#include "app/commands/dump_bytes.hpp"
-#include "app/commands/machine.hpp"
+#include "app/commands/rdb/dump_bytes.hpp"
+#include "app/store/machine.hpp"
 
 #include <doctest/doctest.h>
 

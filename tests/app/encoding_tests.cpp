@@ -1,6 +1,6 @@
 // How Redis would keep a collection, on a replica that carries out what other nodes ask. What a node's own clients see
 // is compared with redis-server in tests/redis/server_replies_tests.cpp.
-#include "app/commands/machine.hpp"
+#include "app/store/machine.hpp"
 #include "tests/app/kv_world.hpp"
 
 #include <doctest/doctest.h>

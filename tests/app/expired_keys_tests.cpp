@@ -1,5 +1,5 @@
 // Keys that are past their deadline, and not removed yet, are gone for every command.
-#include "app/commands/machine.hpp"
+#include "app/store/machine.hpp"
 
 #include <doctest/doctest.h>
 

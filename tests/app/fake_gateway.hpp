@@ -2,7 +2,7 @@
 /// A server between connections that are strings and a peer that is a list of batches.
 #pragma once
 
-#include "app/resp/server.hpp"
+#include "app/server/server.hpp"
 #include "tests/app/fake_node.hpp"
 
 #include <map>

@@ -2,8 +2,8 @@
 /// A gateway and a peer without sockets and Raft: conversations over one book of batches and one store.
 #pragma once
 
-#include "app/commands/store.hpp"
-#include "app/resp/conversation.hpp"
+#include "app/store/store.hpp"
+#include "app/connection/conversation.hpp"
 #include "troupe/entry.hpp"
 
 #include <map>

@@ -1,6 +1,6 @@
 // Sines, cosines and arcsines that replicas agree on: the doubles next to the true values, which are from libquadmath.
-#include "app/commands/geo_numbers.hpp"
-#include "app/commands/geo_positions.hpp"
+#include "app/commands/geo/geo_numbers.hpp"
+#include "app/commands/geo/geo_positions.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // What the databases remember of when keys were written to.
-#include "app/commands/machine.hpp"
+#include "app/store/machine.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // Replicas agree on what depends on more than the data: on times, and on what was changed when.
-#include "app/commands/machine.hpp"
-#include "app/commands/transaction.hpp"
+#include "app/store/machine.hpp"
+#include "app/store/transaction.hpp"
 #include "tests/app/kv_world.hpp"
 
 #include <stdexcept>

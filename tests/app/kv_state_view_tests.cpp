@@ -1,5 +1,5 @@
 // A state of which views are taken is changed as one of which none is, and so is one that was loaded.
-#include "app/commands/machine.hpp"
+#include "app/store/machine.hpp"
 #include "tests/app/kv_world.hpp"
 
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-#include "app/kv/integer.hpp"
+#include "app/protocol/integer.hpp"
 #include "tests/app/kv_world.hpp"
 
 #include <map>

@@ -2,7 +2,7 @@
 /// What tests of the key-value machine share: commands, snapshots in pieces.
 #pragma once
 
-#include "app/commands/store.hpp"
+#include "app/store/store.hpp"
 
 #include <doctest/doctest.h>
 

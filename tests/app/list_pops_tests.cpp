@@ -1,6 +1,6 @@
 // Commands that wait for elements of lists, served later from the key that has got some.
-#include "app/commands/list_pops.hpp"
-#include "app/commands/machine.hpp"
+#include "app/commands/collections/list_pops.hpp"
+#include "app/store/machine.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "app/recover/lock_holder.hpp"
+#include "app/cli/recover/lock_holder.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // A new cluster of the best copy of an old one, made while the power fails.
-#include "app/recover/new_cluster.hpp"
+#include "app/cli/recover/new_cluster.hpp"
 
-#include "app/recover/examination.hpp"
+#include "app/cli/recover/examination.hpp"
 #include "messages/founding.hpp"
 #include "persistence/log_storage.hpp"
 #include "stage/disk/simulated_disk.hpp"

@@ -1,7 +1,7 @@
 // What `troupe status` makes of a node's answer.
-#include "app/node_status.hpp"
+#include "app/cli/node_status.hpp"
 
-#include "app/resp/status.hpp"
+#include "app/node/status.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "app/resp/outbox.hpp"
+#include "app/connection/outbox.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "app/resp/parser.hpp"
+#include "app/protocol/parser.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Prefetching keys is a hint: whatever bytes it is given, answers and state stay what they are.
-#include "app/commands/machine.hpp"
+#include "app/store/machine.hpp"
 #include "tests/app/kv_world.hpp"
 #include "troupe/dice.hpp"
 

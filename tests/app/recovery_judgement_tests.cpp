@@ -1,5 +1,5 @@
 // Which copy of a cluster's disks is the best, and what can be promised of it.
-#include "app/recover/judgement.hpp"
+#include "app/cli/recover/judgement.hpp"
 
 #include <doctest/doctest.h>
 

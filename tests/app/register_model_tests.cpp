@@ -1,7 +1,7 @@
 // The checkers' model of a key against the store itself: whatever is asked, both answer the same.
 #include "stage/checkers/register_model.hpp"
 
-#include "app/kv/reply.hpp"
+#include "app/protocol/reply.hpp"
 #include "tests/app/kv_world.hpp"
 #include "troupe/dice.hpp"
 

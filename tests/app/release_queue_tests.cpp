@@ -1,5 +1,5 @@
 // The memory of a large string goes back to the system in steps, and only when nobody reads the string any more.
-#include "app/resp/release_queue.hpp"
+#include "app/node/release_queue.hpp"
 #include "tests/app/fake_gateway.hpp"
 #include "tests/app/resp_text.hpp"
 

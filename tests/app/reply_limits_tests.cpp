@@ -1,7 +1,7 @@
 // Few bytes may ask for many. Every replica carries an entry out, and again at each start: none may call forth more
 // memory than one reply takes.
-#include "app/commands/machine.hpp"
-#include "app/commands/transaction.hpp"
+#include "app/store/machine.hpp"
+#include "app/store/transaction.hpp"
 #include "tests/app/kv_world.hpp"
 
 #include <doctest/doctest.h>

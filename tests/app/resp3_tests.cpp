@@ -1,4 +1,4 @@
-#include "app/resp/resp3.hpp"
+#include "app/protocol/resp3.hpp"
 
 #include <doctest/doctest.h>
 

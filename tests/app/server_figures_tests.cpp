@@ -1,5 +1,5 @@
 // What a node counts of its commands: statistics, SLOWLOG, LATENCY, and the text of INFO.
-#include "app/resp/info.hpp"
+#include "app/admin/info.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // CONFIG: what is shown, what is taken, and how Redis 7.0.15 words what is not.
-#include "app/resp/server_settings.hpp"
+#include "app/node/server_settings.hpp"
 
 #include <doctest/doctest.h>
 

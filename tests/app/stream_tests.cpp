@@ -2,8 +2,8 @@
 // checksum follows from what they are made of.
 #include "app/kv/stream.hpp"
 
-#include "app/commands/machine.hpp"
 #include "app/kv/command.hpp"
+#include "app/store/machine.hpp"
 #include "tests/app/kv_world.hpp"
 
 #include <doctest/doctest.h>

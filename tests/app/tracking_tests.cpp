@@ -1,7 +1,7 @@
 // Which clients hear what, and when: the table of a node, and one client of it.
-#include "app/commands/store.hpp"
-#include "app/resp/caching_client.hpp"
-#include "app/resp/tracking.hpp"
+#include "app/node/caching_client.hpp"
+#include "app/node/tracking.hpp"
+#include "app/store/store.hpp"
 
 #include <doctest/doctest.h>
 

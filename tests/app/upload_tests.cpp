@@ -1,5 +1,5 @@
 // Large arguments go through the log in pieces. Here "large" is over 160 bytes, so a small piece has 10.
-#include "app/commands/uploads.hpp"
+#include "app/store/uploads.hpp"
 #include "tests/app/fake_gateway.hpp"
 #include "tests/app/kv_world.hpp"
 #include "tests/app/resp_text.hpp"

@@ -1,7 +1,7 @@
 // Clients that wait for elements while entries are lost, nodes die and time jumps: each element reaches one client, or
 // is still there. Seeded: the same seed gives the same story.
+#include "app/connection/waiting.hpp"
 #include "app/kv/command.hpp"
-#include "app/resp/waiting.hpp"
 #include "tests/app/kv_world.hpp"
 
 #include <doctest/doctest.h>

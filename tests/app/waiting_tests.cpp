@@ -1,8 +1,8 @@
 // Clients that wait for elements, as the state machine has them.
-#include "app/commands/store.hpp"
-#include "app/commands/transaction.hpp"
-#include "app/commands/waiting_calls.hpp"
 #include "app/kv/hash.hpp"
+#include "app/store/store.hpp"
+#include "app/store/transaction.hpp"
+#include "app/store/waiting_calls.hpp"
 #include "tests/app/kv_world.hpp"
 
 #include <doctest/doctest.h>

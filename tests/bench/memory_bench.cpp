@@ -1,10 +1,10 @@
 // What data takes in memory, beside a redis-server of its own that is given the same: bytes per item, by the
 // allocator's figures and by Redis's used_memory. Prints; nothing here can fail. memory_bench [ITEMS], 1,000,000 by
 // default.
-#include "app/child_process.hpp"
-#include "app/commands/machine.hpp"
-#include "app/commands/store.hpp"
-#include "app/resp_client.hpp"
+#include "app/cli/child_process.hpp"
+#include "app/cli/resp_client.hpp"
+#include "app/store/machine.hpp"
+#include "app/store/store.hpp"
 
 #include <malloc.h>
 #include <unistd.h>

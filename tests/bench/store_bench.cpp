@@ -1,6 +1,6 @@
 // What the key-value machine takes: memory per entry, time per command, and how long commands wait for a view of it.
 // Prints; nothing here can fail. store_bench [ENTRIES], 1,000,000 by default: keys of 16 bytes, values of 100.
-#include "app/commands/store.hpp"
+#include "app/store/store.hpp"
 
 #include <malloc.h>
 

@@ -2,7 +2,7 @@
 /// Three node processes, and the programs and sockets that clients come with.
 #pragma once
 
-#include "app/demo_cluster.hpp"
+#include "app/cli/demo_cluster.hpp"
 #include "tests/support/free_ports.hpp"
 #include "tests/support/patience.hpp"
 

@@ -17,11 +17,10 @@ set(TROUPE_FUZZ_SECONDS 6 CACHE STRING "Seconds ctest gives each fuzz target")
 
 # Only what the targets look at is built, with coverage.
 set(coverage -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
-file(GLOB looked_at CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/app/kv/*.cpp
-     ${PROJECT_SOURCE_DIR}/app/commands/*.cpp ${PROJECT_SOURCE_DIR}/app/resp/*.cpp
-     ${PROJECT_SOURCE_DIR}/app/users/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
-list(FILTER looked_at EXCLUDE REGEX "/app/resp/(gateway|replica_news)\\.cpp$") # These are actors.
-add_library(troupe_looked_at STATIC ${looked_at} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
+file(GLOB looked_at CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
+file(GLOB_RECURSE server CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/app/*.cpp)
+list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli|server)/")
+add_library(troupe_looked_at STATIC ${looked_at} ${server} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
             ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/endpoint.cpp
@@ -59,7 +58,7 @@ troupe_fuzz(transcript -max_len=1024 ${words})
 troupe_fuzz(tls -max_len=2048 ${words})
 file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp)
 list(FILTER tls EXCLUDE REGEX "secrets.cpp$")
-target_sources(fuzz_tls PRIVATE ${tls} ${PROJECT_SOURCE_DIR}/app/cert/authority.cpp)
+target_sources(fuzz_tls PRIVATE ${tls} ${PROJECT_SOURCE_DIR}/app/cli/cert/authority.cpp)
 troupe_fuzz(reply -max_len=2048 ${words})
 # Strings grow up to 16 MiB, and by half as much again where more is expected.
 troupe_fuzz(store -max_len=2048 -malloc_limit_mb=64 -dict=${CMAKE_CURRENT_SOURCE_DIR}/store.dict)

@@ -1,7 +1,7 @@
 // A Redis client's bytes as commands. Input: u8 how to cut | u8 limits | the stream.
-#include "app/kv/reply.hpp"
-#include "app/resp/inline_words.hpp"
-#include "app/resp/parser.hpp"
+#include "app/protocol/reply.hpp"
+#include "app/protocol/inline_words.hpp"
+#include "app/protocol/parser.hpp"
 #include "tests/fuzz/input.hpp"
 
 using namespace troupe;

@@ -1,8 +1,8 @@
 // Payloads that RESTORE is given, without their ends: version and checksum are put behind them. What is restored is
 // dumped and restored again, and a stream is worked on until nothing is left.
-#include "app/commands/dump_bytes.hpp"
-#include "app/commands/machine.hpp"
+#include "app/commands/rdb/dump_bytes.hpp"
 #include "app/kv/stream.hpp"
+#include "app/store/machine.hpp"
 #include "tests/fuzz/input.hpp"
 #include "tests/fuzz/replies.hpp"
 

@@ -1,5 +1,5 @@
 /// \file
-/// What snapshots of the key-value machine hold (app/commands/snapshot.cpp says how), read without its help.
+/// What snapshots of the key-value machine hold (app/store/snapshot.cpp says how), read without its help.
 #pragma once
 
 #include "app/kv/command.hpp"

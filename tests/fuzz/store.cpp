@@ -1,9 +1,9 @@
 // The key-value machine, on entries that no gateway wrote and snapshots that nobody saved. Input: u8 which | u8 how to
 // cut and how fast time goes | entries, each u8 length and that many bytes, the first of them perhaps what RESTORE is
 // given; or, if `which` is odd, a snapshot: see `LLVMFuzzerTestOneInput`.
-#include "app/commands/store.hpp"
-#include "app/commands/dump_bytes.hpp"
-#include "app/commands/machine.hpp"
+#include "app/store/store.hpp"
+#include "app/commands/rdb/dump_bytes.hpp"
+#include "app/store/machine.hpp"
 #include "tests/fuzz/input.hpp"
 #include "tests/fuzz/replies.hpp"
 #include "tests/fuzz/snapshots.hpp"

@@ -2,8 +2,8 @@
 /// A node on each host of a network, and what a test asks of them.
 #pragma once
 
-#include "app/child_process.hpp"
-#include "app/node_status.hpp"
+#include "app/cli/child_process.hpp"
+#include "app/cli/node_status.hpp"
 #include "tests/hosts/network.hpp"
 #include "tests/process/program.hpp"
 

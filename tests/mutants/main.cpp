@@ -2,8 +2,8 @@
 //
 // Each mutant gets a process of its own: some are found by an assertion, which ends it, some make it hang.
 #include "actors/logging.hpp"
-#include "app/sim/clients_of.hpp"
-#include "app/sim/resp_gate.hpp"
+#include "app/cli/sim/clients_of.hpp"
+#include "app/cli/sim/resp_gate.hpp"
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
 #include "stage/simulation.hpp"

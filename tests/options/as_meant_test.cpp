@@ -1,9 +1,9 @@
 // Settings as people write them: what env files, Windows and copied text leave on a value, and paths of a shell.
 #include "tests/options/world.hpp"
 
-#include "app/options/as_meant.hpp"
-#include "app/options/help.hpp"
-#include "app/options/shown.hpp"
+#include "app/cli/options/as_meant.hpp"
+#include "app/cli/options/help.hpp"
+#include "app/cli/options/shown.hpp"
 
 #include <doctest/doctest.h>
 

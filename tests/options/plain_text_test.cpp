@@ -1,4 +1,4 @@
-#include "app/options/plain_text.hpp"
+#include "app/cli/options/plain_text.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include "tests/options/world.hpp"
 
-#include "app/options/help.hpp"
+#include "app/cli/options/help.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,8 +2,8 @@
 // wrong before a program has begun. Each refusal names what is wrong and what to do.
 #include "tests/options/world.hpp"
 
-#include "app/options/nearest.hpp"
-#include "app/options/shown.hpp"
+#include "app/cli/options/nearest.hpp"
+#include "app/cli/options/shown.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include "tests/options/world.hpp"
 
-#include "app/options/reload.hpp"
+#include "app/cli/options/reload.hpp"
 
 #include <doctest/doctest.h>
 

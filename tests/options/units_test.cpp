@@ -1,4 +1,4 @@
-#include "app/options/units.hpp"
+#include "app/cli/options/units.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 /// A made-up environment and file system for the tests of options, and two good values for every setting.
 #pragma once
 
-#include "app/options/parse.hpp"
+#include "app/cli/options/parse.hpp"
 
 #include <map>
 

@@ -1,6 +1,6 @@
 // Disks without room: a state, and no failure. Whoever has room goes on, nobody ends, and with the room the service
 // comes back by itself.
-#include "app/real_time.hpp"
+#include "app/cli/real_time.hpp"
 #include "tests/process/chance.hpp"
 #include "tests/process/program.hpp"
 #include "tests/process/real_cluster.hpp"

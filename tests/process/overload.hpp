@@ -2,7 +2,7 @@
 /// Many clients at once that ask for more than a node can do, from one thread.
 #pragma once
 
-#include "app/child_process.hpp"
+#include "app/cli/child_process.hpp"
 
 #include <poll.h>
 

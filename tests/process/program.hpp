@@ -2,8 +2,8 @@
 /// Runs the `troupe` program as its users do.
 #pragma once
 
-#include "app/child_process.hpp"
-#include "app/demo_cluster.hpp"
+#include "app/cli/child_process.hpp"
+#include "app/cli/demo_cluster.hpp"
 #include "tests/support/patience.hpp"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,6 @@
 #include "tests/process/register_clients.hpp"
 
-#include "app/real_time.hpp"
+#include "app/cli/real_time.hpp"
 
 #include <map>
 #include <random>

@@ -1,7 +1,7 @@
 #include "tests/process/program.hpp"
 
-#include "app/backup/patient_client.hpp"
-#include "app/resp_client.hpp"
+#include "app/cli/backup/patient_client.hpp"
+#include "app/cli/resp_client.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

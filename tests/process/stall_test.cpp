@@ -1,5 +1,5 @@
 // Disks that do not answer. A stalled disk is worse than a dead node: it keeps its connections and its memory.
-#include "app/real_time.hpp"
+#include "app/cli/real_time.hpp"
 #include "tests/process/chance.hpp"
 #include "tests/process/disk_faults.hpp"
 #include "tests/process/program.hpp"

@@ -13,7 +13,7 @@ namespace {
 // Small segments, so that there are several to recover.
 const auto quick = quick_elections({"--segment-size", "1MiB"});
 constexpr unsigned clients = 16;
-// "Within a few seconds", three of which are the farewells and the alarm of app/node_command.cpp.
+// "Within a few seconds", three of which are the farewells and the alarm of app/cli/node_command.cpp.
 constexpr duration end_patience = 15s;
 
 } // namespace

@@ -1,6 +1,6 @@
 #include "tests/process/token_load.hpp"
 
-#include "app/real_time.hpp"
+#include "app/cli/real_time.hpp"
 
 #include <algorithm>
 #include <utility>

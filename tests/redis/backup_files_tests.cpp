@@ -1,8 +1,8 @@
 // Backups, from here to redis-server and back.
-#include "app/backup/key_commands.hpp"
-#include "app/backup/rdb_reader.hpp"
-#include "app/commands/open_backups.hpp"
-#include "app/commands/rdb_writer.hpp"
+#include "app/cli/backup/key_commands.hpp"
+#include "app/cli/backup/rdb_reader.hpp"
+#include "app/commands/rdb/rdb_writer.hpp"
+#include "app/store/open_backups.hpp"
 #include "tests/redis/oracle.hpp"
 #include "tests/redis/replies.hpp"
 #include "tests/redis/state_machine.hpp"

@@ -1,5 +1,5 @@
 // What a node answers alone is what redis-server answers, byte for byte, in RESP2 and RESP3.
-#include "app/resp/command_categories.hpp"
+#include "app/node/command_categories.hpp"
 #include "tests/app/fake_gateway.hpp"
 #include "tests/redis/oracle.hpp"
 #include "tests/redis/replies.hpp"

@@ -1,8 +1,8 @@
 #include "tests/redis/state_machine.hpp"
 
-#include "app/commands/machine.hpp"
-#include "app/commands/transaction.hpp"
-#include "app/commands/waiting_calls.hpp"
+#include "app/store/machine.hpp"
+#include "app/store/transaction.hpp"
+#include "app/store/waiting_calls.hpp"
 
 #include <chrono>
 #include <string_view>

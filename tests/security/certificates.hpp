@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/tls/session.hpp"
-#include "app/cert/authority.hpp"
+#include "app/cli/cert/authority.hpp"
 
 #include <ctime>
 #include <filesystem>

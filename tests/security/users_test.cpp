@@ -1,5 +1,5 @@
-#include "app/backup/restored_users.hpp"
-#include "app/resp/key_places.hpp"
+#include "app/cli/backup/restored_users.hpp"
+#include "app/node/key_places.hpp"
 #include "app/users/passwords.hpp"
 #include "tests/app/fake_gateway.hpp"
 #include "tests/security/checks.hpp"

@@ -1,5 +1,5 @@
 // Disks are copied while nodes crash and leaders change: what `troupe recover` promises of the best copy is there.
-#include "app/recover/judgement.hpp"
+#include "app/cli/recover/judgement.hpp"
 #include "stage/cluster/register_workload.hpp"
 #include "stage/cluster/world.hpp"
 #include "tests/support/seeds.hpp"

@@ -3,7 +3,8 @@
 include(doctest)
 
 file(GLOB persistence CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp
-     ${PROJECT_SOURCE_DIR}/persistence/conformance/*.cpp ${PROJECT_SOURCE_DIR}/app/kv/*.cpp)
+     ${PROJECT_SOURCE_DIR}/persistence/conformance/*.cpp ${PROJECT_SOURCE_DIR}/app/kv/*.cpp
+     ${PROJECT_SOURCE_DIR}/app/protocol/integer.cpp)
 add_library(troupe_for_threads STATIC ${persistence} ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp
             ${PROJECT_SOURCE_DIR}/actors/loop/stand_in.cpp)
 target_include_directories(troupe_for_threads PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)

@@ -1,0 +1,298 @@
+#include "app/admin/info.hpp"
+
+#include "app/node/process_memory.hpp"
+
+#include <sys/utsname.h>
+
+#include <algorithm>
+#include <array>
+#include <concepts>
+#include <cstdio>
+
+namespace troupe::resp {
+
+namespace {
+
+struct teller {
+  std::string& out;
+  const node_status& status;
+  const node_records& records;
+  std::int64_t now; ///< Milliseconds since 1970.
+
+  void line(std::string_view key, std::string_view value) const {
+    out.append(key).append(":").append(value).append("\r\n");
+  }
+  void line(std::string_view key, std::integral auto value) const {
+    line(key, std::string_view{std::to_string(value)});
+  }
+  void real(std::string_view key, double value, int digits = 2) const {
+    std::array<char, 64> text{};
+    (void)std::snprintf(text.data(), text.size(), "%.*f", digits, value);
+    line(key, std::string_view{text.data()});
+  }
+  /// Things that Troupe has none of, and tools look for.
+  void none(std::initializer_list<std::string_view> keys) const {
+    for (const auto key : keys)
+      line(key, 0);
+  }
+  /// The same number twice: in bytes, and for people.
+  void bytes(const std::string& key, std::uint64_t value) const {
+    line(key, value);
+    auto unit = std::string_view{"BKMGTP"};
+    auto amount = static_cast<double>(value);
+    for (; amount >= 1024 && unit.size() > 1; unit.remove_prefix(1))
+      amount /= 1024;
+    std::array<char, 32> text{};
+    (void)std::snprintf(text.data(), text.size(), unit.front() == 'B' ? "%.0f%c" : "%.2f%c", amount, unit.front());
+    line(key + "_human", std::string_view{text.data()});
+  }
+};
+
+double fraction(std::uint64_t part, std::uint64_t whole) {
+  return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
+}
+
+void server(const teller& to) {
+  utsname system{};
+  (void)::uname(&system);
+  to.line("redis_version", "7.0.15");
+  to.line("redis_git_sha1", "00000000");
+  to.line("redis_git_dirty", 0);
+  to.line("redis_mode", "standalone");
+  to.line("server_name", "troupe");
+  to.line("os", std::string{system.sysname} + " " + system.release + " " + system.machine);
+  to.line("arch_bits", 8 * sizeof(void*));
+  to.line("multiplexing_api", to.records.io);
+  to.line("process_id", static_cast<std::uint64_t>(to.status.process));
+  to.line("run_id", to.records.run_id);
+  to.line("tcp_port", to.status.port);
+  to.line("server_time_usec", static_cast<std::uint64_t>(to.now) * 1000);
+  to.line("uptime_in_seconds", static_cast<std::uint64_t>(to.status.uptime.count()));
+  to.line("uptime_in_days", static_cast<std::uint64_t>(to.status.uptime.count()) / 86'400);
+  to.line("hz", to.records.settings.value_of("hz"));
+  to.line("configured_hz", to.records.settings.value_of("hz"));
+}
+
+void clients(const teller& to) {
+  to.line("connected_clients", to.status.clients);
+  to.line("cluster_connections", 0);
+  to.line("maxclients", to.status.max_clients);
+  to.line("blocked_clients", to.status.blocked_clients);
+  to.line("tracking_clients", to.records.tracked->clients());
+  to.none({"clients_in_timeout_table"});
+}
+
+void memory(const teller& to) {
+  const auto seen = read_process_memory();
+  const auto peak = std::max(seen.peak, seen.used);
+  to.bytes("used_memory", seen.used);
+  to.bytes("used_memory_rss", seen.resident);
+  to.bytes("used_memory_peak", peak);
+  to.line("used_memory_peak_perc", std::to_string(static_cast<int>(100 * fraction(seen.used, peak))) + ".00%");
+  to.line("allocator_allocated", seen.used);
+  to.line("allocator_active", seen.held);
+  to.line("allocator_resident", seen.resident);
+  to.bytes("total_system_memory", seen.machine);
+  to.none({"used_memory_lua", "used_memory_scripts", "number_of_cached_scripts", "number_of_functions",
+           "number_of_libraries"});
+  to.line("mem_not_counted_for_evict", to.records.log_window_bytes);
+  to.bytes("maxmemory", to.records.settings.now().max_memory);
+  to.line("maxmemory_policy", to.records.settings.value_of("maxmemory-policy"));
+  to.real("allocator_frag_ratio", fraction(seen.held, seen.used));
+  to.real("allocator_rss_ratio", fraction(seen.resident, seen.held));
+  to.real("mem_fragmentation_ratio", fraction(seen.resident, seen.used));
+  to.line("mem_fragmentation_bytes",
+          std::to_string(static_cast<std::int64_t>(seen.resident) - static_cast<std::int64_t>(seen.used)));
+  to.none({"mem_replication_backlog", "mem_clients_slaves", "mem_clients_normal", "mem_aof_buffer"});
+  to.line("mem_allocator", allocator_name());
+  to.none({"active_defrag_running", "lazyfree_pending_objects", "lazyfreed_objects"});
+}
+
+/// All that is answered is on the disks of a majority. To tools that ask for a file this is one that has just been
+/// saved.
+void persistence(const teller& to) {
+  to.none({"loading", "async_loading", "rdb_changes_since_last_save", "rdb_bgsave_in_progress"});
+  to.line("rdb_last_save_time", static_cast<std::uint64_t>(to.now / 1000));
+  to.line("rdb_last_bgsave_status", "ok");
+  to.line("rdb_last_bgsave_time_sec", 0);
+  to.line("rdb_current_bgsave_time_sec", "-1");
+  to.none({"rdb_saves", "rdb_last_cow_size"});
+  to.line("aof_enabled", 1);
+  to.none({"aof_rewrite_in_progress", "aof_rewrite_scheduled"});
+  to.line("aof_last_rewrite_time_sec", "-1");
+  to.line("aof_current_rewrite_time_sec", "-1");
+  to.line("aof_last_bgrewrite_status", "ok");
+  to.line("aof_last_write_status", to.status.peer.is_disk_full ? "err" : "ok");
+  to.line("aof_last_cow_size", 0);
+}
+
+void stats(const teller& to) {
+  const auto& seen = to.records.seen;
+  to.line("total_connections_received", seen.connections);
+  to.line("total_commands_processed", to.records.statistics.total_calls());
+  to.line("instantaneous_ops_per_sec", to.records.statistics.calls_per_second());
+  to.line("total_net_input_bytes", seen.input_bytes);
+  to.line("total_net_output_bytes", seen.output_bytes);
+  to.none({"instantaneous_input_kbps", "instantaneous_output_kbps"});
+  to.line("rejected_connections", seen.refused_connections);
+  to.none({"sync_full", "sync_partial_ok", "sync_partial_err"});
+  to.line("expired_keys", to.records.expired_keys());
+  to.none({"expired_stale_perc", "expired_time_cap_reached_count", "evicted_keys", "evicted_clients", "keyspace_hits",
+           "keyspace_misses", "pubsub_channels", "pubsub_patterns", "latest_fork_usec", "total_forks",
+           "migrate_cached_sockets", "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits",
+           "active_defrag_key_misses"});
+  to.line("tracking_total_keys", to.records.tracked->keys());
+  to.line("tracking_total_items", to.records.tracked->items());
+  to.line("tracking_total_prefixes", to.records.tracked->prefixes());
+  to.none({"unexpected_error_replies"});
+  to.line("total_error_replies", to.records.statistics.total_errors());
+}
+
+/// Every node takes every command, so clients that look for a master find one in each.
+void replication(const teller& to) {
+  std::size_t connected = 0;
+  for (const auto& follower : to.status.peer.followers)
+    connected += follower.connected ? 1 : 0;
+  to.line("role", "master");
+  to.line("connected_slaves", connected);
+  to.line("master_failover_state", "no-failover");
+  to.line("master_replid", to.records.run_id);
+  to.line("master_replid2", std::string(40, '0'));
+  to.line("master_repl_offset", to.status.peer.commit.value());
+  to.line("second_repl_offset", "-1");
+  to.none({"repl_backlog_active", "repl_backlog_size", "repl_backlog_first_byte_offset", "repl_backlog_histlen"});
+}
+
+void cpu(const teller& to) {
+  const auto spent = read_process_time();
+  to.real("used_cpu_sys", spent.system, 6);
+  to.real("used_cpu_user", spent.user, 6);
+  to.real("used_cpu_sys_children", 0.0, 6);
+  to.real("used_cpu_user_children", 0.0, 6);
+}
+
+void modules(const teller&) {}
+
+void raft(const teller& to) {
+  append_raft_lines(to.out, to.status.peer);
+}
+
+void encryption(const teller& to) {
+  const auto& tls = to.status.tls;
+  to.line("tls_nodes", tls.nodes);
+  to.line("tls_clients", tls.clients);
+  to.line("tls_plain_clients", tls.plain_clients);
+  if (!tls.expires_at)
+    return;
+  to.line("tls_certificate_expires_at", *tls.expires_at);
+  to.line("tls_certificate_expires_soon", tls.warning.empty() ? 0 : 1);
+  if (!tls.warning.empty())
+    to.line("tls_warning", tls.warning);
+}
+
+void command_counts(const teller& to) {
+  const auto& all = to.records.statistics.counts();
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto& one = all[i];
+    if (one.calls == 0 && one.rejected == 0)
+      continue;
+    std::array<char, 160> text{};
+    (void)std::snprintf(text.data(), text.size(),
+                        "calls=%llu,usec=%llu,usec_per_call=%.2f,rejected_calls=%llu,failed_calls=%llu",
+                        static_cast<unsigned long long>(one.calls), static_cast<unsigned long long>(one.microseconds),
+                        fraction(one.microseconds, one.calls), static_cast<unsigned long long>(one.rejected),
+                        static_cast<unsigned long long>(one.failed));
+    to.line("cmdstat_" + name_of_number(i), std::string_view{text.data()});
+  }
+}
+
+void error_counts(const teller& to) {
+  for (const auto& [word, count] : to.records.statistics.errors())
+    to.line("errorstat_" + word, "count=" + std::to_string(count));
+}
+
+void latency_counts(const teller& to) {
+  const auto& all = to.records.statistics.counts();
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (!all[i].latency)
+      continue;
+    auto text = std::string{};
+    for (const auto percent : to.records.settings.now().percentiles) {
+      std::array<char, 64> part{};
+      (void)std::snprintf(part.data(), part.size(), "%sp%g=%llu.000", text.empty() ? "" : ",", percent,
+                          static_cast<unsigned long long>(all[i].latency->percentile(percent)));
+      text += part.data();
+    }
+    to.line("latency_percentiles_usec_" + name_of_number(i), text);
+  }
+}
+
+void cluster(const teller& to) {
+  to.line("cluster_enabled", 0);
+}
+
+void keyspace(const teller& to) {
+  const auto* figures = to.records.figures.get();
+  for (unsigned i = 0; figures != nullptr && i < kv::databases::count; ++i)
+    if (const auto keys = figures->keys(i); keys > 0)
+      to.line("db" + std::to_string(i),
+              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(figures->mortal(i)) + ",avg_ttl=0");
+}
+
+enum class told : std::uint8_t { by_default, if_asked };
+
+struct section {
+  std::string_view title;
+  std::string_view name;
+  told when;
+  void (*write)(const teller&);
+};
+
+constexpr section all_sections[] = {
+    {"Server", "server", told::by_default, server},
+    {"Clients", "clients", told::by_default, clients},
+    {"Memory", "memory", told::by_default, memory},
+    {"Persistence", "persistence", told::by_default, persistence},
+    {"Stats", "stats", told::by_default, stats},
+    {"Replication", "replication", told::by_default, replication},
+    {"CPU", "cpu", told::by_default, cpu},
+    {"Modules", "modules", told::by_default, modules},
+    {"Raft", "raft", told::by_default, raft},
+    {"TLS", "tls", told::by_default, encryption},
+    {"Commandstats", "commandstats", told::if_asked, command_counts},
+    {"Errorstats", "errorstats", told::by_default, error_counts},
+    {"Latencystats", "latencystats", told::if_asked, latency_counts},
+    {"Cluster", "cluster", told::by_default, cluster},
+    {"Keyspace", "keyspace", told::by_default, keyspace},
+};
+
+/// Whether `name` is among `names`, each of which is followed by a blank.
+bool is_named(std::string_view names, std::string_view name) {
+  while (!names.empty()) {
+    const auto end = names.find(' ');
+    if (names.substr(0, end) == name)
+      return true;
+    names.remove_prefix(end == std::string_view::npos ? names.size() : end + 1);
+  }
+  return false;
+}
+
+} // namespace
+
+std::string info_text(const node_status& status, const node_records& records, std::string_view sections,
+                      std::int64_t now) {
+  const auto all = is_named(sections, "all") || is_named(sections, "everything");
+  const auto usual = sections.empty() || is_named(sections, "default");
+  auto text = std::string{};
+  for (const auto& one : all_sections) {
+    if (!all && !(usual && one.when == told::by_default) && !is_named(sections, one.name))
+      continue;
+    if (!text.empty())
+      text += "\r\n";
+    text.append("# ").append(one.title).append("\r\n");
+    one.write({text, status, records, now});
+  }
+  return text;
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,129 @@
+#include "app/cli/backup/backup_command.hpp"
+
+#include "app/cli/backup/backup_file.hpp"
+#include "app/cli/backup/patient_client.hpp"
+#include "app/cli/options/shown.hpp"
+#include "app/cli/progress_line.hpp"
+#include "app/commands/rdb/dump_bytes.hpp"
+
+#include <chrono>
+#include <iostream>
+#include <string>
+
+namespace troupe {
+
+namespace {
+
+using namespace backup;
+
+/// How often a backup begins anew because its leader has changed.
+constexpr int most_beginnings = 5;
+
+class backup_run {
+public:
+  explicit backup_run(const backup_settings& settings)
+      : settings_{settings}, file_{settings.file}, client_{settings.at, settings.access, settings.timeout} {}
+
+  exit_code play() {
+    if (!file_.trouble().empty())
+      return refuse(exit_code::failed, file_.trouble());
+    for (int beginning = 1;; ++beginning) {
+      const auto code = copy();
+      if (code != exit_code::ok)
+        return code;
+      if (is_whole_)
+        break;
+      if (!file_.rewind())
+        return refuse(exit_code::failed,
+                      "the leader has changed meanwhile, and stdout cannot be begun anew: the copy is "
+                      "not whole; run it again");
+      if (beginning == most_beginnings)
+        return refuse(exit_code::no_leader,
+                      to_string(settings_.at) + ": the leader has changed " + std::to_string(most_beginnings)
+                          + " times during the backup; run it again when the cluster is calm");
+    }
+    if (!file_.finish())
+      return refuse(exit_code::failed, file_.trouble());
+    progress_.clear();
+    (file_.is_stdout() ? std::cerr : std::cout)
+        << "backup of " << keys_ << (keys_ == 1 ? " key" : " keys") << " as of entry " << index_ << ": "
+        << (file_.is_stdout() ? "stdout" : in_plain(settings_.file)) << ", " << size_in_words(bytes_) << std::endl;
+    return exit_code::ok;
+  }
+
+private:
+  exit_code refuse(exit_code code, const std::string& words) {
+    progress_.clear();
+    std::cerr << "troupe backup: " << words << '\n';
+    return code;
+  }
+
+  exit_code refuse(const resp_reply& why) {
+    if (why.is_lost())
+      return refuse(exit_code::unreachable, to_string(settings_.at) + ": " + server_error(why.text));
+    if (why.text.find("unknown") != why.text.npos && why.text.find("command") != why.text.npos)
+      return refuse(exit_code::failed,
+                    to_string(settings_.at)
+                        + ": the server does not know TROUPE BACKUP: it is no node of Troupe, or of "
+                          "an older release; upgrade all nodes first");
+    return refuse(is_no_leader(why) ? exit_code::no_leader : exit_code::failed,
+                  to_string(settings_.at) + ": " + server_error(why.text));
+  }
+
+  /// Reads all pieces, unless the backup is gone: then `is_whole_` stays false.
+  exit_code copy() {
+    const auto begun = client_.ask({"TROUPE", "BACKUP", "BEGIN"});
+    if (begun.what != resp_reply::kind::array || begun.elements.size() != 3)
+      return refuse(begun);
+    const auto name = begun.elements[0].text;
+    keys_ = begun.elements[1].number;
+    index_ = begun.elements[2].number;
+    bytes_ = 0;
+    std::uint64_t checksum = 0;
+    std::string held; // The last bytes say what the checksum of all others is.
+    for (std::uint64_t number = 1;; ++number) {
+      const auto piece = client_.ask({"TROUPE", "BACKUP", "READ", name, std::to_string(number)});
+      if (piece.is_error("NOBACKUP"))
+        return exit_code::ok;
+      if (piece.what != resp_reply::kind::bulk)
+        return refuse(piece);
+      if (piece.text.empty())
+        break;
+      held += piece.text;
+      const auto summed = held.size() - std::min(held.size(), checksum_bytes);
+      checksum = commands::dump::checksum(std::string_view{held}.substr(0, summed), checksum);
+      held.erase(0, summed);
+      if (!file_.write(piece.text))
+        return refuse(exit_code::failed, file_.trouble());
+      bytes_ += piece.text.size();
+      progress_.show(std::chrono::steady_clock::now(),
+                     "backup of " + std::to_string(keys_) + " keys: " + size_in_words(bytes_));
+    }
+    static_cast<void>(client_.ask({"TROUPE", "BACKUP", "END", name}));
+    if (held.size() != checksum_bytes || commands::dump::number_at(held, 0, checksum_bytes) != checksum)
+      return refuse(exit_code::failed,
+                    "what came is not what the node has sent: its checksum is wrong. No backup was "
+                    "made; run it again");
+    is_whole_ = true;
+    return exit_code::ok;
+  }
+
+  static constexpr std::size_t checksum_bytes = 8;
+
+  const backup_settings& settings_;
+  backup_file file_;
+  patient_client client_;
+  progress_line progress_;
+  std::int64_t keys_ = 0;
+  std::int64_t index_ = 0;
+  std::uint64_t bytes_ = 0;
+  bool is_whole_ = false;
+};
+
+} // namespace
+
+exit_code run_backup(const backup_settings& settings) {
+  return backup_run{settings}.play();
+}
+
+} // namespace troupe

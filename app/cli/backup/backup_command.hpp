@@ -1,0 +1,19 @@
+/// \file
+/// `troupe backup` and `troupe restore`.
+#pragma once
+
+#include "app/cli/options/exit_code.hpp"
+#include "app/cli/options/program_options.hpp"
+
+namespace troupe {
+
+/// Writes a copy of a serving cluster's databases into a file.
+[[nodiscard]] exit_code run_backup(const backup_settings& settings);
+
+/// Writes the keys of such a file into a running cluster.
+[[nodiscard]] exit_code run_restore(const restore_settings& settings);
+
+/// Writes them into the data directory of a new cluster's only node. It is durable when this returns.
+[[nodiscard]] exit_code restore_new_cluster(const restore_settings& settings);
+
+} // namespace troupe

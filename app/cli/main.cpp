@@ -1,0 +1,60 @@
+// The `troupe` program: from a command line to one of its verbs.
+#include "app/cli/backup/backup_command.hpp"
+#include "app/cli/bench/bench_command.hpp"
+#include "app/cli/cert/cert_command.hpp"
+#include "app/cli/demo_command.hpp"
+#include "app/cli/log_command.hpp"
+#include "app/cli/members/member_command.hpp"
+#include "app/cli/node_command.hpp"
+#include "app/cli/options/parse.hpp"
+#include "app/cli/recover/recover_command.hpp"
+#include "app/cli/sim/sim_command.hpp"
+#include "app/cli/status_command.hpp"
+#include "app/cli/transfer_command.hpp"
+
+#include <csignal>
+#include <iostream>
+
+using namespace troupe;
+
+int main(int argc, char** argv) {
+  // A client that hangs up must not end a node.
+  std::signal(SIGPIPE, SIG_IGN);
+  const std::vector<std::string> arguments{argv + 1, argv + argc};
+  auto parsed = parse_command_line(arguments, real_surroundings());
+  if (auto end = std::get_if<early_end>(&parsed)) {
+    (end->code == exit_code::ok ? std::cout : std::cerr) << end->text << std::flush;
+    return static_cast<int>(end->code);
+  }
+  const auto& options = std::get<program_options>(parsed);
+  auto code = exit_code::failed;
+  if (auto node = std::get_if<node_settings>(&options))
+    code = run_node(*node, [&] {
+      auto again = real_surroundings();
+      again.warn = [](const std::string&) {}; // It was told at the start.
+      return parse_command_line(arguments, again);
+    });
+  else if (auto demo = std::get_if<demo_settings>(&options))
+    code = run_demo(*demo);
+  else if (auto log = std::get_if<log_settings>(&options))
+    code = run_log(*log);
+  else if (auto recover = std::get_if<recover_settings>(&options))
+    code = run_recover(*recover);
+  else if (auto sim = std::get_if<sim_settings>(&options))
+    code = run_sim(*sim);
+  else if (auto bench = std::get_if<bench_settings>(&options))
+    code = run_bench(*bench);
+  else if (auto backup = std::get_if<backup_settings>(&options))
+    code = run_backup(*backup);
+  else if (auto restore = std::get_if<restore_settings>(&options))
+    code = restore->data_directory.empty() ? run_restore(*restore) : restore_new_cluster(*restore);
+  else if (auto transfer = std::get_if<transfer_settings>(&options))
+    code = run_transfer(*transfer);
+  else if (auto cert = std::get_if<cert_settings>(&options))
+    code = run_cert(*cert);
+  else if (auto member = std::get_if<member_settings>(&options))
+    code = run_member(*member);
+  else
+    code = run_status(std::get<status_settings>(options));
+  return static_cast<int>(code);
+}

@@ -1,0 +1,13 @@
+/// \file
+/// `troupe status --wait`.
+#pragma once
+
+#include "app/cli/options/exit_code.hpp"
+#include "app/cli/options/program_options.hpp"
+
+namespace troupe {
+
+/// Waits until the node answers, and all members have caught up. Says on stderr for whom it waits, and why it gives up.
+[[nodiscard]] exit_code wait_for_members(const status_settings& settings);
+
+} // namespace troupe

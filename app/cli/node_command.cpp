@@ -1,0 +1,363 @@
+#include "app/cli/node_command.hpp"
+
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
+#include "actors/loop/event_loop.hpp"
+#include "actors/peer/handover.hpp"
+#include "actors/running_node.hpp"
+#include "app/store/store.hpp"
+#include "app/cli/members/joining.hpp"
+#include "app/cli/options/reload.hpp"
+#include "app/cli/output_files.hpp"
+#include "app/server/gateway.hpp"
+#include "app/cli/stop_signals.hpp"
+#include "persistence/errors.hpp"
+
+#include <spdlog/async.h>
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+
+#include <poll.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+#include <filesystem>
+#include <iostream>
+#include <random>
+#include <stdexcept>
+#include <vector>
+
+namespace troupe {
+
+namespace {
+
+constexpr std::size_t log_queue_lines = 8192;
+// Files of the log, links, CAF's own: far more than they are.
+constexpr std::uint64_t other_descriptors = 128;
+// What a last word and the log's last lines may take.
+constexpr unsigned last_seconds = 3;
+// What clients and peers may take to hear of the end.
+constexpr auto farewell = std::chrono::seconds{1};
+
+// Logging never blocks Raft: lines wait in a queue for a thread that writes them, and if that one is slower, the oldest
+// are overwritten.
+void set_up_logging(const std::string& level) {
+  spdlog::init_thread_pool(log_queue_lines, 1);
+  auto logger =
+      std::make_shared<spdlog::async_logger>("troupe", std::make_shared<spdlog::sinks::stderr_sink_mt>(),
+                                             spdlog::thread_pool(), spdlog::async_overflow_policy::overrun_oldest);
+  logger->set_pattern("time=%Y-%m-%dT%H:%M:%S.%fZ level=%l %v", spdlog::pattern_time_type::utc);
+  logger->set_level(spdlog::level::from_str(level));
+  log_to(std::move(logger));
+}
+
+// The last line on stderr. Written past the queue of the log: nothing may come between it and the end.
+void say_last(const std::string& words) {
+  auto line = "troupe node: " + words + '\n';
+  [[maybe_unused]] auto written = ::write(STDERR_FILENO, line.data(), line.size());
+}
+
+template <exit_code code>
+void exit_now(int) {
+  ::_exit(static_cast<int>(code));
+}
+
+// From here on the process ends with that code, soon, even if nobody reads its stderr.
+template <exit_code code>
+void end_soon() {
+  ::signal(SIGALRM, exit_now<code>);
+  ::alarm(last_seconds);
+}
+
+// Ends the process from whatever thread has found that the node cannot go on. Nothing is cleaned up: what was promised
+// is on the disk, and everything else is better left unsaid.
+[[noreturn]] void end_at_once(const node_end& end) {
+  const bool bad_data = end.why == node_end::reason::bad_data;
+  bad_data ? end_soon<exit_code::bad_data>() : end_soon<exit_code::failed>();
+  // The log's thread writes through this stream, so it can add no line now. The lock is never given back, and the alarm
+  // bounds the wait for it.
+  ::flockfile(stderr);
+  say_last(end.words);
+  ::_exit(static_cast<int>(bad_data ? exit_code::bad_data : exit_code::failed));
+}
+
+// A removed node answers its clients first: the main thread, which waits for signals, does that.
+void end_node(const node_end& end) {
+  if (!end.is_removed)
+    end_at_once(end);
+  ::kill(::getpid(), SIGUSR1);
+}
+
+// Ends a process whose node has stopped. Its actors are not taken down one by one: whatever was promised is on the disk,
+// and one of them may wait for a disk that hangs.
+[[noreturn]] void leave(bool is_removed) {
+  is_removed ? end_soon<exit_code::bad_data>() : end_soon<exit_code::ok>();
+  // Not spdlog::shutdown: actors that are still ending may log, and would find no logger. Nor can an asynchronous
+  // logger be asked to wait for its last line.
+  while (spdlog::thread_pool()->queue_size() > 0)
+    ::poll(nullptr, 0, 1);
+  if (is_removed)
+    end_at_once({node_end::reason::bad_data, removed_from_cluster});
+  ::_exit(static_cast<int>(exit_code::ok));
+}
+
+// Has another lead, if this node does: then nobody waits until its end is noticed.
+void hand_over_leadership(caf::actor_system& system, const peer_actor& peer, duration patience) {
+  caf::scoped_actor self{system};
+  bool is_leaving = false;
+  self->request(caf::actor_cast<governed_peer>(peer), farewell, hand_over{nobody})
+      .receive([&](const std::string& why_not) { is_leaving = why_not.empty(); }, [](const caf::error&) {});
+  for (const auto until = std::chrono::steady_clock::now() + patience;
+       is_leaving && std::chrono::steady_clock::now() < until;) {
+    self->request(peer, farewell, ask_state{})
+        .receive([&](const peer_state& state) { is_leaving = state.is_leader || state.leader == nobody; },
+                 [&](const caf::error&) { is_leaving = false; });
+    if (is_leaving)
+      ::poll(nullptr, 0, 2);
+  }
+}
+
+// Clients hear the answers to what the node has read from them, and then the end of their connection.
+void part_from_clients(caf::actor_system& system, const resp::gateway_actor& gateway) {
+  caf::scoped_actor self{system};
+  self->request(gateway, 2 * farewell, resp::part_from_clients{}).receive([](bool) {}, [](const caf::error&) {});
+}
+
+// Waits until these have ended, a second each at most.
+void await_end(caf::actor_system& system, const std::vector<caf::actor>& actors) {
+  caf::scoped_actor self{system};
+  for (const auto& each : actors)
+    self->monitor(each);
+  for (std::size_t i = 0; i < actors.size(); ++i)
+    self->receive([](const caf::down_msg&) {}, caf::after(farewell) >> [] {});
+}
+
+// Raises the limit of open files as far as clients need it and the system lets us.
+rlimit raise_descriptor_limit(std::uint64_t clients) {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
+    throw std::runtime_error{"cannot ask for the limit of open files"};
+  if (limit.rlim_cur < clients + other_descriptors) {
+    limit.rlim_cur = std::min<rlim_t>(limit.rlim_max, clients + other_descriptors);
+    (void)::setrlimit(RLIMIT_NOFILE, &limit);
+    (void)::getrlimit(RLIMIT_NOFILE, &limit);
+  }
+  return limit;
+}
+
+// Ends an actor that nobody else ends: a start that fails waits for all there are.
+struct ended_with_scope {
+  explicit ended_with_scope(caf::actor who) : who{std::move(who)} {}
+  ended_with_scope(const ended_with_scope&) = delete;
+  ended_with_scope& operator=(const ended_with_scope&) = delete;
+  ~ended_with_scope() { caf::anon_send_exit(who, caf::exit_reason::user_shutdown); }
+
+  const caf::actor who;
+};
+
+// Every client takes a file descriptor, and without one left the node could not even write its log. Returns how many
+// clients there is room for.
+std::uint64_t make_room_for_clients(std::uint64_t clients) {
+  const auto limit = raise_descriptor_limit(clients);
+  if (limit.rlim_cur >= clients + other_descriptors)
+    return clients;
+  if (limit.rlim_cur <= other_descriptors)
+    throw std::runtime_error{"the limit of open files, " + std::to_string(limit.rlim_cur)
+                             + ", leaves none for clients; raise it above " + std::to_string(other_descriptors)
+                             + " (ulimit -n)"};
+  logs().warn("event=few_descriptors max_clients={} limit={} remedy=\"raise ulimit -n\"",
+              limit.rlim_cur - other_descriptors, limit.rlim_cur);
+  return limit.rlim_cur - other_descriptors;
+}
+
+tls::shared_credentials credentials_of(const node_settings& settings) {
+  const bool uses_tls = settings.tls != tls_mode::off || settings.tls_clients != tls_mode::off;
+  return uses_tls ? load_credentials(settings.certificates, settings.tls, settings.cluster, settings.id) : nullptr;
+}
+
+// Chance enters the program here and nowhere below: the disk's identity, and the seed of everything random.
+node_options options_of(const node_settings& settings) {
+  std::random_device dice;
+  node_options options;
+  options.cluster = settings.cluster;
+  options.self = settings.id;
+  for (const auto& each : settings.peers)
+    options.peers.emplace(each.id, each.address);
+  if (settings.listens_as_configured)
+    options.peers.clear();
+  else
+    options.listen = settings.listen;
+  options.insecure = settings.insecure;
+  options.tls = settings.tls;
+  options.credentials = credentials_of(settings);
+  options.ticket = settings.ticket;
+  if (!settings.join.host.empty())
+    options.ticket = check_ticket(settings, settings.tls_clients == tls_mode::require ? options.credentials : nullptr);
+  // Whole, for the log: a relative path leads elsewhere when the node is started from elsewhere.
+  std::error_code gone;
+  const auto directory = std::filesystem::absolute(settings.data_directory, gone);
+  options.data_directory = gone ? settings.data_directory : directory.string();
+  options.segment_bytes = settings.segment_bytes;
+  if (settings.has_applier_thread)
+    options.where.applier = placement::detached;
+  options.peer = settings.peer;
+  options.peer.seed = std::uint64_t{dice()} << 32 | dice();
+  options.fresh_uuid = draw_uuid(dice);
+  options.releases = std::make_shared<known_releases>();
+  options.peer.wall_clock = [] {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
+  };
+  return options;
+}
+
+resp::gateway_options gateway_options_of(const node_settings& settings, std::uint64_t max_clients) {
+  resp::gateway_options options;
+  options.listen = settings.client;
+  options.insecure = settings.insecure;
+  options.tls = settings.tls_clients;
+  options.tls_of_nodes = settings.tls;
+  options.clients = tls::from_client(settings.cluster, settings.wants_client_certificates);
+  options.limits = settings.client_limits;
+  options.together.output_bytes = settings.max_output_all;
+  options.gather = settings.gather;
+  options.batch_wait = settings.batch_wait;
+  options.max_clients = max_clients;
+  options.together.input_bytes = settings.max_input_all;
+  options.vanished_after = settings.client_vanished_after;
+  options.most_clients = std::max(max_clients, raise_descriptor_limit(max_clients).rlim_max - other_descriptors);
+  options.make_room = [](std::size_t clients) { raise_descriptor_limit(clients); };
+  options.cluster = settings.cluster;
+  options.settings = {{"requirepass", settings.client_password},
+                      {"enable-debug-command", settings.debug_command},
+                      {"maxmemory", std::to_string(settings.max_memory)},
+                      {"dir", settings.data_directory}};
+  std::random_device dice;
+  constexpr std::string_view digits = "0123456789abcdef";
+  for (auto i = 0; i < 40; ++i)
+    options.run_id += digits[dice() % digits.size()];
+  return options;
+}
+
+std::string listed(const std::vector<std::string>& words) {
+  std::string all;
+  for (const auto& each : words)
+    all += (all.empty() ? "" : ",") + each;
+  return all.empty() ? "none" : in_log_quotes(all);
+}
+
+// What SIGHUP asks for. A configuration that is wrong changes nothing; the log is opened anew all the same.
+void reload(node_settings& settings, const configuration_reader& read_again, const output_files& outputs) {
+  const auto logs_now = outputs.reopen();
+  const auto read = read_again();
+  const auto* options = std::get_if<program_options>(&read);
+  if (options == nullptr) {
+    logs().error("event=reload_refused reopened={} not_reopened={} why={}", listed(logs_now.paths),
+                 listed(logs_now.wrong), listed(std::get<early_end>(read).wrong));
+    return;
+  }
+  const auto change = take_over(settings, std::get<node_settings>(*options));
+  const auto level = spdlog::level::from_str(settings.log_level);
+  logs().set_level(std::min(level, logs().level())); // The line that says so is for both levels.
+  logs().info("event=reloaded reopened={} not_reopened={} taken={} needs_restart={} log_level={}",
+              listed(logs_now.paths), listed(logs_now.wrong), listed(change.taken), listed(change.needs_restart),
+              settings.log_level);
+  logs().set_level(level);
+}
+
+// The files are read here, beside the event loop. If one is wrong, all stays as it was.
+void reload_certificates(const node_settings& settings, const running_node& node, const resp::gateway_actor& gateway) {
+  try {
+    const auto loaded = credentials_of(settings);
+    if (!loaded)
+      return;
+    caf::anon_send(node.acceptor(), credentials_reloaded{loaded});
+    caf::anon_send(gateway, credentials_reloaded{loaded});
+    logs().info("event=certificates_reloaded expires={}", in_log_quotes(tls::date_of(loaded->expires_at())));
+  } catch (const tls_error& wrong) {
+    logs().error("event=certificates_refused why={}", in_log_quotes(wrong.what()));
+  }
+}
+
+// Serves until a signal comes, and ends the process. Throws what `running_node` throws.
+[[noreturn]] void serve(node_settings& settings, std::uint64_t max_clients, stop_signals& stop,
+                        const configuration_reader& read_again, const output_files& outputs) {
+  node_system_config config;
+  caf::put(config.content, std::string{event_loop::io_setting}, settings.io);
+  auto files = real_file_system(); // Outlives every actor that writes.
+  caf::actor_system system{config};
+  const auto options = options_of(settings);
+  const auto news = resp::spawn_news_relay(system);
+  const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(news)};
+  const auto figures = std::make_shared<commands::store_figures>();
+  const auto store = std::make_shared<kv::store>(kv::store_listeners{
+      .releases = options.releases, .figures = figures, .tell = resp::teller_of(news), .shares_values = true});
+  running_node node{system, *files, options, store, end_node};
+  auto for_clients = gateway_options_of(settings, max_clients);
+  for_clients.releases = options.releases;
+  for_clients.credentials = options.credentials;
+  for_clients.figures = figures;
+  for_clients.home = {settings.id.value(), options.peer.seed};
+  auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
+  if (auto words = std::get_if<std::string>(&opened))
+    throw listen_error{*words};
+  auto& listening = std::get<resp::open_gateway>(opened);
+  node.tell_founding_to(caf::actor_cast<founding_watcher>(listening.gateway));
+  caf::anon_send(news, resp::listen_for_news{caf::actor_cast<resp::news_listener>(listening.gateway)});
+  std::cout << "ready id=" << settings.id.value() << " client=" << to_string(listening.bound)
+            << " peer=" << to_string(node.bound()) << std::endl;
+  auto signal = stop.wait();
+  for (; signal.number == SIGHUP; signal = stop.wait()) {
+    reload(settings, read_again, outputs);
+    reload_certificates(settings, node, listening.gateway);
+  }
+  const bool is_removed = signal.number == SIGUSR1 && signal.sender == static_cast<std::uint32_t>(::getpid());
+  if (!is_removed)
+    logs().info("event=stopping signal={} sender={}", signal.number, signal.sender);
+  // An impatient second signal ends what may hold this up.
+  stop.let_go();
+  const auto gateway = caf::actor_cast<caf::actor>(listening.gateway);
+  const auto peer = caf::actor_cast<caf::actor>(node.peer());
+  if (is_removed)
+    node.stop(); // No leader will come for the commands that wait: they are refused now.
+  else
+    hand_over_leadership(system, node.peer(), options.peer.times.election_timeout_max);
+  part_from_clients(system, listening.gateway);
+  caf::anon_send_exit(gateway, caf::exit_reason::user_shutdown);
+  node.stop();
+  await_end(system, {gateway, peer});
+  leave(is_removed);
+}
+
+} // namespace
+
+exit_code run_node(node_settings settings, const configuration_reader& read_again) {
+  stop_signals stop{SIGHUP, SIGUSR1};
+  const output_files outputs;
+  set_up_logging(settings.log_level);
+  auto code = exit_code::failed;
+  std::string words;
+  try {
+    serve(settings, make_room_for_clients(settings.max_clients), stop, read_again, outputs);
+  } catch (const storage_error& fault) {
+    code = exit_code::bad_data;
+    words = fault.what();
+  } catch (const join_error& fault) {
+    code = fault.code;
+    words = fault.words;
+  } catch (const tls_error& fault) {
+    code = exit_code::usage;
+    words = fault.what();
+  } catch (const std::exception& fault) {
+    words = fault.what();
+  }
+  spdlog::shutdown();
+  say_last(words);
+  return code;
+}
+
+} // namespace troupe

@@ -1,0 +1,315 @@
+#include "app/cli/options/help.hpp"
+
+#include "app/cli/options/units.hpp"
+
+#include <cstdint>
+#include <limits>
+#include <sstream>
+
+namespace troupe {
+
+namespace {
+
+constexpr std::string_view about =
+    R"(troupe - a replicated key-value store that Redis clients talk to; Raft, played by actors
+
+usage: troupe VERB [--SETTING VALUE]...
+
+verbs
+  node      run one node of a cluster, until SIGTERM or SIGINT
+  demo      run a whole cluster on this machine, or prove that it survives kill -9 (--once)
+  status    ask a node who leads and how far everybody is
+  member    list, add, remove, promote, replace or move members
+  transfer  have another node lead
+  cert      make and revoke certificates for TLS
+  log       look at a node's data directory: verify it, or dump what lies there
+  sim       play whole clusters on a virtual clock, with everything going wrong, and judge them
+  bench     load a Redis-compatible server and tell how fast it is
+  backup    copy all keys of a serving cluster into a file
+  restore   write the keys of such a file, or of Redis's dump.rdb, into a running cluster or a new one
+  recover   after a disaster: tell which disk, or copy of one, has the most, and whether that is all
+
+  troupe VERB --help shows the settings of a verb; troupe --version the version.
+
+examples
+  troupe demo
+  redis-cli -p 7001 set greeting hello
+  troupe status --at 127.0.0.1:7001
+  troupe node --id 1 --peers 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \
+              --client 127.0.0.1:7001 --data /var/lib/troupe
+)";
+
+constexpr std::string_view precedence = R"(
+settings
+  Each can be given in three ways. The first that says anything counts:
+    1. as a flag:          --heartbeat 50ms
+    2. in the environment: TROUPE_HEARTBEAT=50ms (an empty variable counts as not set)
+    3. in a TOML file:     heartbeat = "50ms" (--config FILE, or TROUPE_CONFIG=FILE)
+  --print-config shows every value with where it came from, as such a file, and ends.
+  Quotes, blanks and line ends around a value do not count, nor do those beside the commas of a list. In a path, ~ is the
+  home directory; a relative path begins where the program is started. Nothing else that a shell would do is done.
+)";
+
+constexpr std::string_view exit_codes = R"(
+exit codes
+  0  ok
+  1  it failed; the last line on stderr says what
+  2  usage: a flag, a variable or a file is wrong; nothing was started
+  3  the node answers, but there is no leader
+  4  unreachable, or no quorum
+  5  the data directory is damaged, in use, or belongs to another node or cluster; or the node was removed
+  6  unknown whether a change of members was made; give the command again
+)";
+
+constexpr std::string_view node_about = R"(troupe node - run one node of a cluster
+
+Prints `ready id=N client=HOST:PORT peer=HOST:PORT` on stdout once it listens. Logs go to stderr, one line per event.
+SIGTERM or SIGINT stops it cleanly (exit code 0); kill -9 costs nothing that was acknowledged.
+SIGHUP, which log rotation sends, stops nothing: the node opens the file that its stderr goes to anew, reads its
+configuration file and its certificates again, and logs what it has taken from there and what needs a restart.
+A new cluster serves once all its members have met; until then each says whom it waits for.
+
+examples
+  troupe node --id 1 --peers 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \
+              --client 127.0.0.1:7001 --data /var/lib/troupe
+  troupe node --join 127.0.0.1:7001 --ticket node-4.ticket --client 127.0.0.1:7004 --data /var/lib/troupe
+  troupe node --config /etc/troupe.toml --log-level debug
+  TROUPE_DATA=/mnt/fast troupe node --config /etc/troupe.toml --print-config
+)";
+
+constexpr std::string_view demo_about = R"(troupe demo - run a whole cluster on this machine
+
+Starts that many `troupe node` processes on loopback, with durable data, and says what to try. Prints a line when the
+leader changes or a node ends; kill one and see. What each node logs is in DIR/node-N.log. Ctrl-C stops all of them.
+Settings of the nodes come from the environment, such as TROUPE_HEARTBEAT=50ms.
+
+examples
+  troupe demo
+  troupe demo --peers 5 --dir ~/troupe-data --client-port 7001
+  troupe demo --once --client-port 0
+)";
+
+constexpr std::string_view status_about = R"(troupe status - ask a node who leads and how far everybody is
+
+Prints what the node knows of itself, entries by their index; the same numbers as --output json, which has more.
+  commit     the last entry that is known to be on a majority
+  applied    the last one whose effect is in the state
+  last       the last one in the node's log
+  log_start  the last one that the log has forgotten, which begins behind it; 0: it goes back to the first ever
+  snapshot   the last one whose effect is in the newest snapshot, and how many bytes of content that has
+  age        how long ago it was last up to date with a leader; TROUPE READS STALE goes by this
+A leader says of each follower: match, the last entry it is known to have, and lag, how many it lacks.
+
+Exit code 3 if the node knows no leader, 4 if it does not answer, 1 if --wait has waited in vain.
+
+examples
+  troupe status --at 127.0.0.1:7001
+  troupe status --at 127.0.0.1:7001 --output json
+)";
+
+constexpr std::string_view transfer_about = R"(troupe transfer - have another node lead
+
+The node that leads finishes what it has taken, and hands over to a member that has everything. Clients of all nodes wait for
+some milliseconds, and see no error. If nobody takes over, it goes on. A node that is stopped by SIGTERM does the same first.
+
+Exit code 1 if it was refused or nobody took over, 3 if there is no leader, 4 if nothing answers.
+
+examples
+  troupe transfer --at 127.0.0.1:7001
+  troupe transfer --at 127.0.0.1:7001 --to 3
+)";
+
+constexpr std::string_view member_about = R"(troupe member - change who belongs to a cluster, while it serves
+
+usage: troupe member list
+       troupe member add ID HOST:PORT [--learner]   gives a ticket, with which one new node joins
+       troupe member remove ID                      its node ends, and its disk never returns
+       troupe member promote ID                     gives a learner a vote
+       troupe member replace ID [HOST:PORT]         removes a lost disk, and gives a ticket for the same id
+       troupe member move ID HOST:PORT              notes its new address
+
+Each needs --at. HOST:PORT is where the other nodes reach the member. A change needs a majority of the voters; without
+one, see troupe recover. A new node catches up first, and then becomes a voter by itself.
+
+The answer is done (exit code 0), not done (1; 4 if nothing listens), or unknown (6). After unknown, give the same command
+again. A new ticket for an id replaces an unused one.
+
+examples
+  troupe member add 4 127.0.0.1:7104 --at 127.0.0.1:7001 --ticket node-4.ticket
+  troupe node --join 127.0.0.1:7001 --ticket node-4.ticket --client 127.0.0.1:7004 --data data-4
+  troupe status --at 127.0.0.1:7001 --wait
+  troupe member remove 1 --at 127.0.0.1:7004
+)";
+
+constexpr std::string_view cert_about = R"(troupe cert - make and revoke certificates for TLS
+
+usage: troupe cert init [--cluster NAME]            a certificate authority: ca.crt, ca.key, ca.crl
+       troupe cert node --id N [--hosts HOST,...]   node-N.crt and node-N.key
+       troupe cert client --name NAME               NAME.crt and NAME.key, for nodes with --tls-auth-clients
+       troupe cert revoke --name NAME               adds NAME.crt to ca.crl
+
+All files are in --dir. Only you may read the keys, and no certificate or key is ever overwritten: to renew one, give
+another --name. A node's certificate names its cluster and its id, and is good for no other node, and for no client.
+
+examples
+  troupe cert init
+  troupe cert node --id 1 --hosts db1.example,10.0.0.1
+  troupe node --config node.toml --tls-cert certs/node-1.crt --tls-key certs/node-1.key --tls-ca certs/ca.crt
+  redis-cli --tls --cacert certs/ca.crt -p 7001 ping
+)";
+
+constexpr std::string_view bench_about = R"(troupe bench - load a Redis-compatible server and tell how fast it is
+
+Many clients send requests to a node, or to any other Redis server. Prints requests per second and latency percentiles.
+Percentiles are at most 1 % too high. Failures are counted by their error text.
+Ctrl-C ends it early and prints what was measured until then.
+
+It writes into database 0 of the server: keys that begin with troupe-bench: and end with a number. With --workload get or
+mixed it writes all of them before it measures. They stay there; `redis-cli -h HOST -p PORT --scan --pattern
+'troupe-bench:*' | xargs -n 1000 redis-cli -h HOST -p PORT del` removes them.
+
+Every node of a cluster serves all keys. A follower passes requests on to its leader, and the figures show that.
+
+Exit code 1 if a request failed or the rate was not reached, 3 if the node knows no leader, 4 if nothing answers.
+
+examples
+  troupe bench --at 127.0.0.1:7001
+  troupe bench --at 127.0.0.1:7001 --workload set --clients 64 --pipeline 32
+  troupe bench --at 127.0.0.1:7001 --rate 5000 --duration 60 --plot bench.svg
+)";
+
+constexpr std::string_view backup_about = R"(troupe backup - copy all keys of a serving cluster into a file
+
+usage: troupe backup --at HOST:PORT FILE
+
+The copy has every write that was acknowledged before it began, of all databases, and nothing that came after it was taken.
+Clients go on meanwhile. The file is an RDB file of version 10: `troupe restore` reads it, and so do Redis from 7.0 on and
+tools for its files. It is checked as it comes, durable when this ends, and readable by you alone.
+It also has the users, with the hashes of their passwords.
+
+Exit code 3 if there is no leader, 4 if nothing answers.
+
+examples
+  troupe backup --at 127.0.0.1:7001 /backup/$(date +%F).rdb
+  troupe backup --at 127.0.0.1:7001 - | gzip > monday.rdb.gz
+)";
+
+constexpr std::string_view restore_about = R"(troupe restore - write the keys of a file into a running cluster, or a new one
+
+usage: troupe restore FILE --at HOST:PORT
+       troupe restore FILE --data DIR     founds a cluster of one node; others join it (troupe member add)
+
+FILE is one of `troupe backup`, or the dump.rdb of Redis or Valkey. All of it is read and checked before anything is written.
+Keys keep their deadlines: those whose time is over by now are left out. Clients see keys as they come, so let yours wait. Functions, which Troupe does not have, are left out, and said so.
+The users of a backup are written last. Those that the cluster has already stay, but for a `default` without password or limit.
+
+Exit code 3 if there is no leader, 4 if nothing answers.
+
+examples
+  troupe restore --at 127.0.0.1:7001 /backup/monday.rdb
+  redis-cli -p 6379 save; troupe restore --at 127.0.0.1:7001 /var/lib/redis/dump.rdb
+)";
+
+// Text in lines of at most 100 columns, each behind `indent` spaces.
+void wrap(std::ostream& out, std::string_view text, std::size_t indent) {
+  std::istringstream words{std::string{text}};
+  std::string word;
+  std::size_t column = 0;
+  while (words >> word) {
+    if (column + 1 + word.size() > 100 || column == 0) {
+      out << (column == 0 ? "" : "\n") << std::string(indent, ' ') << word;
+      column = indent + word.size();
+    } else {
+      out << ' ' << word;
+      column += 1 + word.size();
+    }
+  }
+  out << '\n';
+}
+
+void describe(std::ostream& out, const setting& each) {
+  out << "  " << each.flag() << (each.value_name.empty() ? "" : " ") << each.value_name;
+  if (each.required)
+    out << "  (required)";
+  else if (!each.fallback.empty() && each.form != setting::shape::toggle)
+    out << "  (default: " << each.fallback << ')';
+  out << '\n';
+  wrap(out, each.help, 6);
+}
+
+std::string_view about_verb(verb which) {
+  switch (which) {
+  case verb::node: return node_about;
+  case verb::demo: return demo_about;
+  case verb::status: return status_about;
+  case verb::bench: return bench_about;
+  case verb::backup: return backup_about;
+  case verb::restore: return restore_about;
+  case verb::transfer: return transfer_about;
+  case verb::cert: return cert_about;
+  case verb::member: return member_about;
+  }
+  return "";
+}
+
+// A TOML basic string.
+std::string toml_string(std::string_view text) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string result = "\"";
+  for (char c : text) {
+    auto byte = static_cast<unsigned char>(c);
+    if (c == '"' || c == '\\')
+      (result += '\\') += c;
+    else if (byte < 0x20 || byte == 0x7f)
+      ((result += "\\u00") += digits[byte >> 4]) += digits[byte & 15];
+    else
+      result += c;
+  }
+  return result + '"';
+}
+
+} // namespace
+
+std::string general_help() {
+  return std::string{about} + std::string{precedence} + std::string{exit_codes};
+}
+
+std::string verb_help(verb which) {
+  std::ostringstream out;
+  out << about_verb(which);
+  std::string section;
+  for (const auto& each : settings_of(which)) {
+    if (each.section != section)
+      out << '\n' << (section = each.section) << '\n';
+    describe(out, each);
+  }
+  out << "\nAlways\n  --config FILE\n      A TOML file with settings.\n"
+         "  --print-config\n      Show every value with where it came from, and end.\n"
+         "  --help, -h\n      This text.\n";
+  out << precedence << exit_codes;
+  return out.str();
+}
+
+std::string printed_config(verb which, const std::vector<resolved_value>& values) {
+  std::ostringstream out;
+  out << "# troupe " << name_of(which) << ": the values that count, and where each came from\n";
+  for (const auto& each : values) {
+    if (each.from == source::none) {
+      out << "# " << each.of->name << ": not set" << (each.of->required ? ", required" : "") << '\n';
+      continue;
+    }
+    if (each.of->is_secret) {
+      out << "# " << each.of->name << ": set and not shown, from " << each.source_words() << '\n';
+      continue;
+    }
+    // A count as TOML writes it: without zeros in front, and not beyond its integers.
+    const auto count = each.of->form == setting::shape::count ? parse_count(each.text) : std::nullopt;
+    const auto text = count ? std::to_string(*count) : each.text;
+    const auto bare =
+        each.of->form == setting::shape::toggle || (count && *count <= std::numeric_limits<std::int64_t>::max());
+    out << each.of->name << " = " << (bare ? text : toml_string(text)) << " # " << each.source_words() << '\n';
+  }
+  return out.str();
+}
+
+} // namespace troupe

@@ -1,0 +1,126 @@
+// The settings of `troupe member`, and what a ticket sets of `troupe node`.
+#include "app/cli/options/checks.hpp"
+#include "app/cli/options/security_tables.hpp"
+#include "app/cli/options/shown.hpp"
+#include "app/cli/options/value_kinds.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+member_settings& member_of(program_options& options) {
+  return std::get<member_settings>(options);
+}
+
+setting as_operand(setting base, bool is_required) {
+  base.is_operand = true;
+  base.required = is_required;
+  return base;
+}
+
+auto& value_of(auto& values, std::string_view name) {
+  return *std::find_if(values.begin(), values.end(), [&](const auto& each) { return each.of->name == name; });
+}
+
+} // namespace
+
+std::vector<setting> member_table() {
+  const std::string section = "Settings (the first three may stand without their flags)";
+  std::vector<setting> table;
+  table.push_back(as_operand(
+      a_choice(named("action", section, "What to do."), {"list", "add", "remove", "promote", "replace", "move"}, "",
+               [](program_options& options, std::string_view word) { member_of(options).action = word; }),
+      true));
+  table.push_back(as_operand(a_count(named("id", section, "The member. Only the command line can give it."),
+                                     std::nullopt, 1, ~std::uint64_t{0},
+                                     [](program_options& options) -> std::uint64_t& { return member_of(options).id; }),
+                             false));
+  table.push_back(as_operand(
+      an_endpoint(named("address", section, "Where other nodes reach it. That is not its address for clients."), 1,
+                  [](program_options& options) -> endpoint& { return member_of(options).address; }),
+      false));
+  table.push_back(an_endpoint(named("at", section, "The client address of any member."), 1,
+                              [](program_options& options) -> endpoint& { return member_of(options).at; }));
+  table.back().required = true;
+  table.push_back(a_toggle(named("learner", section, "add, replace: it gets no vote until promote."),
+                           [](program_options& options) -> bool& { return member_of(options).stays_learner; }));
+  table.push_back(a_file(
+      named("ticket", section, "add, replace: a new file for the ticket, which only you may read. By default stdout."),
+      "node-4.ticket", [](program_options& options, std::string_view path) { member_of(options).ticket_file = path; }));
+  table.push_back(a_choice(named("output", section, "list: how to print it."), {"table", "json"}, "table",
+                           [](program_options& options, std::string_view word) {
+                             member_of(options).output = word == "json" ? output_format::json : output_format::table;
+                           }));
+  table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 30s, 1ms, 600s,
+                             [](program_options& options) -> duration& { return member_of(options).timeout; }));
+  add_server_access(table);
+  return table;
+}
+
+std::vector<std::string> validate(const member_settings& member, const std::vector<resolved_value>& values) {
+  const auto& action = member.action;
+  const bool invites = action == "add" || action == "replace";
+  std::vector<std::string> wrong;
+  // TROUPE_ID may be set for the node on this machine, and must not name whom to remove.
+  const auto check = [&](const std::string& name, bool is_taken, bool is_needed) {
+    const auto& value = value_of(values, name);
+    if (value.from == source::flag && !is_taken)
+      wrong.push_back("--" + name + ": troupe member " + action + " does not take it");
+    if (value.from != source::flag && is_needed)
+      wrong.push_back(name + ": not set; give --" + name + ' ' + value.of->value_name);
+  };
+  check("id", action != "list", action != "list");
+  check("address", invites || action == "move", action == "add" || action == "move");
+  check("learner", invites, false);
+  check("ticket", invites, false);
+  check("output", action == "list", false);
+  return wrong;
+}
+
+std::vector<std::string> choose_target(restore_settings& restore, const std::vector<resolved_value>& values) {
+  const auto at = value_of(values, "at").from;
+  const auto data = value_of(values, "data").from;
+  if (at == data)
+    return {std::string{at == source::none ? "at: not set" : "at: stands beside data"}
+            + "; give --at HOST:PORT for a running cluster, or --data DIR for a new one"};
+  if (at < data)
+    restore.data_directory.clear();
+  return {};
+}
+
+problem complete_by_ticket(node_settings& node, std::vector<resolved_value>& values, const surroundings& world) {
+  const auto& file = value_of(values, "ticket");
+  if (file.from == source::none)
+    return node.join.host.empty() ? problem{} : "join: it needs --ticket FILE; troupe member add gives one";
+  const auto place = "ticket: " + shown(file.text) + " (" + file.source_words() + ") ";
+  const auto contents = world.read_file(file.text);
+  if (contents.wrong)
+    return place + "cannot be read: " + *contents.wrong
+        + "; a node that has joined can do with --id, --cluster and --peers of all members instead";
+  node.ticket = parse_ticket(contents.text);
+  if (!node.ticket)
+    return place + "is no ticket, or is damaged; copy it again, or get a new one with troupe member add";
+  const auto& ticket = *node.ticket;
+  const auto fill = [&](std::string_view name, const std::string& text) {
+    auto& value = value_of(values, name);
+    if (value.from < source::fallback)
+      return false;
+    value.from = source::fallback;
+    value.text = text;
+    return true;
+  };
+  const auto id = std::to_string(ticket.id.value());
+  if ((!fill("id", id) && node.id != ticket.id) || (!fill("cluster", ticket.cluster) && node.cluster != ticket.cluster))
+    return place + "is for node " + id + " of the cluster " + ticket.cluster + "; leave --id and --cluster out";
+  node.id = ticket.id;
+  node.cluster = ticket.cluster;
+  if (const auto& address = ticket.members.find(ticket.id)->address; fill("peers", id + '=' + address))
+    node.peers = {{ticket.id, parse_endpoint(address).value_or(endpoint{})}};
+  return std::nullopt;
+}
+
+} // namespace troupe

@@ -1,0 +1,172 @@
+#include "app/cli/options/parse.hpp"
+
+#include "app/cli/options/as_meant.hpp"
+#include "app/cli/options/checks.hpp"
+#include "app/cli/options/help.hpp"
+#include "app/cli/options/log_verb.hpp"
+#include "app/cli/options/nearest.hpp"
+#include "app/cli/options/recover_verb.hpp"
+#include "app/cli/options/security_tables.hpp"
+#include "app/cli/options/shown.hpp"
+#include "app/cli/options/sim_verb.hpp"
+
+#include <optional>
+
+namespace troupe {
+
+namespace {
+
+std::optional<verb> verb_named(std::string_view name) {
+  for (auto each : all_verbs)
+    if (name == name_of(each))
+      return each;
+  return std::nullopt;
+}
+
+early_end usage_error(std::string_view program, const std::vector<std::string>& wrong) {
+  std::string text;
+  for (const auto& each : wrong)
+    text += std::string{program} + ": " + each + '\n';
+  return {exit_code::usage, text + "Nothing was started. See " + std::string{program} + " --help\n", wrong};
+}
+
+// Has every value say what is meant, and puts it into `options`. Tells `doubts` that keep nothing from running.
+std::vector<std::string> take_all(program_options& options, std::vector<resolved_value>& values,
+                                  const surroundings& world, std::vector<std::string>& doubts) {
+  std::vector<std::string> wrong;
+  for (auto& each : values) {
+    if (each.from == source::none)
+      continue;
+    if (each.of->is_secret && each.from == source::flag && !each.written.empty()) {
+      wrong.push_back(each.of->flag() + ": all users of this machine can see flags; give the password with "
+                      "--password-file FILE, as " + each.of->variable() + ", or in the TOML file");
+      continue;
+    }
+    auto meant = each.of->is_secret
+        ? meant_value{each.written, std::nullopt, std::nullopt}
+        : as_meant(each.of->is_path ? value_kind::path : value_kind::words, each.written, world);
+    const auto place = each.of->name + ": " + shown(each.written) + " (" + each.source_words() + ") ";
+    if (meant.doubt)
+      doubts.push_back(each.of->name + " (" + each.source_words() + "): " + *meant.doubt);
+    each.text = std::move(meant.text);
+    const auto fault = meant.wrong ? meant.wrong : each.of->take(options, each.text);
+    if (fault)
+      wrong.push_back(place + *fault + "; accepted: " + each.of->accepted);
+  }
+  return wrong;
+}
+
+std::vector<std::string> missing(const std::vector<resolved_value>& values) {
+  std::vector<std::string> wrong;
+  for (const auto& each : values)
+    if (each.of->required && each.from == source::none)
+      wrong.push_back(each.of->name + ": not set; give " + each.of->flag() + " " + each.of->value_name + " or "
+                      + each.of->variable() + "; accepted: " + each.of->accepted);
+  return wrong;
+}
+
+std::vector<std::string> fit_together(program_options& options, std::vector<resolved_value>& values) {
+  if (auto node = std::get_if<node_settings>(&options)) {
+    derive(*node, values);
+    return validate(*node, values);
+  }
+  if (auto cert = std::get_if<cert_settings>(&options))
+    return validate(*cert, values);
+  if (auto status = std::get_if<status_settings>(&options); status && status->waits)
+    for (auto& each : values)
+      if (each.of->name == "timeout" && each.from == source::fallback)
+        static_cast<void>(each.of->take(options, each.text = "600s"));
+  if (auto bench = std::get_if<bench_settings>(&options))
+    derive(*bench, values);
+  if (auto demo = std::get_if<demo_settings>(&options); demo && demo->once && demo->peers < 3)
+    return {"once: needs at least 3 peers to go on without one, and has " + std::to_string(demo->peers)};
+  return {};
+}
+
+std::variant<program_options, early_end> parse_verb(verb which, const std::vector<std::string>& arguments,
+                                                    const surroundings& world) {
+  auto program = "troupe " + std::string{name_of(which)};
+  auto flags = collect_flags(which, arguments);
+  if (flags.help)
+    return early_end{exit_code::ok, verb_help(which)};
+  auto variables = collect_variables(which, world);
+  for (const auto& each : variables.doubtful)
+    world.warn(program + ": " + each);
+  const auto config = flags.config.empty() ? world.variable("TROUPE_CONFIG").value_or("") : flags.config;
+  const auto meant = as_meant(value_kind::path, config, world);
+  const auto& path = meant.text;
+  if (meant.doubt)
+    world.warn(program + ": config: " + *meant.doubt);
+  auto file = path.empty() || meant.wrong ? collected_file{} : collect_file(which, path, world);
+  if (meant.wrong)
+    file.wrong.push_back("file " + in_plain(config) + " " + *meant.wrong);
+  if (flags.config.empty())
+    for (auto& each : file.wrong)
+      each += " (environment variable TROUPE_CONFIG names it)";
+  auto unread = flags.wrong;
+  unread.insert(unread.end(), variables.wrong.begin(), variables.wrong.end());
+  unread.insert(unread.end(), file.wrong.begin(), file.wrong.end());
+  if (!unread.empty())
+    return usage_error(program, unread);
+
+  auto values = resolve(which, flags.values, variables.values, file.values, path);
+  auto options = blank_options(which);
+  std::vector<std::string> doubts;
+  auto wrong = take_all(options, values, world, doubts);
+  for (const auto& each : doubts)
+    world.warn(program + ": " + each);
+  if (wrong.empty())
+    for (const auto& each : complete_security(options, values, world)) // Who only looks need not be able to read secrets.
+      flags.print_config ? world.warn(program + ": " + each) : wrong.push_back(each);
+  if (auto* node = std::get_if<node_settings>(&options); node != nullptr && wrong.empty())
+    if (const auto fault = complete_by_ticket(*node, values, world))
+      flags.print_config ? world.warn(program + ": " + *fault) : wrong.push_back(*fault);
+  if (wrong.empty())
+    wrong = fit_together(options, values);
+  if (wrong.empty() && flags.print_config)
+    return early_end{exit_code::ok, printed_config(which, values)};
+  if (wrong.empty())
+    wrong = missing(values);
+  if (auto* member = std::get_if<member_settings>(&options); member != nullptr && wrong.empty())
+    wrong = validate(*member, values);
+  if (auto* restore = std::get_if<restore_settings>(&options); restore != nullptr && wrong.empty())
+    wrong = choose_target(*restore, values);
+  if (!wrong.empty())
+    return usage_error(program, wrong);
+  if (auto* node = std::get_if<node_settings>(&options))
+    for (const auto& each : values)
+      // A reload names what the user has changed, and not the idle heartbeat that follows from it.
+      if (each.from != source::none && (each.from != source::fallback || each.of->name != "idle-heartbeat"))
+        node->written.emplace(each.of->name, each.text);
+  return options;
+}
+
+} // namespace
+
+std::variant<program_options, early_end> parse_command_line(const std::vector<std::string>& arguments,
+                                                            const surroundings& world) {
+  if (arguments.empty())
+    return early_end{exit_code::usage, general_help()};
+  const auto& first = arguments.front();
+  if (first == "--help" || first == "-h" || first == "help")
+    return early_end{exit_code::ok, general_help()};
+  if (first == "--version")
+    return early_end{exit_code::ok, "troupe " TROUPE_VERSION "\n"};
+  if (auto which = verb_named(first))
+    return parse_verb(*which, {arguments.begin() + 1, arguments.end()}, world);
+  if (first == "log")
+    return parse_log({arguments.begin() + 1, arguments.end()}, world);
+  if (first == "recover")
+    return parse_recover({arguments.begin() + 1, arguments.end()}, world);
+  if (first == "sim")
+    return parse_sim({arguments.begin() + 1, arguments.end()}, world);
+  const std::vector<std::string> known{"node",    "demo",     "status",  "log",    "sim",       "bench",
+                                       "backup",  "restore",  "transfer", "recover", "cert", "member", "--help",   "--version"};
+  const auto near = nearest(first, known);
+  return usage_error("troupe",
+                     {shown(first) + " is neither a verb nor a flag known here"
+                      + (near->is_close ? "; did you mean " + near->name + "?" : "")
+                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, --help, --version"});
+}
+
+} // namespace troupe

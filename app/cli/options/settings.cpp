@@ -1,0 +1,68 @@
+#include "app/cli/options/settings.hpp"
+
+#include <cctype>
+
+namespace troupe {
+
+std::string_view name_of(verb which) {
+  switch (which) {
+  case verb::node: return "node";
+  case verb::demo: return "demo";
+  case verb::status: return "status";
+  case verb::bench: return "bench";
+  case verb::backup: return "backup";
+  case verb::restore: return "restore";
+  case verb::transfer: return "transfer";
+  case verb::cert: return "cert";
+  case verb::member: return "member";
+  }
+  return "";
+}
+
+std::string setting::variable() const {
+  std::string result = "TROUPE_";
+  for (char c : name)
+    result += c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  return result;
+}
+
+std::span<const setting> settings_of(verb which) {
+  static const auto node = node_table();
+  static const auto demo = demo_table();
+  static const auto status = status_table();
+  static const auto bench = bench_table();
+  static const auto backup = backup_table();
+  static const auto restore = restore_table();
+  static const auto transfer = transfer_table();
+  static const auto cert = cert_table();
+  static const auto member = member_table();
+  switch (which) {
+  case verb::node: return node;
+  case verb::demo: return demo;
+  case verb::status: return status;
+  case verb::bench: return bench;
+  case verb::backup: return backup;
+  case verb::restore: return restore;
+  case verb::transfer: return transfer;
+  case verb::cert: return cert;
+  case verb::member: return member;
+  }
+  return {};
+}
+
+program_options blank_options(verb which) {
+  switch (which) {
+  case verb::node: return node_settings{};
+  case verb::demo: return demo_settings{};
+  case verb::status: return status_settings{};
+  case verb::bench: return bench_settings{};
+  case verb::backup: return backup_settings{};
+  case verb::restore: return restore_settings{};
+  case verb::transfer: return transfer_settings{};
+  case verb::cert: return cert_settings{};
+  case verb::member: return member_settings{};
+  }
+  return node_settings{};
+}
+
+} // namespace troupe

@@ -1,0 +1,187 @@
+#include "app/cli/recover/new_cluster.hpp"
+
+#include "app/cli/recover/data_copy.hpp"
+#include "messages/founding.hpp"
+#include "persistence/given_up.hpp"
+#include "persistence/log_storage.hpp"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <memory>
+#include <random>
+#include <stdexcept>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+bool is_unwritable(const io_error& failure) {
+  return failure.number() == EROFS || failure.number() == EACCES || failure.number() == EPERM;
+}
+
+/// Keeps the old directories locked while this object exists.
+class locked_directories {
+public:
+  locked_directories(file_system& files, const std::vector<std::string>& old) {
+    for (const auto& each : old)
+      try {
+        auto lock = files.lock(each + "/LOCK");
+        if (!lock)
+          throw storage_error{each, "in use by another process: stop its node first", damage::none};
+        locks_.push_back(std::move(lock));
+      } catch (const io_error& failure) {
+        if (!is_unwritable(failure))
+          throw;
+        unwritable_.push_back(each);
+      }
+  }
+
+  [[nodiscard]] const std::vector<std::string>& unwritable() const { return unwritable_; }
+
+private:
+  std::vector<std::unique_ptr<file_lock>> locks_;
+  std::vector<std::string> unwritable_;
+};
+
+/// Holds a member's identity until its data are complete. No node starts without an identity.
+std::string draft_in(const std::string& directory) {
+  return directory + "/unfinished";
+}
+
+/// Gives what root creates to the owner of `model`, whose node has to read it.
+void give_to_owner_of(const std::string& model, const std::string& path) {
+  struct stat facts {};
+  if (::geteuid() != 0 || ::stat(model.c_str(), &facts) != 0)
+    return;
+  const auto give = [&facts](const std::string& each) {
+    if (::lchown(each.c_str(), facts.st_uid, facts.st_gid) != 0 && errno != ENOENT)
+      throw io_error{"change the owner of", each, errno};
+  };
+  give(path);
+  if (std::filesystem::is_directory(path))
+    for (const auto& each : std::filesystem::recursive_directory_iterator{path})
+      give(each.path());
+}
+
+/// Writes a member of a cluster that these disks have founded.
+void write_draft(file_system& files, const std::string& directory, const new_cluster& what, peer_id node,
+                 const member_disks& disks) {
+  std::vector<peer_id> members;
+  for (const auto& each : disks)
+    members.push_back(each.first);
+  data_directory draft{files, draft_in(directory), what.name, node, std::move(members), disks.at(node)};
+  before_given_up source{files};
+  copy_data(source, what.best, files, directory, draft.identity());
+  draft.remember_log();
+  draft.remember_standing({founding_step::agreed, disks});
+  draft.remember_standing({founding_step::founded, disks});
+}
+
+/// Nothing is left of the drafts.
+void remove_drafts(const new_cluster& what) {
+  std::error_code ignored;
+  for (const auto& each : what.members)
+    for (const auto& part : {draft_in(each.second), each.second + "/log"})
+      std::filesystem::remove_all(part, ignored);
+}
+
+/// From now on a node can start there.
+void finish(file_system& files, const std::string& directory) {
+  files.rename(draft_in(directory) + "/identity", directory + "/identity");
+  files.sync_directory(directory);
+  std::filesystem::remove_all(draft_in(directory));
+}
+
+/// From old to new; at no moment nodes can start on both.
+void change_over(file_system& files, const new_cluster& what, const std::vector<std::string>& unwritable) {
+  for (const auto& each : what.old)
+    if (std::ranges::count(unwritable, each) == 0) {
+      give_up(files, each);
+      for (const auto* name : {"/identity", "/identity.given-up", "/LOCK"})
+        give_to_owner_of(each, each + name);
+    }
+  for (const auto& each : what.members)
+    finish(files, each.second);
+}
+
+} // namespace
+
+std::optional<std::string> why_not_new(file_system& files, const std::string& directory) {
+  if (!files.exists(directory))
+    return std::nullopt;
+  std::error_code ignored;
+  if (!std::filesystem::is_directory(directory, ignored))
+    return "is a file: name a directory that is empty or not there yet";
+  const auto names = files.list(directory);
+  if (std::ranges::all_of(names, [](const std::string& name) { return name == "lost+found"; }))
+    return std::nullopt;
+  return "is not empty: name a directory that is empty or not there yet";
+}
+
+void found_on_snapshot(file_system& files, const std::string& directory, const std::string& cluster, peer_id node,
+                       const snapshot_mark& mark, chunk_source& content) {
+  std::random_device dice;
+  const member_disks disks{{node, draw_uuid(dice)}};
+  {
+    data_directory draft{files,  draft_in(directory), cluster, node,
+                         {node}, disks.at(node)}; // Locks out a second restore.
+    try {
+      log_storage log{files, directory + "/log", {std::size_t{16} << 20, false, draft.identity()}};
+      const auto sink = log.plan_snapshot(group_id{}, mark)();
+      for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
+        sink->append(chunk);
+      sink->finish();
+      log_write first{group_id{}, hard_state{mark.at.term, nobody}, std::nullopt, {}};
+      first.start = {mark.at, mark.time, mark.at.index};
+      bool is_done = false;
+      log.submit({first}, [&is_done] { is_done = true; });
+      if (!is_done)
+        throw io_error{"write all data to", directory, ENOSPC};
+      draft.remember_log();
+      draft.remember_standing({founding_step::agreed, disks});
+      draft.remember_standing({founding_step::founded, disks});
+    } catch (...) {
+      remove_drafts({{{node, directory}}, {}, {}, {}});
+      throw;
+    }
+  }
+  for (const auto& part : {draft_in(directory), directory + "/log"})
+    give_to_owner_of(directory, part);
+  finish(files, directory);
+}
+
+std::vector<std::string> found_anew(file_system& files, const new_cluster& what) {
+  const locked_directories locked{files, what.old};
+  std::random_device dice;
+  member_disks disks;
+  for (const auto& each : what.members)
+    disks[each.first] = draw_uuid(dice);
+  try {
+    for (const auto& [id, directory] : what.members) {
+      const auto is_there = files.exists(directory);
+      write_draft(files, directory, what, id, disks);
+      if (!is_there)
+        give_to_owner_of(what.best.directory, directory);
+      for (const auto& part : {draft_in(directory), directory + "/log"})
+        give_to_owner_of(directory, part);
+    }
+  } catch (...) {
+    remove_drafts(what);
+    throw;
+  }
+  try {
+    change_over(files, what, locked.unwritable());
+  } catch (const std::exception& failure) {
+    throw std::runtime_error{std::string{failure.what()}
+                             + ". The old directories may be given up already, and the new ones are not finished. Mend "
+                               "that, empty the new ones, and give the same command with --accept-loss"};
+  }
+  return locked.unwritable();
+}
+
+} // namespace troupe

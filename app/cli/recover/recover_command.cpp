@@ -1,0 +1,155 @@
+#include "app/cli/recover/recover_command.hpp"
+
+#include "app/cli/data_path.hpp"
+#include "app/cli/options/shown.hpp"
+#include "app/cli/recover/examination.hpp"
+#include "app/cli/recover/judgement.hpp"
+#include "app/cli/recover/new_cluster.hpp"
+#include "app/cli/recover/report.hpp"
+#include "persistence/errors.hpp"
+#include "persistence/inspected_files.hpp"
+#include "troupe/storage.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <iostream>
+#include <set>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+exit_code complain(const std::string& directory, const std::string& words, exit_code code) {
+  std::cerr << "troupe recover: " << in_plain(directory) << ": " << words << '\n';
+  return code;
+}
+
+exit_code complain_of(const std::string& directory, const std::exception& failure) {
+  if (const auto* of_disk = dynamic_cast<const storage_error*>(&failure))
+    return complain(directory, of_disk->reason() + ". Use that program: it reads the other directories, too",
+                    exit_code::bad_data);
+  const auto* of_call = dynamic_cast<const io_error*>(&failure);
+  const auto is_for_others = of_call != nullptr && is_forbidden(*of_call);
+  return complain(directory,
+                  std::string{failure.what()}
+                      + (is_for_others ? ". Run this as the user whose node wrote the directory, or as root" : ""),
+                  exit_code::failed);
+}
+
+/// Before long directories are read. The worst of what is wrong; `ok` if nothing is.
+exit_code look_at_paths(file_system& files, const std::vector<std::string>& directories) {
+  auto code = exit_code::ok;
+  for (const auto& each : directories)
+    try {
+      if (const auto why = why_no_data_directory(files, each))
+        code = complain(each, *why, exit_code::usage);
+    } catch (const std::exception& failure) {
+      code = complain_of(each, failure);
+    }
+  return code;
+}
+
+exit_code code_of(const judgement& result) {
+  if (!result.best)
+    return exit_code::bad_data;
+  return result.is_complete() ? exit_code::ok : exit_code::unreachable;
+}
+
+/// Sentences on a new cluster that was made.
+void tell(const new_cluster& made, const std::vector<std::string>& not_given_up, const judgement& result) {
+  std::string ids;
+  for (const auto& [id, directory] : made.members) {
+    std::cout << "Node " << id.value() << " of the new cluster has all of it in " << in_plain(directory) << ".\n";
+    ids += (ids.empty() ? "" : ",") + std::to_string(id.value());
+  }
+  std::cout << "Start its nodes on these directories, with the members " << ids << " in --peers, and no others.\n";
+  for (const auto& each : not_given_up)
+    std::cout << in_plain(each) << " cannot be written: see that no node is started on it again.\n";
+  for (const auto id : result.missing)
+    std::cout << "See that node " << id.value() << " of the old cluster is not started on its old disk again.\n";
+}
+
+exit_code refuse(const std::string& why, exit_code code) {
+  std::cerr << "troupe recover: nothing was written: " << why << '\n';
+  return code;
+}
+
+exit_code make_new_cluster(file_system& files, const recover_settings& settings,
+                           const std::vector<examined_directory>& all, const judgement& result) {
+  if (!result.best)
+    return refuse("there is no best copy", exit_code::bad_data);
+  if (result.members.empty())
+    return refuse("no copy tells who the members of the cluster were; name one with a good file `identity`, too",
+                  exit_code::bad_data);
+  if (settings.to.size() > result.members.size())
+    return refuse("--to is given " + std::to_string(settings.to.size()) + " times, and the cluster had "
+                      + std::to_string(result.members.size()) + " members; give it as often at most",
+                  exit_code::usage);
+  for (const auto& each : settings.to)
+    if (const auto why = why_not_new(files, each))
+      return refuse(in_plain(each) + " " + *why, exit_code::usage);
+  if (std::set<std::string>{settings.to.begin(), settings.to.end()}.size() < settings.to.size())
+    return refuse("--to names one directory twice; each member needs its own", exit_code::usage);
+  for (const auto at : result.clusters.front())
+    if (all[at].used_by)
+      return refuse(in_plain(all[at].copy.directory) + " is in use by process " + std::to_string(*all[at].used_by)
+                        + ": stop that node first",
+                    exit_code::bad_data);
+  const auto was_made_before = std::ranges::any_of(all, &examined_directory::is_given_up);
+  if (!settings.accepts_loss && (!result.is_complete() || was_made_before))
+    return refuse(std::string{was_made_before ? "a new cluster was made of one of these directories before"
+                                              : "nobody can know what is missing"}
+                      + ". If that is to be accepted, add --accept-loss",
+                  exit_code::unreachable);
+  new_cluster next{{}, "", all[*result.best].copy, {}};
+  for (std::size_t i = 0; i < settings.to.size(); ++i)
+    next.members[result.members[i]] = settings.to[i];
+  for (const auto at : result.clusters.front()) {
+    next.old.push_back(all[at].copy.directory);
+    if (next.name.empty())
+      next.name = all[at].copy.cluster;
+  }
+  tell(next, found_anew(files, next), result);
+  return exit_code::ok;
+}
+
+} // namespace
+
+exit_code run_recover(const recover_settings& settings) {
+  const auto files = real_file_system();
+  auto directories = settings.directories;
+  for (auto& each : directories)
+    while (each.size() > 1 && each.ends_with('/'))
+      each.pop_back();
+  if (const auto code = look_at_paths(*files, directories); code != exit_code::ok)
+    return code;
+  std::vector<examined_directory> all;
+  std::vector<disk_copy> copies;
+  for (const auto& each : directories)
+    try {
+      all.push_back(examine(*files, each));
+      copies.push_back(all.back().copy);
+    } catch (const std::exception& failure) {
+      return complain_of(each, failure);
+    }
+  const auto result = judge(copies);
+  std::cout << (settings.output == output_format::json ? recovery_json(all, result) : recovery_text(all, result))
+            << std::flush;
+  if (settings.to.empty())
+    return code_of(result);
+  try {
+    return make_new_cluster(*files, settings, all, result);
+  } catch (const storage_error& failure) {
+    return refuse(failure.what(), exit_code::bad_data);
+  } catch (const io_error& failure) {
+    return refuse(failure.what(), exit_code::failed);
+  } catch (const out_of_space& failure) {
+    return refuse(failure.what(), exit_code::failed);
+  } catch (const std::exception& failure) {
+    std::cerr << "troupe recover: " << failure.what() << '\n';
+    return exit_code::failed;
+  }
+}
+
+} // namespace troupe

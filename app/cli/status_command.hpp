@@ -1,0 +1,13 @@
+/// \file
+/// `troupe status`: ask a node who leads and how far everybody is.
+#pragma once
+
+#include "app/cli/options/exit_code.hpp"
+#include "app/cli/options/program_options.hpp"
+
+namespace troupe {
+
+/// Prints the answer to stdout, or why there is none to stderr.
+[[nodiscard]] exit_code run_status(const status_settings& settings);
+
+} // namespace troupe

@@ -1,0 +1,187 @@
+// Sets: their members. What is made of several sets is in set_algebra.cpp.
+#include "app/commands/call.hpp"
+#include "app/commands/collections/set_algebra.hpp"
+#include "app/commands/draws.hpp"
+#include "app/commands/glob.hpp"
+#include "app/commands/scan.hpp"
+#include "app/commands/table.hpp"
+#include "app/kv/values.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe::commands {
+
+namespace {
+
+using kv::set_value;
+
+bool has(const set_value* set, std::string_view member) {
+  return set != nullptr && set->contains(member);
+}
+
+void sadd(call& c) {
+  const auto* found = c.find<set_value>(c[1]);
+  std::optional<kv::opened<set_value>> set; // Opened for the first member that is new.
+  std::int64_t added = 0;
+  for (const auto member : c.arguments.subspan(2)) {
+    if (!set && has(found, member))
+      continue;
+    if (!set)
+      set.emplace(c.db, c[1]);
+    added += (*set)->add(set->now(), member) ? 1 : 0;
+  }
+  c.reply.integer(added);
+}
+
+void srem(call& c) {
+  const auto* found = c.find<set_value>(c[1]);
+  std::optional<kv::opened<set_value>> set; // Opened for the first member that is there.
+  std::int64_t removed = 0;
+  for (const auto member : c.arguments.subspan(2)) {
+    if (!set && !has(found, member))
+      continue;
+    if (!set)
+      set.emplace(c.db, c[1]);
+    removed += (*set)->erase(set->now(), member) ? 1 : 0;
+  }
+  c.reply.integer(removed);
+}
+
+void smove(call& c) {
+  const auto* source = c.find<set_value>(c[1]);
+  if (source == nullptr)
+    return c.reply.integer(0);
+  const auto* target = c.find<set_value>(c[2]);
+  const bool is_there = source->contains(c[3]);
+  const bool is_new = !has(target, c[3]);
+  if (is_there && c[1] != c[2]) {
+    {
+      auto set = c.open<set_value>(c[1]);
+      set->erase(set.now(), c[3]);
+    }
+    if (is_new) {
+      auto set = c.open<set_value>(c[2]);
+      set->add(set.now(), c[3]);
+    }
+  }
+  c.reply.integer(is_there ? 1 : 0);
+}
+
+void scard(call& c) {
+  const auto* set = c.find<set_value>(c[1]);
+  c.reply.integer(set != nullptr ? set->size() : 0);
+}
+
+void sismember(call& c) {
+  c.reply.integer(has(c.find<set_value>(c[1]), c[2]) ? 1 : 0);
+}
+
+void smismember(call& c) {
+  const auto* set = c.find<set_value>(c[1]);
+  c.reply.array(c.size() - 2);
+  for (const auto member : c.arguments.subspan(2))
+    c.reply.integer(has(set, member) ? 1 : 0);
+}
+
+void smembers(call& c) {
+  const auto* set = c.find<set_value>(c[1]);
+  say_members(c, set != nullptr ? *set : set_value{});
+}
+
+void srandmember(call& c) {
+  if (c.size() > 3)
+    call::refuse(syntax_error);
+  const auto options = c.size() > 2 ? draw_options_of(c) : draw_options{};
+  const auto* set = c.find<set_value>(c[1]);
+  if (c.size() == 2)
+    return set != nullptr ? c.reply.bulk(set->at(c.draw(set->size()))) : c.reply.null();
+  say_drawn(c, options, set != nullptr ? set->size() : 0, [&](std::uint64_t place) { c.reply.bulk(set->at(place)); });
+}
+
+void spop(call& c) {
+  if (c.size() > 3)
+    call::refuse(syntax_error);
+  const auto wanted = c.size() == 2
+      ? 1
+      : c.integer_within(2, 0, std::numeric_limits<std::int64_t>::max(), "ERR value is out of range, must be positive");
+  const auto* found = c.find<set_value>(c[1]);
+  if (found == nullptr && c.size() == 2)
+    return c.reply.null();
+  if (found == nullptr || wanted == 0)
+    return c.reply.set(0);
+  if (static_cast<std::uint64_t>(wanted) >= found->size() && c.size() > 2) {
+    say_members(c, *found);
+    c.db.erase(c[1]);
+    return;
+  }
+  const auto count = static_cast<std::uint64_t>(wanted);
+  std::vector<std::string> members;
+  for (const auto place : c.draw_different(count, found->size()))
+    members.push_back(found->at(place));
+  if (c.size() > 2)
+    c.reply.set(members.size());
+  for (const auto& member : members)
+    c.reply.bulk(member);
+  auto set = c.open<set_value>(c[1]);
+  for (const auto& member : members)
+    set->erase(set.now(), member);
+  constexpr std::uint64_t most_for_one = 5;
+  if (c.size() == 2 || set->size() * most_for_one > count)
+    return;
+  // Where so few stay Redis makes a new set of them, which may be one of integers again.
+  set_value rest;
+  set->walk([&](std::string_view member) { return rest.add(set.now(), member), true; });
+  *set = std::move(rest);
+}
+
+void sscan(call& c) {
+  const auto cursor = scan_cursor_of(c, 2);
+  const auto* set = c.find<set_value>(c[1]);
+  if (set == nullptr)
+    return say_scanned(c, 0, 0, {});
+  const auto options = scan_options_of(c, 2);
+  std::string found;
+  std::uint64_t count = 0;
+  const auto next = set->scan(cursor, options.count, [&](std::string_view member) {
+    if (options.pattern && !matches(*options.pattern, member))
+      return;
+    ++count;
+    reply::append_bulk(found, member);
+  });
+  say_scanned(c, next, count, found);
+}
+
+constexpr command sets_table[] = {
+    {"sadd", -3, "write denyoom fast", 1, 1, 1, runs::write, sadd, "Add members to a set"},
+    {"scard", 2, "readonly fast", 1, 1, 1, runs::read, scard, "Get the number of members of a set"},
+    {"sdiff", -2, "readonly", 1, -1, 1, runs::read, sdiff, "Get the members of a set that others do not have"},
+    {"sdiffstore", -3, "write denyoom", 1, -1, 1, runs::write, sdiffstore,
+     "Store the members of a set that others do not have"},
+    {"sinter", -2, "readonly", 1, -1, 1, runs::read, sinter, "Get the members that all of some sets have"},
+    {"sintercard", -3, "readonly movablekeys", 0, 0, 0, runs::read, sintercard,
+     "Count the members that all of some sets have"},
+    {"sinterstore", -3, "write denyoom", 1, -1, 1, runs::write, sinterstore,
+     "Store the members that all of some sets have"},
+    {"sismember", 3, "readonly fast", 1, 1, 1, runs::read, sismember, "Say whether a set has a member"},
+    {"smembers", 2, "readonly", 1, 1, 1, runs::read, smembers, "Get all members of a set"},
+    {"smismember", -3, "readonly fast", 1, 1, 1, runs::read, smismember, "Say which members a set has"},
+    {"smove", 4, "write fast", 1, 2, 1, runs::write, smove, "Move a member to another set"},
+    {"spop", -2, "write fast", 1, 1, 1, runs::write, spop, "Take any members out of a set", true},
+    {"srandmember", -2, "readonly", 1, 1, 1, runs::read, srandmember, "Get any members of a set", true},
+    {"srem", -3, "write fast", 1, 1, 1, runs::write, srem, "Remove members from a set"},
+    {"sscan", -3, "readonly", 1, 1, 1, runs::read, sscan, "Go through the members of a set"},
+    {"sunion", -2, "readonly", 1, -1, 1, runs::read, sunion, "Get the members that any of some sets has"},
+    {"sunionstore", -3, "write denyoom", 1, -1, 1, runs::write, sunionstore,
+     "Store the members that any of some sets has"},
+};
+
+} // namespace
+
+const command_group set_commands{"set", sets_table};
+
+} // namespace troupe::commands

@@ -1,0 +1,286 @@
+#include "app/commands/collections/sorted_set_algebra.hpp"
+
+#include "app/commands/collections/sorted_set_replies.hpp"
+#include "app/kv/hash.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <deque>
+#include <limits>
+#include <optional>
+#include <span>
+#include <string>
+#include <tuple>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace troupe::commands {
+
+namespace {
+
+using kv::set_value;
+using kv::sorted_set_value;
+using entry = sorted_set_value::entry;
+
+/// The product alone, rounded: not inlined, since a compiler may join it with a sum that follows, on some processors.
+[[gnu::noinline]] double weighted(double score, double weight) {
+  return score * weight;
+}
+
+/// A key that something is made of: a sorted set, a set, or neither if it is not there.
+class source {
+public:
+  source(const call& c, std::string_view key) {
+    const auto* found = c.db.find(key);
+    if (found != nullptr && found->what() == kv::kind::set)
+      set_ = &found->as<set_value>();
+    else
+      sorted_ = c.find<sorted_set_value>(key);
+  }
+
+  double weight = 1;
+
+  [[nodiscard]] std::uint64_t size() const {
+    return sorted_ != nullptr ? sorted_->size() : set_ != nullptr ? set_->size() : 0;
+  }
+  [[nodiscard]] std::optional<double> score(std::string_view member) const {
+    if (sorted_ != nullptr)
+      return sorted_->score(member);
+    return set_ != nullptr && set_->contains(member) ? std::optional{1.0} : std::nullopt;
+  }
+  /// Whether members are made into text while they are walked, and gone then. Others stay until the next change.
+  [[nodiscard]] bool has_passing_text() const { return set_ != nullptr && set_->is_integers(); }
+  /// Calls `see(entry)` with each member until it returns false.
+  template <class F>
+  void walk(F see) const {
+    if (sorted_ != nullptr)
+      sorted_->walk(see);
+    else if (set_ != nullptr)
+      set_->walk([&](std::string_view member) { return see(entry{1, member}); });
+  }
+
+private:
+  const sorted_set_value* sorted_ = nullptr;
+  const set_value* set_ = nullptr;
+};
+
+enum class aggregate { sum, least, greatest };
+
+struct request {
+  std::vector<source> sources;
+  aggregate how = aggregate::sum;
+  bool with_scores = false;
+  std::uint64_t limit = 0; ///< 0: none.
+  std::deque<std::string> texts;
+
+  /// A member that a source shows, to be kept.
+  [[nodiscard]] std::string_view kept(const source& from, std::string_view member) {
+    return from.has_passing_text() ? texts.emplace_back(member) : member;
+  }
+
+  [[nodiscard]] double joined(double score, double more) const {
+    if (how == aggregate::least)
+      return more < score ? more : score;
+    if (how == aggregate::greatest)
+      return more > score ? more : score;
+    const auto sum = score + more;
+    return std::isnan(sum) ? 0 : sum;
+  }
+
+  /// Scores are joined from the smallest source to the largest: sums are rounded in that order.
+  void sort_sources() {
+    std::stable_sort(sources.begin(), sources.end(),
+                     [](const source& one, const source& other) { return one.size() < other.size(); });
+  }
+};
+
+/// Which options a command takes beside its keys.
+struct accepted {
+  bool weights = false;
+  bool scores = false;
+  bool limit = false;
+};
+
+void read_weights(const call& c, std::size_t i, request& asked) {
+  for (auto& each : asked.sources)
+    each.weight = c.real(i++, "ERR weight value is not a float");
+}
+
+aggregate aggregate_at(const call& c, std::size_t i) {
+  if (c.is(i, "sum"))
+    return aggregate::sum;
+  if (c.is(i, "min"))
+    return aggregate::least;
+  if (c.is(i, "max"))
+    return aggregate::greatest;
+  call::refuse(syntax_error);
+}
+
+/// Reads what follows from the number of keys at `i` on. `name` is the command's.
+request request_of(const call& c, std::size_t i, std::string_view name, accepted options) {
+  const auto keys = c.integer(i);
+  if (keys < 1)
+    call::refuse(std::string{"ERR at least 1 input key is needed for '"}.append(name).append("' command"));
+  if (static_cast<std::uint64_t>(keys) > c.size() - i - 1)
+    call::refuse(syntax_error);
+  request asked;
+  for (const auto key : c.arguments.subspan(i + 1, static_cast<std::size_t>(keys)))
+    asked.sources.emplace_back(c, key);
+  for (i += 1 + asked.sources.size(); i < c.size(); ++i) {
+    const auto behind = c.size() - i - 1;
+    if (options.weights && behind >= asked.sources.size() && c.is(i, "weights")) {
+      read_weights(c, i + 1, asked);
+      i += asked.sources.size();
+    } else if (options.weights && behind > 0 && c.is(i, "aggregate")) {
+      asked.how = aggregate_at(c, ++i);
+    } else if (options.scores && c.is(i, "withscores")) {
+      asked.with_scores = true;
+    } else if (options.limit && behind > 0 && c.is(i, "limit")) {
+      asked.limit = static_cast<std::uint64_t>(
+          c.integer_within(++i, 0, std::numeric_limits<std::int64_t>::max(), "ERR LIMIT can't be negative"));
+    } else {
+      call::refuse(syntax_error);
+    }
+  }
+  return asked;
+}
+
+struct member_hash {
+  std::size_t operator()(std::string_view member) const { return kv::key_hash(member); }
+};
+/// Scores by member, in no order: what is made of them is sorted.
+using score_map = std::unordered_map<std::string_view, double, member_hash>;
+
+std::vector<entry> entries_of(const score_map& scores) {
+  std::vector<entry> made;
+  made.reserve(scores.size());
+  for (const auto& [member, score] : scores)
+    made.push_back({score, member});
+  return made;
+}
+
+std::vector<entry> union_of(request& asked) {
+  asked.sort_sources();
+  score_map scores;
+  for (const auto& each : asked.sources)
+    each.walk([&](const entry& one) {
+      auto score = weighted(one.score, each.weight);
+      if (std::isnan(score))
+        score = 0;
+      const auto at = scores.find(one.member);
+      if (at != scores.end())
+        at->second = asked.joined(at->second, score);
+      else
+        scores.emplace(asked.kept(each, one.member), score);
+      return true;
+    });
+  return entries_of(scores);
+}
+
+/// Those that all sources have; at most as many as the limit says.
+std::vector<entry> intersection_of(request& asked) {
+  asked.sort_sources();
+  std::vector<entry> made;
+  const auto& smallest = asked.sources.front();
+  smallest.walk([&](const entry& one) {
+    auto score = weighted(one.score, smallest.weight);
+    if (std::isnan(score))
+      score = 0;
+    for (auto each = asked.sources.begin() + 1; each != asked.sources.end(); ++each) {
+      const auto more = each->score(one.member);
+      if (!more)
+        return true;
+      score = asked.joined(score, weighted(*more, each->weight));
+    }
+    made.push_back({score, asked.kept(smallest, one.member)});
+    return made.size() != asked.limit;
+  });
+  return made;
+}
+
+std::vector<entry> difference_of(request& asked) {
+  const auto& first = asked.sources.front();
+  const auto others = std::span{asked.sources}.subspan(1);
+  // Either the members of the first are looked up in all others, or those of the others are removed from them.
+  std::uint64_t members = first.size();
+  for (const auto& each : others)
+    members += each.size();
+  if (first.size() * asked.sources.size() / 2 > members) {
+    score_map scores;
+    first.walk([&](const entry& one) { return scores.emplace(asked.kept(first, one.member), one.score), true; });
+    for (const auto& each : others)
+      each.walk([&](const entry& one) { return scores.erase(one.member), !scores.empty(); });
+    return entries_of(scores);
+  }
+  std::vector<entry> made;
+  first.walk([&](const entry& one) {
+    if (std::none_of(others.begin(), others.end(),
+                     [&](const source& each) { return each.score(one.member).has_value(); }))
+      made.push_back({one.score, asked.kept(first, one.member)});
+    return true;
+  });
+  return made;
+}
+
+std::vector<entry> sorted(std::vector<entry> made) {
+  std::sort(made.begin(), made.end(), [](const entry& one, const entry& other) {
+    return std::tie(one.score, one.member) < std::tie(other.score, other.member);
+  });
+  return made;
+}
+
+void tell(call& c, std::vector<entry> made, bool with_scores) {
+  begin_members(c, made.size(), with_scores);
+  for (const auto& each : sorted(std::move(made)))
+    say_member(c, each, with_scores);
+}
+
+/// Stores what was made under the key of argument 1, and replies with its size.
+void store_sorted_set(call& c, std::vector<entry> made) {
+  sorted_set_value value;
+  for (const auto& each : sorted(std::move(made)))
+    value.put(c.db.now(), each.member, each.score);
+  const auto size = value.size();
+  c.put(c[1], std::move(value));
+  c.reply.integer(size);
+}
+
+} // namespace
+
+void zunion(call& c) {
+  auto asked = request_of(c, 1, "zunion", {.weights = true, .scores = true});
+  tell(c, union_of(asked), asked.with_scores);
+}
+
+void zunionstore(call& c) {
+  auto asked = request_of(c, 2, "zunionstore", {.weights = true});
+  store_sorted_set(c, union_of(asked));
+}
+
+void zinter(call& c) {
+  auto asked = request_of(c, 1, "zinter", {.weights = true, .scores = true});
+  tell(c, intersection_of(asked), asked.with_scores);
+}
+
+void zinterstore(call& c) {
+  auto asked = request_of(c, 2, "zinterstore", {.weights = true});
+  store_sorted_set(c, intersection_of(asked));
+}
+
+void zintercard(call& c) {
+  auto asked = request_of(c, 1, "zintercard", {.limit = true});
+  c.reply.integer(intersection_of(asked).size());
+}
+
+void zdiff(call& c) {
+  auto asked = request_of(c, 1, "zdiff", {.scores = true});
+  tell(c, difference_of(asked), asked.with_scores);
+}
+
+void zdiffstore(call& c) {
+  auto asked = request_of(c, 2, "zdiffstore", {});
+  store_sorted_set(c, difference_of(asked));
+}
+
+} // namespace troupe::commands

@@ -1,0 +1,264 @@
+// Sorted sets: their members and scores, and the table of all their commands.
+#include "app/commands/call.hpp"
+#include "app/commands/collections/sorted_set_algebra.hpp"
+#include "app/commands/collections/sorted_set_pops.hpp"
+#include "app/commands/collections/sorted_set_ranges.hpp"
+#include "app/commands/draws.hpp"
+#include "app/commands/glob.hpp"
+#include "app/commands/scan.hpp"
+#include "app/commands/table.hpp"
+#include "app/kv/values.hpp"
+#include "app/protocol/numbers.hpp"
+
+#include <cmath>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::commands {
+
+namespace {
+
+using kv::sorted_set_value;
+
+void say(call& c, std::optional<double> score) {
+  if (score)
+    c.reply.real(*score);
+  else
+    c.reply.null();
+}
+
+// -- writing
+// -----------------------------------------------------------------------------------------------------------
+
+struct add_options {
+  bool if_absent = false;
+  bool if_present = false;
+  bool if_greater = false;
+  bool if_less = false;
+  bool counts_changed = false;
+  bool increases = false;
+};
+
+/// What becomes of a member's score; nothing if it stays as it is, or is not there.
+std::optional<double> new_score(const add_options& options, std::optional<double> old, double given) {
+  if (old ? options.if_absent : options.if_present)
+    return std::nullopt;
+  if (!old)
+    return given;
+  const auto score = options.increases ? *old + given : given;
+  if (std::isnan(score))
+    call::refuse("ERR resulting score is not a number (NaN)");
+  if ((options.if_greater && score <= *old) || (options.if_less && score >= *old))
+    return std::nullopt;
+  return score;
+}
+
+struct scored {
+  double score;
+  std::string_view member;
+};
+
+void add(call& c, const add_options& options, const std::vector<scored>& all) {
+  const auto* found = c.find<sorted_set_value>(c[1]);
+  std::optional<kv::opened<sorted_set_value>> value; // Opened for the first member that changes.
+  std::int64_t added = 0;
+  std::int64_t changed = 0;
+  std::optional<double> last;
+  for (const auto& each : all) {
+    const auto old = value ? (*value)->score(each.member) : found != nullptr ? found->score(each.member) : std::nullopt;
+    last = new_score(options, old, each.score);
+    if (!last || last == old)
+      continue;
+    if (!value)
+      value.emplace(c.db, c[1]);
+    (*value)->put(value->now(), each.member, *last);
+    (old ? changed : added) += 1;
+  }
+  if (options.increases)
+    say(c, last);
+  else
+    c.reply.integer(options.counts_changed ? added + changed : added);
+}
+
+void add_given(call& c, add_options options) {
+  std::size_t i = 2;
+  for (; i < c.size(); ++i) {
+    if (c.is(i, "nx"))
+      options.if_absent = true;
+    else if (c.is(i, "xx"))
+      options.if_present = true;
+    else if (c.is(i, "gt"))
+      options.if_greater = true;
+    else if (c.is(i, "lt"))
+      options.if_less = true;
+    else if (c.is(i, "ch"))
+      options.counts_changed = true;
+    else if (c.is(i, "incr"))
+      options.increases = true;
+    else
+      break;
+  }
+  if (i == c.size() || (c.size() - i) % 2 != 0)
+    call::refuse(syntax_error);
+  if (options.if_absent && options.if_present)
+    call::refuse("ERR XX and NX options at the same time are not compatible");
+  if (options.if_absent + options.if_greater + options.if_less > 1)
+    call::refuse("ERR GT, LT, and/or NX options at the same time are not compatible");
+  if (options.increases && c.size() - i > 2)
+    call::refuse("ERR INCR option supports a single increment-element pair");
+  std::vector<scored> all;
+  for (; i < c.size(); i += 2)
+    all.push_back({c.real(i), c[i + 1]});
+  add(c, options, all);
+}
+
+void zadd(call& c) {
+  add_given(c, {});
+}
+void zincrby(call& c) {
+  add_given(c, {.increases = true});
+}
+
+void zrem(call& c) {
+  const auto* found = c.find<sorted_set_value>(c[1]);
+  std::optional<kv::opened<sorted_set_value>> value; // Opened for the first member that is there.
+  std::int64_t removed = 0;
+  for (const auto member : c.arguments.subspan(2)) {
+    if (!value && (found == nullptr || !found->score(member)))
+      continue;
+    if (!value)
+      value.emplace(c.db, c[1]);
+    removed += (*value)->erase(value->now(), member) ? 1 : 0;
+  }
+  c.reply.integer(removed);
+}
+
+// -- reading
+// -----------------------------------------------------------------------------------------------------------
+
+void zcard(call& c) {
+  const auto* value = c.find<sorted_set_value>(c[1]);
+  c.reply.integer(value != nullptr ? value->size() : 0);
+}
+
+void zscore(call& c) {
+  const auto* value = c.find<sorted_set_value>(c[1]);
+  say(c, value != nullptr ? value->score(c[2]) : std::nullopt);
+}
+
+void zmscore(call& c) {
+  const auto* value = c.find<sorted_set_value>(c[1]);
+  c.reply.array(c.size() - 2);
+  for (const auto member : c.arguments.subspan(2))
+    say(c, value != nullptr ? value->score(member) : std::nullopt);
+}
+
+void tell_rank(call& c, bool is_reversed) {
+  const auto* value = c.find<sorted_set_value>(c[1]);
+  const auto rank = value != nullptr ? value->rank(c[2]) : std::nullopt;
+  if (rank)
+    c.reply.integer(is_reversed ? value->size() - 1 - *rank : *rank);
+  else
+    c.reply.null();
+}
+
+void zrank(call& c) {
+  tell_rank(c, false);
+}
+void zrevrank(call& c) {
+  tell_rank(c, true);
+}
+
+void zrandmember(call& c) {
+  const auto options = c.size() > 2 ? draw_options_of(c, "withscores") : draw_options{};
+  const auto* value = c.find<sorted_set_value>(c[1]);
+  if (c.size() == 2)
+    return value != nullptr ? c.reply.bulk(value->at(c.draw(value->size())).member) : c.reply.null();
+  // From the last place down, as Redis replies with all.
+  say_drawn(c, options, value != nullptr ? value->size() : 0, [&](std::uint64_t place) {
+    const auto each = value->at(value->size() - 1 - place);
+    c.reply.bulk(each.member);
+    if (options.with_values)
+      c.reply.real(each.score);
+  });
+}
+
+void zscan(call& c) {
+  const auto cursor = scan_cursor_of(c, 2);
+  const auto* value = c.find<sorted_set_value>(c[1]);
+  if (value == nullptr)
+    return say_scanned(c, 0, 0, {});
+  const auto options = scan_options_of(c, 2);
+  std::string found;
+  std::uint64_t count = 0;
+  const auto next = value->scan(cursor, options.count, [&](const sorted_set_value::entry& each) {
+    if (options.pattern && !matches(*options.pattern, each.member))
+      return;
+    count += 2;
+    reply::append_bulk(found, each.member);
+    reply::append_bulk(found, value->is_small() ? plain_text_of(each.score) : text_of(each.score));
+  });
+  say_scanned(c, next, count, found);
+}
+
+constexpr command sorted_sets_table[] = {
+    {"bzmpop", -5, "write blocking movablekeys", 0, 0, 0, runs::write, pop_first_members,
+     "Take members from the first sorted set that has any; wait for them"},
+    {"bzpopmax", -3, "write noscript blocking fast", 1, -2, 1, runs::write, pop_first_members,
+     "Take the member with the highest score; wait for one"},
+    {"bzpopmin", -3, "write noscript blocking fast", 1, -2, 1, runs::write, pop_first_members,
+     "Take the member with the lowest score; wait for one"},
+    {"zadd", -4, "write denyoom fast", 1, 1, 1, runs::write, zadd,
+     "Add members to a sorted set, or change their scores"},
+    {"zcard", 2, "readonly fast", 1, 1, 1, runs::read, zcard, "Get the number of members of a sorted set"},
+    {"zcount", 4, "readonly fast", 1, 1, 1, runs::read, zcount, "Count the members with scores in a range"},
+    {"zdiff", -3, "readonly movablekeys", 0, 0, 0, runs::read, zdiff,
+     "Get the members of a sorted set that others do not have"},
+    {"zdiffstore", -4, "write denyoom movablekeys", 1, 1, 1, runs::write, zdiffstore,
+     "Store the members of a sorted set that others do not have"},
+    {"zincrby", 4, "write denyoom fast", 1, 1, 1, runs::write, zincrby, "Add to a member's score"},
+    {"zinter", -3, "readonly movablekeys", 0, 0, 0, runs::read, zinter,
+     "Get the members that all of some sorted sets have"},
+    {"zintercard", -3, "readonly movablekeys", 0, 0, 0, runs::read, zintercard,
+     "Count the members that all of some sorted sets have"},
+    {"zinterstore", -4, "write denyoom movablekeys", 1, 1, 1, runs::write, zinterstore,
+     "Store the members that all of some sorted sets have"},
+    {"zlexcount", 4, "readonly fast", 1, 1, 1, runs::read, zlexcount, "Count the members in a range of members"},
+    {"zmpop", -4, "write movablekeys", 0, 0, 0, runs::write, pop_first_members,
+     "Take members from the first sorted set that has any"},
+    {"zmscore", -3, "readonly fast", 1, 1, 1, runs::read, zmscore, "Get the scores of several members"},
+    {"zpopmax", -2, "write fast", 1, 1, 1, runs::write, zpopmax, "Take the members with the highest scores"},
+    {"zpopmin", -2, "write fast", 1, 1, 1, runs::write, zpopmin, "Take the members with the lowest scores"},
+    {"zrandmember", -2, "readonly", 1, 1, 1, runs::read, zrandmember, "Get any members of a sorted set", true},
+    {"zrange", -4, "readonly", 1, 1, 1, runs::read, zrange, "Get a part of a sorted set"},
+    {"zrangebylex", -4, "readonly", 1, 1, 1, runs::read, zrangebylex, "Get the members in a range of members"},
+    {"zrangebyscore", -4, "readonly", 1, 1, 1, runs::read, zrangebyscore, "Get the members with scores in a range"},
+    {"zrangestore", -5, "write denyoom", 1, 2, 1, runs::write, zrangestore, "Store a part of a sorted set"},
+    {"zrank", 3, "readonly fast", 1, 1, 1, runs::read, zrank, "Get how many members come before one"},
+    {"zrem", -3, "write fast", 1, 1, 1, runs::write, zrem, "Remove members from a sorted set"},
+    {"zremrangebylex", 4, "write", 1, 1, 1, runs::write, zremrangebylex, "Remove the members in a range of members"},
+    {"zremrangebyrank", 4, "write", 1, 1, 1, runs::write, zremrangebyrank, "Remove the members in a range of ranks"},
+    {"zremrangebyscore", 4, "write", 1, 1, 1, runs::write, zremrangebyscore,
+     "Remove the members with scores in a range"},
+    {"zrevrange", -4, "readonly", 1, 1, 1, runs::read, zrevrange,
+     "Get a part of a sorted set, from the highest score down"},
+    {"zrevrangebylex", -4, "readonly", 1, 1, 1, runs::read, zrevrangebylex,
+     "Get the members in a range of members, from the last"},
+    {"zrevrangebyscore", -4, "readonly", 1, 1, 1, runs::read, zrevrangebyscore,
+     "Get the members with scores in a range, from the highest down"},
+    {"zrevrank", 3, "readonly fast", 1, 1, 1, runs::read, zrevrank, "Get how many members come behind one"},
+    {"zscan", -3, "readonly", 1, 1, 1, runs::read, zscan, "Go through the members of a sorted set"},
+    {"zscore", 3, "readonly fast", 1, 1, 1, runs::read, zscore, "Get the score of a member"},
+    {"zunion", -3, "readonly movablekeys", 0, 0, 0, runs::read, zunion,
+     "Get the members that any of some sorted sets has"},
+    {"zunionstore", -4, "write denyoom movablekeys", 1, 1, 1, runs::write, zunionstore,
+     "Store the members that any of some sorted sets has"},
+};
+
+} // namespace
+
+const command_group sorted_set_commands{"sorted-set", sorted_sets_table};
+
+} // namespace troupe::commands

@@ -1,0 +1,156 @@
+// Places on earth, kept in sorted sets. Searching is in geo_search.cpp.
+#include "app/commands/geo/geo_search.hpp"
+#include "app/commands/table.hpp"
+
+#include <cstdio>
+#include <string>
+#include <vector>
+
+namespace troupe::commands {
+
+namespace {
+
+template <class... Values>
+std::string printed(const char* format, Values... values) {
+  std::string text(700, '\0'); // Two doubles with all their digits.
+  text.resize(static_cast<std::size_t>(std::snprintf(text.data(), text.size(), format, values...)));
+  return text;
+}
+
+void geoadd(call& c) {
+  bool if_absent = false;
+  bool if_present = false;
+  bool counts_changes = false;
+  std::size_t first = 2;
+  for (; first < c.size(); ++first)
+    if (c.is(first, "nx"))
+      if_absent = true;
+    else if (c.is(first, "xx"))
+      if_present = true;
+    else if (c.is(first, "ch"))
+      counts_changes = true;
+    else
+      break;
+  if ((c.size() - first) % 3 != 0 || (if_absent && if_present))
+    call::refuse(syntax_error);
+  std::vector<double> scores;
+  for (auto i = first; i < c.size(); i += 3)
+    scores.push_back(geo::score_of(position_at(c, i)));
+
+  const auto* old = c.find<kv::sorted_set_value>(c[1]);
+  const auto is_wanted = [&](const kv::sorted_set_value* in, std::size_t i) {
+    const auto score = in != nullptr ? in->score(c[first + 3 * i + 2]) : std::nullopt;
+    return score ? !if_absent && *score != scores[i] : !if_present;
+  };
+  bool is_changed = false;
+  for (std::size_t i = 0; i < scores.size(); ++i)
+    is_changed = is_changed || is_wanted(old, i);
+  if (!is_changed)
+    return c.reply.integer(0);
+  std::int64_t added = 0;
+  std::int64_t changed = 0;
+  auto set = c.open<kv::sorted_set_value>(c[1]);
+  for (std::size_t i = 0; i < scores.size(); ++i)
+    if (is_wanted(&*set, i)) {
+      ++changed;
+      added += set->put(set.now(), c[first + 3 * i + 2], scores[i]) ? 1 : 0;
+    }
+  c.reply.integer(counts_changes ? changed : added);
+}
+
+std::optional<geo::position> position_of(const kv::sorted_set_value* in, std::string_view member) {
+  const auto score = in != nullptr ? in->score(member) : std::nullopt;
+  return score ? std::optional{geo::position_of(*score)} : std::nullopt;
+}
+
+void geodist(call& c) {
+  if (c.size() > 5)
+    call::refuse(syntax_error);
+  const double unit = c.size() == 5 ? unit_at(c, 4) : 1;
+  const auto* set = c.find<kv::sorted_set_value>(c[1]);
+  const auto from = position_of(set, c[2]);
+  const auto to = position_of(set, c[3]);
+  if (from && to)
+    say_distance(c, geo::distance_between(*from, *to) / unit);
+  else
+    c.reply.null();
+}
+
+void geohash(call& c) {
+  const auto* set = c.find<kv::sorted_set_value>(c[1]);
+  c.reply.array(c.size() - 2);
+  for (const auto member : c.arguments.subspan(2))
+    if (const auto at = position_of(set, member))
+      c.reply.bulk(geo::letters_of(*at));
+    else
+      c.reply.null();
+}
+
+void geopos(call& c) {
+  const auto* set = c.find<kv::sorted_set_value>(c[1]);
+  c.reply.array(c.size() - 2);
+  for (const auto member : c.arguments.subspan(2))
+    if (const auto at = position_of(set, member))
+      say_position(c, *at);
+    else
+      c.reply.null_array();
+}
+
+constexpr command geo_table[] = {
+    {"geoadd", -5, "write denyoom", 1, 1, 1, runs::write, geoadd, "Add places"},
+    {"geodist", -4, "readonly", 1, 1, 1, runs::read, geodist, "Get the distance between two places"},
+    {"geohash", -2, "readonly", 1, 1, 1, runs::read, geohash, "Get places as geohash.org writes them"},
+    {"geopos", -2, "readonly", 1, 1, 1, runs::read, geopos, "Get longitude and latitude of places"},
+    {"georadius", -6, "write denyoom movablekeys", 1, 1, 1, runs::write, georadius, "Find places around a position"},
+    {"georadius_ro", -6, "readonly", 1, 1, 1, runs::read, georadius_ro, "Find places around a position"},
+    {"georadiusbymember", -5, "write denyoom movablekeys", 1, 1, 1, runs::write, georadiusbymember,
+     "Find places around a place"},
+    {"georadiusbymember_ro", -5, "readonly", 1, 1, 1, runs::read, georadiusbymember_ro, "Find places around a place"},
+    {"geosearch", -7, "readonly", 1, 1, 1, runs::read, geosearch, "Find places within a circle or a box"},
+    {"geosearchstore", -8, "write denyoom", 1, 2, 1, runs::write, geosearchstore,
+     "Store the places within a circle or a box"},
+};
+
+} // namespace
+
+geo::position position_at(const call& c, std::size_t i) {
+  const double longitude = c.real(i);
+  const geo::position at{longitude, c.real(i + 1)};
+  if (!geo::is_on_map(at))
+    call::refuse(printed("ERR invalid longitude,latitude pair %f,%f", at.longitude, at.latitude));
+  return at;
+}
+
+double unit_at(const call& c, std::size_t i) {
+  if (c.is(i, "m"))
+    return 1;
+  if (c.is(i, "km"))
+    return 1000;
+  if (c.is(i, "ft"))
+    return 0.3048;
+  if (c.is(i, "mi"))
+    return 1609.34;
+  call::refuse("ERR unsupported unit provided. please use M, KM, FT, MI");
+}
+
+void say_position(call& c, geo::position at) {
+  c.reply.array(2);
+  for (const double each : {at.longitude, at.latitude}) {
+    auto text = printed("%.17f", each);
+    text.erase(text.find_last_not_of('0') + 1);
+    if (text.back() == '.')
+      text.pop_back();
+    if (c.reply.resp3())
+      c.reply.raw("," + text + "\r\n");
+    else
+      c.reply.bulk(text);
+  }
+}
+
+void say_distance(call& c, double distance) {
+  c.reply.bulk(printed("%.4f", distance));
+}
+
+const command_group geo_commands{"geo", geo_table};
+
+} // namespace troupe::commands

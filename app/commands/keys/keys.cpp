@@ -1,0 +1,310 @@
+// Keys of any type: their names, their time to live, and databases as a whole.
+#include "app/commands/call.hpp"
+#include "app/commands/expiry.hpp"
+#include "app/commands/glob.hpp"
+#include "app/commands/scan.hpp"
+#include "app/commands/subcommands.hpp"
+#include "app/commands/table.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <limits>
+#include <string>
+
+namespace troupe::commands {
+
+namespace {
+
+void type(call& c) {
+  c.reply.status(type_of(c.db.find(c[1])));
+}
+
+void del(call& c) {
+  std::int64_t removed = 0;
+  for (const auto key : c.arguments.subspan(1))
+    removed += c.db.erase(key) ? 1 : 0;
+  c.reply.integer(removed);
+}
+
+void exists(call& c) {
+  std::int64_t found = 0;
+  for (const auto key : c.arguments.subspan(1))
+    found += c.db.find(key) != nullptr ? 1 : 0;
+  c.reply.integer(found);
+}
+
+void touch(call& c) {
+  exists(c);
+  for (const auto key : c.arguments.subspan(1))
+    if (c.db.find(key) != nullptr && c.all.may_keep())
+      c.db.note_use(key, c.now());
+}
+
+// -- time to live
+// ------------------------------------------------------------------------------------------------------
+
+void expire_by(call& c, time_unit unit, std::string_view name) {
+  bool if_none = false;
+  bool if_some = false;
+  bool if_greater = false;
+  bool if_less = false;
+  for (std::size_t i = 3; i < c.size(); ++i) {
+    if (c.is(i, "nx"))
+      if_none = true;
+    else if (c.is(i, "xx"))
+      if_some = true;
+    else if (c.is(i, "gt"))
+      if_greater = true;
+    else if (c.is(i, "lt"))
+      if_less = true;
+    else
+      refuse_naming({"ERR Unsupported option ", c[i]});
+  }
+  if (if_none && (if_some || if_greater || if_less))
+    call::refuse("ERR NX and XX, GT or LT options at the same time are not compatible");
+  if (if_greater && if_less)
+    call::refuse("ERR GT and LT options at the same time are not compatible");
+  const auto deadline = deadline_of(c, 2, unit, name, false);
+  const auto* found = c.db.find(c[1]);
+  if (found == nullptr)
+    return c.reply.integer(0);
+  const auto old = found->deadline();
+  // A key that stays has the latest deadline of all.
+  const bool is_refused = (if_none && old != 0) || (if_some && old == 0)
+      || (if_greater && (old == 0 || deadline <= old)) || (if_less && old != 0 && deadline >= old);
+  if (is_refused)
+    return c.reply.integer(0);
+  if (deadline <= c.now())
+    c.db.erase(c[1]);
+  else
+    c.db.set_deadline(c[1], deadline);
+  c.reply.integer(1);
+}
+
+void expire(call& c) {
+  expire_by(c, {true, false}, "expire");
+}
+void pexpire(call& c) {
+  expire_by(c, {false, false}, "pexpire");
+}
+void expireat(call& c) {
+  expire_by(c, {true, true}, "expireat");
+}
+void pexpireat(call& c) {
+  expire_by(c, {false, true}, "pexpireat");
+}
+
+void persist(call& c) {
+  const auto* found = c.db.find(c[1]);
+  const bool has_deadline = found != nullptr && found->deadline() != 0;
+  if (has_deadline)
+    c.db.set_deadline(c[1], 0);
+  c.reply.integer(has_deadline ? 1 : 0);
+}
+
+/// -2: there is no key; -1: it stays; else what `tell` makes of the deadline.
+template <class F>
+void tell_deadline(call& c, F tell) {
+  const auto* found = c.db.find(c[1]);
+  c.reply.integer(found == nullptr             ? std::int64_t{-2}
+                      : found->deadline() == 0 ? std::int64_t{-1}
+                                               : tell(found->deadline()));
+}
+
+void ttl(call& c) {
+  tell_deadline(c, [&](std::int64_t at) { return (std::max<std::int64_t>(at - c.now(), 0) + 500) / 1000; });
+}
+void pttl(call& c) {
+  tell_deadline(c, [&](std::int64_t at) { return std::max<std::int64_t>(at - c.now(), 0); });
+}
+void expiretime(call& c) {
+  // Of the latest deadline there can be, too.
+  tell_deadline(c, [](std::int64_t at) { return at / 1000 + (at % 1000 >= 500 ? 1 : 0); });
+}
+void pexpiretime(call& c) {
+  tell_deadline(c, [](std::int64_t at) { return at; });
+}
+
+// -- other names, other databases
+// --------------------------------------------------------------------------------------
+
+void rename_to(call& c, bool if_absent) {
+  const auto* found = c.db.find(c[1]);
+  if (found == nullptr)
+    call::refuse(no_such_key);
+  if (if_absent && c.db.find(c[2]) != nullptr)
+    return c.reply.integer(0);
+  if (c[1] != c[2]) {
+    auto moved = found->renamed(c.db.now(), c[2]);
+    c.db.erase(c[1]);
+    c.db.put_record(std::move(moved));
+  }
+  if (if_absent)
+    c.reply.integer(1);
+  else
+    c.reply.ok();
+}
+
+void rename(call& c) {
+  rename_to(c, false);
+}
+void renamenx(call& c) {
+  rename_to(c, true);
+}
+
+unsigned database_at(const call& c, std::size_t i, std::string_view error = not_an_integer) {
+  const auto number = c.integer(i, error);
+  if (number != static_cast<std::int32_t>(number))
+    call::refuse(error != not_an_integer ? error
+                                         : "ERR value is out of range, value must between -2147483648 and 2147483647");
+  if (number < 0 || number >= kv::databases::count)
+    call::refuse("ERR DB index is out of range");
+  return static_cast<unsigned>(number);
+}
+
+void copy(call& c) {
+  bool replaces = false;
+  auto target = c.number;
+  for (std::size_t i = 3; i < c.size(); ++i) {
+    if (c.is(i, "replace"))
+      replaces = true;
+    else if (c.is(i, "db") && i + 1 < c.size())
+      target = database_at(c, ++i);
+    else
+      call::refuse(syntax_error);
+  }
+  if (target == c.number && c[1] == c[2])
+    call::refuse("ERR source and destination objects are the same");
+  auto& to = c.all.at(target);
+  const auto* found = c.db.find(c[1]);
+  if (found == nullptr || (!replaces && to.find(c[2]) != nullptr))
+    return c.reply.integer(0);
+  to.put_record(to.copy_of(*found, c[2]));
+  c.reply.integer(1);
+}
+
+void move(call& c) {
+  const auto target = database_at(c, 2);
+  if (target == c.number)
+    call::refuse("ERR source and destination objects are the same");
+  auto& to = c.all.at(target);
+  const auto* found = c.db.find(c[1]);
+  if (found == nullptr || to.find(c[1]) != nullptr)
+    return c.reply.integer(0);
+  auto moved = found->renamed(to.now(), c[1]);
+  c.db.erase(c[1]);
+  to.put_record(std::move(moved));
+  c.reply.integer(1);
+}
+
+void swapdb(call& c) {
+  const auto one = database_at(c, 1, "ERR invalid first DB index");
+  const auto other = database_at(c, 2, "ERR invalid second DB index");
+  c.all.swap(one, other);
+  c.reply.ok();
+}
+
+void check_flush_options(const call& c) {
+  if (c.size() > 2 || (c.size() == 2 && !c.is(1, "sync") && !c.is(1, "async")))
+    call::refuse(syntax_error);
+}
+
+void flushdb(call& c) {
+  check_flush_options(c);
+  c.db.clear();
+  c.reply.ok();
+}
+
+void flushall(call& c) {
+  check_flush_options(c);
+  c.all.clear();
+  c.reply.ok();
+}
+
+// -- finding keys
+// ------------------------------------------------------------------------------------------------------
+
+void dbsize(call& c) {
+  c.reply.integer(c.db.size());
+}
+
+void keys(call& c) {
+  std::string found;
+  std::uint64_t count = 0;
+  static_cast<void>(c.db.scan(0, std::numeric_limits<std::uint64_t>::max(), [&](const kv::record& each) {
+    if (!matches(c[1], each.key()))
+      return;
+    ++count;
+    reply::append_bulk(found, each.key());
+  }));
+  c.reply.array(count);
+  c.reply.raw(found);
+}
+
+void scan(call& c) {
+  const auto options = scan_options_of(c, 1, true);
+  std::string found;
+  std::uint64_t count = 0;
+  const auto next = c.db.scan(options.cursor, options.count, [&](const kv::record& each) {
+    if ((options.pattern && !matches(*options.pattern, each.key()))
+        || (options.type && !is_word(*options.type, type_of(&each))))
+      return;
+    ++count;
+    reply::append_bulk(found, each.key());
+  });
+  say_scanned(c, next, count, found);
+}
+
+void randomkey(call& c) {
+  // The first key from a random place on; the first of all, if there is none behind. Many may be past their deadline.
+  std::optional<std::string> found;
+  const auto look_from = [&](std::uint64_t from) {
+    do
+      from = c.db.scan(from, 8, [&](const kv::record& each) {
+        if (!found)
+          found = each.key();
+      });
+    while (!found && from != 0);
+  };
+  look_from(c.draw(std::numeric_limits<std::uint64_t>::max()));
+  if (!found)
+    look_from(0);
+  if (found)
+    c.reply.bulk(*found);
+  else
+    c.reply.null();
+}
+
+constexpr command keys_table[] = {
+    {"copy", -3, "write denyoom", 1, 2, 1, runs::write, copy, "Copy a key"},
+    {"dbsize", 1, "readonly fast", 0, 0, 0, runs::read, dbsize, "Get the number of keys"},
+    {"del", -2, "write", 1, -1, 1, runs::write, del, "Delete keys"},
+    {"exists", -2, "readonly fast", 1, -1, 1, runs::read, exists, "Count which of some keys are there"},
+    {"expire", -3, "write fast", 1, 1, 1, runs::write, expire, "Have a key live some seconds"},
+    {"expireat", -3, "write fast", 1, 1, 1, runs::write, expireat, "Have a key live until a second"},
+    {"expiretime", 2, "readonly fast", 1, 1, 1, runs::read, expiretime, "Get the second until which a key lives"},
+    {"flushall", -1, "write", 0, 0, 0, runs::write, flushall, "Delete all keys of all databases"},
+    {"flushdb", -1, "write", 0, 0, 0, runs::write, flushdb, "Delete all keys of a database"},
+    {"keys", 2, "readonly", 0, 0, 0, runs::read, keys, "Find the keys that match a pattern"},
+    {"move", 3, "write fast", 1, 1, 1, runs::write, move, "Move a key to another database"},
+    {"persist", 2, "write fast", 1, 1, 1, runs::write, persist, "Have a key stay"},
+    {"pexpire", -3, "write fast", 1, 1, 1, runs::write, pexpire, "Have a key live some milliseconds"},
+    {"pexpireat", -3, "write fast", 1, 1, 1, runs::write, pexpireat, "Have a key live until a millisecond"},
+    {"pexpiretime", 2, "readonly fast", 1, 1, 1, runs::read, pexpiretime,
+     "Get the millisecond until which a key lives"},
+    {"pttl", 2, "readonly fast", 1, 1, 1, runs::read, pttl, "Get how many milliseconds a key still lives"},
+    {"randomkey", 1, "readonly", 0, 0, 0, runs::read, randomkey, "Get any key", true},
+    {"rename", 3, "write", 1, 2, 1, runs::write, rename, "Give a key another name"},
+    {"renamenx", 3, "write fast", 1, 2, 1, runs::write, renamenx, "Give a key another name that is not there"},
+    {"scan", -2, "readonly", 0, 0, 0, runs::read, scan, "Go through the keys"},
+    {"swapdb", 3, "write fast", 0, 0, 0, runs::write, swapdb, "Exchange two databases"},
+    {"touch", -2, "readonly fast", 1, -1, 1, runs::read, touch, "Have keys count as used, and count them"},
+    {"ttl", 2, "readonly fast", 1, 1, 1, runs::read, ttl, "Get how many seconds a key still lives"},
+    {"type", 2, "readonly fast", 1, 1, 1, runs::read, type, "Get the type of a key"},
+    {"unlink", -2, "write fast", 1, -1, 1, runs::write, del, "Delete keys"},
+};
+
+} // namespace
+
+const command_group key_commands{"generic", keys_table};
+
+} // namespace troupe::commands

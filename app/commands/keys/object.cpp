@@ -1,0 +1,95 @@
+// OBJECT: how redis-server would keep a value. Tools and tests ask for it; nothing here is kept in that way.
+#include "app/commands/subcommands.hpp"
+#include "app/commands/table.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <string_view>
+
+namespace troupe::commands {
+
+namespace {
+
+std::string_view encoding_of(const kv::record& value) {
+  constexpr std::size_t most_embedded_bytes = 44;
+  switch (value.what()) {
+  case kv::kind::string:
+    if (value.is_raw() || value.value().size() > most_embedded_bytes)
+      return "raw";
+    return strict_integer(value.value()) ? "int" : "embstr";
+  case kv::kind::list: return "quicklist";
+  case kv::kind::set: return value.has_outgrown() ? "hashtable" : "intset";
+  case kv::kind::sorted_set: return value.has_outgrown() ? "skiplist" : "listpack";
+  case kv::kind::hash: return value.has_outgrown() ? "hashtable" : "listpack";
+  case kv::kind::stream: return "stream";
+  }
+  return "unknown";
+}
+
+/// Redis shares the integers up to 9999 among all keys, and says so by the largest count there is.
+std::int64_t owners_of(const kv::record& value) {
+  const auto number =
+      value.what() == kv::kind::string && !value.is_raw() ? strict_integer(value.value()) : std::nullopt;
+  return number && *number >= 0 && *number < 10'000 ? std::numeric_limits<std::int32_t>::max() : 1;
+}
+
+/// Calls `tell(record)` with what the third argument names.
+template <class F>
+void tell_of(call& c, F tell) {
+  const auto* found = c.db.find(c[2]);
+  if (found != nullptr)
+    tell(*found);
+  else
+    c.reply.null();
+}
+
+void encoding(call& c) {
+  tell_of(c, [&](const kv::record& value) { c.reply.bulk(encoding_of(value)); });
+}
+void refcount(call& c) {
+  tell_of(c, [&](const kv::record& value) { c.reply.integer(owners_of(value)); });
+}
+void idletime(call& c) {
+  // Reads leave no trace here. Redis, too, counts the whole seconds of the clock that have begun since.
+  tell_of(c, [&](const kv::record&) {
+    const auto used_at = c.db.used_at(c[2]);
+    c.reply.integer(used_at == 0 ? 0 : std::max<std::int64_t>(c.now() / 1000 - used_at / 1000, 0));
+  });
+}
+void freq(call& c) {
+  tell_of(c, [](const kv::record&) {
+    call::refuse("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when "
+                 "switching between policies at runtime LRU and LFU data will take some time to adjust.");
+  });
+}
+
+void object(call& c) {
+  static constexpr subcommand all[] = {
+      {"encoding", 3, encoding}, {"freq", 3, freq}, {"idletime", 3, idletime}, {"refcount", 3, refcount}};
+  static constexpr std::string_view help[] = {
+      "ENCODING <key>",
+      "    Return the kind of internal representation used in order to store the value",
+      "    associated with a <key>.",
+      "FREQ <key>",
+      "    Return the access frequency index of the <key>. The returned integer is",
+      "    proportional to the logarithm of the recent access frequency of the key.",
+      "IDLETIME <key>",
+      "    Return the idle time of the <key>, that is the approximated number of",
+      "    seconds elapsed since the last access to the key.",
+      "REFCOUNT <key>",
+      "    Return the number of references of the value associated with the specified",
+      "    <key>.",
+  };
+  carry_out_one_of(c, "OBJECT", all, help);
+}
+
+constexpr command object_table[] = {
+    {"object", -2, "", 0, 0, 0, runs::read, object, "Say how Redis would keep a value"},
+};
+
+} // namespace
+
+const command_group object_commands{"generic", object_table};
+
+} // namespace troupe::commands

@@ -1,0 +1,89 @@
+// DUMP and RESTORE: a value as bytes that Redis takes and gives, too.
+#include "app/commands/call.hpp"
+#include "app/commands/rdb/dump_values.hpp"
+#include "app/commands/table.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace troupe::commands {
+
+namespace {
+
+constexpr std::uint64_t version = 10;
+constexpr std::size_t footer_bytes = 10; // The version, and the checksum of all before that.
+
+void dump_key(call& c) {
+  const auto* found = c.db.find(c[1]);
+  if (found == nullptr)
+    return c.reply.null();
+  std::string out;
+  dump::append_value(out, *found);
+  dump::append_number(out, version, 2);
+  dump::append_number(out, dump::checksum(out), 8);
+  c.reply.bulk(out);
+}
+
+void restore(call& c) {
+  bool replaces = false;
+  bool is_absolute = false;
+  std::optional<std::int64_t> idle_seconds;
+  bool has_frequency = false;
+  for (std::size_t i = 4; i < c.size(); ++i) {
+    const bool has_more = i + 1 < c.size();
+    if (c.is(i, "replace"))
+      replaces = true;
+    else if (c.is(i, "absttl"))
+      is_absolute = true;
+    else if (c.is(i, "idletime") && has_more && !has_frequency) {
+      idle_seconds = c.integer(++i);
+      if (*idle_seconds < 0)
+        call::refuse("ERR Invalid IDLETIME value, must be >= 0");
+    } else if (c.is(i, "freq") && has_more && !idle_seconds) {
+      has_frequency = true;
+      if (const auto frequency = c.integer(++i); frequency < 0 || frequency > 255)
+        call::refuse("ERR Invalid FREQ value, must be >= 0 and <= 255");
+    } else
+      call::refuse(syntax_error);
+  }
+  if (!replaces && c.db.find(c[1]) != nullptr)
+    call::refuse("BUSYKEY Target key name already exists.");
+  auto deadline = c.integer(2);
+  if (deadline < 0)
+    call::refuse("ERR Invalid TTL value, must be >= 0");
+  const auto payload = c[3];
+  const auto end = payload.size() - footer_bytes;
+  if (payload.size() < footer_bytes || dump::number_at(payload, end, 2) > version
+      || dump::number_at(payload, end + 2, 8) != dump::checksum(payload.substr(0, end + 2)))
+    call::refuse("ERR DUMP payload version or checksum are wrong");
+  dump::reader from{payload.substr(0, end)};
+  auto made = dump::value_from(from, c.db.now(), c[1]);
+
+  // A time that is too far away counts as past, as in Redis.
+  const bool is_past =
+      deadline != 0 && ((!is_absolute && __builtin_add_overflow(deadline, c.now(), &deadline)) || deadline <= c.now());
+  if (is_past) {
+    c.db.erase(c[1]);
+  } else {
+    made.note_limits(c.all.clock().limits);
+    made.set_deadline(c.db.now(), deadline);
+    c.db.put_record(std::move(made));
+    if (idle_seconds)
+      c.db.note_use(c[1], std::max<std::int64_t>(c.now() - std::min(*idle_seconds, c.now() / 1000) * 1000, 1));
+  }
+  c.reply.ok();
+}
+
+constexpr command dump_table[] = {
+    {"dump", 2, "readonly", 1, 1, 1, runs::read, dump_key, "Get a value as bytes for RESTORE"},
+    {"restore", -4, "write denyoom", 1, 1, 1, runs::write, restore, "Make a key of what DUMP gave"},
+};
+
+} // namespace
+
+const command_group dump_commands{"generic", dump_table};
+
+} // namespace troupe::commands

@@ -1,0 +1,199 @@
+#include "app/commands/rdb/dump_old_rows.hpp"
+#include "app/commands/rdb/dump_stream.hpp"
+#include "app/commands/rdb/dump_values.hpp"
+#include "app/kv/stream.hpp"
+#include "app/kv/values.hpp"
+#include "app/protocol/numbers.hpp"
+
+#include <bit>
+#include <cmath>
+#include <limits>
+#include <optional>
+#include <utility>
+
+namespace troupe::commands::dump {
+
+namespace {
+
+/// The key's record, while its value is being filled.
+template <class T>
+struct filled {
+  kv::generation now;
+  kv::record made;
+  T& value;
+
+  filled(kv::generation now, std::string_view key) : now{now}, made{now, key, T::of}, value{made.change<T>()} {}
+  /// Redis refuses empty values, too; streams may be empty.
+  kv::record done() {
+    require(value.size() > 0 || T::of == kv::kind::stream);
+    return std::move(made);
+  }
+};
+
+/// Calls `see(item)` with what is in a row: a listpack, ziplist or zipmap, as `Row` says.
+template <class Row, class F>
+void walk(std::string_view bytes, F see) {
+  Row items{bytes};
+  for (std::string item; items.next(item);)
+    see(item);
+}
+
+/// Calls `see(first, second)` with what is in a row in pairs.
+template <class Row, class F>
+void walk_pairs(std::string_view bytes, F see) {
+  Row items{bytes};
+  std::string first;
+  std::string second;
+  while (items.next(first)) {
+    require(items.next(second));
+    see(first, second);
+  }
+}
+
+// -- lists ------------------------------------------------------------------------------------------------------------
+
+// Equal items may be compressed to next to nothing, but adding each takes time. Beyond so many, each counts as bytes.
+constexpr std::uint64_t most_free_items = 2'000'000;
+constexpr std::uint64_t bytes_of_item = 20;
+
+kv::record list_from(reader& from, form how, filled<kv::list_value> list) {
+  const auto add = [&](std::string_view item) {
+    if (list.value.size() >= most_free_items)
+      from.grow(bytes_of_item);
+    list.value.push_back(list.now, item);
+  };
+  if (how == form::small_list_old) {
+    walk<ziplist_reader>(from.string(), add);
+    return list.done();
+  }
+  for (auto left = from.length(); left > 0; --left) {
+    const auto what = how == form::list ? from.length() : one_item;
+    require(what == one_item || what == many_items);
+    const auto piece = from.string();
+    if (how == form::pieced_list_old)
+      walk<ziplist_reader>(piece, add);
+    else if (what == many_items)
+      walk<listpack_reader>(piece, add);
+    else
+      add(piece);
+  }
+  return list.done();
+}
+
+// -- sets -------------------------------------------------------------------------------------------------------------
+
+kv::record set_from(reader& from, filled<kv::set_value> set) {
+  for (auto left = from.length(); left > 0; --left)
+    require(set.value.add(set.now, from.string()));
+  return set.done();
+}
+
+kv::record small_set_from(reader& from, filled<kv::set_value> set) {
+  walk<listpack_reader>(from.string(), [&](std::string_view member) { require(set.value.add(set.now, member)); });
+  return set.done();
+}
+
+kv::record integers_from(reader& from, filled<kv::set_value> set) {
+  constexpr std::size_t head_bytes = 8;
+  const auto integers = from.string();
+  require(integers.size() >= head_bytes);
+  const auto size = number_at(integers, 0, 4);
+  require((size == 2 || size == 4 || size == 8) && integers.size() == head_bytes + size * number_at(integers, 4, 4));
+  for (auto at = head_bytes; at < integers.size(); at += size)
+    require(set.value.add(set.now, std::to_string(signed_of(number_at(integers, at, size), size))));
+  return set.done();
+}
+
+// -- sorted sets ------------------------------------------------------------------------------------------------------
+
+/// A score as Redis before 4.0 wrote it: its length and text, or what it is in the place of the length.
+std::optional<double> old_score_from(reader& from) {
+  constexpr std::uint8_t not_a_number = 253;
+  constexpr std::uint8_t infinite = 254; // And 255 the negative one.
+  const auto size = from.byte();
+  if (size < not_a_number)
+    return real_of(from.bytes(size));
+  require(size != not_a_number);
+  constexpr auto infinity = std::numeric_limits<double>::infinity();
+  return size == infinite ? infinity : -infinity;
+}
+
+kv::record sorted_set_from(reader& from, form how, filled<kv::sorted_set_value> set) {
+  const auto put = [&](std::string_view member, std::optional<double> score) {
+    require(score && !std::isnan(*score) && set.value.put(set.now, member, *score));
+  };
+  const auto put_text = [&](std::string_view member, std::string_view score) { put(member, real_of(score)); };
+  if (how == form::small_sorted_set) {
+    walk_pairs<listpack_reader>(from.string(), put_text);
+  } else if (how == form::small_sorted_set_old) {
+    walk_pairs<ziplist_reader>(from.string(), put_text);
+  } else {
+    for (auto left = from.length(); left > 0; --left) {
+      const auto member = from.string();
+      put(member,
+          how == form::sorted_set_old ? old_score_from(from) : std::bit_cast<double>(number_at(from.bytes(8), 0, 8)));
+    }
+  }
+  return set.done();
+}
+
+// -- hashes -----------------------------------------------------------------------------------------------------------
+
+kv::record hash_from(reader& from, form how, filled<kv::hash_value> hash) {
+  const auto put = [&](std::string_view field, std::string_view value) {
+    require(hash.value.fields.put(hash.now, field, value));
+  };
+  if (how == form::small_hash) {
+    walk_pairs<listpack_reader>(from.string(), put);
+  } else if (how == form::small_hash_old) {
+    walk_pairs<ziplist_reader>(from.string(), put);
+  } else if (how == form::zipmap_hash_old) {
+    walk_pairs<zipmap_reader>(from.string(), put);
+  } else {
+    for (auto left = from.length(); left > 0; --left) {
+      const auto field = from.string();
+      put(field, from.string());
+    }
+  }
+  return hash.done();
+}
+
+kv::record stream_record_from(reader& from, stream_form how, filled<kv::stream_value> stream) {
+  stream.value = stream_from(from, how, stream.now);
+  return stream.done();
+}
+
+} // namespace
+
+kv::record value_from(reader& from, kv::generation now, std::string_view key) {
+  const auto how = static_cast<form>(from.byte());
+  require(how <= form::stream); // The last one that Redis 7.0 knows.
+  return value_from(from, how, now, key);
+}
+
+kv::record value_from(reader& from, form how, kv::generation now, std::string_view key) {
+  switch (how) {
+  case form::string: return {now, key, from.string()};
+  case form::list_old:
+  case form::small_list_old:
+  case form::pieced_list_old:
+  case form::list: return list_from(from, how, {now, key});
+  case form::set: return set_from(from, {now, key});
+  case form::integers: return integers_from(from, {now, key});
+  case form::sorted_set_old:
+  case form::small_sorted_set_old:
+  case form::small_sorted_set:
+  case form::sorted_set: return sorted_set_from(from, how, {now, key});
+  case form::zipmap_hash_old:
+  case form::small_hash_old:
+  case form::small_hash:
+  case form::hash: return hash_from(from, how, {now, key});
+  case form::stream_old: return stream_record_from(from, stream_form::before_7, {now, key});
+  case form::stream: return stream_record_from(from, stream_form::of_7, {now, key});
+  case form::small_set: return small_set_from(from, {now, key});
+  case form::stream_of_7_2: return stream_record_from(from, stream_form::of_7_2, {now, key});
+  }
+  refuse_format();
+}
+
+} // namespace troupe::commands::dump

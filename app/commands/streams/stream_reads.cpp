@@ -1,0 +1,240 @@
+#include "app/commands/streams/stream_reads.hpp"
+
+#include "app/commands/streams/stream_handlers.hpp"
+#include "app/commands/streams/stream_ids.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <string>
+#include <utility>
+
+namespace troupe::commands {
+
+namespace {
+
+using kv::stream_id;
+using kv::stream_value;
+
+std::int64_t timeout_at(const call& c, std::size_t i) {
+  const auto timeout = c.integer(i, "ERR timeout is not an integer or out of range");
+  if (timeout < 0)
+    call::refuse("ERR timeout is negative");
+  return timeout;
+}
+
+stream_value::group group_of(const call& c, const stream_read& wanted, std::string_view key) {
+  const auto* stream = c.find<stream_value>(key);
+  const auto group = stream != nullptr ? stream->find_group(wanted.group) : std::nullopt;
+  if (!group)
+    refuse_naming(
+        {"NOGROUP No such key '", key, "' or consumer group '", wanted.group, "' in XREADGROUP with GROUP option"});
+  return *group;
+}
+
+stream_read::source source_of(const call& c, const stream_read& wanted, std::string_view key, std::size_t id_at) {
+  const auto* stream = c.find<stream_value>(key);
+  if (wanted.has_group)
+    static_cast<void>(group_of(c, wanted, key));
+  if (c[id_at] == "$") {
+    if (wanted.has_group)
+      call::refuse(
+          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer "
+          "by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty "
+          "result set.");
+    return {key, stream != nullptr ? stream->last : stream_id{}};
+  }
+  if (c[id_at] == ">") {
+    if (!wanted.has_group)
+      call::refuse(
+          "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
+    return {key, {}, true};
+  }
+  const auto after = stream_id_at(c, id_at);
+  return {key, after, wanted.has_group && after == kv::greatest_id}; // The greatest id is another `>`.
+}
+
+} // namespace
+
+stream_read stream_read_of(const call& c) {
+  stream_read wanted;
+  const bool is_group = c.is(0, "xreadgroup");
+  std::size_t first_key = 0;
+  for (std::size_t i = 1; i < c.size() && first_key == 0; ++i) {
+    const auto more = c.size() - i - 1;
+    if (c.is(i, "block") && more >= 1) {
+      wanted.wait = timeout_at(c, ++i);
+    } else if (c.is(i, "count") && more >= 1) {
+      const auto count = c.integer(++i);
+      wanted.count = count > 0 ? static_cast<std::uint64_t>(count) : std::numeric_limits<std::uint64_t>::max();
+    } else if (c.is(i, "streams") && more >= 1) {
+      first_key = i + 1;
+    } else if (c.is(i, "group") && more >= 2) {
+      if (!is_group)
+        call::refuse("ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.");
+      wanted.has_group = true;
+      wanted.group = c[++i];
+      wanted.consumer = c[++i];
+    } else if (c.is(i, "noack")) {
+      if (!is_group)
+        call::refuse("ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.");
+      wanted.acknowledges = true;
+    } else {
+      call::refuse(syntax_error);
+    }
+  }
+  if (first_key == 0)
+    call::refuse(syntax_error);
+  const auto count = (c.size() - first_key) / 2;
+  if ((c.size() - first_key) % 2 != 0)
+    call::refuse("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
+  if (is_group && !wanted.has_group)
+    call::refuse("ERR Missing GROUP option for XREADGROUP");
+  for (std::size_t i = 0; i < count; ++i)
+    wanted.sources.push_back(source_of(c, wanted, c[first_key + i], first_key + count + i));
+  return wanted;
+}
+
+namespace {
+
+/// Tells up to `count` entries behind an id, and calls `see(id)` with each, which must leave them as they are.
+template <class F>
+void tell_behind(call& c, const stream_value& stream, stream_id after, std::uint64_t count, F see) {
+  const auto first = kv::id_after(after);
+  const auto begin = first ? stream.first_from(*first) : stream.size();
+  auto left = std::min(count, stream.size() - begin);
+  c.reply.array(left);
+  if (left > 0)
+    stream.walk(begin, [&](const stream_value::entry& each) {
+      say(c.reply, each);
+      see(each.id);
+      return --left > 0;
+    });
+}
+
+/// What a consumer is given of one stream. It is noted when the whole reply is written: one that is too large changes
+/// nothing. Until then sources that name the same stream again go on from here.
+struct given {
+  stream_value::group group; ///< As it is afterwards.
+  std::map<stream_id, stream_value::delivery> deliveries;
+  bool is_told = false;
+};
+
+void tell_new(call& c, const stream_read& wanted, const stream_value& stream, given& to) {
+  auto& group = to.group;
+  tell_behind(c, stream, group.last, wanted.count, [&](stream_id id) {
+    // The count goes on as long as no entry behind was deleted; else it is found anew, if it can be.
+    group.read = group.read && !stream.has_gap_from(id)
+        ? static_cast<std::int64_t>(static_cast<std::uint64_t>(*group.read) + 1)
+        : stream.added_up_to(id);
+    group.last = id;
+    if (!wanted.acknowledges)
+      to.deliveries.insert_or_assign(to.deliveries.end(), id, stream_value::delivery{id, 0, c.now(), 1});
+  });
+}
+
+/// What the consumer was given before and has not acknowledged.
+void tell_held(call& c, const stream_read& wanted, const stream_value& stream, given& to, stream_id after) {
+  std::map<stream_id, stream_value::delivery> held;
+  if (const auto first = kv::id_after(after)) {
+    if (const auto consumer = stream.find_consumer(to.group.number, wanted.consumer))
+      stream.walk_held(to.group.number, consumer->number, *first, [&](const stream_value::delivery& each) {
+        held.emplace_hint(held.end(), each.id, each);
+        return held.size() < wanted.count;
+      });
+    for (auto each = to.deliveries.lower_bound(*first); each != to.deliveries.end(); ++each)
+      held.insert_or_assign(each->first, each->second);
+    while (held.size() > wanted.count)
+      held.erase(std::prev(held.end()));
+  }
+  c.reply.array(held.size());
+  for (auto& [id, each] : held) {
+    c.reply.array(2);
+    say(c.reply, id);
+    const auto entry = stream.find(id);
+    say_parts(c.reply, entry);
+    if (!entry)
+      continue;
+    each.time = c.now();
+    ++each.count;
+    to.deliveries.insert_or_assign(to.deliveries.end(), id, each);
+  }
+}
+
+void note(call& c, const stream_read& wanted, std::string_view key, given& to) {
+  const quiet_change quiet{c};
+  auto stream = c.open<stream_value>(key);
+  const auto group = to.group.number;
+  auto consumer = stream->find_consumer(group, wanted.consumer).value_or(stream_value::consumer{});
+  consumer.name = wanted.consumer;
+  consumer.seen = c.now();
+  stream->put_consumer(stream.now(), group, consumer);
+  for (auto& [id, each] : to.deliveries) {
+    each.consumer = consumer.number;
+    stream->put_delivery(stream.now(), group, each);
+  }
+  to.group.name = wanted.group; // The stream's own goes with its changes.
+  stream->put_group(stream.now(), to.group);
+}
+
+} // namespace
+
+bool collect(call& c, const stream_read& wanted, bool has_waited) {
+  const auto begin = c.reply.out().size();
+  std::uint64_t count = 0;
+  std::map<std::string_view, given> all_given;
+  for (const auto& each : wanted.sources) {
+    const auto* stream = c.find<stream_value>(each.key);
+    auto* to = wanted.has_group
+        ? &all_given.try_emplace(each.key, given{group_of(c, wanted, each.key), {}}).first->second
+        : nullptr;
+    const auto after = each.is_new ? to->group.last : each.after;
+    // Who has waited is also given what is gone already: an empty row.
+    const auto has_more = [&] {
+      return has_waited ? after < stream->last : stream->size() > 0 && after < stream->at(stream->size() - 1).id;
+    };
+    const bool is_history = wanted.has_group && !each.is_new;
+    if (!is_history && (stream == nullptr || !has_more()))
+      continue;
+    ++count;
+    if (!c.reply.resp3())
+      c.reply.array(2);
+    c.reply.bulk(each.key);
+    if (to == nullptr)
+      tell_behind(c, *stream, after, wanted.count, [](stream_id) {});
+    else if (each.is_new)
+      tell_new(c, wanted, *stream, *to);
+    else
+      tell_held(c, wanted, *stream, *to, after);
+    if (to != nullptr)
+      to->is_told = true;
+  }
+  if (count == 0)
+    return false;
+  for (const auto& each : wanted.sources)
+    if (const auto found = all_given.find(each.key); found != all_given.end() && found->second.is_told) {
+      note(c, wanted, each.key, found->second);
+      all_given.erase(found);
+    }
+  std::string head;
+  if (reply_writer writer{head, c.reply.resp3()}; writer.resp3())
+    writer.map(count);
+  else
+    writer.array(count);
+  c.reply.out().insert(begin, head);
+  return true;
+}
+
+void xread(call& c) {
+  const auto wanted = stream_read_of(c);
+  if (collect(c, wanted))
+    return;
+  if (!wanted.wait || !c.wait(*wanted.wait))
+    c.reply.null_array();
+}
+
+void xreadgroup(call& c) {
+  xread(c);
+}
+
+} // namespace troupe::commands

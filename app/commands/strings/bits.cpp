@@ -1,0 +1,200 @@
+// Strings as rows of bits.
+#include "app/commands/strings/bits.hpp"
+
+#include "app/commands/table.hpp"
+#include "app/kv/command.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+#include <string>
+
+namespace troupe::commands {
+
+std::uint64_t bit_offset(const call& c, std::size_t i, unsigned width) {
+  constexpr std::int64_t end = std::int64_t{8} * 512 * 1024 * 1024; // Redis's strings have up to 512 MiB.
+  auto text = c[i];
+  const bool counts_fields = width != 0 && text.starts_with('#');
+  if (counts_fields)
+    text.remove_prefix(1);
+  const auto number = strict_integer(text);
+  std::int64_t offset = 0;
+  if (!number || __builtin_mul_overflow(*number, counts_fields ? width : 1, &offset) || offset < 0 || offset >= end)
+    call::refuse(bad_bit_offset);
+  return static_cast<std::uint64_t>(offset);
+}
+
+void require_room_for_bits(std::uint64_t end) {
+  if (end > 8 * kv::max_value_bytes)
+    call::refuse(beyond_string_limit);
+}
+
+namespace {
+
+bool bit_at(std::string_view bytes, std::uint64_t offset) {
+  return offset / 8 < bytes.size() && (static_cast<unsigned char>(bytes[offset / 8]) >> (7 - offset % 8) & 1) != 0;
+}
+
+void getbit(call& c) {
+  const auto offset = bit_offset(c, 2);
+  c.reply.integer(bit_at(c.string(c[1]).value_or(""), offset) ? 1 : 0);
+}
+
+void setbit(call& c) {
+  const auto offset = bit_offset(c, 2);
+  const auto bit = c.integer_within(3, 0, 1, "ERR bit is not an integer or out of range");
+  const auto bytes = c.string(c[1]).value_or("");
+  require_room_for_bits(offset + 1);
+  const bool old = bit_at(bytes, offset);
+  const auto mask = 0x80U >> offset % 8;
+  const auto byte = offset / 8 < bytes.size() ? static_cast<unsigned char>(bytes[offset / 8]) : 0U;
+  const auto changed = static_cast<char>(bit == 1 ? byte | mask : byte & ~mask);
+  if (old != (bit == 1) || offset / 8 >= bytes.size())
+    c.db.write(c[1], offset / 8, {&changed, 1});
+  c.reply.integer(old ? 1 : 0);
+}
+
+// -- counting and finding
+// ----------------------------------------------------------------------------------------------
+
+/// Bits of a string: from `first` on, `end` excluded.
+struct bit_range {
+  std::uint64_t first = 0;
+  std::uint64_t end = 0;
+};
+
+/// Reads `start`, `end` and BYTE or BIT from argument `i` on; what is left out reaches to the end. BITCOUNT takes no
+/// two ends that are counted from the end in the wrong order, even if both lie before the first byte.
+bit_range range_of(const call& c, std::size_t i, std::string_view bytes, bool must_be_in_order) {
+  const bool in_bits = i + 2 < c.size() && c.is(i + 2, "bit");
+  const bool has_bad_unit = i + 2 < c.size() && !in_bits && !c.is(i + 2, "byte");
+  if (c.size() > i + 3)
+    call::refuse(syntax_error);
+  auto first = i < c.size() ? c.integer(i) : 0;
+  if (has_bad_unit && !must_be_in_order) // BITPOS reads the unit before the end, BITCOUNT last of all.
+    call::refuse(syntax_error);
+  auto last = i + 1 < c.size() ? c.integer(i + 1) : -1;
+  if (must_be_in_order && first < 0 && last < 0 && first > last)
+    return {};
+  if (has_bad_unit)
+    call::refuse(syntax_error);
+  const auto size = static_cast<std::int64_t>(bytes.size()) * (in_bits ? 8 : 1);
+  first = std::max<std::int64_t>(first < 0 ? first + size : first, 0);
+  last = std::min(std::max<std::int64_t>(last < 0 ? last + size : last, 0), size - 1);
+  if (first > last)
+    return {};
+  const std::uint64_t unit = in_bits ? 1 : 8;
+  return {static_cast<std::uint64_t>(first) * unit, static_cast<std::uint64_t>(last + 1) * unit};
+}
+
+/// The eight bytes from `at` on, those behind the end as zeros; the first is the highest.
+std::uint64_t word_at(std::string_view bytes, std::size_t at) {
+  std::uint64_t word = 0;
+  std::memcpy(&word, bytes.data() + at, std::min<std::size_t>(8, bytes.size() - at));
+  return std::endian::native == std::endian::little ? __builtin_bswap64(word) : word;
+}
+
+/// Calls `see(place, word, mask)` for each word of 64 bits that the range touches, until it returns false. The mask has
+/// the bits that are within the range.
+template <class F>
+void walk_words(std::string_view bytes, bit_range range, F see) {
+  for (auto place = range.first / 64 * 64; place < range.end; place += 64) {
+    auto mask = ~std::uint64_t{0};
+    if (place < range.first)
+      mask >>= range.first - place;
+    if (place + 64 > range.end)
+      mask &= ~(~std::uint64_t{0} >> (range.end - place));
+    if (!see(place, word_at(bytes, place / 8), mask))
+      return;
+  }
+}
+
+void bitcount(call& c) {
+  const auto bytes = c.string(c[1]);
+  if (!bytes)
+    return c.reply.integer(0);
+  if (c.size() == 3)
+    call::refuse(syntax_error);
+  std::int64_t count = 0;
+  walk_words(*bytes, range_of(c, 2, *bytes, true), [&](std::uint64_t, std::uint64_t word, std::uint64_t mask) {
+    count += std::popcount(word & mask);
+    return true;
+  });
+  c.reply.integer(count);
+}
+
+void bitpos(call& c) {
+  const auto bit = c.integer(2);
+  if (bit != 0 && bit != 1)
+    call::refuse("ERR The bit argument must be 1 or 0.");
+  const auto bytes = c.string(c[1]);
+  if (!bytes)
+    return c.reply.integer(bit == 1 ? -1 : 0);
+  const auto range = range_of(c, 3, *bytes, false);
+  // A string without an end is followed by zeros.
+  std::int64_t found = bit == 0 && range.first < range.end && c.size() < 5 ? static_cast<std::int64_t>(range.end) : -1;
+  walk_words(*bytes, range, [&](std::uint64_t place, std::uint64_t word, std::uint64_t mask) {
+    const auto wanted = (bit == 1 ? word : ~word) & mask;
+    if (wanted != 0)
+      found = static_cast<std::int64_t>(place) + std::countl_zero(wanted);
+    return wanted == 0;
+  });
+  c.reply.integer(found);
+}
+
+// -- combining
+// ---------------------------------------------------------------------------------------------------------
+
+void bitop(call& c) {
+  const bool is_not = c.is(1, "not");
+  const bool is_and = c.is(1, "and");
+  const bool is_xor = c.is(1, "xor");
+  if (!is_not && !is_and && !is_xor && !c.is(1, "or"))
+    call::refuse(syntax_error);
+  if (is_not && c.size() != 4)
+    call::refuse("ERR BITOP NOT must be called with a single source key.");
+  std::string result{c.string(c[3]).value_or("")};
+  if (is_not)
+    std::transform(result.begin(), result.end(), result.begin(), [](char each) { return static_cast<char>(~each); });
+  for (const auto key : c.arguments.subspan(4)) {
+    // Shorter strings count as if zeros followed.
+    const auto other = c.string(key).value_or("");
+    const auto shared = std::min(result.size(), other.size());
+    const auto combine = [&](auto how) {
+      std::transform(other.begin(), other.begin() + static_cast<std::ptrdiff_t>(shared), result.begin(), result.begin(),
+                     how);
+    };
+    if (is_and) {
+      combine([](char a, char b) { return static_cast<char>(a & b); });
+      std::fill(result.begin() + static_cast<std::ptrdiff_t>(shared), result.end(), '\0');
+      result.resize(std::max(result.size(), other.size()));
+      continue;
+    }
+    if (is_xor)
+      combine([](char a, char b) { return static_cast<char>(a ^ b); });
+    else
+      combine([](char a, char b) { return static_cast<char>(a | b); });
+    result += other.substr(shared);
+  }
+  c.db.erase(c[2]);
+  if (!result.empty())
+    c.db.write(c[2], 0, result); // As a string that was put together, which OBJECT ENCODING tells.
+  c.reply.integer(static_cast<std::int64_t>(result.size()));
+}
+
+constexpr command bits_table[] = {
+    {"bitcount", -2, "readonly", 1, 1, 1, runs::read, bitcount, "Count the bits of a string that are set"},
+    {"bitfield", -2, "write denyoom", 1, 1, 1, runs::write, bitfield, "Read and write integers within a string"},
+    {"bitfield_ro", -2, "readonly fast", 1, 1, 1, runs::read, bitfield_ro, "Read integers within a string"},
+    {"bitop", -4, "write denyoom", 2, -1, 1, runs::write, bitop, "Combine the bits of strings"},
+    {"bitpos", -3, "readonly", 1, 1, 1, runs::read, bitpos, "Find the first bit that is set, or is not"},
+    {"getbit", 3, "readonly fast", 1, 1, 1, runs::read, getbit, "Get a bit of a string"},
+    {"setbit", 4, "write denyoom", 1, 1, 1, runs::write, setbit, "Set a bit of a string, or clear it"},
+};
+
+} // namespace
+
+const command_group bitmap_commands{"bitmap", bits_table};
+
+} // namespace troupe::commands

@@ -1,0 +1,133 @@
+// HyperLogLog: how many different elements there were, in 12 KiB. The bytes are in hyperloglog_registers.hpp.
+#include "app/commands/strings/hyperloglog_registers.hpp"
+#include "app/commands/subcommands.hpp"
+#include "app/commands/table.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+namespace troupe::commands {
+
+namespace {
+
+/// The bytes of a key; nothing if there is none. Throws `refused` if it is something else.
+std::optional<std::string_view> sketch(const call& c, std::string_view key) {
+  const auto bytes = c.string(key);
+  if (bytes && !hyperloglog::is_one(*bytes))
+    call::refuse("WRONGTYPE Key is not a valid HyperLogLog string value.");
+  return bytes;
+}
+
+void pfadd(call& c) {
+  const auto old = sketch(c, c[1]);
+  auto bytes = old ? std::string{*old} : hyperloglog::empty();
+  bool is_changed = !old;
+  for (const auto element : c.arguments.subspan(2))
+    is_changed = hyperloglog::raise(bytes, hyperloglog::sight_of(element)) || is_changed;
+  if (is_changed) {
+    hyperloglog::forget_count(bytes);
+    c.db.put_in_place(c[1], bytes);
+  }
+  c.reply.integer(is_changed ? 1 : 0);
+}
+
+/// The count of one that is there is kept in it.
+void pfcount(call& c) {
+  hyperloglog::registers most{};
+  for (const auto key : c.arguments.subspan(1))
+    if (const auto bytes = sketch(c, key)) {
+      const auto known = c.size() == 2 ? hyperloglog::stored_count(*bytes) : std::nullopt;
+      if (known)
+        return c.reply.integer(*known);
+      hyperloglog::merge_into(most, *bytes);
+    }
+  const auto count = hyperloglog::estimate(most);
+  c.reply.integer(count);
+  if (c.size() == 2 && c.db.find(c[1]) != nullptr && c.all.may_keep())
+    c.db.write(c[1], hyperloglog::count_at, hyperloglog::stored_form(count));
+}
+
+void pfmerge(call& c) {
+  hyperloglog::registers most{};
+  bool is_dense = false;
+  for (const auto key : c.arguments.subspan(1))
+    if (const auto bytes = sketch(c, key)) {
+      is_dense = is_dense || hyperloglog::is_dense(*bytes);
+      hyperloglog::merge_into(most, *bytes);
+    }
+  const auto old = sketch(c, c[1]);
+  auto bytes = old ? std::string{*old} : hyperloglog::empty();
+  if (is_dense)
+    hyperloglog::make_dense(bytes);
+  for (std::size_t place = 0; place < most.size(); ++place)
+    if (most[place] != 0)
+      hyperloglog::raise(bytes, {place, most[place]});
+  hyperloglog::forget_count(bytes);
+  c.db.put_in_place(c[1], bytes);
+  c.reply.ok();
+}
+
+void pfdebug(call& c) {
+  const auto old = sketch(c, c[2]);
+  if (!old)
+    call::refuse("ERR The specified key does not exist");
+  const bool was_dense = hyperloglog::is_dense(*old);
+  if (c.is(1, "encoding"))
+    return c.reply.status(was_dense ? "dense" : "sparse");
+  if (c.is(1, "decode")) {
+    if (was_dense)
+      call::refuse("ERR HLL encoding is not sparse");
+    return c.reply.bulk(hyperloglog::runs_of(*old));
+  }
+  const bool gets = c.is(1, "getreg");
+  if (!gets && !c.is(1, "todense"))
+    refuse_naming({"ERR Unknown PFDEBUG subcommand '", c[1], "'"});
+  hyperloglog::registers all{};
+  hyperloglog::merge_into(all, *old);
+  if (!was_dense) {
+    std::string bytes{*old};
+    hyperloglog::make_dense(bytes);
+    c.db.put_in_place(c[2], bytes);
+  }
+  if (!gets)
+    return c.reply.integer(was_dense ? 0 : 1);
+  c.reply.array(all.size());
+  for (const auto each : all)
+    c.reply.integer(static_cast<int>(each));
+}
+
+/// Whether the two forms agree, and the estimate is near the truth.
+void pfselftest(call& c) {
+  auto sparse = hyperloglog::empty();
+  auto dense = sparse;
+  hyperloglog::make_dense(dense);
+  for (int count = 1; count <= 20'000; ++count) {
+    const auto seen = hyperloglog::sight_of(std::to_string(count));
+    const bool agree = hyperloglog::raise(sparse, seen) == hyperloglog::raise(dense, seen);
+    if (count % 1000 != 0 && agree)
+      continue;
+    hyperloglog::registers one{};
+    hyperloglog::registers other{};
+    hyperloglog::merge_into(one, sparse);
+    hyperloglog::merge_into(other, dense);
+    const auto error = static_cast<std::int64_t>(hyperloglog::estimate(one)) - count;
+    if (!agree || one != other || std::abs(error) > count / 20)
+      call::refuse(std::string{"ERR TESTFAILED after "}.append(std::to_string(count)).append(" elements"));
+  }
+  c.reply.ok();
+}
+
+constexpr command hyperloglog_table[] = {
+    {"pfadd", -2, "write denyoom fast", 1, 1, 1, runs::write, pfadd, "Add elements to a HyperLogLog"},
+    {"pfcount", -2, "readonly", 1, -1, 1, runs::read, pfcount, "Estimate how many different elements were added"},
+    {"pfdebug", 3, "write denyoom admin", 2, 2, 1, runs::write, pfdebug, "Look into a HyperLogLog"},
+    {"pfmerge", -2, "write denyoom", 1, -1, 1, runs::write, pfmerge, "Merge HyperLogLogs into one"},
+    {"pfselftest", 1, "admin", 0, 0, 0, runs::read, pfselftest, "Test that counting with HyperLogLogs works"},
+};
+
+} // namespace
+
+const command_group hyperloglog_commands{"hyperloglog", hyperloglog_table};
+
+} // namespace troupe::commands

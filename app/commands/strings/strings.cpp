@@ -1,0 +1,280 @@
+// Strings.
+#include "app/commands/call.hpp"
+#include "app/commands/decimal.hpp"
+#include "app/commands/expiry.hpp"
+#include "app/commands/strings/bits.hpp"
+#include "app/commands/strings/lcs.hpp"
+#include "app/commands/strings/shared_values.hpp"
+#include "app/commands/table.hpp"
+#include "app/kv/command.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+#include <string>
+#include <vector>
+
+namespace troupe::commands {
+
+namespace {
+
+void say_string(call& c, const kv::record& string) {
+  if (!is_shared(c.all.clock(), string))
+    return c.reply.bulk(string.value());
+  c.reply.take_room(string.value().size());
+  append_shared(*c.all.clock().sharing, string);
+}
+
+void get(call& c) {
+  const auto* found = c.db.find(c[1]);
+  if (found == nullptr)
+    return c.reply.null();
+  if (found->what() != kv::kind::string)
+    call::refuse(wrong_type);
+  say_string(c, *found);
+}
+
+void set(call& c) {
+  bool if_absent = false;
+  bool if_present = false;
+  bool gets = false;
+  bool keeps_deadline = false;
+  std::optional<std::size_t> time_at;
+  time_unit unit{};
+  for (std::size_t i = 3; i < c.size(); ++i) {
+    if (c.is(i, "nx") && !if_present)
+      if_absent = true;
+    else if (c.is(i, "xx") && !if_absent)
+      if_present = true;
+    else if (c.is(i, "get"))
+      gets = true;
+    else if (c.is(i, "keepttl") && !time_at)
+      keeps_deadline = true;
+    else if (const auto found = time_option(c[i]);
+             found && !keeps_deadline && i + 1 < c.size() && (!time_at || *found == unit)) {
+      unit = *found;
+      time_at = ++i;
+    } else
+      call::refuse(syntax_error);
+  }
+  const auto deadline = time_at ? deadline_of(c, *time_at, unit, "set") : 0;
+  const auto* old = c.db.find(c[1]);
+  if (gets)
+    say(c, c.string(c[1]));
+  if ((if_absent && old != nullptr) || (if_present && old == nullptr)) {
+    if (!gets)
+      c.reply.null();
+    return;
+  }
+  if (keeps_deadline)
+    c.db.put_in_place(c[1], c[2]);
+  else
+    c.db.put(c[1], c[2]);
+  if (time_at)
+    c.db.set_deadline(c[1], deadline);
+  if (!gets)
+    c.reply.ok();
+}
+
+void setnx(call& c) {
+  const bool is_new = c.db.find(c[1]) == nullptr;
+  if (is_new)
+    c.db.put(c[1], c[2]);
+  c.reply.integer(is_new ? 1 : 0);
+}
+
+void set_for(call& c, time_unit unit, std::string_view name) {
+  const auto deadline = deadline_of(c, 2, unit, name);
+  c.db.put(c[1], c[3]);
+  c.db.set_deadline(c[1], deadline);
+  c.reply.ok();
+}
+
+void setex(call& c) {
+  set_for(c, {true, false}, "setex");
+}
+
+void psetex(call& c) {
+  set_for(c, {false, false}, "psetex");
+}
+
+void getset(call& c) {
+  say(c, c.string(c[1]));
+  c.db.put(c[1], c[2]);
+}
+
+void getdel(call& c) {
+  const auto value = c.string(c[1]);
+  say(c, value);
+  if (value)
+    c.db.erase(c[1]);
+}
+
+void getex(call& c) {
+  std::optional<std::size_t> time_at;
+  time_unit unit{};
+  bool persists = false;
+  for (std::size_t i = 2; i < c.size(); ++i) {
+    if (c.is(i, "persist") && !time_at)
+      persists = true;
+    else if (const auto found = time_option(c[i]);
+             found && !persists && i + 1 < c.size() && (!time_at || *found == unit)) {
+      unit = *found;
+      time_at = ++i;
+    } else
+      call::refuse(syntax_error);
+  }
+  const auto value = c.string(c[1]);
+  const auto deadline = time_at && value ? deadline_of(c, *time_at, unit, "getex") : 0;
+  say(c, value);
+  if (!value)
+    return;
+  if (time_at && deadline <= c.now())
+    c.db.erase(c[1]);
+  else if (time_at || (persists && c.db.find(c[1])->deadline() != 0))
+    c.db.set_deadline(c[1], deadline);
+}
+
+void mget(call& c) {
+  c.reply.array(c.size() - 1);
+  for (const auto key : c.arguments.subspan(1)) {
+    const auto* found = c.db.find(key);
+    if (found != nullptr && found->what() == kv::kind::string)
+      say_string(c, *found);
+    else
+      c.reply.null();
+  }
+}
+
+void require_pairs(const call& c, std::string_view name) {
+  if (c.size() % 2 == 0)
+    call::refuse(std::string{"ERR wrong number of arguments for '"}.append(name).append("' command"));
+}
+
+void mset(call& c) {
+  require_pairs(c, "mset");
+  for (std::size_t i = 1; i < c.size(); i += 2)
+    c.db.put(c[i], c[i + 1]);
+  c.reply.ok();
+}
+
+void msetnx(call& c) {
+  require_pairs(c, "msetnx");
+  bool is_new = true;
+  for (std::size_t i = 1; i < c.size(); i += 2)
+    is_new = is_new && c.db.find(c[i]) == nullptr;
+  for (std::size_t i = 1; is_new && i < c.size(); i += 2)
+    c.db.put(c[i], c[i + 1]);
+  c.reply.integer(is_new ? 1 : 0);
+}
+
+void add(call& c, std::int64_t delta) {
+  const auto text = c.string(c[1]);
+  const auto old = text ? strict_integer(*text) : std::optional<std::int64_t>{0};
+  if (!old)
+    call::refuse(not_an_integer);
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(*old, delta, &sum))
+    call::refuse("ERR increment or decrement would overflow");
+  c.db.put_in_place(c[1], std::to_string(sum));
+  c.reply.integer(sum);
+}
+
+void incr(call& c) {
+  add(c, 1);
+}
+
+void decr(call& c) {
+  add(c, -1);
+}
+
+void incrby(call& c) {
+  add(c, c.integer(2));
+}
+
+void decrby(call& c) {
+  const auto delta = c.integer(2);
+  if (delta == std::numeric_limits<std::int64_t>::min())
+    call::refuse("ERR decrement would overflow");
+  add(c, -delta);
+}
+
+void incrbyfloat(call& c) {
+  const auto text = c.string(c[1]);
+  const auto sum = decimal_sum(text.value_or("0"), c[2]);
+  c.reply.bulk(sum);
+  c.db.put_in_place(c[1], sum);
+}
+
+void append(call& c) {
+  const auto size = c.string(c[1]).value_or("").size() + c[2].size();
+  if (size > kv::max_value_bytes)
+    call::refuse(too_long);
+  c.db.append(c[1], c[2]);
+  c.reply.integer(static_cast<std::int64_t>(size));
+}
+
+void strlen(call& c) {
+  c.reply.integer(static_cast<std::int64_t>(c.string(c[1]).value_or("").size()));
+}
+
+void getrange(call& c) {
+  auto first = c.integer(2);
+  auto last = c.integer(3);
+  const auto value = c.string(c[1]).value_or("");
+  const auto size = static_cast<std::int64_t>(value.size());
+  if (first < 0 && last < 0 && first > last)
+    return c.reply.bulk("");
+  first = std::max<std::int64_t>(first < 0 ? first + size : first, 0);
+  last = std::min(std::max<std::int64_t>(last < 0 ? last + size : last, 0), size - 1);
+  if (first > last || size == 0)
+    return c.reply.bulk("");
+  c.reply.bulk(value.substr(static_cast<std::size_t>(first), static_cast<std::size_t>(last - first + 1)));
+}
+
+void setrange(call& c) {
+  const auto offset = c.integer(2);
+  if (offset < 0)
+    call::refuse("ERR offset is out of range");
+  const auto size = c.string(c[1]).value_or("").size();
+  if (c[3].empty())
+    return c.reply.integer(static_cast<std::uint64_t>(size));
+  const auto end = static_cast<std::uint64_t>(offset) + c[3].size();
+  constexpr auto limit_of_redis = std::uint64_t{512} << 20;
+  if (end > kv::max_value_bytes)
+    call::refuse(end > limit_of_redis ? too_long : beyond_string_limit);
+  c.db.write(c[1], static_cast<std::size_t>(offset), c[3]);
+  c.reply.integer(std::max<std::uint64_t>(size, end));
+}
+
+constexpr command strings_table[] = {
+    {"append", 3, "write denyoom fast", 1, 1, 1, runs::write, append, "Append a value to a key"},
+    {"decr", 2, "write denyoom fast", 1, 1, 1, runs::write, decr, "Subtract one from an integer"},
+    {"decrby", 3, "write denyoom fast", 1, 1, 1, runs::write, decrby, "Subtract from an integer"},
+    {"get", 2, "readonly fast", 1, 1, 1, runs::read, get, "Get the value of a key"},
+    {"getdel", 2, "write fast", 1, 1, 1, runs::write, getdel, "Get the value of a key and delete the key"},
+    {"getex", -2, "write fast", 1, 1, 1, runs::write, getex, "Get the value of a key and set how long it lives"},
+    {"getrange", 4, "readonly", 1, 1, 1, runs::read, getrange, "Get a part of a string"},
+    {"getset", 3, "write denyoom fast", 1, 1, 1, runs::write, getset, "Set a string and get what was there"},
+    {"incr", 2, "write denyoom fast", 1, 1, 1, runs::write, incr, "Add one to an integer"},
+    {"incrby", 3, "write denyoom fast", 1, 1, 1, runs::write, incrby, "Add to an integer"},
+    {"incrbyfloat", 3, "write denyoom fast", 1, 1, 1, runs::write, incrbyfloat, "Add to a decimal number"},
+    {"lcs", -3, "readonly", 1, 2, 1, runs::read, lcs, "Find the longest common subsequence of two strings"},
+    {"mget", -2, "readonly fast", 1, -1, 1, runs::read, mget, "Get the values of several keys"},
+    {"mset", -3, "write denyoom", 1, -1, 2, runs::write, mset, "Set several keys"},
+    {"msetnx", -3, "write denyoom", 1, -1, 2, runs::write, msetnx, "Set several keys if none of them is there"},
+    {"psetex", 4, "write denyoom", 1, 1, 1, runs::write, psetex, "Set a string that lives some milliseconds"},
+    {"set", -3, "write denyoom", 1, 1, 1, runs::write, set, "Set a string"},
+    {"setex", 4, "write denyoom", 1, 1, 1, runs::write, setex, "Set a string that lives some seconds"},
+    {"setnx", 3, "write denyoom fast", 1, 1, 1, runs::write, setnx, "Set a string if the key is not there"},
+    {"setrange", 4, "write denyoom", 1, 1, 1, runs::write, setrange, "Write over a part of a string"},
+    {"strlen", 2, "readonly fast", 1, 1, 1, runs::read, strlen, "Get the length of a string"},
+    {"substr", 4, "readonly", 1, 1, 1, runs::read, getrange, "Get a part of a string; GETRANGE is its newer name"},
+};
+
+} // namespace
+
+const command_group string_commands{"string", strings_table};
+
+} // namespace troupe::commands

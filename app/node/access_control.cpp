@@ -1,0 +1,85 @@
+#include "app/node/access_control.hpp"
+
+#include "app/users/passwords.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::resp {
+
+void access_control::start(bool is_protected) {
+  knows_users_ = false;
+  is_protected_ = is_protected;
+  static_cast<void>(users::hash_of({})); // OpenSSL reads its settings at first use. The event loop reads no file.
+}
+
+void access_control::hear(const users::shared_table& table, bool is_confirmed) {
+  const bool is_newer = table && table->version() > table_->version();
+  if (is_newer)
+    table_ = table;
+  if (knows_users_ ? !is_newer : !is_confirmed)
+    return;
+  knows_users_ = true;
+  permissions_.clear();
+  ++generation_;
+}
+
+std::optional<users::user> access_control::find(std::string_view name, std::string_view requirepass) const {
+  auto found = (knows_users_ ? table_ : users::user_table::initial())->find(name);
+  if (found && name == users::default_user && found->needs_no_password && !requirepass.empty()) {
+    found->needs_no_password = false;
+    found->password_hashes = {users::hash_of(requirepass)};
+  }
+  return found;
+}
+
+bool access_control::is_protected_from(const users::user& who, const client_origin& from) const {
+  return is_protected_ && who.is_on && who.needs_no_password && !from.is_loopback && !from.has_certificate;
+}
+
+std::optional<login> access_control::log_in(std::string_view name, std::optional<std::string_view> password,
+                                            const client_origin& from, std::string_view requirepass) {
+  return admit(name, password ? users::hash_of(*password) : "", from, requirepass);
+}
+
+std::optional<login> access_control::admit(std::string_view name, const std::string& hash, const client_origin& from,
+                                           std::string_view requirepass) {
+  const auto who = find(name, requirepass);
+  if (!who || !who->is_on || is_protected_from(*who, from))
+    return std::nullopt;
+  const auto fits = [&](const std::string& each) { return users::is_same_hash(each, hash); };
+  if (!who->needs_no_password && std::none_of(who->password_hashes.begin(), who->password_hashes.end(), fits))
+    return std::nullopt;
+  login made{std::string{name}};
+  made.may = permissions_of(made.user);
+  made.generation = generation_;
+  made.made_at = table_->all().at(made.user).made_at;
+  if (!knows_users_)
+    made.provisional = who->needs_no_password ? "" : hash;
+  return made;
+}
+
+/// Null if there is no such user.
+std::shared_ptr<const permissions> access_control::permissions_of(const std::string& name) {
+  auto& known = permissions_[name];
+  if (const auto who = known ? std::nullopt : find(name, {}))
+    known = std::make_shared<const permissions>(*who);
+  return known;
+}
+
+access_control::change access_control::follow(login& one, const client_origin& from, std::string_view requirepass) {
+  if (std::exchange(one.generation, generation_) == generation_ || !one.may)
+    return change::none;
+  // Where nobody has ever changed a user, the node has judged by the right ones.
+  if (const auto hash = std::exchange(one.provisional, std::nullopt);
+      hash && table_->version() > 0 && !admit(one.user, *hash, from, requirepass)) {
+    one.may = nullptr;
+    return change::logged_out;
+  }
+  const auto found = table_->all().find(one.user);
+  const bool is_there = found != table_->all().end() && found->second.made_at == one.made_at;
+  const auto before = std::exchange(one.may, is_there ? permissions_of(one.user) : nullptr);
+  return !one.may ? change::deleted : one.may->rules() == before->rules() ? change::none : change::permissions;
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,215 @@
+#include "app/node/caching_client.hpp"
+
+#include "app/node/commands.hpp"
+#include "app/protocol/integer.hpp"
+#include "app/protocol/reply_writer.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+tracking_words wrong(std::string_view why) {
+  return {false, {}, std::string{why}};
+}
+
+/// One of two prefixes that would tell the same key twice; Redis's words.
+std::string overlap(std::string_view one, std::string_view kind, std::string_view other) {
+  return std::string{"ERR Prefix '"}
+      .append(one)
+      .append("' overlaps with an")
+      .append(kind)
+      .append(" prefix '")
+      .append(other)
+      .append("'. Prefixes for a single client must not overlap.");
+}
+
+bool begin_alike(std::string_view one, std::string_view other) {
+  return one.starts_with(other) || other.starts_with(one);
+}
+
+std::string what_overlaps(std::span<const std::string_view> given, const tracking_mode* present) {
+  for (std::size_t i = 0; i < given.size(); ++i) {
+    if (present != nullptr)
+      for (const auto& each : present->prefixes)
+        if (begin_alike(given[i], each))
+          return overlap(given[i], " existing", each);
+    for (const auto each : given.subspan(i + 1))
+      if (begin_alike(given[i], each))
+        return overlap(given[i], "other provided", each);
+  }
+  return {};
+}
+
+} // namespace
+
+tracking_words read_tracking(std::span<const std::string_view> given, const tracking_mode* present,
+                             const std::function<bool(std::uint64_t)>& is_there) {
+  constexpr std::string_view syntax_error = "ERR syntax error";
+  auto mode = tracking_mode{};
+  auto prefixes = std::vector<std::string_view>{};
+  for (std::size_t i = 1; i < given.size(); ++i) {
+    const auto has_more = i + 1 < given.size();
+    if (is_word(given[i], "redirect") && has_more) {
+      if (mode.redirect != 0)
+        return wrong("ERR A client can only redirect to a single other client");
+      const auto id = strict_integer(given[++i]);
+      if (!id)
+        return wrong("ERR value is not an integer or out of range");
+      mode.redirect = static_cast<std::uint64_t>(*id);
+      if (mode.redirect == 0 || !is_there(mode.redirect))
+        return wrong("ERR The client ID you want redirect to does not exist");
+    } else if (is_word(given[i], "bcast")) {
+      mode.is_broadcast = true;
+    } else if (is_word(given[i], "optin")) {
+      mode.is_opt_in = true;
+    } else if (is_word(given[i], "optout")) {
+      mode.is_opt_out = true;
+    } else if (is_word(given[i], "noloop")) {
+      mode.skips_own = true;
+    } else if (is_word(given[i], "prefix") && has_more) {
+      prefixes.push_back(given[++i]);
+    } else {
+      return wrong(syntax_error);
+    }
+  }
+  if (is_word(given[0], "off"))
+    return {};
+  if (!is_word(given[0], "on"))
+    return wrong(syntax_error);
+  if (!mode.is_broadcast && !prefixes.empty())
+    return wrong("ERR PREFIX option requires BCAST mode to be enabled");
+  if (present != nullptr && present->is_broadcast != mode.is_broadcast)
+    return wrong("ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then "
+                 "re-enabling it with a different mode.");
+  if (mode.is_broadcast && (mode.is_opt_in || mode.is_opt_out))
+    return wrong("ERR OPTIN and OPTOUT are not compatible with BCAST");
+  if (mode.is_opt_in && mode.is_opt_out)
+    return wrong("ERR You can't specify both OPTIN mode and OPTOUT mode");
+  if (present != nullptr && ((mode.is_opt_in && present->is_opt_out) || (mode.is_opt_out && present->is_opt_in)))
+    return wrong("ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then "
+                 "re-enabling it with a different mode.");
+  if (auto words = what_overlaps(prefixes, present); !words.empty())
+    return wrong(words);
+  if (mode.is_broadcast && prefixes.empty())
+    prefixes.emplace_back();
+  mode.prefixes.insert(prefixes.begin(), prefixes.end());
+  return {true, std::move(mode), {}};
+}
+
+caching_client::caching_client(std::shared_ptr<tracking_table> table, std::uint64_t id, tracking_mode mode,
+                               const std::shared_ptr<const commands::store_figures>& figures)
+    : table_{std::move(table)}, id_{id} {
+  change(std::move(mode), figures);
+}
+
+void caching_client::change(tracking_mode mode, const std::shared_ptr<const commands::store_figures>& figures) {
+  table_->begin(id_, mode.skips_own, figures);
+  for (const auto& each : mode.prefixes)
+    table_->add_prefix(id_, each);
+  mode.prefixes.merge(mode_.prefixes);
+  mode_ = std::move(mode);
+  is_broken = false;
+}
+
+std::string_view caching_client::mark_next(std::string_view answer) {
+  const auto is_yes = is_word(answer, "yes");
+  if (!is_yes && !is_word(answer, "no"))
+    return "ERR syntax error";
+  if (is_yes && !mode_.is_opt_in)
+    return "ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.";
+  if (!is_yes && !mode_.is_opt_out)
+    return "ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.";
+  is_next_marked_ = true;
+  return {};
+}
+
+void caching_client::begin_transaction() {
+  queued_.clear();
+  is_queue_marked_ = is_next_marked_;
+}
+
+void caching_client::queue(std::vector<std::string> keys) {
+  if (may_keep(is_queue_marked_))
+    std::move(keys.begin(), keys.end(), std::back_inserter(queued_));
+}
+
+void caching_client::queue_mark(std::string_view answer) {
+  is_queue_marked_ = is_queue_marked_ || is_word(answer, mode_.is_opt_in ? "yes" : "no");
+}
+
+bool caching_client::may_keep(bool is_marked) const {
+  return mode_.is_opt_in ? is_marked : !(mode_.is_opt_out && is_marked);
+}
+
+void caching_client::read(std::uint64_t command, std::vector<std::string> keys) {
+  if (may_keep(is_next_marked_))
+    remember(command, std::move(keys));
+}
+
+void caching_client::remember(std::uint64_t command, std::vector<std::string> keys) {
+  if (keys.empty())
+    return;
+  const auto what = tracked_read{command, table_->applied()};
+  if (!mode_.is_broadcast)
+    for (const auto& each : keys)
+      table_->remember(each, id_, what);
+  readings_.push_back({what, std::move(keys)});
+}
+
+void caching_client::hear(const invalidation& what, std::uint64_t open) {
+  const auto message = invalidation_message(what.keys);
+  if (what.own && *what.own >= open) {
+    // Its reply comes behind those to all reads that have not seen the change; and soon, since one that waits has
+    // changed nothing.
+    later_.emplace(*what.own + 1, message);
+    return;
+  }
+  if (mode_.is_broadcast || what.keys.empty() || what.read < open)
+    later_.emplace(0, message);
+  for (auto& each : readings_) {
+    if (each.what.command < open || each.what.since >= what.entry || (what.own && each.what.command > *what.own))
+      continue;
+    // What is to be told behind the reply is told once.
+    const auto known = each.keys.size();
+    std::erase_if(each.keys, [&](const std::string& key) {
+      return what.keys.empty() || std::find(what.keys.begin(), what.keys.end(), key) != what.keys.end();
+    });
+    if (each.keys.size() < known)
+      later_.emplace(each.what.command + 1, message);
+  }
+}
+
+std::vector<std::string> caching_client::due(std::uint64_t open) {
+  while (!readings_.empty() && readings_.front().what.command < open)
+    readings_.pop_front();
+  auto messages = std::vector<std::string>{};
+  for (auto at = later_.begin(); at != later_.end() && at->first <= open; at = later_.erase(at))
+    messages.push_back(std::move(at->second));
+  return messages;
+}
+
+std::string invalidation_message(std::span<const std::string> keys) {
+  auto text = std::string{">2\r\n$10\r\ninvalidate\r\n"};
+  auto reply = commands::reply_writer{text, true};
+  if (keys.empty())
+    reply.null();
+  else
+    reply.array(keys.size());
+  for (const auto& each : keys)
+    reply.bulk(each);
+  return text;
+}
+
+std::string broken_redirect_message(std::uint64_t other) {
+  auto text = std::string{">2\r\n"};
+  auto reply = commands::reply_writer{text, true};
+  reply.bulk("tracking-redir-broken");
+  reply.integer(other);
+  return text;
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,36 @@
+#include "app/node/slow_log.hpp"
+
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr std::size_t most_arguments = 32;
+constexpr std::size_t most_bytes = 128;
+
+} // namespace
+
+std::vector<std::string> shown_arguments(std::span<const std::string_view> arguments) {
+  const auto shown = arguments.size() <= most_arguments ? arguments.size() : most_arguments - 1;
+  auto all = std::vector<std::string>{};
+  all.reserve(shown + 1);
+  for (const auto one : arguments.first(shown))
+    if (one.size() <= most_bytes)
+      all.emplace_back(one);
+    else
+      all.push_back(std::string{one.substr(0, most_bytes)} + "... (" + std::to_string(one.size() - most_bytes)
+                    + " more bytes)");
+  if (shown < arguments.size())
+    all.push_back("... (" + std::to_string(arguments.size() - shown) + " more arguments)");
+  return all;
+}
+
+void slow_log::add(slow_command one, std::size_t most) {
+  one.id = next_id_++;
+  entries_.push_front(std::move(one));
+  while (entries_.size() > most)
+    entries_.pop_back();
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,89 @@
+/// \file
+/// Replies in the client's protocol, RESP2 or RESP3.
+#pragma once
+
+#include "app/protocol/reply.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <string_view>
+
+namespace troupe::commands {
+
+/// Ends a command whose reply would be larger than one may be.
+struct reply_too_large {};
+
+/// Appends replies to a string. What holds others is announced with their number, and they follow.
+class reply_writer {
+public:
+  /// `most`: what may be appended, `short_reply` at least; beyond it `bulk`, `null` and `raw` throw `reply_too_large`.
+  reply_writer(std::string& out, bool resp3, std::size_t most = no_limit)
+      : out_{&out}, resp3_{resp3}, end_{most == no_limit ? no_limit : out.size() + std::max(most, short_reply)} {}
+  static constexpr std::size_t no_limit = std::numeric_limits<std::size_t>::max();
+  /// About as long as the error in its place. It fits however much the same transaction has replied before, so commands
+  /// may change something first and then say an id or a number.
+  static constexpr std::size_t short_reply = 128;
+
+  [[nodiscard]] bool resp3() const { return resp3_; }
+
+  void ok() { *out_ += reply::ok; }
+  /// A line without line ends.
+  void status(std::string_view text) { reply::append_status(*out_, text); }
+  /// `text` begins with its code word: `ERR ...`.
+  void error(std::string_view text) { reply::append_error(*out_, text); }
+  void integer(std::int64_t value) { reply::append_integer(*out_, value); }
+  void integer(std::uint64_t value) { reply::append_integer(*out_, static_cast<std::int64_t>(value)); }
+  void integer(int value) { reply::append_integer(*out_, value); }
+  void bulk(std::string_view bytes) {
+    require_room(bytes.size());
+    reply::append_bulk(*out_, bytes);
+  }
+  /// A value that is not there.
+  void null() { raw(resp3_ ? "_\r\n" : "$-1\r\n"); }
+  /// An array that is not there.
+  void null_array() { *out_ += resp3_ ? "_\r\n" : "*-1\r\n"; }
+  /// As ZSCORE says it: RESP3's double, or text.
+  void real(double value);
+  /// RESP3's boolean; 1 or 0.
+  void boolean(bool value) { *out_ += resp3_ ? (value ? "#t\r\n" : "#f\r\n") : (value ? ":1\r\n" : ":0\r\n"); }
+  /// Text for people.
+  void verbatim(std::string_view text);
+
+  void array(std::uint64_t count) { reply::append_array(*out_, count); }
+  /// Of `pairs`, each a key and a value.
+  void map(std::uint64_t pairs) { header('%', resp3_ ? pairs : 2 * pairs); }
+  void set(std::uint64_t count) { header('~', count); }
+
+  /// Replies written elsewhere, as they are.
+  void raw(std::string_view replies) {
+    require_room(replies.size());
+    *out_ += replies;
+  }
+  [[nodiscard]] std::string& out() { return *out_; }
+
+  /// Counts bytes of the reply that are not in the string. Throws `reply_too_large` if there is no room for them.
+  void take_room(std::size_t bytes) {
+    require_room(bytes);
+    end_ -= bytes;
+  }
+
+  /// Throws `reply_too_large` if there is no room for so many bytes more. For rows that are long without any text.
+  void require_room(std::size_t bytes) const {
+    if (bytes > end_ || out_->size() > end_ - bytes)
+      throw reply_too_large{};
+  }
+
+private:
+  void header(char type, std::uint64_t count) {
+    reply::append_header(*out_, resp3_ ? type : '*', static_cast<std::int64_t>(count));
+  }
+
+  std::string* out_;
+  bool resp3_;
+  std::size_t end_;
+};
+
+} // namespace troupe::commands

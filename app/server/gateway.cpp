@@ -1,0 +1,413 @@
+#include "app/server/gateway.hpp"
+
+#include "actors/link/socket.hpp"
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
+#include "actors/loop/loop_actor.hpp"
+#include "actors/peer/handover.hpp"
+#include "app/admin/member_commands.hpp"
+#include "app/node/process_memory.hpp"
+#include "app/server/server.hpp"
+
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <unordered_map>
+
+namespace troupe::resp {
+
+namespace {
+
+/// How long a client may take to read its last word.
+constexpr auto linger_time = std::chrono::seconds{1};
+
+/// How long, when the node ends, clients that have all their replies are given to hang up first.
+constexpr auto farewell_time = std::chrono::milliseconds{50};
+
+constexpr auto handshake_deadline = std::chrono::seconds{10};
+
+/// So many connections beyond the limit are told so at a time; the ones behind them are closed without a word.
+constexpr std::size_t most_refused_at_once = 100;
+
+/// A client's connection.
+struct line {
+  std::uint64_t client = 0;
+  stream* socket = nullptr;
+  bool has_spoken = false;
+  bool lingering = false; ///< Its last word is out, and no more can be said.
+};
+
+/// Sockets around a server: see there for what becomes of what clients ask.
+class gateway : public on_loop_with_sockets<gateway_actor::base>, public gauges {
+public:
+  gateway(caf::actor_config& config, peer_actor peer, gateway_options options, endpoint bound, std::vector<int> sockets)
+      : on_loop_with_sockets<gateway_actor::base>{config}, peer_{std::move(peer)}, options_{std::move(options)},
+        sockets_{std::move(sockets)}, local_address_{to_string(bound)}, port_{bound.port},
+        server_{{options_.limits, options_.together, options_.gather, options_.batch_wait}, *this} {
+    auto& records = server_.records();
+    records.settings = server_settings{shown_settings(), options_.most_clients};
+    records.access.start(!options_.insecure);
+    records.figures = options_.figures;
+    records.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
+    records.run_id = options_.run_id;
+  }
+
+private:
+  behavior_type make_behavior() override {
+    started_ = clock().now();
+    for (const int socket : sockets_)
+      listen_at(socket);
+    monitor(peer_);
+    send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
+    send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
+    set_down_handler([this](const caf::down_msg& m) { lose_peer(m.reason); });
+    run(event::watch_memory{});
+    run(event::learn_users{});
+    return {
+        // CAF looks for a message's handler from the first on: the frequent ones stand first.
+        [this](const submission_answered& m) { run(m); },
+        [this](const submission_accepted& m) { run(m); },
+        [this](server_due m) { run(m); },
+        [this](const submission_refused& m) { run(m); },
+        [this](const founding_news& m) { run(event::founding{m.waits_for}); },
+        [this](const replica_news& m) { run(m.news); },
+        [this](linger_over m) { hang_up(m.line); },
+        [this](handshake_due m) { end_handshake(m.line); },
+        [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
+        [this](const members_committed& m) { note_members(m.members); },
+        [this](status_due) { look_at_question(); },
+        [this](parted_due) { look_who_is_left(); },
+        [this](part_from_clients) { return begin_parting(); },
+    };
+  }
+
+  void on_exit() override {
+    lines_.clear(); // Their sockets are closed with this actor.
+    peer_ = nullptr;
+  }
+
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> shown_settings() const {
+    const auto keepalive = std::chrono::duration_cast<std::chrono::seconds>(options_.vanished_after);
+    auto all = options_.settings;
+    all.insert(all.end(),
+               {{"port", std::to_string(port_)},
+                {"tls-port", std::to_string(options_.tls == tls_mode::off ? 0 : port_)},
+                {"tls-auth-clients", options_.tls == tls_mode::off || options_.clients.needs_certificate ? "yes" : "no"},
+                {"bind", options_.listen.host},
+                {"protected-mode", options_.insecure ? "no" : "yes"},
+                {"maxclients", std::to_string(options_.max_clients)},
+                {"tcp-keepalive", std::to_string(keepalive.count())},
+                {"proto-max-bulk-len", std::to_string(options_.limits.argument_bytes)},
+                {"loglevel", log_level_of(logs().level())}});
+    return all;
+  }
+
+  /// Redis's word for a level of our own.
+  [[nodiscard]] static std::string log_level_of(spdlog::level::level_enum level) {
+    return level <= spdlog::level::trace ? "debug"
+        : level == spdlog::level::debug  ? "verbose"
+        : level == spdlog::level::info   ? "notice"
+                                         : "warning";
+  }
+
+  [[nodiscard]] std::size_t most_clients() { return server_.records().settings.now().max_clients; }
+
+  // --- From the connections ------------------------------------------------------------------------------------------
+
+  void let_in(stream& from) override {
+    if (parting_)
+      return from.close();
+    if (server_.size() >= most_clients() + most_refused_at_once) {
+      ++server_.records().seen.refused_connections;
+      return from.close();
+    }
+    notice_vanished(from.descriptor(), options_.vanished_after);
+    const auto full = server_.size() >= most_clients();
+    const auto address = other_end_of(from.descriptor());
+    lines_.emplace(from.id(), line{++last_client_, &from});
+    run(event::connected{{last_client_, to_string(address), local_address_, now(), {is_loopback(address)}}, from.id()});
+    if (options_.tls != tls_mode::off) {
+      from.start_tls(options_.credentials, options_.clients);
+      delayed_send(this, handshake_deadline, handshake_due{from.id()});
+    }
+    if (!full)
+      return;
+    ++server_.records().seen.refused_connections;
+    run(event::dismiss{last_client_, "ERR max number of clients reached"});
+  }
+
+  void hear(stream& from, std::string_view bytes) override {
+    auto* at = find(from.id());
+    if (at == nullptr)
+      return;
+    if (std::exchange(at->has_spoken, true))
+      return run(event::received{at->client, bytes});
+    const bool is_plain = from.tls_session() == nullptr;
+    if (is_plain && options_.tls == tls_mode::require)
+      return run(event::dismiss{at->client, "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or "
+                                            "troupe --tls-ca FILE"});
+    if (is_plain && tls::begins_as_tls(bytes))
+      return run(event::dismiss{at->client, "ERR the client tries TLS, which is off on this node"});
+    run(event::received{at->client, bytes, !is_plain && options_.clients.needs_certificate});
+  }
+
+  /// Where plain clients are served, a connection may stay silent for as long as it likes.
+  void end_handshake(std::uint64_t id) {
+    const auto* session = lines_.contains(id) ? socket_of(id).tls_session() : nullptr;
+    if (session != nullptr && session->is_opening()
+        && (session->state() != tls::session::phase::undecided || options_.tls != tls_mode::allow))
+      hang_up(id, "TLS: no handshake within 10 s");
+  }
+
+  void hear_taken(stream& by, std::size_t bytes) override {
+    if (auto* at = find(by.id()))
+      run(event::written{at->client, bytes});
+  }
+
+  void hear_last_byte(stream& from) override {
+    if (auto* at = find(from.id()))
+      run(event::input_ended{at->client});
+  }
+
+  /// The client has hung up, or the kernel has given it up.
+  void lose(stream& lost) override {
+    if (const auto gone = lines_.extract(lost.id()))
+      run(event::hung_up{gone.mapped().client, lost.tls_trouble()});
+  }
+
+  /// True once nobody is left.
+  caf::typed_response_promise<bool> begin_parting() {
+    parting_ = make_response_promise<bool>();
+    parts_until_ = now() + linger_time;
+    run(event::stop{});
+    auto answer = *parting_;
+    look_who_is_left();
+    return answer;
+  }
+
+  void look_who_is_left() {
+    if (!parting_ || !parting_->pending())
+      return;
+    // Clients that have all their replies may not look at their connections for long.
+    if (std::all_of(lines_.begin(), lines_.end(), [](const auto& each) { return each.second.lingering; }))
+      parts_until_ = std::min(parts_until_, now() + farewell_time);
+    if (server_.size() == 0 || now() >= parts_until_)
+      parting_->deliver(server_.size() == 0);
+    else
+      delayed_send(this, std::chrono::milliseconds{5}, parted_due{});
+  }
+
+  void hang_up(std::uint64_t id, std::string_view why = {}) {
+    if (const auto gone = lines_.extract(id)) {
+      run(event::hung_up{gone.mapped().client, why});
+      gone.mapped().socket->close();
+    }
+  }
+
+  line* find(std::uint64_t id) {
+    const auto at = lines_.find(id);
+    return at == lines_.end() ? nullptr : &at->second;
+  }
+
+  [[nodiscard]] stream& socket_of(std::uint64_t id) const { return *lines_.at(id).socket; }
+  [[nodiscard]] instant now() const { return clock().now(); }
+
+  // --- Gauges --------------------------------------------------------------------------------------------------------
+
+  [[nodiscard]] bool knows_all_commands() const override {
+    return !options_.releases || options_.releases->are_all_new();
+  }
+
+  [[nodiscard]] std::int64_t unix_microseconds() const override {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
+  }
+
+  [[nodiscard]] bool has_unread_input(std::uint64_t id) const override {
+    int bytes = 0;
+    return ::ioctl(socket_of(id).descriptor(), FIONREAD, &bytes) == 0 && bytes > 0;
+  }
+
+  [[nodiscard]] commands::node_start home() const override { return options_.home; }
+
+  [[nodiscard]] std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t bound) const override {
+    const auto begin = now();
+    return {resp::memory_in_use(bound), now() - begin};
+  }
+
+  // --- The server's output. Sockets and actors answer later, never from within these calls. --------------------------
+
+  template <class Event>
+  void run(const Event& what) {
+    carry_out_all(server_.step(what, now()));
+  }
+
+  void carry_out_all(server_output& out) {
+    output_ = &out;
+    for (auto& each : out.actions)
+      std::visit([this](auto& one) { carry_out(one); }, each);
+  }
+
+  void carry_out(action::apply_settings) {
+    const auto& settings = server_.records().settings;
+    if (const auto level = settings.value_of("loglevel"); level != log_level_of(logs().level()))
+      logs().set_level(level == "debug"         ? spdlog::level::trace
+                           : level == "verbose" ? spdlog::level::debug
+                           : level == "notice"  ? spdlog::level::info
+                                                : spdlog::level::warn);
+    if (options_.make_room)
+      options_.make_room(settings.now().max_clients);
+  }
+
+  static void carry_out(const action::log& line) {
+    const bool is_info =
+        line.level == action::log::info || (line.level == action::log::audit && logs().should_log(spdlog::level::info));
+    logs().log(is_info ? spdlog::level::info : spdlog::level::warn, "{}", line.text);
+  }
+
+  void carry_out(action::write part) {
+    auto& socket = socket_of(part.line);
+    const auto bytes = output_->bytes_of(part);
+    socket.output().insert(socket.output().end(), bytes.begin(), bytes.end());
+    socket.flush();
+  }
+
+  void carry_out(action::read order) { socket_of(order.line).read(order.is_wanted); }
+  void carry_out(action::close order) { lines_.extract(order.line).mapped().socket->close(); }
+
+  void carry_out(action::set_timer timer) {
+    timer.due.what == server_due::submit ? send(this, timer.due)
+                                         : delayed_send(this, timer.after, timer.due, timer.slack);
+  }
+
+  /// What the client still sends is read and dropped for a while (`server_limits::lingers`).
+  void carry_out(action::last_reply to) {
+    if (to.has_input_ended)
+      return;
+    delayed_send(this, linger_time, linger_over{to.line});
+    socket_of(to.line).read(true);
+  }
+
+  void carry_out(action::end_output of) {
+    if (auto& at = lines_.at(of.line); !std::exchange(at.lingering, true))
+      at.socket->end_output();
+  }
+
+  void carry_out(request_batcher::submission& batch) {
+    send(peer_, submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block), batch.reads});
+  }
+
+  /// The deadline is the loop's timer: a request's own would wake CAF's clock thread twice.
+  void carry_out(action::ask_state) {
+    const auto question = ++question_;
+    answer_due_ = now() + status_deadline;
+    if (!is_question_watched_)
+      look_at_question();
+    request(peer_, caf::infinite, troupe::ask_state{})
+        .then([this, question](const peer_state& state) { end_question(question, &state); },
+              [this, question](const caf::error&) { end_question(question, nullptr); });
+  }
+
+  /// One timer serves all questions.
+  void look_at_question() {
+    is_question_watched_ = answer_due_ && now() < *answer_due_;
+    if (is_question_watched_)
+      delayed_send(this, *answer_due_ - now(), status_due{}, {.late = std::chrono::milliseconds{200}});
+    else if (answer_due_)
+      end_question(question_, nullptr);
+  }
+
+  /// Only the first end of a question counts.
+  void end_question(std::uint64_t question, const peer_state* state) {
+    if (question != question_ || !std::exchange(answer_due_, std::nullopt))
+      return;
+    state != nullptr ? tell_status(*state) : run(event::no_status{});
+  }
+
+  void carry_out(action::hand_over order) {
+    request(caf::actor_cast<governed_peer>(peer_), status_deadline, troupe::hand_over{order.to})
+        .then(
+            [](const std::string& why) {
+              if (!why.empty())
+                logs().warn("event=handover_refused why={}", in_log_quotes(why));
+            },
+            [](const caf::error&) {});
+  }
+
+  void carry_out(const action::change_members& order) {
+    const auto& prepared = *order.change;
+    const auto end = [this, client = order.client](const change_result& result) {
+      run(event::member_reply{client, member_reply(result)});
+    };
+    request(caf::actor_cast<member_changer>(peer_), caf::infinite, prepared.request)
+        .then(
+            [this, prepared, end](const change_outcome& outcome) {
+              note_members(outcome.members); // The client's next MEMBER LIST shows its change.
+              end(prepared.result_of(outcome, options_.cluster));
+            },
+            [end](const caf::error&) { end({change_result::kind::unknown, "the node has stopped"}); });
+  }
+
+  void note_members(const membership& members) {
+    if (auto& known = server_.records().members; !members.members.empty() && members.version >= known.version)
+      known = members;
+  }
+
+  void tell_status(const peer_state& state) {
+    const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
+    server_.records().io = to_string(loop().its_sockets().interface());
+    run(node_status{state, server_.size(), most_clients(), port_, uptime,
+                            static_cast<std::int64_t>(::getpid()), server_.waiting(), state_of_tls()});
+  }
+
+  [[nodiscard]] tls_status state_of_tls() const {
+    tls_status state{tls::name_of(options_.tls_of_nodes), tls::name_of(options_.tls), {}, {}, lines_.size()};
+    if (!options_.credentials)
+      return state;
+    state.expires_at = options_.credentials->expires_at();
+    state.warning = options_.credentials->expiry_warning(unix_microseconds() / 1'000'000);
+    for (const auto& [id, each] : lines_)
+      state.plain_clients -= each.socket->tls_session() != nullptr ? 1 : 0;
+    return state;
+  }
+
+  void lose_peer(const caf::error& why) {
+    if (why != caf::exit_reason::user_shutdown)
+      logs().error("event=gateway_lost_peer clients={} lots={}", server_.size(), server_.open_batches());
+    peer_ = nullptr;
+    run(event::peer_lost{});
+  }
+
+  peer_actor peer_;
+  gateway_options options_;
+  std::vector<int> sockets_;
+  std::string local_address_;
+  std::uint16_t port_;
+  server server_;
+  instant started_;
+  std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
+  instant parts_until_;
+  std::unordered_map<std::uint64_t, line> lines_; ///< By the id of the stream.
+  std::uint64_t last_client_ = 0;
+  std::uint64_t question_ = 0; ///< The number of the last one for the peer's state.
+  std::optional<instant> answer_due_; ///< Until it has ended.
+  bool is_question_watched_ = false;
+  const server_output* output_ = nullptr; ///< Of the present step.
+};
+
+} // namespace
+
+std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
+                                                      const gateway_options& options) {
+  auto listening = listen_on(options.listen);
+  if (auto* words = std::get_if<std::string>(&listening))
+    return std::move(*words);
+  const auto& opened = std::get<listening_sockets>(listening);
+  const auto bound = endpoint{options.listen.host, opened.port};
+  auto handle = spawn_on_loop<gateway>(system, peer, options, bound, opened.sockets);
+  return open_gateway{std::move(handle), bound};
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,105 @@
+/// \file
+/// The RESP gateway: the actor that Redis clients connect to.
+#pragma once
+
+#include "actors/known_releases.hpp"
+#include "actors/link/dialer.hpp"
+#include "actors/port/request_batcher.hpp"
+#include "actors/tls/names.hpp"
+#include "app/store/store_figures.hpp"
+#include "app/protocol/limits.hpp"
+#include "app/server/server_events.hpp"
+#include "app/server/replica_news.hpp"
+#include "app/node/server_settings.hpp"
+#include "messages/protocol.hpp"
+
+#include <caf/all.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <variant>
+
+namespace troupe::resp {
+
+struct gateway_options {
+  endpoint listen;       ///< Port 0: any free one.
+  bool insecure = false; ///< Turns protected mode off: other machines need neither password nor certificate.
+  tls_mode tls = tls_mode::off;
+  tls_mode tls_of_nodes = tls_mode::off; ///< For INFO.
+  tls::shared_credentials credentials;   ///< Not null, unless `tls` is off.
+  tls::peer_rule clients;                ///< What TLS asks of them.
+  client_limits limits;
+  gateway_limits together;
+  gather_limits gather;
+  duration batch_wait = usual_batch_wait; ///< See `server_limits`.
+  /// Connections at a time; one more gets Redis's error and is closed.
+  std::size_t max_clients = 10000;
+  /// What CONFIG SET may raise that to.
+  std::size_t most_clients = 10000;
+  /// Has the system make room for so many; may be empty.
+  std::function<void(std::size_t)> make_room;
+  std::string cluster; ///< Its name, for tickets.
+  /// Redis's settings that differ from its defaults: `requirepass`, `dir`, `enable-debug-command`.
+  server_settings::pairs settings;
+  /// 40 hexadecimal digits, others each time the node starts.
+  std::string run_id;
+  /// A client whose host has not answered for this long is gone, and so is one that leaves answers unread that long.
+  duration vanished_after = std::chrono::seconds{120};
+  /// What clients that wait are called by in the log: this node, and a number drawn at its start.
+  commands::node_start home;
+  /// What the node's replica holds, for INFO.
+  std::shared_ptr<const commands::store_figures> figures;
+  /// Says whether the cluster takes commands that releases up to 022c53a do not know.
+  std::shared_ptr<const known_releases> releases;
+};
+
+/// A connection that was told its last word has had its time to read it.
+struct linger_over {
+  std::uint64_t line = 0;
+};
+
+/// A connection has had its time for a TLS handshake.
+struct handshake_due {
+  std::uint64_t line = 0;
+};
+
+/// Looks whether the peer has had its time to tell its state.
+struct status_due {};
+
+/// The node ends: nobody new is let in, and each connection ends behind the replies to what was read from it. Answered when
+/// all have ended, or within a second.
+struct part_from_clients {};
+
+/// Looks whether they have.
+struct parted_due {};
+
+/// Hears what became of its submissions. An exit message stops it: it hangs up on everybody
+/// and ends.
+using gateway_actor =
+    client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<server_due>,
+                         caf::reacts_to<replica_news>, caf::reacts_to<founding_news>,
+                         caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
+                         caf::reacts_to<members_committed>, caf::reacts_to<parted_due>, caf::reacts_to<status_due>,
+                         caf::replies_to<part_from_clients>::with<bool>>;
+
+/// An open gateway.
+struct open_gateway {
+  gateway_actor gateway;
+  endpoint bound; ///< As asked for, with the port that was bound.
+};
+
+/// Listens for Redis clients and submits what they ask to `peer`. Says in words why it cannot listen. When `peer` dies,
+/// writes on their way end as uncertain, and everything else with an error, at once.
+[[nodiscard]] std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
+                                                                    const gateway_options& options);
+
+} // namespace troupe::resp
+
+TROUPE_LOCAL_MESSAGE(resp::linger_over)
+TROUPE_LOCAL_MESSAGE(resp::handshake_due)
+TROUPE_LOCAL_MESSAGE(resp::status_due)
+TROUPE_LOCAL_MESSAGE(resp::server_due)
+TROUPE_LOCAL_MESSAGE(resp::part_from_clients)
+TROUPE_LOCAL_MESSAGE(resp::parted_due)

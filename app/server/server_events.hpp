@@ -1,0 +1,146 @@
+/// \file
+/// What goes into `server::step` beside the peer's messages, and what comes out.
+#pragma once
+
+#include "actors/members/tickets.hpp"
+#include "actors/port/request_batcher.hpp"
+#include "app/node/session.hpp"
+#include "messages/timer_slack.hpp"
+
+#include <variant>
+
+namespace troupe::resp {
+
+/// A timer that the server has asked for.
+struct server_due {
+  enum kind : std::uint8_t {
+    submit, ///< Comes behind all that has arrived by now, so that this goes as one batch.
+    slow_readers,
+    alarm
+  } what = submit;
+};
+
+/// An event that names a `client` who is gone does nothing.
+namespace event {
+
+/// The client's id must be new. Actions name its connection by `line`.
+struct connected {
+  client_identity who;
+  std::uint64_t line = 0;
+};
+struct received {
+  std::uint64_t client;
+  std::string_view bytes;
+  bool has_certificate = false;
+};
+struct written {
+  std::uint64_t client;
+  std::size_t bytes;
+};
+/// No more bytes will come. The client still gets its replies.
+struct input_ended {
+  std::uint64_t client;
+};
+/// What the client has asked for keeps its place, and is answered to nobody.
+struct hung_up {
+  std::uint64_t client;
+  std::string_view trouble = {};
+};
+/// The client gets the error behind its replies, and its connection ends.
+struct dismiss {
+  std::uint64_t client;
+  std::string_view error;
+};
+struct member_reply {
+  std::uint64_t client;
+  std::string_view reply;
+};
+/// Why the cluster is not founded yet; empty once it is.
+struct founding {
+  std::string_view waits_for;
+};
+struct watch_memory {}; ///< From now on the log is told whether memory is full.
+struct learn_users {};  ///< Asks until a leader has answered, so that no later client waits for that.
+struct no_status {};    ///< The peer did not tell its state in time.
+struct peer_lost {};
+struct stop {}; ///< Each connection ends behind the replies to what the node has read from it.
+
+} // namespace event
+
+namespace action {
+
+/// Names a part of `server_output::bytes`. `event::written` says how much of it went out.
+struct write {
+  std::uint64_t line;
+  std::size_t from;
+  std::size_t count;
+};
+struct read {
+  std::uint64_t line;
+  bool is_wanted;
+};
+/// The client gets no further reply. Those it has may not be out yet.
+struct last_reply {
+  std::uint64_t line;
+  bool has_input_ended;
+};
+/// All replies are out. The connection stays, so that the client can read them.
+struct end_output {
+  std::uint64_t line;
+};
+/// The server has forgotten that client. `why` is empty if nothing is wrong.
+struct close {
+  std::uint64_t line;
+  std::string_view why;
+};
+struct set_timer {
+  server_due due;
+  duration after;
+  timer_slack slack = {};
+};
+struct ask_state {}; ///< A `node_status` is to follow, or `event::no_status` after `status_deadline`.
+struct hand_over {
+  peer_id to;
+};
+/// `event::member_reply` is to follow.
+struct change_members {
+  std::uint64_t client;
+  std::shared_ptr<const prepared_change> change;
+};
+struct apply_settings {}; ///< CONFIG SET has changed something.
+struct log {
+  /// `audit` is written at every level that CONFIG SET can choose.
+  enum kind : std::uint8_t { info, warn, audit } level;
+  std::string text;
+};
+
+} // namespace action
+
+struct server_output {
+  /// To be carried out in this order. A submission goes to the peer.
+  std::vector<std::variant<action::write, request_batcher::submission, action::set_timer, action::read,
+                           action::last_reply, action::end_output, action::close, action::ask_state, action::hand_over,
+                           action::change_members, action::apply_settings, action::log>>
+      actions;
+  std::vector<char> bytes;
+
+  [[nodiscard]] std::string_view bytes_of(action::write part) const { return {&bytes[part.from], part.count}; }
+};
+
+/// What a server may measure during a step. Most steps need none of it, and nothing here changes anything.
+class gauges {
+public:
+  virtual ~gauges() = default;
+  /// Since 1970.
+  [[nodiscard]] virtual std::int64_t unix_microseconds() const = 0;
+  /// Whether the client has sent bytes that nobody has read yet.
+  [[nodiscard]] virtual bool has_unread_input(std::uint64_t line) const = 0;
+  /// The bytes that the process takes up, to be compared with `bound`; and how long it took to learn that.
+  [[nodiscard]] virtual std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const { return {}; }
+  /// This node, since it was started. The log names waiting clients by it.
+  [[nodiscard]] virtual commands::node_start home() const { return {}; }
+  /// Whether all members of the cluster know today's commands.
+  [[nodiscard]] virtual bool knows_all_commands() const { return true; }
+};
+
+} // namespace troupe::resp

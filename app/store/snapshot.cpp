@@ -1,0 +1,468 @@
+// What the store's snapshots look like. A state that only has what releases up to 022c53a know is written as they do:
+//
+//     "TKV2" | u64 number of entries | u64 state hash | { key | value } per entry
+//
+// and any other one so:
+//
+//     "TKV3" | u64 checksum | clock | { database, kind and deadline | key | value } per entry | an empty argument
+//            | one argument for each client that waits (see waiting.cpp) | an empty argument
+//            | the users, as one argument (see app/users/user_table.hpp), if anybody has ever changed them
+//            | { head | key | bytes } per upload (see uploads.hpp); unchanged users before them are an empty argument
+//
+// Numbers behind the magic are little-endian, those within arguments big-endian. Everything else is an argument of
+// command.hpp: length and bytes. The checksum is of the state hash and `clock`, which is one argument: last index, log
+// time, expired keys, changes, whether memory is full, and where keys were changed last, for each bucket that has a
+// place: u16 | u64. A string's value is one argument; any other's is what it says of itself (`about`), and for each of
+// its rows the number of items, and the items. Entries come database by database, in the order of their keys'
+// `key_hash`, and, where that is equal, of the keys. So a state is written in one way only, by all.
+#include "app/kv/hash.hpp"
+#include "app/kv/piece_buffer.hpp"
+#include "app/kv/stream.hpp"
+#include "app/store/store.hpp"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+namespace troupe::kv {
+
+namespace {
+
+constexpr std::string_view old_magic = "TKV2";
+constexpr std::string_view snapshot_magic = "TKV3";
+constexpr std::size_t number_bytes = 8;
+constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
+
+void append_number(std::string& out, std::uint64_t number) {
+  for (std::size_t i = 0; i < number_bytes; ++i)
+    out += static_cast<char>(number >> 8 * i);
+}
+
+std::uint64_t number_at(std::string_view bytes) {
+  std::uint64_t number = 0;
+  for (std::size_t i = 0; i < number_bytes; ++i)
+    number |= static_cast<std::uint64_t>(static_cast<unsigned char>(bytes[i])) << 8 * i;
+  return number;
+}
+
+[[noreturn]] void refuse(const char* why) {
+  throw std::runtime_error{std::string{"key-value snapshot: "} + why};
+}
+
+std::string clock_words(const machine_clock& clock) {
+  std::string words;
+  append_ordered(words, clock.index);
+  append_ordered(words, static_cast<std::uint64_t>(clock.now));
+  append_ordered(words, clock.expired_keys);
+  append_ordered(words, clock.changes);
+  append_ordered(words, clock.is_full ? 1 : 0);
+  for (std::size_t bucket = 0; bucket < machine_clock::buckets; ++bucket)
+    if (clock.changed_at[bucket] != 0) {
+      words += static_cast<char>(bucket >> 8);
+      words += static_cast<char>(bucket);
+      append_ordered(words, clock.changed_at[bucket]);
+    }
+  return words;
+}
+
+/// The state hash leaves the clock out.
+std::uint64_t checksum_of(std::uint64_t state_hash, std::string_view clock_words) {
+  return entry_hash(state_hash, words_sum(clock_words), clock_words.size());
+}
+
+void read_clock(machine_clock& clock, std::string_view words) {
+  constexpr std::size_t numbers = 5;
+  constexpr std::size_t place_bytes = 2 + number_bytes;
+  if (words.size() < numbers * number_bytes || (words.size() - numbers * number_bytes) % place_bytes != 0)
+    refuse("its clock makes no sense");
+  clock.index = ordered_at(words);
+  clock.now = static_cast<std::int64_t>(ordered_at(words.substr(number_bytes)));
+  clock.expired_keys = ordered_at(words.substr(2 * number_bytes));
+  clock.changes = ordered_at(words.substr(3 * number_bytes));
+  clock.is_full = ordered_at(words.substr(4 * number_bytes)) != 0;
+  std::size_t next = 0;
+  for (words.remove_prefix(numbers * number_bytes); !words.empty(); words.remove_prefix(place_bytes)) {
+    const auto bucket =
+        static_cast<std::size_t>(static_cast<unsigned char>(words[0])) << 8 | static_cast<unsigned char>(words[1]);
+    const auto changed_at = ordered_at(words.substr(2));
+    if (bucket < next || bucket >= machine_clock::buckets || changed_at == 0)
+      refuse("a place of its clock makes no sense");
+    clock.changed_at[bucket] = changed_at;
+    next = bucket + 1;
+  }
+}
+
+/// The value of a record, as the parts it is made of.
+template <class F>
+auto with_value(const record& of, F does) {
+  switch (of.what()) {
+  case kind::list: return does(of.as<list_value>());
+  case kind::set: return does(of.as<set_value>());
+  case kind::sorted_set: return does(of.as<sorted_set_value>());
+  case kind::hash: return does(of.as<hash_value>());
+  case kind::stream: return does(of.as<stream_value>());
+  case kind::string: break;
+  }
+  refuse("a string has no rows");
+}
+
+// -- writing
+// -----------------------------------------------------------------------------------------------------------
+
+/// Writes a view out, as much at a time as a chunk takes, however large a value is.
+class store_view final : public state_view {
+public:
+  explicit store_view(store_state& state) : is_old_{!state.all.has_new_forms()}, users_{state.users} {
+    auto& all = state.all;
+    if (is_old_) {
+      views_.push_back(all.at(0).view());
+      out() = old_magic;
+      append_number(out(), views_.front().count);
+      append_number(out(), views_.front().state_hash);
+      for (unsigned number = 1; number < databases::count; ++number)
+        static_cast<void>(all.at(number).view()); // All are always of one generation, so that values can move.
+    } else {
+      out() = snapshot_magic;
+      const auto clock = clock_words(all.clock());
+      append_number(out(), checksum_of(state.state_hash(), clock));
+      append_argument(out(), clock);
+      for (unsigned number = 0; number < databases::count; ++number)
+        views_.push_back(all.at(number).view());
+      waiting_ = state.waiting.rows();
+      uploads_ = state.uploads.rows();
+    }
+    walk_.emplace(*views_.front().root);
+  }
+
+  std::string next_chunk() override {
+    while (written_.size() < chunk_bytes && write_more()) {
+    }
+    return written_.take(chunk_bytes);
+  }
+
+private:
+  [[nodiscard]] std::string& out() { return written_.text(); }
+
+  /// Appends what comes next: a part of an entry, if it is large. False at the end.
+  bool write_more() {
+    if (!unwritten_.empty()) {
+      write_bytes();
+      return true;
+    }
+    if (row_ < rows_.size()) {
+      write_items();
+      return true;
+    }
+    if (const auto* entry = walk_ ? walk_->next() : nullptr) {
+      write_entry(*entry);
+      return true;
+    }
+    if (!walk_)
+      return write_waiting() || write_upload();
+    if (++database_ < views_.size()) {
+      walk_.emplace(*views_[database_].root);
+      return true;
+    }
+    walk_.reset();
+    if (!is_old_)
+      append_argument(out(), {});
+    return !is_old_;
+  }
+
+  bool write_waiting() {
+    if (is_old_ || next_waiting_ > waiting_.size())
+      return false;
+    append_argument(out(), next_waiting_ < waiting_.size() ? waiting_[next_waiting_] : "");
+    if (++next_waiting_ > waiting_.size() && (users_->version() > 0 || !uploads_.empty()))
+      append_argument(out(), users_->version() > 0 ? users_->encoded() : "");
+    return true;
+  }
+
+  bool write_upload() {
+    if (next_upload_ == uploads_.size())
+      return false;
+    const auto& one = uploads_[next_upload_++];
+    append_argument(out(), one.head);
+    append_argument(out(), one.key);
+    write_string(one.bytes);
+    return true;
+  }
+
+  void write_string(std::string_view bytes) {
+    append_length(out(), bytes.size());
+    unwritten_ = bytes;
+    write_bytes();
+  }
+
+  void write_bytes() {
+    const auto part = unwritten_.substr(0, chunk_bytes);
+    out() += part;
+    unwritten_.remove_prefix(part.size());
+  }
+
+  void write_entry(const record& entry) {
+    if (!is_old_) {
+      std::string head{static_cast<char>(database_), static_cast<char>(entry.what())};
+      append_ordered(head, static_cast<std::uint64_t>(entry.deadline()));
+      append_argument(out(), head);
+    }
+    append_argument(out(), entry.key());
+    if (entry.what() == kind::string)
+      return write_string(entry.value());
+    append_argument(out(), with_value(entry, [](const auto& value) { return value.about(); }));
+    rows_ = with_value(entry, [](const auto& value) { return value.rows(); });
+    row_ = 0;
+    begin_row();
+  }
+
+  void begin_row() {
+    place_ = 0;
+    if (row_ == rows_.size())
+      return;
+    std::string count;
+    append_ordered(count, rows_[row_].size());
+    append_argument(out(), count);
+  }
+
+  void write_items() {
+    rows_[row_].walk(place_, [&](std::string_view item) {
+      append_argument(out(), item);
+      ++place_;
+      return written_.size() < chunk_bytes;
+    });
+    if (place_ < rows_[row_].size())
+      return;
+    ++row_;
+    begin_row();
+  }
+
+  bool is_old_;
+  users::shared_table users_;
+  std::vector<trie_view> views_; ///< Of each database.
+  std::size_t database_ = 0;
+  std::optional<trie_walk> walk_;
+  std::vector<sequence> rows_; ///< Of the entry that is being written.
+  std::size_t row_ = 0;
+  std::uint64_t place_ = 0;
+  std::vector<std::string> waiting_;
+  std::size_t next_waiting_ = 0;
+  std::vector<commands::uploads::row> uploads_;
+  std::size_t next_upload_ = 0;
+  std::string_view unwritten_; ///< The rest of a long string.
+  piece_buffer written_;       ///< And not yet given out.
+};
+
+// -- reading
+// -----------------------------------------------------------------------------------------------------------
+
+/// Takes a snapshot apart that arrives in pieces. Whoever carried them may have cut them anywhere.
+class parts_of {
+public:
+  explicit parts_of(chunk_source& chunks) : chunks_{&chunks} {}
+
+  /// So many bytes; valid until the next call.
+  std::string_view bytes(std::size_t count) {
+    while (buffer_.size() - taken_ < count)
+      if (!take_more())
+        refuse("ends in the middle of an entry");
+    taken_ += count;
+    return std::string_view{buffer_}.substr(taken_ - count, count);
+  }
+
+  /// The next argument; valid until the next call.
+  std::string_view argument() {
+    for (;;) {
+      auto rest = command_reader{std::string_view{buffer_}.substr(taken_)};
+      if (const auto found = rest.next()) {
+        taken_ = buffer_.size() - rest.rest().size();
+        return *found;
+      }
+      if (!rest.may_be_cut())
+        refuse("a length makes no sense");
+      if (!take_more())
+        refuse("ends in the middle of an entry");
+    }
+  }
+
+  bool is_over() { return taken_ == buffer_.size() && !take_more(); }
+
+private:
+  bool take_more() {
+    const auto chunk = chunks_->next_chunk();
+    buffer_.erase(0, std::exchange(taken_, 0));
+    buffer_ += chunk;
+    return !chunk.empty();
+  }
+
+  chunk_source* chunks_;
+  std::string buffer_;
+  std::size_t taken_ = 0;
+};
+
+/// Entries come in order, each key once.
+class key_order {
+public:
+  void check(std::string_view key) {
+    const auto hash = key_hash(key);
+    if (last_ && std::pair{hash, key} <= std::pair{last_->first, std::string_view{last_->second}})
+      refuse("keys are not in order, each once");
+    last_.emplace(hash, key);
+  }
+
+private:
+  std::optional<std::pair<std::uint64_t, std::string>> last_;
+};
+
+void read_old(parts_of& parts, databases& made) {
+  auto left = number_at(parts.bytes(number_bytes));
+  const auto state_hash = number_at(parts.bytes(number_bytes));
+  key_order order;
+  std::string key;
+  for (; left > 0; --left) {
+    key = parts.argument();
+    order.check(key);
+    made.at(0).put(key, parts.argument());
+  }
+  made.forget_changes();
+  if (!parts.is_over())
+    refuse("holds more entries than it says");
+  if (made.state_hash() != state_hash)
+    refuse("holds other entries than it says");
+}
+
+template <class T>
+record read_value(parts_of& parts, std::string_view key, generation now) {
+  record made{now, key, T::of};
+  const std::string about{parts.argument()};
+  std::vector<sequence> rows(T::rows_for(about));
+  for (auto& row : rows) {
+    const auto count = parts.argument();
+    if (count.size() != number_bytes)
+      refuse("a number of items makes no sense");
+    for (auto left = ordered_at(count); left > 0; --left)
+      row.push_back(now, parts.argument());
+  }
+  made.change<T>() = T::from_rows(about, std::move(rows), now);
+  return made;
+}
+
+record read_record(parts_of& parts, kind what, std::string_view key, generation now) {
+  switch (what) {
+  case kind::string: return {now, key, parts.argument()};
+  case kind::list: return read_value<list_value>(parts, key, now);
+  case kind::set: return read_value<set_value>(parts, key, now);
+  case kind::sorted_set: return read_value<sorted_set_value>(parts, key, now);
+  case kind::hash: return read_value<hash_value>(parts, key, now);
+  case kind::stream: return read_value<stream_value>(parts, key, now);
+  }
+  refuse("a kind of value is not known: use a newer program");
+}
+
+/// What may follow the clients that wait.
+void read_users_and_uploads(parts_of& parts, store_state& state) {
+  const auto users = parts.argument();
+  const bool has_users = !users.empty();
+  if (has_users)
+    state.users = users::user_table::decode(users);
+  if (!state.users || (!has_users && parts.is_over()))
+    refuse("goes on behind its end");
+  while (!parts.is_over()) {
+    const std::string head{parts.argument()};
+    const std::string key{parts.argument()};
+    if (!state.uploads.read_row(state.all.at(0).now(), head, key, parts.argument()))
+      refuse("an upload makes no sense");
+  }
+}
+
+void read_new(parts_of& parts, store_state& state) {
+  auto& made = state.all;
+  const auto checksum = number_at(parts.bytes(number_bytes));
+  const std::string clock{parts.argument()};
+  made.use_new_forms();
+  std::optional<unsigned> database;
+  key_order order;
+  std::string key;
+  for (;;) {
+    const auto head = parts.argument();
+    if (head.empty())
+      break;
+    if (head.size() != 2 + number_bytes)
+      refuse("the head of an entry makes no sense");
+    const auto number = static_cast<unsigned char>(head[0]);
+    const auto what = static_cast<kind>(head[1]);
+    const auto deadline = static_cast<std::int64_t>(ordered_at(head.substr(2)));
+    if (number >= databases::count || (database && number < *database))
+      refuse("databases are not in order");
+    if (std::exchange(database, number) != number)
+      order = {};
+    key = parts.argument();
+    order.check(key);
+    auto& space = made.at(number);
+    auto entry = read_record(parts, what, key, space.now());
+    entry.note_limits(made.clock().limits);
+    entry.set_deadline(space.now(), deadline);
+    space.put_record(std::move(entry));
+  }
+  made.forget_changes();
+  read_clock(made.clock(), clock);
+  for (auto row = parts.argument(); !row.empty(); row = parts.argument())
+    if (!state.waiting.read_row(made, row))
+      refuse("a client that waits makes no sense");
+  if (!parts.is_over())
+    read_users_and_uploads(parts, state);
+  if (checksum_of(state.state_hash(), clock) != checksum)
+    refuse("holds other entries than it says");
+}
+
+store_state read_all_of(chunk_source& chunks, const commands::store_figures* figures) {
+  parts_of parts{chunks};
+  store_state made;
+  if (figures != nullptr)
+    made.all.clock().limits = figures->limits();
+  const std::string begins{parts.bytes(snapshot_magic.size())};
+  if (begins == old_magic)
+    read_old(parts, made.all);
+  else if (begins == snapshot_magic)
+    read_new(parts, made);
+  else
+    refuse("does not begin with TKV2 or TKV3");
+  return made;
+}
+
+/// Holds the new state, and when it has taken its place, the old one: freeing that takes a while, and is left to
+/// whoever lets go of this.
+class state_aside final : public built_state {
+public:
+  state_aside(store_state& present, store_state built, std::function<void()> then)
+      : present_{present}, aside_{std::move(built)}, then_{std::move(then)} {}
+  void take_place() override {
+    std::swap(present_, aside_);
+    then_();
+  }
+
+private:
+  store_state& present_;
+  store_state aside_;
+  std::function<void()> then_;
+};
+
+} // namespace
+
+std::unique_ptr<state_view> store::save() {
+  return std::make_unique<store_view>(state_);
+}
+
+void store::load(chunk_source& chunks) {
+  state_ = read_all_of(chunks, listeners_.figures.get());
+  tell_new_state();
+}
+
+std::unique_ptr<built_state> store::build(chunk_source& chunks) {
+  return std::make_unique<state_aside>(state_, read_all_of(chunks, listeners_.figures.get()),
+                                       [this] { tell_new_state(); });
+}
+
+} // namespace troupe::kv

@@ -1,0 +1,100 @@
+#include "app/store/transaction.hpp"
+
+#include "app/commands/call.hpp"
+#include "app/kv/command.hpp"
+#include "app/kv/sequence.hpp"
+#include "app/protocol/reply_writer.hpp"
+#include "app/store/machine.hpp"
+#include "messages/mutant.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+namespace troupe::commands {
+
+namespace {
+
+// The content: an argument "2" or "3", the protocol; for each watched key one that begins with 'w', its database, the
+// index and the key; for each command one that begins with 'a' (answered) or 'c', and its content.
+constexpr char of_watched = 'w';
+constexpr char of_answered = 'a';
+constexpr char of_call = 'c';
+constexpr std::size_t watched_head_bytes = 10;
+
+std::string words_of(const watched_key& key) {
+  std::string words{of_watched, static_cast<char>(key.database)};
+  kv::append_ordered(words, key.index);
+  return words + key.key;
+}
+
+bool has_changed(kv::databases& all, std::string_view words) {
+  const auto number = static_cast<std::uint8_t>(words[1]);
+  return all.has_changed(number, words.substr(watched_head_bytes), kv::ordered_at(words.substr(2)));
+}
+
+bool makes_sense(std::string_view words) {
+  if (words.empty())
+    return false;
+  switch (words.front()) {
+  case of_watched:
+    return words.size() >= watched_head_bytes && static_cast<std::uint8_t>(words[1]) < kv::databases::count;
+  case of_answered: return words.size() > 1;
+  case of_call: {
+    const auto call = call_of(words.substr(1));
+    return call && find_command(call->arguments.front()) != nullptr;
+  }
+  default: return false;
+  }
+}
+
+} // namespace
+
+void append_transaction(std::string& out, bool resp3, std::span<const watched_key> watched,
+                        std::span<const queued_command> commands) {
+  kv::append_argument(out, resp3 ? "3" : "2");
+  for (const auto& each : watched)
+    kv::append_argument(out, words_of(each));
+  for (const auto& each : commands) {
+    kv::append_length(out, each.content.size() + 1);
+    out += each.is_answered ? of_answered : of_call;
+    out += each.content;
+  }
+}
+
+bool carry_out_transaction(kv::databases& all, std::string_view content, std::string& out) {
+  auto parts = kv::command_reader{content};
+  const auto protocol = parts.next();
+  if (protocol != "2" && protocol != "3")
+    return false;
+  std::vector<std::string_view> steps;
+  while (const auto each = parts.next())
+    steps.push_back(*each);
+  if (!parts.ended() || !std::all_of(steps.begin(), steps.end(), makes_sense))
+    return false;
+  reply_writer reply{out, protocol == "3"};
+  const auto commands =
+      std::stable_partition(steps.begin(), steps.end(), [](auto each) { return each[0] == of_watched; });
+  if (std::any_of(steps.begin(), commands, [&](auto each) { return has_changed(all, each); })) {
+    reply.null_array();
+    return true;
+  }
+  const auto needs_memory = [](auto each) {
+    return each[0] == of_call && takes_memory(*find_command(call_of(each.substr(1))->arguments.front()));
+  };
+  if (all.clock().is_full && std::any_of(commands, steps.end(), needs_memory)) {
+    reply.error(std::string{"EXECABORT Transaction discarded because of: "}.append(out_of_memory));
+    return true;
+  }
+  const auto begin = out.size();
+  reply.array(static_cast<std::uint64_t>(steps.end() - commands));
+  for (auto each = commands; each != steps.end(); ++each)
+    if (each->front() == of_answered)
+      reply.raw(each->substr(1));
+    else
+      static_cast<void>(carry_out(all, each->substr(1), !TROUPE_MUTANT(D2) || each == commands, out,
+                                  kv::max_answer_bytes - std::min(kv::max_answer_bytes, out.size() - begin)));
+  return true;
+}
+
+} // namespace troupe::commands
