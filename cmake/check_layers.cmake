@@ -2,7 +2,8 @@
 #
 #   cmake [-DROOT=DIR] -P cmake/check_layers.cmake        (ROOT: another tree to look at)
 #
-#  1. An include points to the same floor or downward.
+#  1. An include points to the same floor or downward. So it does among the folders of app/, which the list `folders` of
+#     app/CMakeLists.txt names from the bottom up.
 #  2. A core includes no CAF and not messages/protocol.hpp, directly or through anything else. Cores are all files of
 #     include/, messages/ (protocol.hpp apart), persistence/, actors/ and app/, except those whose name is in the list
 #     `actors` of actors/CMakeLists.txt or app/CMakeLists.txt, and the headers in `actor_headers` below.
@@ -49,6 +50,20 @@ function(floor_of file result)
   set(${result} "${floor}" PARENT_SCOPE)
 endfunction()
 
+set(app_folders)
+if(EXISTS ${ROOT}/app/CMakeLists.txt)
+  file(STRINGS ${ROOT}/app/CMakeLists.txt app_folders REGEX "^set\\(folders ")
+  string(REGEX REPLACE "^set\\(folders (.*)\\)" "\\1" app_folders "${app_folders}")
+  string(REPLACE " " ";" app_folders "${app_folders}")
+endif()
+
+# Sets `result` to the position of a file's folder in that list, or to -1.
+function(app_floor_of file result)
+  string(REGEX REPLACE "^app/([^/]+)/.*" "\\1" folder "${file}")
+  list(FIND app_folders "${folder}" at)
+  set(${result} ${at} PARENT_SCOPE)
+endfunction()
+
 # The actors of a folder, as its CMakeLists.txt lists them, without extension.
 function(read_actors folder result)
   set(found)
@@ -78,6 +93,10 @@ set(tainted messages/protocol.hpp)
 set(why_messages/protocol.hpp "messages/protocol.hpp")
 foreach(file ${files})
   floor_of(${file} floor)
+  app_floor_of(${file} app_floor)
+  if(app_folders AND file MATCHES "^app/" AND app_floor EQUAL -1)
+    offend("${file}:1: its folder is not in the list of app/CMakeLists.txt")
+  endif()
   cmake_path(GET file PARENT_PATH folder)
   set(project none)
   if(file MATCHES "^(examples/[^/]+)/")
@@ -108,7 +127,9 @@ foreach(file ${files})
     list(APPEND includes_${file} ${target})
     set(said_${file}_${target} "${line}")
     floor_of(${target} target_floor)
-    if("${target_floor}" STREQUAL "" OR target_floor GREATER floor)
+    app_floor_of(${target} target_app_floor)
+    if("${target_floor}" STREQUAL "" OR target_floor GREATER floor
+       OR (app_floor GREATER -1 AND target_app_floor GREATER app_floor))
       line_of(${file} "${line}" number)
       offend("${file}:${number}: includes upward: ${target}")
     endif()

@@ -3,11 +3,11 @@ include(doctest)
 # These name their helpers like other files of their suites.
 set_source_files_properties(
   persistence/failing_calls.cpp
-  app/kv_replicas_tests.cpp app/kv_snapshot_tests.cpp app/kv_tests.cpp app/kv_trie_tests.cpp app/register_model_tests.cpp
+  app/store/kv_replicas_tests.cpp app/store/kv_snapshot_tests.cpp app/store/kv_tests.cpp app/kv/kv_trie_tests.cpp app/store/register_model_tests.cpp
   options/values_test.cpp stories/scenarios.cpp clients/hostile_requests_tests.cpp links/refused_forwards_test.cpp links/silence_test.cpp
   links/strangers_test.cpp cores/disputed_test.cpp cores/story_test.cpp cores/workload_test.cpp
   stories/client_slow_parts.cpp stories/overload_in_flight.cpp stories/slow_parts.cpp stories/stage_ledger.cpp
-  app/prefetch_tests.cpp clients/event_loop_tests.cpp cores/spare_followers_test.cpp hosts/tls_test.cpp embedding/tls_test.cpp
+  app/store/prefetch_tests.cpp clients/event_loop_tests.cpp cores/spare_followers_test.cpp hosts/tls_test.cpp embedding/tls_test.cpp
   cores/members_test.cpp embedding/members_test.cpp stories/partitions.cpp stories/swarm.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The start of every test program, and what nearly every test includes, parsed once.
@@ -19,7 +19,7 @@ target_precompile_headers(troupe_tests_main PRIVATE <doctest/doctest.h> <algorit
 # One program per folder; doctest finds its cases, so ctest runs and names each by itself.
 function(troupe_tests name)
   cmake_parse_arguments(arg "CAF" "" "LINK;LABELS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${name}/*.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS ${name}/*.cpp ${name}/*/*_tests.cpp)
   list(FILTER sources EXCLUDE REGEX "_shim\\.cpp$") # Loaded into the program under test, not into the tests.
   if(NOT sources)
     return()
@@ -31,7 +31,7 @@ function(troupe_tests name)
   else()
     target_precompile_headers(${name}_tests REUSE_FROM troupe_tests_main)
   endif()
-  if(name MATCHES "^(persistence|process|redis|loop|options|clients|links)$")
+  if(name MATCHES "^(app|persistence|process|redis|loop|options|clients|links)$")
     troupe_unity_by_folder(${name}_tests)
   endif()
   if(name STREQUAL security)
@@ -72,27 +72,27 @@ if(TARGET persistence_tests)
   target_compile_definitions(persistence_tests PRIVATE TROUPE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/persistence/golden")
   target_link_libraries(persistence_tests PRIVATE ${CMAKE_DL_LIBS}) # failing_calls.cpp passes system calls on.
 endif()
-if(TARGET troupe_app_cores)
-  troupe_tests(app LINK troupe_app_cores troupe_persistence)
+if(TARGET troupe_app_cli)
+  troupe_tests(app LINK troupe_app_cli troupe_persistence)
   target_compile_definitions(app_tests PRIVATE TROUPE_DOCS="${PROJECT_SOURCE_DIR}/docs")
-  troupe_tests(options LINK troupe_app_cores)
-  troupe_tests(redis LINK troupe_app_cores)
+  troupe_tests(options LINK troupe_app_cli)
+  troupe_tests(redis LINK troupe_app_cli)
   target_compile_definitions(redis_tests PRIVATE TROUPE_REDIS_COMMANDS="${CMAKE_CURRENT_SOURCE_DIR}/redis")
   # The others share names with these.
   set_source_files_properties(redis/backup_files_tests.cpp redis/server_replies_tests.cpp redis/three_nodes.cpp
                               PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()
-if(TARGET troupe_app_cores)
+if(TARGET troupe_app_cli)
   # By hand: ninja -C build/release store_bench && build/release/bin/store_bench
   add_executable(store_bench EXCLUDE_FROM_ALL bench/store_bench.cpp)
-  target_link_libraries(store_bench PRIVATE troupe_app_cores)
+  target_link_libraries(store_bench PRIVATE troupe_app_cli)
   add_executable(memory_bench EXCLUDE_FROM_ALL bench/memory_bench.cpp)
-  target_link_libraries(memory_bench PRIVATE troupe_app_cores)
+  target_link_libraries(memory_bench PRIVATE troupe_app_cli)
 endif()
 troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer LINK troupe_cores)
-troupe_tests(embedding CAF LINK troupe_actors troupe_app_cores CAF::io) # The program's parts make certificates.
+troupe_tests(embedding CAF LINK troupe_actors troupe_app_cli CAF::io) # The program's parts make certificates.
 # By hand, too: ninja -C build/dev idle_peers && build/dev/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)
@@ -124,7 +124,7 @@ endif()
 if(TARGET troupe)
   # These start the program itself.
   foreach(name process clients programs hosts sim security)
-    troupe_tests(${name} LINK troupe_app_cores nlohmann_json::nlohmann_json)
+    troupe_tests(${name} LINK troupe_app_cli nlohmann_json::nlohmann_json)
     if(TARGET ${name}_tests)
       target_compile_definitions(${name}_tests PRIVATE TROUPE_PROGRAM="$<TARGET_FILE:troupe>")
       add_dependencies(${name}_tests troupe)

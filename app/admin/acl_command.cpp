@@ -1,6 +1,5 @@
-// ACL, as far as a node answers alone. SETUSER and DELUSER go through the log: see conversation_access.cpp.
+// ACL. SETUSER and DELUSER go through the log: see app/connection/user_commands.cpp.
 #include "app/admin/node_call.hpp"
-#include "app/node/command_categories.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/users/passwords.hpp"
 
@@ -8,7 +7,7 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr std::string_view acl_help[] = {
+constexpr std::string_view acl_help_lines[] = {
     "CAT [<category>]",
     "    Name the categories, or the commands of one.",
     "DELUSER <username> [<username> ...]",
@@ -34,7 +33,7 @@ constexpr std::string_view acl_help[] = {
 };
 
 std::optional<users::user> user_named(node_call& c, std::string_view name) {
-  return c.records().access.find(name, c.records().settings.now().password);
+  return c.node.access.find(name, c.node.requirepass());
 }
 
 void field(node_call& c, std::string_view name, std::string_view text) {
@@ -42,42 +41,43 @@ void field(node_call& c, std::string_view name, std::string_view text) {
   c.reply.bulk(text);
 }
 
-void categories(node_call& c) {
+void list_categories(node_call& c) {
+  if (c.size() > 3)
+    return c.subcommand_error();
   if (c.size() == 2) {
-    c.reply.array(all_categories().size());
-    for (const auto each : all_categories())
+    c.reply.array(commands::category_names.size());
+    for (const auto each : commands::category_names)
       c.reply.bulk(each);
     return;
   }
-  const auto* numbers = commands_in(lower_case(c[2]));
-  if (numbers == nullptr)
+  const auto rows = commands_named(c.node.table, '@' + lower_case(c[2]));
+  if (!rows || c.is(2, "all"))
     return c.error_about("ERR Unknown category ", c[2].substr(0, 128));
-  c.reply.array(numbers->size());
-  for (const auto each : *numbers)
-    c.reply.bulk(name_of_number(each));
+  c.reply.array(rows->size());
+  for (const auto* row : *rows)
+    c.reply.bulk(row->name);
 }
 
 void dry_run(node_call& c) {
   const auto who = user_named(c, c[2]);
   const auto arguments = c.arguments.subspan(3);
-  const auto* command = find_command(arguments[0]);
-  const bool names_subcommand = command != nullptr && command->has_subcommands && arguments.size() > 1;
-  const auto* its = names_subcommand ? find_subcommand(command->name, arguments[1]) : nullptr;
+  const auto* row = c.node.table.find(arguments);
   if (!who)
     return c.reply.error("ERR User '" + std::string{c[2]} + "' not found");
-  if (command == nullptr || (names_subcommand && its == nullptr))
+  if (row == nullptr || (!row->subcommands.empty() && arguments.size() > 1))
     return c.reply.error("ERR Command '" + std::string{arguments[0]} + "' not found");
-  const auto number = number_of(*command, its);
-  if (!(its != nullptr ? its->takes(arguments.size()) : command->takes(arguments.size())))
-    return c.reply.error(wrong_arity(name_of_number(number)));
-  const auto denied = permissions{*who}.check(number, arguments);
-  if (!denied || command->needs_no_password())
+  if (!row->takes(arguments.size()))
+    return c.reply.error(commands::wrong_arity(row->name));
+  const auto denied = permissions{c.node.table, *who}.check(*row, arguments);
+  if (!denied || row->has(no_auth))
     return c.reply.ok();
   c.reply.bulk(denied->reason == "key" ? "This user has no permissions to access the '" + denied->object + "' key"
                                        : "This user has no permissions to run the '" + denied->object + "' command");
 }
 
 void generate_password(node_call& c) {
+  if (c.size() > 3)
+    return c.subcommand_error();
   const auto bits = c.size() == 3 ? strict_integer(c[2]) : std::int64_t{256};
   if (!bits)
     return c.reply.error(not_an_integer);
@@ -115,8 +115,9 @@ void get_user(node_call& c) {
   }
 }
 
-void list_users(node_call& c, bool with_rules) {
-  const auto& all = c.records().access.table().all();
+void list_users(node_call& c) {
+  const bool with_rules = c.is(1, "list");
+  const auto& all = c.node.access.table().all();
   c.reply.array(all.size());
   for (const auto& [name, rules] : all)
     c.reply.bulk(with_rules ? "user " + name + " " + users::joined(user_named(c, name).value_or(users::user{}).rules())
@@ -124,14 +125,16 @@ void list_users(node_call& c, bool with_rules) {
 }
 
 void show_denials(node_call& c) {
+  if (c.size() > 3)
+    return c.subcommand_error();
   if (c.size() == 3 && c.is(2, "reset")) {
-    c.records().denials.clear();
+    c.node.denials.clear();
     return c.reply.ok();
   }
   const auto wanted = c.size() == 3 ? strict_integer(c[2]) : std::int64_t{10};
   if (!wanted)
     return c.reply.error(not_an_integer);
-  const auto& all = c.records().denials.entries();
+  const auto& all = c.node.denials.entries();
   const auto count = static_cast<std::size_t>(std::clamp<std::int64_t>(*wanted, 0, std::ssize(all)));
   c.reply.array(count);
   for (std::size_t i = 0; i < count; ++i) {
@@ -145,36 +148,50 @@ void show_denials(node_call& c) {
     field(c, "username", one.user);
     c.reply.bulk("age-seconds");
     c.reply.real(
-        std::chrono::duration<double>{std::chrono::floor<std::chrono::milliseconds>(c.around.now() - one.at)}.count());
+        std::chrono::duration<double>{std::chrono::floor<std::chrono::milliseconds>(c.node.now - one.at)}.count());
     field(c, "client-info", one.client);
   }
 }
 
+void who_am_i(node_call& c) {
+  c.reply.bulk(c.client.as.user);
+}
+
+void save_users(node_call& c) {
+  c.reply.ok();
+}
+
+void load_users(node_call& c) {
+  c.reply.error("ERR ACL LOAD is not supported: users are replicated, not read from a file; use ACL SETUSER");
+}
+
+void acl_help(node_call& c) {
+  commands::reply_help(c.reply, "ACL", acl_help_lines);
+}
+
+// clang-format off
+constexpr commands::command acl_rows[] = {
+    {.name = "acl", .arity = -2, .summary = "Show and change users and their permissions"},
+    {.name = "acl|cat", .arity = -2, .flags = noscript | loading | stale, .run = list_categories},
+    {.name = "acl|dryrun", .arity = -4, .flags = admin | noscript | loading | stale | audited | shows_users,
+     .run = dry_run},
+    {.name = "acl|genpass", .arity = -2, .flags = noscript | loading | stale, .run = generate_password},
+    {.name = "acl|getuser", .arity = 3, .flags = admin | noscript | loading | stale | audited | shows_users,
+     .run = get_user},
+    {.name = "acl|help", .arity = 2, .flags = loading | stale, .run = acl_help},
+    {.name = "acl|list", .arity = 2, .flags = admin | noscript | loading | stale | audited | shows_users,
+     .run = list_users},
+    {.name = "acl|load", .arity = 2, .flags = admin | noscript | loading | stale | audited, .run = load_users},
+    {.name = "acl|log", .arity = -2, .flags = admin | noscript | loading | stale | audited, .run = show_denials},
+    {.name = "acl|save", .arity = 2, .flags = admin | noscript | loading | stale | audited, .run = save_users},
+    {.name = "acl|users", .arity = 2, .flags = admin | noscript | loading | stale | audited | shows_users,
+     .run = list_users},
+    {.name = "acl|whoami", .arity = 2, .flags = noscript | loading | stale | harmless, .run = who_am_i},
+};
+// clang-format on
+
 } // namespace
 
-void carry_out_acl(node_call& c) {
-  if (c.is(1, "dryrun"))
-    return dry_run(c);
-  if (c.size() > 3)
-    return c.reply.error("ERR unknown subcommand or wrong number of arguments for '" + std::string{c[1]}
-                         + "'. Try ACL HELP.");
-  if (c.is(1, "cat"))
-    return categories(c);
-  if (c.is(1, "genpass"))
-    return generate_password(c);
-  if (c.is(1, "getuser"))
-    return get_user(c);
-  if (c.is(1, "list") || c.is(1, "users"))
-    return list_users(c, c.is(1, "list"));
-  if (c.is(1, "log"))
-    return show_denials(c);
-  if (c.is(1, "whoami"))
-    return c.reply.bulk(c.client.as.user);
-  if (c.is(1, "save"))
-    return c.reply.ok();
-  if (c.is(1, "load"))
-    return c.reply.error("ERR ACL LOAD is not supported: users are replicated, not read from a file; use ACL SETUSER");
-  say_help(c, "ACL", acl_help);
-}
+const command_group acl_commands{"server", acl_rows};
 
 } // namespace troupe::resp

@@ -1,5 +1,6 @@
 // CLIENT: a connection, and the other ones of its node.
 #include "app/admin/node_call.hpp"
+#include "app/node/client_reports.hpp"
 #include "app/protocol/integer.hpp"
 
 #include <algorithm>
@@ -13,8 +14,7 @@ namespace {
 
 constexpr std::string_view bad_name = "ERR Client names cannot contain spaces, newlines or special characters.";
 
-/// Of all with a CLIENT HELP.
-constexpr std::string_view client_help[] = {
+constexpr std::string_view client_help_lines[] = {
     "CACHING (YES|NO)",
     "    Track the keys of the next command, or not (see TRACKING's OPTIN and OPTOUT).",
     "GETNAME",
@@ -92,7 +92,7 @@ void set_info(node_call& c) {
 void no_evict(node_call& c) {
   if (!c.is(2, "on") && !c.is(2, "off"))
     return c.reply.error(syntax_error);
-  c.client.is_kept = c.is(2, "on");
+  c.client.no_evict = c.is(2, "on");
   c.reply.ok();
 }
 
@@ -106,41 +106,49 @@ void set_reply(node_call& c) {
   auto& client = c.client;
   if (c.is(2, "on")) {
     client.is_muted = false;
-    client.until_heard = 0;
+    client.skip_countdown = 0;
     c.reply.ok();
   } else if (c.is(2, "off")) {
     client.is_muted = true;
   } else if (c.is(2, "skip")) {
-    client.until_heard = client.is_muted ? 0 : 2;
+    client.skip_countdown = client.is_muted ? 0 : 2;
   } else {
     c.reply.error(syntax_error);
   }
 }
 
-void list(node_call& c) {
+void client_list(node_call& c) {
   const auto read = read_list_filter(c.arguments.subspan(2));
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
-  c.reply.verbatim(c.around.client_list(read.filter));
+  std::string lines;
+  for (const auto& [id, client] : c.node.clients)
+    if (client->fits(read.filter))
+      lines += describe_client(c.node, *client) + '\n';
+  c.reply.verbatim(lines);
 }
 
-void info(node_call& c) {
-  auto self = client_filter{};
-  self.ids = {c.client.who.id};
-  c.reply.verbatim(c.around.client_list(self));
+void client_info(node_call& c) {
+  c.reply.verbatim(describe_client(c.node, c.client) + '\n');
 }
 
-void kill(node_call& c) {
+void client_kill(node_call& c) {
   const auto read = read_kill_filter(c.arguments.subspan(2), c.client.who.id);
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
-  if (read.filter.user && !c.records().access.table().all().contains(*read.filter.user))
+  if (read.filter.user && !c.node.access.table().all().contains(*read.filter.user))
     return c.error_about("ERR No such user ", *read.filter.user);
-  auto count = c.around.end_clients(read.filter, c.client.who.id);
-  const auto& who = c.client.who;
-  if (read.filter.fits({who.id, who.address, who.local_address, client_type::normal, c.client.as.user})) {
-    c.client.is_leaving = true;
+  std::size_t count = 0;
+  for (const auto& [id, client] : c.node.clients) {
+    if (!client->fits(read.filter))
+      continue;
     ++count;
+    if (client == &c.client) {
+      client->is_closing = true; // It still gets this reply.
+    } else {
+      client->is_killed = true;
+      c.actions.emplace_back(client_action::kill{id});
+    }
   }
   if (c.size() > 3)
     c.reply.integer(static_cast<std::uint64_t>(count));
@@ -163,56 +171,55 @@ void begin_pause(node_call& c) {
   if (*time < 0)
     return c.reply.error("ERR timeout is negative");
   // As in Redis one pause does not shorten another.
-  auto& paused = c.records().paused;
+  auto& paused = c.node.paused;
   auto& until = is_for_all ? paused.all_until : paused.writes_until;
-  until = std::max(until, c.around.now() + std::chrono::milliseconds{std::min(*time, most)});
-  c.around.pause_changed();
+  until = std::max(until, c.node.now + std::chrono::milliseconds{std::min(*time, most)});
+  c.actions.emplace_back(client_action::apply_pause{});
   c.reply.ok();
 }
 
 void end_pause(node_call& c) {
-  c.records().paused = {};
-  c.around.pause_changed();
+  c.node.paused = {};
+  c.actions.emplace_back(client_action::apply_pause{});
   c.reply.ok();
 }
 
-void unblock(node_call& c) {
+void client_unblock(node_call& c) {
   if (c.size() > 4 || (c.size() == 4 && !c.is(3, "timeout") && !c.is(3, "error")))
     return c.reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   const auto id = strict_integer(c[2]);
   if (!id)
     return c.reply.error(not_an_integer);
-  const auto is_done = c.around.unblock(static_cast<std::uint64_t>(*id), c.size() == 4 && c.is(3, "error"));
-  c.reply.integer(is_done ? 1 : 0);
+  const auto* other = c.node.find_client(static_cast<std::uint64_t>(*id));
+  const bool is_blocked = other != nullptr && other->usage.waits_for_elements;
+  if (is_blocked)
+    c.actions.emplace_back(client_action::unblock{other->who.id, c.size() == 4 && c.is(3, "error")});
+  c.reply.integer(is_blocked ? 1 : 0);
 }
 
-void track(node_call& c) {
+void client_track(node_call& c) {
   auto& caching = c.client.caching;
-  const auto is_there = [&c](std::uint64_t id) {
-    auto one = client_filter{};
-    one.ids = {id};
-    return !c.around.client_list(one).empty();
-  };
+  const auto is_there = [&c](std::uint64_t id) { return c.node.find_client(id) != nullptr; };
   auto read = read_tracking(c.arguments.subspan(2), caching ? &caching->mode() : nullptr, is_there);
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
-  const auto& records = c.records();
+  const auto& node = c.node;
   if (!read.is_on)
     caching.reset();
-  else if (!records.figures)
-    return c.reply.error("ERR CLIENT TRACKING ON is not supported here: this node does not hear which keys change; "
+  else if (!node.replica)
+    return c.reply.error("ERR CLIENT TRACKING ON is not supported here: this node does not learn which keys change; "
                          "nothing was done");
-  else if (!c.around.knows_all_commands())
+  else if (node.level < 1)
     return c.reply.error("ERR CLIENT TRACKING ON is not served yet: not every node of the cluster runs a release that "
                          "knows it; nothing was done");
   else if (caching)
-    caching->change(std::move(read.mode), records.figures);
+    caching->change(std::move(read.mode), node.replica);
   else
-    caching = std::make_unique<caching_client>(records.tracked, c.client.who.id, std::move(read.mode), records.figures);
+    caching = std::make_unique<caching_client>(node.tracked, c.client.who.id, std::move(read.mode), node.replica);
   c.reply.ok();
 }
 
-void tell_tracking(node_call& c) {
+void tracking_info(node_call& c) {
   const auto* caching = c.client.caching.get();
   auto flags = std::vector<std::string_view>{};
   if (caching != nullptr) {
@@ -239,7 +246,7 @@ void tell_tracking(node_call& c) {
   for (const auto each : flags)
     c.reply.bulk(each);
   c.reply.bulk("redirect");
-  c.reply.integer(redirect_of(c.client));
+  c.reply.integer(c.client.redirect());
   c.reply.bulk("prefixes");
   c.reply.array(caching != nullptr ? caching->mode().prefixes.size() : 0);
   if (caching != nullptr)
@@ -247,7 +254,7 @@ void tell_tracking(node_call& c) {
       c.reply.bulk(each);
 }
 
-void cache(node_call& c) {
+void client_cache(node_call& c) {
   auto& caching = c.client.caching;
   if (!caching)
     return c.reply.error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
@@ -257,32 +264,44 @@ void cache(node_call& c) {
   c.reply.ok();
 }
 
+void get_redirect(node_call& c) {
+  c.reply.integer(c.client.redirect());
+}
+
+void client_id(node_call& c) {
+  c.reply.integer(c.client.who.id);
+}
+
+void client_help(node_call& c) {
+  commands::reply_help(c.reply, "CLIENT", client_help_lines);
+}
+
+// clang-format off
+constexpr commands::command client_rows[] = {
+    {.name = "client", .arity = -2, .summary = "Tell about client connections"},
+    {.name = "client|caching", .arity = 3, .flags = noscript | loading | stale, .run = client_cache},
+    {.name = "client|getname", .arity = 2, .flags = noscript | loading | stale | harmless, .run = get_name},
+    {.name = "client|getredir", .arity = 2, .flags = noscript | loading | stale, .run = get_redirect},
+    {.name = "client|help", .arity = 2, .flags = loading | stale, .run = client_help},
+    {.name = "client|id", .arity = 2, .flags = noscript | loading | stale | harmless, .run = client_id},
+    {.name = "client|info", .arity = 2, .flags = noscript | loading | stale | harmless, .run = client_info},
+    {.name = "client|kill", .arity = -3, .flags = admin | noscript | loading | stale, .run = client_kill},
+    {.name = "client|list", .arity = -2, .flags = admin | noscript | loading | stale | harmless, .run = client_list},
+    {.name = "client|no-evict", .arity = 3, .flags = admin | noscript | loading | stale, .run = no_evict},
+    {.name = "client|no-touch", .arity = 3, .flags = noscript | loading | stale, .run = no_touch},
+    {.name = "client|pause", .arity = -3, .flags = admin | noscript | loading | stale, .run = begin_pause},
+    {.name = "client|reply", .arity = 3, .flags = noscript | loading | stale, .run = set_reply},
+    {.name = "client|setinfo", .arity = 4, .flags = noscript | loading | stale | harmless, .run = set_info},
+    {.name = "client|setname", .arity = 3, .flags = noscript | loading | stale | harmless, .run = set_name},
+    {.name = "client|tracking", .arity = -3, .flags = noscript | loading | stale, .run = client_track},
+    {.name = "client|trackinginfo", .arity = 2, .flags = noscript | loading | stale, .run = tracking_info},
+    {.name = "client|unblock", .arity = -3, .flags = admin | noscript | loading | stale, .run = client_unblock},
+    {.name = "client|unpause", .arity = 2, .flags = admin | noscript | loading | stale, .run = end_pause},
+};
+// clang-format on
+
 } // namespace
 
-void carry_out_client(node_call& c) {
-  static constexpr std::pair<std::string_view, void (*)(node_call&)> all[] = {
-      {"caching", cache},
-      {"getname", get_name},
-      {"getredir", [](node_call& of) { of.reply.integer(redirect_of(of.client)); }},
-      {"help", [](node_call& of) { say_help(of, "CLIENT", client_help); }},
-      {"id", [](node_call& of) { of.reply.integer(of.client.who.id); }},
-      {"info", info},
-      {"kill", kill},
-      {"list", list},
-      {"no-evict", no_evict},
-      {"no-touch", no_touch},
-      {"pause", begin_pause},
-      {"reply", set_reply},
-      {"setinfo", set_info},
-      {"setname", set_name},
-      {"tracking", track},
-      {"trackinginfo", tell_tracking},
-      {"unblock", unblock},
-      {"unpause", end_pause},
-  };
-  for (const auto& [name, carry_out] : all)
-    if (c.is(1, name))
-      return carry_out(c);
-}
+const command_group client_commands{"connection", client_rows};
 
 } // namespace troupe::resp

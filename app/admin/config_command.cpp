@@ -1,11 +1,11 @@
-// CONFIG: what server_settings.hpp holds.
+// CONFIG: shows and changes the settings of app/node/server_settings.hpp.
 #include "app/admin/node_call.hpp"
 
 namespace troupe::resp {
 
 namespace {
 
-constexpr std::string_view config_help[] = {
+constexpr std::string_view config_help_lines[] = {
     "GET <pattern> [<pattern> ...]",
     "    Return parameters matching the glob-like <pattern> and their values.",
     "SET <directive> <value> [<directive> <value> ...]",
@@ -16,8 +16,8 @@ constexpr std::string_view config_help[] = {
     "    Not supported: a node's own configuration file is never written to.",
 };
 
-void get(node_call& c) {
-  const auto shown = c.records().settings.matching(c.arguments.subspan(2));
+void config_get(node_call& c) {
+  const auto shown = c.node.settings.matching(c.arguments.subspan(2));
   c.reply.map(shown.size());
   for (const auto& [name, value] : shown) {
     c.reply.bulk(name);
@@ -25,19 +25,19 @@ void get(node_call& c) {
   }
 }
 
-void set(node_call& c) {
+void config_set(node_call& c) {
   if (c.size() % 2 != 0)
     return c.reply.error(syntax_error);
-  if (const auto wrong = c.records().settings.set(c.arguments.subspan(2)); !wrong.empty())
+  if (const auto wrong = c.node.settings.set(c.arguments.subspan(2)); !wrong.empty())
     return c.reply.error(wrong);
-  if (const auto& figures = c.records().figures)
-    figures->use_limits(c.records().settings.now().encodings);
-  c.around.settings_changed();
+  if (const auto& replica = c.node.replica)
+    replica->use_limits(c.node.settings.now().encodings);
+  c.actions.emplace_back(client_action::apply_settings{});
   c.reply.ok();
 }
 
 void reset_statistics(node_call& c) {
-  c.records().reset_statistics();
+  c.node.reset_statistics();
   c.reply.ok();
 }
 
@@ -47,18 +47,23 @@ void rewrite(node_call& c) {
       "last into the file that the node was started with");
 }
 
+void config_help(node_call& c) {
+  commands::reply_help(c.reply, "CONFIG", config_help_lines);
+}
+
+// clang-format off
+constexpr commands::command config_rows[] = {
+    {.name = "config", .arity = -2, .summary = "Show and change settings"},
+    {.name = "config|get", .arity = -3, .flags = admin | noscript | loading | stale | harmless, .run = config_get},
+    {.name = "config|help", .arity = 2, .flags = loading | stale, .run = config_help},
+    {.name = "config|resetstat", .arity = 2, .flags = admin | noscript | loading | stale, .run = reset_statistics},
+    {.name = "config|rewrite", .arity = 2, .flags = admin | noscript | loading | stale, .run = rewrite},
+    {.name = "config|set", .arity = -4, .flags = admin | noscript | loading | stale | audited, .run = config_set},
+};
+// clang-format on
+
 } // namespace
 
-void carry_out_config(node_call& c) {
-  if (c.is(1, "get"))
-    return get(c);
-  if (c.is(1, "set"))
-    return set(c);
-  if (c.is(1, "resetstat"))
-    return reset_statistics(c);
-  if (c.is(1, "rewrite"))
-    return rewrite(c);
-  say_help(c, "CONFIG", config_help);
-}
+const command_group config_commands{"server", config_rows};
 
 } // namespace troupe::resp

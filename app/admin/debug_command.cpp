@@ -1,4 +1,4 @@
-// DEBUG, as far as it makes sense here; SLEEP, and what concerns data, is asked elsewhere.
+// DEBUG. SLEEP and RELOAD are in app/connection, and the subcommands that read data are in app/commands.
 #include "app/admin/node_call.hpp"
 #include "app/protocol/integer.hpp"
 
@@ -6,7 +6,7 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr std::string_view debug_help[] = {
+constexpr std::string_view debug_help_lines[] = {
     "DIGEST",
     "    Output a hex signature representing the current DB content.",
     "DIGEST-VALUE <key> [<key> ...]",
@@ -33,7 +33,7 @@ constexpr std::string_view debug_help[] = {
     "    Let all clients of the node wait for <seconds>. Decimals allowed.",
 };
 
-constexpr std::string_view wrong_type =
+constexpr std::string_view wrong_protocol_type =
     "ERR Wrong protocol type name. Please use one of the following: "
     "string|integer|double|bignum|null|array|set|map|attrib|push|verbatim|true|false";
 
@@ -86,32 +86,51 @@ void show_protocol(node_call& c) {
     c.reply.raw(">2\r\n$16\r\nserver-cpu-usage\r\n:42\r\n");
     return c.reply.bulk("Some real reply following the push reply");
   }
-  c.reply.error(wrong_type);
+  c.reply.error(wrong_protocol_type);
 }
+
+void debug_error(node_call& c) {
+  c.reply.error(c[2]);
+}
+
+void debug_log(node_call& c) {
+  c.actions.emplace_back(client_action::log_message{std::string{c[2]}});
+  c.reply.ok();
+}
+
+void set_active_expire(node_call& c) {
+  strict_integer(c[2]).value_or(0) == 0 ? c.reply.error(expires_always) : c.reply.ok();
+}
+
+void set_packed_threshold(node_call& c) {
+  if (c[2].find_first_not_of("0123456789") == 0)
+    return c.reply.error("ERR argument must be a memory value bigger than 1 and smaller than 4gb");
+  c.reply.ok();
+}
+
+void unknown_debug(node_call& c) {
+  c.subcommand_error();
+}
+
+void debug_help(node_call& c) {
+  commands::reply_help(c.reply, "DEBUG", debug_help_lines);
+}
+
+// clang-format off
+constexpr commands::command debug_rows[] = {
+    {.name = "debug", .arity = -2, .flags = admin | noscript | loading | stale | audited | debugging,
+     .run = unknown_debug, .summary = "Help to test clients, if --enable-debug-command allows it"},
+    {.name = "debug|error", .arity = 3, .flags = unlisted, .run = debug_error},
+    {.name = "debug|help", .arity = 2, .flags = unlisted, .run = debug_help},
+    {.name = "debug|log", .arity = 3, .flags = unlisted, .run = debug_log},
+    {.name = "debug|protocol", .arity = 3, .flags = unlisted, .run = show_protocol},
+    {.name = "debug|quicklist-packed-threshold", .arity = 3, .flags = unlisted, .run = set_packed_threshold},
+    {.name = "debug|set-active-expire", .arity = 3, .flags = unlisted, .run = set_active_expire},
+};
+// clang-format on
 
 } // namespace
 
-void carry_out_debug(node_call& c) {
-  if (c.is(1, "help") && c.size() == 2)
-    return say_help(c, "DEBUG", debug_help);
-  if (c.is(1, "protocol") && c.size() == 3)
-    return show_protocol(c);
-  if (c.is(1, "error") && c.size() == 3)
-    return c.reply.error(c[2]);
-  if (c.is(1, "log") && c.size() == 3) {
-    c.around.log(c[2]);
-    return c.reply.ok();
-  }
-  if (c.is(1, "set-active-expire") && c.size() == 3)
-    return strict_integer(c[2]).value_or(0) == 0 ? c.reply.error(expires_always) : c.reply.ok();
-  if (c.is(1, "quicklist-packed-threshold") && c.size() == 3) {
-    const auto digits = c[2].find_first_not_of("0123456789");
-    return digits == 0 ? c.reply.error("ERR argument must be a memory value bigger than 1 and smaller than 4gb")
-                       : c.reply.ok();
-  }
-  c.reply.error(std::string{"ERR unknown subcommand or wrong number of arguments for '"}
-                    .append(c[1].substr(0, 128))
-                    .append("'. Try DEBUG HELP."));
-}
+const command_group debug_commands{"server", debug_rows};
 
 } // namespace troupe::resp

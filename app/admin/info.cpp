@@ -16,7 +16,7 @@ namespace {
 struct teller {
   std::string& out;
   const node_status& status;
-  const node_records& records;
+  const node_state& node;
   std::int64_t now; ///< Milliseconds since 1970.
 
   void line(std::string_view key, std::string_view value) const {
@@ -62,15 +62,15 @@ void server(const teller& to) {
   to.line("server_name", "troupe");
   to.line("os", std::string{system.sysname} + " " + system.release + " " + system.machine);
   to.line("arch_bits", 8 * sizeof(void*));
-  to.line("multiplexing_api", to.records.io);
+  to.line("multiplexing_api", to.node.io);
   to.line("process_id", static_cast<std::uint64_t>(to.status.process));
-  to.line("run_id", to.records.run_id);
+  to.line("run_id", to.node.run_id);
   to.line("tcp_port", to.status.port);
   to.line("server_time_usec", static_cast<std::uint64_t>(to.now) * 1000);
   to.line("uptime_in_seconds", static_cast<std::uint64_t>(to.status.uptime.count()));
   to.line("uptime_in_days", static_cast<std::uint64_t>(to.status.uptime.count()) / 86'400);
-  to.line("hz", to.records.settings.value_of("hz"));
-  to.line("configured_hz", to.records.settings.value_of("hz"));
+  to.line("hz", to.node.settings.value_of("hz"));
+  to.line("configured_hz", to.node.settings.value_of("hz"));
 }
 
 void clients(const teller& to) {
@@ -78,7 +78,7 @@ void clients(const teller& to) {
   to.line("cluster_connections", 0);
   to.line("maxclients", to.status.max_clients);
   to.line("blocked_clients", to.status.blocked_clients);
-  to.line("tracking_clients", to.records.tracked->clients());
+  to.line("tracking_clients", to.node.tracked->clients());
   to.none({"clients_in_timeout_table"});
 }
 
@@ -95,9 +95,9 @@ void memory(const teller& to) {
   to.bytes("total_system_memory", seen.machine);
   to.none({"used_memory_lua", "used_memory_scripts", "number_of_cached_scripts", "number_of_functions",
            "number_of_libraries"});
-  to.line("mem_not_counted_for_evict", to.records.log_window_bytes);
-  to.bytes("maxmemory", to.records.settings.now().max_memory);
-  to.line("maxmemory_policy", to.records.settings.value_of("maxmemory-policy"));
+  to.line("mem_not_counted_for_evict", to.node.log_window_bytes);
+  to.bytes("maxmemory", to.node.settings.now().max_memory);
+  to.line("maxmemory_policy", to.node.settings.value_of("maxmemory-policy"));
   to.real("allocator_frag_ratio", fraction(seen.held, seen.used));
   to.real("allocator_rss_ratio", fraction(seen.resident, seen.held));
   to.real("mem_fragmentation_ratio", fraction(seen.resident, seen.used));
@@ -127,25 +127,25 @@ void persistence(const teller& to) {
 }
 
 void stats(const teller& to) {
-  const auto& seen = to.records.seen;
+  const auto& seen = to.node.traffic;
   to.line("total_connections_received", seen.connections);
-  to.line("total_commands_processed", to.records.statistics.total_calls());
-  to.line("instantaneous_ops_per_sec", to.records.statistics.calls_per_second());
+  to.line("total_commands_processed", to.node.statistics.total_calls());
+  to.line("instantaneous_ops_per_sec", to.node.statistics.calls_per_second());
   to.line("total_net_input_bytes", seen.input_bytes);
   to.line("total_net_output_bytes", seen.output_bytes);
   to.none({"instantaneous_input_kbps", "instantaneous_output_kbps"});
   to.line("rejected_connections", seen.refused_connections);
   to.none({"sync_full", "sync_partial_ok", "sync_partial_err"});
-  to.line("expired_keys", to.records.expired_keys());
+  to.line("expired_keys", to.node.expired_keys());
   to.none({"expired_stale_perc", "expired_time_cap_reached_count", "evicted_keys", "evicted_clients", "keyspace_hits",
            "keyspace_misses", "pubsub_channels", "pubsub_patterns", "latest_fork_usec", "total_forks",
            "migrate_cached_sockets", "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits",
            "active_defrag_key_misses"});
-  to.line("tracking_total_keys", to.records.tracked->keys());
-  to.line("tracking_total_items", to.records.tracked->items());
-  to.line("tracking_total_prefixes", to.records.tracked->prefixes());
+  to.line("tracking_total_keys", to.node.tracked->keys());
+  to.line("tracking_total_items", to.node.tracked->items());
+  to.line("tracking_total_prefixes", to.node.tracked->prefixes());
   to.none({"unexpected_error_replies"});
-  to.line("total_error_replies", to.records.statistics.total_errors());
+  to.line("total_error_replies", to.node.statistics.total_errors());
 }
 
 /// Every node takes every command, so clients that look for a master find one in each.
@@ -156,7 +156,7 @@ void replication(const teller& to) {
   to.line("role", "master");
   to.line("connected_slaves", connected);
   to.line("master_failover_state", "no-failover");
-  to.line("master_replid", to.records.run_id);
+  to.line("master_replid", to.node.run_id);
   to.line("master_replid2", std::string(40, '0'));
   to.line("master_repl_offset", to.status.peer.commit.value());
   to.line("second_repl_offset", "-1");
@@ -191,7 +191,7 @@ void encryption(const teller& to) {
 }
 
 void command_counts(const teller& to) {
-  const auto& all = to.records.statistics.counts();
+  const auto& all = to.node.statistics.counts();
   for (std::size_t i = 0; i < all.size(); ++i) {
     const auto& one = all[i];
     if (one.calls == 0 && one.rejected == 0)
@@ -202,28 +202,28 @@ void command_counts(const teller& to) {
                         static_cast<unsigned long long>(one.calls), static_cast<unsigned long long>(one.microseconds),
                         fraction(one.microseconds, one.calls), static_cast<unsigned long long>(one.rejected),
                         static_cast<unsigned long long>(one.failed));
-    to.line("cmdstat_" + name_of_number(i), std::string_view{text.data()});
+    to.line("cmdstat_" + std::string{to.node.table.listed()[i].name}, std::string_view{text.data()});
   }
 }
 
 void error_counts(const teller& to) {
-  for (const auto& [word, count] : to.records.statistics.errors())
+  for (const auto& [word, count] : to.node.statistics.errors())
     to.line("errorstat_" + word, "count=" + std::to_string(count));
 }
 
 void latency_counts(const teller& to) {
-  const auto& all = to.records.statistics.counts();
+  const auto& all = to.node.statistics.counts();
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (!all[i].latency)
       continue;
     auto text = std::string{};
-    for (const auto percent : to.records.settings.now().percentiles) {
+    for (const auto percent : to.node.settings.now().percentiles) {
       std::array<char, 64> part{};
       (void)std::snprintf(part.data(), part.size(), "%sp%g=%llu.000", text.empty() ? "" : ",", percent,
                           static_cast<unsigned long long>(all[i].latency->percentile(percent)));
       text += part.data();
     }
-    to.line("latency_percentiles_usec_" + name_of_number(i), text);
+    to.line("latency_percentiles_usec_" + std::string{to.node.table.listed()[i].name}, text);
   }
 }
 
@@ -232,11 +232,11 @@ void cluster(const teller& to) {
 }
 
 void keyspace(const teller& to) {
-  const auto* figures = to.records.figures.get();
-  for (unsigned i = 0; figures != nullptr && i < kv::databases::count; ++i)
-    if (const auto keys = figures->keys(i); keys > 0)
+  const auto* replica = to.node.replica.get();
+  for (unsigned i = 0; replica != nullptr && i < kv::databases::count; ++i)
+    if (const auto keys = replica->keys(i); keys > 0)
       to.line("db" + std::to_string(i),
-              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(figures->mortal(i)) + ",avg_ttl=0");
+              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(replica->expiring(i)) + ",avg_ttl=0");
 }
 
 enum class told : std::uint8_t { by_default, if_asked };
@@ -279,8 +279,7 @@ bool is_named(std::string_view names, std::string_view name) {
 
 } // namespace
 
-std::string info_text(const node_status& status, const node_records& records, std::string_view sections,
-                      std::int64_t now) {
+std::string info_text(const node_status& status, const node_state& node, std::string_view sections, std::int64_t now) {
   const auto all = is_named(sections, "all") || is_named(sections, "everything");
   const auto usual = sections.empty() || is_named(sections, "default");
   auto text = std::string{};
@@ -290,7 +289,7 @@ std::string info_text(const node_status& status, const node_records& records, st
     if (!text.empty())
       text += "\r\n";
     text.append("# ").append(one.title).append("\r\n");
-    one.write({text, status, records, now});
+    one.write({text, status, node, now});
   }
   return text;
 }

@@ -1,51 +1,58 @@
 /// \file
-/// A command that a node answers alone, being carried out.
+/// What the handler of a node command is given, and the groups of those commands.
 #pragma once
 
-#include "app/node/node_records.hpp"
-#include "app/node/session.hpp"
+#include "app/commands/call.hpp"
+#include "app/commands/subcommands.hpp"
+#include "app/commands/table.hpp"
+#include "app/node/client_actions.hpp"
+#include "app/node/node_state.hpp"
+#include "app/node/status.hpp"
 #include "app/protocol/reply_writer.hpp"
 
 #include <cstddef>
-#include <initializer_list>
-#include <span>
 #include <string>
 #include <string_view>
 
 namespace troupe::resp {
 
-inline constexpr std::string_view syntax_error = "ERR syntax error";
-inline constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
+using namespace commands::row_words;
+using commands::command_group;
+using commands::not_an_integer;
+using commands::syntax_error;
 
-/// What its handler is given.
+/// A command that the node executes without the log. The number of its arguments is checked already.
 struct node_call {
-  session& client;
-  surroundings& around;
-  std::span<const std::string_view> arguments; ///< The command's name first, in the client's spelling.
+  node_state& node;
+  client_state& client;
+  client_actions& actions;
+  command_words arguments;
   commands::reply_writer reply;
+  const node_status* status = nullptr; ///< Not null if the row has `needs_status`.
+  bool is_queued = false;              ///< The command is part of a transaction.
 
-  [[nodiscard]] node_records& records() const { return around.records(); }
   [[nodiscard]] std::size_t size() const { return arguments.size(); }
   [[nodiscard]] std::string_view operator[](std::size_t i) const { return arguments[i]; }
   [[nodiscard]] bool is(std::size_t i, std::string_view word) const { return is_word(arguments[i], word); }
-  /// `before` and `word` in quotes.
+  /// Replies with `before`, and `word` in quotes.
   void error_about(std::string_view before, std::string_view word) {
     reply.error(std::string{before}.append("'").append(word).append("'"));
   }
+  /// Replies with Redis's error for arguments that no subcommand takes.
+  void subcommand_error() {
+    reply.error("ERR unknown subcommand or wrong number of arguments for '" + std::string{arguments[1].substr(0, 128)}
+                + "'. Try " + upper_case(arguments[0]) + " HELP.");
+  }
 };
 
-/// Commands with subcommands, and some that have none; each in the file of its name.
-void carry_out_acl(node_call& c);
-void carry_out_client(node_call& c);
-void carry_out_config(node_call& c);
-void carry_out_debug(node_call& c);
-void carry_out_latency(node_call& c);
-void carry_out_memory(node_call& c);
-void carry_out_slowlog(node_call& c);
-void carry_out_function(node_call& c);
-void carry_out_script(node_call& c);
-
-/// Appends the reply to HELP: a line for each subcommand, and those that explain it, which begin with blanks.
-void say_help(node_call& c, std::string_view container, std::span<const std::string_view> lines);
+extern const command_group acl_commands;
+extern const command_group basic_commands;
+extern const command_group client_commands;
+extern const command_group command_commands;
+extern const command_group config_commands;
+extern const command_group debug_commands;
+extern const command_group node_commands;
+extern const command_group script_commands;
+extern const command_group statistics_commands;
 
 } // namespace troupe::resp

@@ -1,4 +1,4 @@
-// FUNCTION and SCRIPT, as a server answers that has neither functions nor scripts and takes none.
+// FUNCTION and SCRIPT, with the replies of a server that has no functions or scripts and accepts none.
 #include "app/admin/node_call.hpp"
 
 #include <algorithm>
@@ -11,7 +11,7 @@ constexpr std::string_view no_scripts =
     "ERR Troupe runs no scripts; WATCH, MULTI and EXEC carry out commands together; nothing was done";
 constexpr std::string_view none_runs = "NOTBUSY No scripts in execution right now.";
 
-constexpr std::string_view function_help[] = {
+constexpr std::string_view function_help_lines[] = {
     "FLUSH [ASYNC|SYNC]",
     "    Return OK: there are no functions.",
     "LIST [LIBRARYNAME PATTERN] [WITHCODE]",
@@ -19,14 +19,14 @@ constexpr std::string_view function_help[] = {
     "STATS",
     "    Return that no function is running.",
 };
-constexpr std::string_view script_help[] = {
+constexpr std::string_view script_help_lines[] = {
     "EXISTS <sha1> [<sha1> ...]",
     "    Return 0 for each: there are no scripts.",
     "FLUSH [ASYNC|SYNC]",
     "    Return OK: there are no scripts.",
 };
 
-/// Whether FLUSH says how.
+/// Returns whether FLUSH has no option, or one of its two.
 bool is_flush(const node_call& c) {
   return c.size() == 2 || (c.size() == 3 && (c.is(2, "async") || c.is(2, "sync")));
 }
@@ -40,7 +40,7 @@ void list_functions(node_call& c) {
   c.reply.array(0);
 }
 
-void tell_functions(node_call& c) {
+void function_stats(node_call& c) {
   c.reply.map(2);
   c.reply.bulk("running_script");
   c.reply.null();
@@ -48,40 +48,79 @@ void tell_functions(node_call& c) {
   c.reply.map(0);
 }
 
+void refuse_script(node_call& c) {
+  c.reply.error(no_scripts);
+}
+
+void kill_script(node_call& c) {
+  c.reply.error(none_runs);
+}
+
+void delete_function(node_call& c) {
+  c.reply.error("ERR Library not found");
+}
+
+void flush_functions(node_call& c) {
+  is_flush(c) ? c.reply.ok() : c.reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+}
+
+void flush_scripts(node_call& c) {
+  is_flush(c) ? c.reply.ok() : c.reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+}
+
+void script_exists(node_call& c) {
+  c.reply.array(c.size() - 2);
+  for (std::size_t i = 2; i < c.size(); ++i)
+    c.reply.integer(0);
+}
+
+void function_help(node_call& c) {
+  commands::reply_help(c.reply, "FUNCTION", function_help_lines);
+}
+
+void script_help(node_call& c) {
+  commands::reply_help(c.reply, "SCRIPT", script_help_lines);
+}
+
+// clang-format off
+constexpr commands::command script_rows[] = {
+    {.name = "eval", .arity = -3, .flags = noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
+     .keys = {counted_keys(2, modifies)}, .run = refuse_script, .summary = "Refused"},
+    {.name = "eval_ro", .arity = -3,
+     .flags = readonly | noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
+     .keys = {counted_keys(2, reads)}, .run = refuse_script, .acl_remove = category("read"), .summary = "Refused"},
+    {.name = "evalsha", .arity = -3, .flags = noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
+     .keys = {counted_keys(2, modifies)}, .run = refuse_script, .summary = "Refused"},
+    {.name = "evalsha_ro", .arity = -3,
+     .flags = readonly | noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
+     .keys = {counted_keys(2, reads)}, .run = refuse_script, .acl_remove = category("read"), .summary = "Refused"},
+    {.name = "fcall", .arity = -3, .flags = noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
+     .keys = {counted_keys(2, modifies)}, .run = refuse_script, .summary = "Refused"},
+    {.name = "fcall_ro", .arity = -3,
+     .flags = readonly | noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
+     .keys = {counted_keys(2, reads)}, .run = refuse_script, .acl_remove = category("read"), .summary = "Refused"},
+    {.name = "function", .arity = -2, .flags = unsupported, .summary = "Tell that there are no functions"},
+    {.name = "function|delete", .arity = 3, .flags = write | noscript, .run = delete_function},
+    {.name = "function|dump", .arity = 2, .flags = noscript, .run = refuse_script},
+    {.name = "function|flush", .arity = -2, .flags = write | noscript, .run = flush_functions},
+    {.name = "function|help", .arity = 2, .flags = loading | stale, .run = function_help},
+    {.name = "function|kill", .arity = 2, .flags = noscript | allow_busy, .run = kill_script},
+    {.name = "function|list", .arity = -2, .flags = noscript, .run = list_functions},
+    {.name = "function|load", .arity = -3, .flags = write | denyoom | noscript, .run = refuse_script},
+    {.name = "function|restore", .arity = -3, .flags = write | denyoom | noscript, .run = refuse_script},
+    {.name = "function|stats", .arity = 2, .flags = noscript | allow_busy, .run = function_stats},
+    {.name = "script", .arity = -2, .flags = unsupported, .summary = "Tell that there are no scripts"},
+    {.name = "script|debug", .arity = 3, .flags = noscript, .run = refuse_script},
+    {.name = "script|exists", .arity = -3, .flags = noscript, .run = script_exists},
+    {.name = "script|flush", .arity = -2, .flags = noscript, .run = flush_scripts},
+    {.name = "script|help", .arity = 2, .flags = loading | stale, .run = script_help},
+    {.name = "script|kill", .arity = 2, .flags = noscript | allow_busy, .run = kill_script},
+    {.name = "script|load", .arity = 3, .flags = noscript | stale, .run = refuse_script},
+};
+// clang-format on
+
 } // namespace
 
-void carry_out_function(node_call& c) {
-  if (c.is(1, "flush"))
-    return is_flush(c) ? c.reply.ok() : c.reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-  if (c.is(1, "list"))
-    return list_functions(c);
-  if (c.is(1, "stats"))
-    return tell_functions(c);
-  if (c.is(1, "kill"))
-    return c.reply.error(none_runs);
-  if (c.is(1, "delete"))
-    return c.reply.error("ERR Library not found");
-  if (c.is(1, "help"))
-    return say_help(c, "FUNCTION", function_help);
-  c.reply.error(no_scripts);
-}
-
-void carry_out_script(node_call& c) {
-  if (is_word(c[0], "script")) {
-    if (c.is(1, "flush"))
-      return is_flush(c) ? c.reply.ok() : c.reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-    if (c.is(1, "kill"))
-      return c.reply.error(none_runs);
-    if (c.is(1, "exists")) {
-      c.reply.array(c.size() - 2);
-      for (std::size_t i = 2; i < c.size(); ++i)
-        c.reply.integer(0);
-      return;
-    }
-    if (c.is(1, "help"))
-      return say_help(c, "SCRIPT", script_help);
-  }
-  c.reply.error(no_scripts);
-}
+const command_group script_commands{"scripting", script_rows};
 
 } // namespace troupe::resp

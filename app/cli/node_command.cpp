@@ -291,23 +291,23 @@ void reload_certificates(const node_settings& settings, const running_node& node
   auto files = real_file_system(); // Outlives every actor that writes.
   caf::actor_system system{config};
   const auto options = options_of(settings);
-  const auto news = resp::spawn_news_relay(system);
-  const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(news)};
-  const auto figures = std::make_shared<commands::store_figures>();
+  const auto relay = resp::spawn_replica_relay(system);
+  const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(relay)};
+  const auto statistics = std::make_shared<commands::store_statistics>();
   const auto store = std::make_shared<kv::store>(kv::store_listeners{
-      .releases = options.releases, .figures = figures, .tell = resp::teller_of(news), .shares_values = true});
+      .releases = options.releases, .statistics = statistics, .notify = resp::notifier_of(relay), .shares_values = true});
   running_node node{system, *files, options, store, end_node};
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.releases = options.releases;
   for_clients.credentials = options.credentials;
-  for_clients.figures = figures;
+  for_clients.replica = statistics;
   for_clients.home = {settings.id.value(), options.peer.seed};
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
   if (auto words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
   auto& listening = std::get<resp::open_gateway>(opened);
   node.tell_founding_to(caf::actor_cast<founding_watcher>(listening.gateway));
-  caf::anon_send(news, resp::listen_for_news{caf::actor_cast<resp::news_listener>(listening.gateway)});
+  caf::anon_send(relay, resp::listen_to_replica{caf::actor_cast<resp::replica_listener>(listening.gateway)});
   std::cout << "ready id=" << settings.id.value() << " client=" << to_string(listening.bound)
             << " peer=" << to_string(node.bound()) << std::endl;
   auto signal = stop.wait();

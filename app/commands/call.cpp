@@ -2,17 +2,10 @@
 
 #include "app/protocol/integer.hpp"
 #include "app/protocol/numbers.hpp"
-#include "app/store/waiting_calls.hpp"
 
 #include <algorithm>
 
 namespace troupe::commands {
-
-bool is_word(std::string_view text, std::string_view word) {
-  return std::equal(text.begin(), text.end(), word.begin(), word.end(), [](char mine, char its) {
-    return (mine >= 'A' && mine <= 'Z' ? mine + ('a' - 'A') : mine) == its;
-  });
-}
 
 std::string_view type_of(const kv::record* found) {
   if (found == nullptr)
@@ -60,7 +53,7 @@ std::optional<std::string_view> call::string(std::string_view key) const {
 
 bool call::wait(std::int64_t timeout) {
   if (may_wait_)
-    reply.out().append(still_waits).append(std::to_string(timeout)).append("\r\n");
+    blocks_for_ = timeout;
   return may_wait_;
 }
 

@@ -4,6 +4,7 @@
 
 #include "app/kv/databases.hpp"
 #include "app/protocol/reply_writer.hpp"
+#include "app/protocol/words.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -28,9 +29,6 @@ inline constexpr std::string_view no_such_key = "ERR no such key";
 inline constexpr std::string_view out_of_range = "ERR index out of range";
 inline constexpr std::string_view out_of_memory = "OOM command not allowed when used memory > 'maxmemory'.";
 
-/// Whether `text` is `word` (lower case), whatever the case of `text`.
-[[nodiscard]] bool is_word(std::string_view text, std::string_view word);
-
 /// As TYPE says it; `none` for null.
 [[nodiscard]] std::string_view type_of(const kv::record* found);
 
@@ -38,7 +36,7 @@ inline constexpr std::string_view out_of_memory = "OOM command not allowed when 
 /// else. No clock, no randomness but `draw`, no `std::hash`, no libm function whose last bit differs between machines.
 class call {
 public:
-  using words = std::span<const std::string_view>;
+  using words = command_words;
 
   /// `may_wait`: its client is queued if it asks for elements that are not there.
   call(words arguments, kv::databases& all, unsigned database, reply_writer reply, std::uint64_t seed,
@@ -98,8 +96,8 @@ public:
     db.overwrite(std::move(made));
   }
 
-  /// A number below `below`, by the entry's or query's seed: the same on every replica. Only of commands that are said
-  /// to be random in the table.
+  /// A number below `below`, by the entry's or query's seed: the same on every replica. The command's row needs
+  /// the flag `seeded`.
   [[nodiscard]] std::uint64_t draw(std::uint64_t below);
   /// So many different numbers below `below`, in ascending order. Takes time in proportion to their number.
   [[nodiscard]] std::vector<std::uint64_t> draw_different(std::uint64_t count, std::uint64_t below);
@@ -107,13 +105,16 @@ public:
   /// Ends a command that has found nothing: its client is queued, for so many milliseconds at most (0: for ever).
   /// False, and nothing done, if it cannot wait: it is part of a transaction.
   [[nodiscard]] bool wait(std::int64_t timeout);
+  /// The timeout that `wait` has accepted. Nothing if the command has replied.
+  [[nodiscard]] std::optional<std::int64_t> blocks_for() const { return blocks_for_; }
 
 private:
+  std::optional<std::int64_t> blocks_for_;
   std::uint64_t seed_;
   bool may_wait_;
 };
 
-inline void say(call& c, std::optional<std::string_view> value) {
+inline void reply_string(call& c, std::optional<std::string_view> value) {
   if (value)
     c.reply.bulk(*value);
   else

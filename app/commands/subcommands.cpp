@@ -1,6 +1,5 @@
 #include "app/commands/subcommands.hpp"
 
-#include <algorithm>
 #include <string>
 
 namespace troupe::commands {
@@ -12,31 +11,13 @@ void refuse_naming(std::initializer_list<std::string_view> texts) {
   call::refuse(whole);
 }
 
-void carry_out_one_of(call& c, std::string_view container, std::span<const subcommand> all,
-                      std::span<const std::string_view> help) {
-  const auto wrong_number = [&](std::string_view name) {
-    std::string text{"ERR wrong number of arguments for '"};
-    for (const char letter : container)
-      text += static_cast<char>(letter + ('a' - 'A'));
-    call::refuse(text.append("|").append(name).append("' command"));
-  };
-  if (c.is(1, "help")) {
-    if (c.size() != 2)
-      wrong_number("help");
-    c.reply.array(help.size() + 3);
-    c.reply.status(std::string{container}.append(" <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
-    for (const auto line : help)
-      c.reply.status(line);
-    c.reply.status("HELP");
-    return c.reply.status("    Prints this help.");
-  }
-  const auto found = std::find_if(all.begin(), all.end(), [&](const subcommand& each) { return c.is(1, each.name); });
-  if (found == all.end())
-    refuse_naming({"ERR unknown subcommand '", c[1].substr(0, 128), "'. Try ", container, " HELP."});
-  const auto count = static_cast<int>(c.size());
-  if (found->arity >= 0 ? count != found->arity : count < -found->arity)
-    wrong_number(found->name);
-  found->carry_out(c);
+void reply_help(reply_writer& reply, std::string_view container, std::span<const std::string_view> lines) {
+  reply.array(lines.size() + 3);
+  reply.status(std::string{container}.append(" <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"));
+  for (const auto line : lines)
+    reply.status(line);
+  reply.status("HELP");
+  reply.status("    Prints this help.");
 }
 
 void refuse_options(const call& c, std::string_view container) {

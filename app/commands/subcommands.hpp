@@ -1,5 +1,5 @@
 /// \file
-/// Commands whose second argument names what they do, as in XINFO STREAM.
+/// What the handlers of subcommands share.
 #pragma once
 
 #include "app/commands/call.hpp"
@@ -13,16 +13,10 @@ namespace troupe::commands {
 /// Throws `refused` with these texts in a row. As in Redis, what clients name ends before a byte that is zero.
 [[noreturn]] void refuse_naming(std::initializer_list<std::string_view> texts);
 
-struct subcommand {
-  std::string_view name; ///< Lower case.
-  int arity;             ///< As in `command`; both names are counted.
-  void (*carry_out)(call&);
-};
-/// Carries out the one that the second argument names. `container` is the first one's name in upper case, `help` what
-/// its HELP says.
-void carry_out_one_of(call& c, std::string_view container, std::span<const subcommand> all,
-                      std::span<const std::string_view> help);
-/// What is left to say when a subcommand's options make no sense.
+/// Throws `refused` with Redis's error for options that a subcommand does not take. `container` is in upper case.
 [[noreturn]] void refuse_options(const call& c, std::string_view container);
+
+/// Writes the reply to HELP. A line that explains a subcommand begins with blanks. `container` is in upper case.
+void reply_help(reply_writer& reply, std::string_view container, std::span<const std::string_view> lines);
 
 } // namespace troupe::commands

@@ -1,60 +1,53 @@
 /// \file
-/// The one table of commands. Each file of this folder describes and carries out those of one data type; what a node
-/// answers alone is described in app/resp/. Dispatch, the check of arguments, `COMMAND` and the lists in the documents
-/// come from here.
+/// The table that joins the rows of commands. Dispatch, ACL, COMMAND and tracking read only this.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
+#include "app/commands/row.hpp"
+
 #include <span>
+#include <string>
 #include <string_view>
+#include <unordered_map>
+#include <vector>
 
 namespace troupe::commands {
 
-class call;
+class command_table {
+public:
+  explicit command_table(std::span<const command_group* const> groups);
+  command_table(const command_table&) = delete;
+  command_table& operator=(const command_table&) = delete;
 
-/// Who carries a command out.
-enum class runs : std::uint8_t {
-  node,  ///< The node that is asked, alone.
-  read,  ///< Any replica whose state is fresh enough. It changes nothing.
-  write, ///< All replicas, as an entry of the log.
+  /// The commands in order of their names, without subcommands.
+  [[nodiscard]] std::span<const command> commands() const { return std::span{rows_}.first(commands_); }
+  /// The commands, and then the listed subcommands. A row's `number` is its position here.
+  [[nodiscard]] std::span<const command> listed() const { return std::span{rows_}.first(listed_); }
+
+  /// Finds a command by its name in any case. Null if there is none.
+  [[nodiscard]] const command* find(std::string_view name) const;
+  /// Finds the row that runs `arguments`, also of a subcommand whose container is not in this table.
+  [[nodiscard]] const command* find(command_words arguments) const;
+
+private:
+  std::vector<command> rows_; ///< Commands, listed subcommands, unlisted ones; each part in order of names.
+  std::size_t commands_ = 0;
+  std::size_t listed_ = 0;
+  std::unordered_map<std::string_view, const command*> by_name_;
 };
 
-struct command {
-  std::string_view name; ///< Lower case.
-  /// As Redis counts: the name included; negative for "at least".
-  int arity;
-  std::string_view flags; ///< As COMMAND tells them, separated by blanks.
-  /// Where keys stand among the arguments: first, last (negative: from the end), step. 0: there are none, or elsewhere.
-  int first_key;
-  int last_key;
-  int key_step;
-  runs where;
-  void (*carry_out)(call&); ///< Null: the node does it.
-  std::string_view summary;
-  bool is_random = false; ///< `call::draw` is used: the entry or query brings a seed.
+/// Returns the subcommand of `named` that `arguments` choose, or else `named`.
+[[nodiscard]] const command& resolve(const command& named, command_words arguments);
 
-  [[nodiscard]] bool takes(std::size_t arguments) const {
-    return arity >= 0 ? arguments == static_cast<std::size_t>(arity) : arguments >= static_cast<std::size_t>(-arity);
-  }
-};
+/// Returns Redis's error for an unknown subcommand or a wrong number of arguments; empty if `row` takes them.
+[[nodiscard]] std::string check_arguments(const command& row, command_words arguments);
 
-/// Whether it may need more memory, and so is refused when there is none.
-[[nodiscard]] inline bool takes_memory(const command& one) {
-  return one.flags.find("denyoom") != std::string_view::npos;
-}
+/// Returns `ERR wrong number of arguments for ...`.
+[[nodiscard]] std::string wrong_arity(std::string_view name);
 
-/// The commands of one data type.
-struct command_group {
-  std::string_view name; ///< As COMMAND DOCS says it.
-  std::span<const command> all;
-};
-
-/// All that the state machine carries out.
-[[nodiscard]] std::span<const command_group* const> all_groups();
-
-/// Finds one of them by its name, whatever its case; null if there is none.
-[[nodiscard]] const command* find_command(std::string_view name);
+/// The groups whose handlers run in the store.
+[[nodiscard]] std::span<const command_group* const> store_groups();
+/// The table of those groups.
+[[nodiscard]] const command_table& store_commands();
 
 extern const command_group string_commands;
 extern const command_group key_commands;
@@ -63,12 +56,14 @@ extern const command_group set_commands;
 extern const command_group sorted_set_commands;
 extern const command_group hash_commands;
 extern const command_group stream_commands;
+extern const command_group stream_group_commands;
+extern const command_group stream_info_commands;
 extern const command_group bitmap_commands;
 extern const command_group hyperloglog_commands;
 extern const command_group geo_commands;
 extern const command_group sorting_commands;
 extern const command_group object_commands;
 extern const command_group dump_commands;
-extern const command_group server_commands;
+extern const command_group inspection_commands;
 
 } // namespace troupe::commands

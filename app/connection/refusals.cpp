@@ -1,5 +1,9 @@
 #include "app/connection/refusals.hpp"
 
+#include "app/protocol/reply.hpp"
+
+#include <algorithm>
+
 namespace troupe::resp {
 
 std::string_view refusal_text(refusal why, bool is_write) {
@@ -18,7 +22,21 @@ std::string_view refusal_text(refusal why, bool is_write) {
   return "ERR refused; nothing was done";
 }
 
-std::string unfounded_text(std::string_view waits_for) {
+std::string level_error(const commands::command& row) {
+  auto name = row.runs_in_store() ? "this command" : upper_case(row.name);
+  std::replace(name.begin(), name.end(), '|', ' ');
+  return "ERR " + name + " is not served yet: not every node of the cluster runs a release that knows it; nothing was done";
+}
+
+std::string error_reply(std::string_view text) {
+  std::string whole;
+  reply::append_error(whole, text);
+  return whole;
+}
+
+std::string refusal_text(refusal why, bool is_write, std::string_view waits_for) {
+  if (why != refusal::no_leader || waits_for.empty())
+    return std::string{refusal_text(why, is_write)};
   return std::string{"CLUSTERDOWN the cluster is not founded yet: "}.append(waits_for).append("; nothing was done");
 }
 

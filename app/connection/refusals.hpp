@@ -2,6 +2,7 @@
 /// What a client is told when Raft refuses.
 #pragma once
 
+#include "app/commands/row.hpp"
 #include "troupe/raft_messages.hpp"
 
 #include <string>
@@ -13,7 +14,13 @@ namespace troupe::resp {
 /// is said of writes only: a read that was lost sight of has done nothing and may be asked again.
 [[nodiscard]] std::string_view refusal_text(refusal why, bool is_write);
 
-/// The same while there is no leader because the cluster is not founded yet.
-[[nodiscard]] std::string unfounded_text(std::string_view waits_for);
+/// The same, with `waits_for` as the reason for no leader, if the cluster is not founded yet.
+[[nodiscard]] std::string refusal_text(refusal why, bool is_write, std::string_view waits_for);
+
+/// Returns the error for a command that needs a higher feature level than the cluster has.
+[[nodiscard]] std::string level_error(const commands::command& row);
+
+/// Returns the RESP reply for an error.
+[[nodiscard]] std::string error_reply(std::string_view text);
 
 } // namespace troupe::resp

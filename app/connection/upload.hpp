@@ -14,28 +14,6 @@
 
 namespace troupe::resp {
 
-/// When a node's clients last asked something of the state machine.
-class recent_requests {
-public:
-  void note(std::uint64_t client, instant now) {
-    if (client != last_client_)
-      before_ = last_;
-    last_client_ = client;
-    last_ = now;
-  }
-
-  /// Whether any other client has asked within a second.
-  [[nodiscard]] bool has_others_than(std::uint64_t client, instant now) const {
-    const auto& at = client == last_client_ ? before_ : last_;
-    return at && now - *at < std::chrono::seconds{1};
-  }
-
-private:
-  std::uint64_t last_client_ = 0;
-  std::optional<instant> last_;
-  std::optional<instant> before_; ///< Of any client but the last one.
-};
-
 /// One argument on its way. The next piece leaves when the last one is answered, so no entry waits behind more than
 /// one. While others ask, pieces are small and keep to `upload_rate`. Where answers are slow they grow, and keep that
 /// rate.
@@ -73,8 +51,6 @@ public:
   }
 
   [[nodiscard]] std::optional<instant> wakes_at() const { return wakes_at_; }
-  /// That time has come, whether or not the command can go on.
-  void wake() { wakes_at_.reset(); }
   /// Whether all pieces were given out.
   [[nodiscard]] bool is_sent() const { return sent_ == size_; }
 

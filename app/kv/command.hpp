@@ -23,7 +23,7 @@ enum class opcode : std::uint8_t {
   add = 5,     ///< key, delta (8 bytes, little-endian, two's complement): INCR, DECR, INCRBY, DECRBY.
   append = 6,  ///< key, suffix.
   mset = 7,    ///< one or more of key, value.
-  call = 8,    ///< any command that changes something, as the client sent it: see app/store/machine.hpp.
+  call = 8,    ///< any command that changes something, as the client sent it: see app/store/execute.hpp.
   exec = 9,    ///< a transaction: see app/store/transaction.hpp.
   wait = 10,   ///< a command that may wait for elements: see app/store/waiting_calls.hpp.
   end_wait = 11, ///< what becomes of one: see there.

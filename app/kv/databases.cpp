@@ -11,9 +11,9 @@ constexpr std::uint64_t most_expired_by_entry = 20;
 
 } // namespace
 
-databases::databases() : clock_{std::make_unique<machine_clock>()} {
+databases::databases() : shared_{std::make_unique<shared_state>()} {
   for (unsigned number = 0; number < count; ++number)
-    all_.emplace_back(*clock_, number);
+    all_.emplace_back(*shared_, number);
 }
 
 std::uint64_t databases::state_hash() const {
@@ -26,25 +26,25 @@ std::uint64_t databases::state_hash() const {
 }
 
 void databases::begin_entry(std::uint64_t index, std::int64_t now) {
-  clock_->index = index;
-  clock_->now = std::max({clock_->now, now, TROUPE_MUTANT(D3) ? clock_->asked_at : 0});
-  clock_->asked_at = 0;
-  clock_->is_in_doubt = false;
+  shared_->clock.index = index;
+  shared_->clock.now = std::max({shared_->clock.now, now, TROUPE_MUTANT(D3) ? shared_->context.asked_at : 0});
+  shared_->context.asked_at = 0;
+  shared_->context.is_in_doubt = false;
   is_query_ = false;
   expire(most_expired_by_entry);
 }
 
 void databases::expire(std::uint64_t most) {
-  if (clock_->mortal == 0)
+  if (shared_->expiring == 0)
     return;
   for (auto& each : all_)
-    if (most > 0 && each.mortal() > 0)
+    if (most > 0 && each.expiring() > 0)
       most -= each.expire(most);
 }
 
 std::int64_t databases::next_deadline() const {
   std::int64_t next = 0;
-  if (clock_->mortal > 0)
+  if (shared_->expiring > 0)
     for (const auto& each : all_)
       if (const auto its = each.next_deadline(); its != 0 && (next == 0 || its < next))
         next = its;
@@ -52,24 +52,24 @@ std::int64_t databases::next_deadline() const {
 }
 
 void databases::begin_query(std::int64_t asked_at) {
-  clock_->asked_at = asked_at;
-  clock_->is_in_doubt = false;
+  shared_->context.asked_at = asked_at;
+  shared_->context.is_in_doubt = false;
   is_query_ = true;
 }
 
 bool databases::may_keep() {
-  clock_->is_in_doubt = clock_->is_in_doubt || is_query_;
+  shared_->context.is_in_doubt = shared_->context.is_in_doubt || is_query_;
   return !is_query_;
 }
 
 void databases::forget_changes() {
-  clock_->changes = 0;
-  clock_->changed_at.fill(0);
+  shared_->changes = 0;
+  shared_->changed_at.fill(0);
 }
 
 bool databases::has_changed(unsigned number, std::string_view key, std::uint64_t since) {
   all_[number].remove_if_due(key);
-  return clock_->changed_at[machine_clock::bucket_of(number, key_hash(key))] > since + (TROUPE_MUTANT(D4) ? 1 : 0);
+  return shared_->changed_at[shared_state::bucket_of(number, key_hash(key))] > since + (TROUPE_MUTANT(D4) ? 1 : 0);
 }
 
 void databases::swap(unsigned one, unsigned other) {

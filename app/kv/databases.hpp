@@ -21,8 +21,10 @@ public:
 
   [[nodiscard]] keyspace& at(unsigned number) { return all_[number]; }
   [[nodiscard]] const keyspace& at(unsigned number) const { return all_[number]; }
-  [[nodiscard]] const machine_clock& clock() const { return *clock_; }
-  [[nodiscard]] machine_clock& clock() { return *clock_; }
+  [[nodiscard]] const machine_clock& clock() const { return shared_->clock; }
+  [[nodiscard]] apply_context& context() { return shared_->context; }
+  [[nodiscard]] const shared_state& shared() const { return *shared_; }
+  [[nodiscard]] shared_state& shared() { return *shared_; }
   [[nodiscard]] std::uint64_t state_hash() const;
 
   /// An entry is applied: its time never goes back. Removes some of the keys that are due by it.
@@ -34,12 +36,12 @@ public:
   /// A query is answered, by a node whose clock says so.
   void begin_query(std::int64_t asked_at);
   /// Whether the query has met a key of which only an entry can tell whether it is gone.
-  [[nodiscard]] bool is_in_doubt() const { return clock_->is_in_doubt; }
+  [[nodiscard]] bool is_in_doubt() const { return shared_->context.is_in_doubt; }
   /// Asked by a command that reads, and has found something that is worth keeping: whether it may. If not, this is a
   /// query, which is asked again as an entry; nobody hears what it answers now.
   [[nodiscard]] bool may_keep();
   /// Milliseconds since 1970, as a reader should see them.
-  [[nodiscard]] std::int64_t read_time() const { return std::max(clock_->now, clock_->asked_at); }
+  [[nodiscard]] std::int64_t read_time() const { return std::max(shared_->clock.now, shared_->context.asked_at); }
 
   /// Whether an entry was applied that releases up to 022c53a do not know. Until then snapshots are written as they
   /// write them.
@@ -55,7 +57,7 @@ public:
   void clear();
 
 private:
-  std::unique_ptr<machine_clock> clock_; // Where the databases find it, wherever this is moved.
+  std::unique_ptr<shared_state> shared_; // Where the databases find it, wherever this is moved.
   std::vector<keyspace> all_;
   bool has_new_forms_ = false;
   bool is_query_ = false;

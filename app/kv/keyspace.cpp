@@ -29,7 +29,7 @@ std::int64_t keyspace::next_deadline() const {
 
 const record* keyspace::find(std::string_view key) const {
   const auto* found = keys_.find_record(key, key_hash(key));
-  if (TROUPE_MUTANT(D1) && found != nullptr && found->deadline() != 0 && clock_->asked_at > found->deadline())
+  if (TROUPE_MUTANT(D1) && found != nullptr && found->deadline() != 0 && shared_->context.asked_at > found->deadline())
     return nullptr;
   return found != nullptr && is_due(*found) ? nullptr : found;
 }
@@ -40,40 +40,40 @@ std::uint64_t keyspace::prepare(std::string_view key) {
     return hash;
   const auto* found = keys_.find_record(key, hash);
   if (found != nullptr && is_due(*found)) {
-    ++clock_->expired_keys;
+    ++shared_->expired_keys;
     remove(key, hash);
   }
   return hash;
 }
 
 void keyspace::note_change(std::string_view key, std::uint64_t hash) {
-  const auto bucket = machine_clock::bucket_of(number_, hash);
-  ++clock_->changes;
-  clock_->changed_at[bucket] = clock_->index;
-  clock_->used_at[bucket] = clock_->now;
-  if (clock_->notes_changes)
-    clock_->changed_keys.emplace_back(key);
+  const auto bucket = shared_state::bucket_of(number_, hash);
+  ++shared_->changes;
+  shared_->changed_at[bucket] = shared_->clock.index;
+  shared_->used_at[bucket] = shared_->clock.now;
+  if (shared_->notes_changes)
+    shared_->changed_keys.emplace_back(key);
 }
 
 /// The key has come to stand for a value of this kind, or a stream has changed or is gone: who waits for it may have to
 /// be served.
 void keyspace::signal(std::string_view key, std::uint64_t hash, kind what) {
-  if (clock_->waiting[static_cast<std::size_t>(what)] != 0
-      && clock_->awaited[machine_clock::bucket_of(number_, hash)] != 0)
-    clock_->touched.push_back({number_, std::string{key}});
+  if (shared_->waiting[static_cast<std::size_t>(what)] != 0
+      && shared_->awaited[shared_state::bucket_of(number_, hash)] != 0)
+    shared_->touched.push_back({number_, std::string{key}});
 }
 
 /// The same for all keys of this database that somebody waits for.
 void keyspace::signal_awaited(bool only_streams) {
-  for (auto each = clock_->awaited_keys.lower_bound({number_, {}});
-       each != clock_->awaited_keys.end() && each->first == number_; ++each)
+  for (auto each = shared_->awaited_keys.lower_bound({number_, {}});
+       each != shared_->awaited_keys.end() && each->first == number_; ++each)
     if (const auto* found = find(each->second); found != nullptr && (!only_streams || found->what() == kind::stream))
       signal(each->second, key_hash(each->second), found->what());
 }
 
 /// What a key stands for is about to be removed, or written over as a whole.
 void keyspace::end_value(std::string_view key, std::uint64_t hash) {
-  if (deadlines_.is_empty() && clock_->waiting[static_cast<std::size_t>(kind::stream)] == 0)
+  if (deadlines_.is_empty() && shared_->waiting[static_cast<std::size_t>(kind::stream)] == 0)
     return;
   const auto* old = keys_.find_record(key, hash);
   drop_deadline(old);
@@ -85,31 +85,31 @@ void keyspace::add_deadline(std::int64_t deadline, std::string_view key) {
   if (deadline == 0)
     return;
   deadlines_.insert(now(), place_of(deadlines_, deadline, key), deadline_item(deadline, key));
-  ++clock_->mortal;
+  ++shared_->expiring;
 }
 
 void keyspace::drop_deadline(const record* of) {
   if (of == nullptr || of->deadline() == 0)
     return;
   deadlines_.erase(now(), place_of(deadlines_, of->deadline(), of->key()));
-  --clock_->mortal;
+  --shared_->expiring;
 }
 
 bool keyspace::remove(std::string_view key, std::uint64_t hash) {
   end_value(key, hash);
-  if (!keys_.erase(key, hash, clock_->dropped))
+  if (!keys_.erase(key, hash, shared_->context.dropped))
     return false;
   note_change(key, hash);
   return true;
 }
 
 void keyspace::put_string(std::string_view key, std::uint64_t hash, std::string_view value) {
-  const auto* ready = clock_->uploaded;
+  const auto* ready = shared_->context.uploaded;
   if (ready != nullptr && ready->value().data() == value.data() && ready->value().size() == value.size()
       && ready->key() == key)
-    keys_.put_record(*ready, hash, clock_->dropped);
+    keys_.put_record(*ready, hash, shared_->context.dropped);
   else
-    keys_.put(key, hash, value, clock_->dropped);
+    keys_.put(key, hash, value, shared_->context.dropped);
 }
 
 void keyspace::put(std::string_view key, std::string_view value) {
@@ -153,7 +153,7 @@ void keyspace::overwrite(record made) {
     signal(made.key(), hash, made.what());
   if (made.what() == kind::set)
     made.change<set_value>().look_for_text(); // What it was made of may have had some.
-  made.note_limits(clock_->limits);
+  made.note_limits(shared_->context.limits);
   place(std::move(made), hash);
 }
 
@@ -161,7 +161,7 @@ void keyspace::place(record made, std::uint64_t hash) {
   end_value(made.key(), hash);
   add_deadline(made.deadline(), made.key());
   note_change(made.key(), hash);
-  keys_.put_record(std::move(made), hash, clock_->dropped);
+  keys_.put_record(std::move(made), hash, shared_->context.dropped);
 }
 
 bool keyspace::erase(std::string_view key) {
@@ -182,7 +182,7 @@ record keyspace::copy_of(const record& from, std::string_view key) const {
 
 void keyspace::close(record& changed, std::uint64_t hash, bool is_new) {
   keys_.close(changed, hash);
-  changed.note_limits(clock_->limits);
+  changed.note_limits(shared_->context.limits);
   if (changed.what() != kind::stream && changed.size() == 0) {
     remove(changed.key(), hash);
     return;
@@ -193,31 +193,31 @@ void keyspace::close(record& changed, std::uint64_t hash, bool is_new) {
 }
 
 void keyspace::note_whole_change(const keyspace& keys) {
-  if (keys.size() >= machine_clock::buckets) {
-    clock_->changed_at.fill(clock_->index);
+  if (keys.size() >= shared_state::buckets) {
+    shared_->changed_at.fill(shared_->clock.index);
     return;
   }
   keys.keys_.walk_from(0, [&](std::uint64_t hash, const record&, bool) {
-    clock_->changed_at[machine_clock::bucket_of(number_, hash)] = clock_->index;
+    shared_->changed_at[shared_state::bucket_of(number_, hash)] = shared_->clock.index;
     return true;
   });
 }
 
 void keyspace::clear() {
-  clock_->changes += size();
-  clock_->mortal -= mortal();
+  shared_->changes += size();
+  shared_->expiring -= expiring();
   note_whole_change(*this);
   signal_awaited(true);
-  clock_->has_changed_whole = true;
+  shared_->has_changed_whole = true;
   keys_.clear();
   deadlines_.clear();
 }
 
 std::uint64_t keyspace::expire(std::uint64_t most) {
   std::uint64_t expired = 0;
-  for (; expired < most && !deadlines_.is_empty() && clock_->now > next_deadline(); ++expired) {
+  for (; expired < most && !deadlines_.is_empty() && shared_->clock.now > next_deadline(); ++expired) {
     const std::string key{deadlines_.at(0).substr(time_bytes)};
-    ++clock_->expired_keys;
+    ++shared_->expired_keys;
     remove(key, key_hash(key));
   }
   return expired;
@@ -230,7 +230,7 @@ void keyspace::swap_with(keyspace& other) {
   }
   for (auto* each : {this, &other})
     each->signal_awaited(true);
-  clock_->has_changed_whole = true;
+  shared_->has_changed_whole = true;
   std::swap(keys_, other.keys_);
   std::swap(deadlines_, other.deadlines_);
   for (auto* each : {this, &other})

@@ -23,25 +23,35 @@ struct answer_list;
 
 namespace troupe::kv {
 
-/// What all databases share: the entry that is being applied, and what was changed by which.
+/// The last entry that was applied.
 struct machine_clock {
-  std::uint64_t index = 0;   ///< Of the last entry.
-  std::int64_t now = 0;      ///< Its log time, in milliseconds.
-  std::int64_t asked_at = 0; ///< Of a query: the same by the clock of the node that asks. 0 while an entry is applied.
-  /// A query met a key that is due by that clock, and not yet by the log: only an entry can tell whether it is gone.
-  mutable bool is_in_doubt = false;
-  bool is_full = false;     ///< The leader's memory is: commands that may take more of it are refused.
-  std::uint64_t mortal = 0; ///< Keys with a deadline, in all databases.
-  std::uint64_t expired_keys = 0;
-  std::uint64_t changes = 0; ///< Keys written to, as `rdb_changes_since_last_save` counts them.
-  encoding_limits limits;    ///< Of this node, or of the one that the present command comes from.
+  std::uint64_t index = 0;
+  std::int64_t now = 0; ///< The entry's log time, in milliseconds.
+};
 
-  /// A string that the present command has as an argument. If it sets that very key and value, nothing is copied.
+/// What holds for the command that is being executed. Nothing of it is replicated.
+struct apply_context {
+  std::int64_t asked_at = 0; ///< A query's time by the clock of the node that asks, in milliseconds. 0 for an entry.
+  /// The query met a key that is due by that clock, and not yet by the log. Only an entry can decide whether it is
+  /// gone.
+  mutable bool is_in_doubt = false;
+  encoding_limits limits; ///< Of this node, or of the node that the command comes from.
+  /// An uploaded argument of the command. If the command sets that very key and value, nothing is copied.
   const record* uploaded = nullptr;
-  /// The answers of the present query, if they may share large values. Its reply is written to their `bytes`.
+  /// The answers of the query, if they may share large values. Its reply is written to their `bytes`.
   answer_list* sharing = nullptr;
   /// Where large strings go when they are replaced or erased. Null: they are freed at once.
   dropped_strings* dropped = nullptr;
+};
+
+/// What all databases share: the clock, their counts, and which entry changed what.
+struct shared_state {
+  machine_clock clock;
+  apply_context context;
+  bool is_full = false;       ///< The leader's memory is full: commands that may take more of it are refused.
+  std::uint64_t expiring = 0; ///< Keys with a deadline, in all databases.
+  std::uint64_t expired_keys = 0;
+  std::uint64_t changes = 0; ///< Keys written to, as `rdb_changes_since_last_save` counts them.
 
   /// The last entry that changed any key of a bucket: what a client watches. Several keys share one, so a transaction
   /// may fail for no reason, and never succeeds against one.
@@ -81,14 +91,14 @@ class opened;
 /// removed yet; only entries move that time, so all replicas agree.
 class keyspace {
 public:
-  /// `clock` must outlive it.
-  keyspace(machine_clock& clock, unsigned number) : clock_{&clock}, number_{number} {}
+  /// `shared` must outlive it.
+  keyspace(shared_state& shared, unsigned number) : shared_{&shared}, number_{number} {}
 
   /// Keys held, those that are past their deadline and not removed yet included.
   [[nodiscard]] std::uint64_t size() const { return keys_.size(); }
   [[nodiscard]] std::uint64_t state_hash() const { return keys_.state_hash(); }
   /// How many have a deadline.
-  [[nodiscard]] std::uint64_t mortal() const { return deadlines_.size(); }
+  [[nodiscard]] std::uint64_t expiring() const { return deadlines_.size(); }
   /// The next deadline; 0 if there is none.
   [[nodiscard]] std::int64_t next_deadline() const;
 
@@ -113,10 +123,10 @@ public:
   /// Of a key that was written to or touched: 0, if that was before this node had the state. Other keys may make it
   /// later.
   [[nodiscard]] std::int64_t used_at(std::string_view key) const {
-    return clock_->used_at[machine_clock::bucket_of(number_, key_hash(key))];
+    return shared_->used_at[shared_state::bucket_of(number_, key_hash(key))];
   }
   void note_use(std::string_view key, std::int64_t when) {
-    clock_->used_at[machine_clock::bucket_of(number_, key_hash(key))] = when;
+    shared_->used_at[shared_state::bucket_of(number_, key_hash(key))] = when;
   }
   /// Of a key that is there; 0: it stays.
   void set_deadline(std::string_view key, std::int64_t deadline);
@@ -165,8 +175,8 @@ private:
   [[nodiscard]] bool is_due(const record& of) const {
     if (of.deadline() == 0)
       return false;
-    clock_->is_in_doubt = clock_->is_in_doubt || clock_->asked_at > of.deadline();
-    return clock_->now > of.deadline();
+    shared_->context.is_in_doubt = shared_->context.is_in_doubt || shared_->context.asked_at > of.deadline();
+    return shared_->clock.now > of.deadline();
   }
   /// The hash of a key that is about to be written to; one that is due is removed first.
   std::uint64_t prepare(std::string_view key);
@@ -183,7 +193,7 @@ private:
   bool remove(std::string_view key, std::uint64_t hash);
   void close(record& changed, std::uint64_t hash, bool is_new);
 
-  machine_clock* clock_;
+  shared_state* shared_;
   unsigned number_;
   trie keys_;
   sequence deadlines_; ///< Each the time and the key.

@@ -13,7 +13,7 @@ void access_control::start(bool is_protected) {
   static_cast<void>(users::hash_of({})); // OpenSSL reads its settings at first use. The event loop reads no file.
 }
 
-void access_control::hear(const users::shared_table& table, bool is_confirmed) {
+void access_control::update(const users::shared_table& table, bool is_confirmed) {
   const bool is_newer = table && table->version() > table_->version();
   if (is_newer)
     table_ = table;
@@ -63,7 +63,7 @@ std::optional<login> access_control::admit(std::string_view name, const std::str
 std::shared_ptr<const permissions> access_control::permissions_of(const std::string& name) {
   auto& known = permissions_[name];
   if (const auto who = known ? std::nullopt : find(name, {}))
-    known = std::make_shared<const permissions>(*who);
+    known = std::make_shared<const permissions>(*commands_, *who);
   return known;
 }
 

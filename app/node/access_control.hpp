@@ -33,14 +33,17 @@ struct login {
 /// `requirepass` is each node's own. It is the password of `default` as long as the cluster says `nopass` of that user.
 ///
 /// A node that has just started may have an old state. So it knows the users only once a leader has confirmed them.
-/// Until then it goes by those of a new cluster, and conversations hold back whatever could do harm.
+/// Until then it goes by those of a new cluster, and connections hold back whatever could do harm.
 class access_control {
 public:
+  /// `commands` must outlive it.
+  explicit access_control(const commands::command_table& commands) : commands_{&commands} {}
+
   /// For a node that starts. `is_protected`: without a password or a certificate only loopback is served.
   void start(bool is_protected);
 
-  /// Takes a table if it is newer. `is_confirmed`: it is a leader's answer, in which null says "no change".
-  void hear(const users::shared_table& table, bool is_confirmed);
+  /// Takes a table if it is newer. `is_confirmed`: it is a leader's answer, in which null means "no change".
+  void update(const users::shared_table& table, bool is_confirmed);
 
   [[nodiscard]] bool knows_users() const { return knows_users_; }
   /// The newest that the node has seen, confirmed or not.
@@ -66,6 +69,7 @@ private:
                                            std::string_view requirepass);
   [[nodiscard]] std::shared_ptr<const permissions> permissions_of(const std::string& name);
 
+  const commands::command_table* commands_;
   users::shared_table table_ = users::user_table::initial();
   std::map<std::string, std::shared_ptr<const permissions>> permissions_; ///< Of those who have come, by name.
   std::uint64_t generation_ = 0;

@@ -1,8 +1,8 @@
 #include "app/node/caching_client.hpp"
 
-#include "app/node/commands.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/protocol/reply_writer.hpp"
+#include "app/protocol/words.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -101,13 +101,13 @@ tracking_words read_tracking(std::span<const std::string_view> given, const trac
 }
 
 caching_client::caching_client(std::shared_ptr<tracking_table> table, std::uint64_t id, tracking_mode mode,
-                               const std::shared_ptr<const commands::store_figures>& figures)
+                               const std::shared_ptr<const commands::store_statistics>& replica)
     : table_{std::move(table)}, id_{id} {
-  change(std::move(mode), figures);
+  change(std::move(mode), replica);
 }
 
-void caching_client::change(tracking_mode mode, const std::shared_ptr<const commands::store_figures>& figures) {
-  table_->begin(id_, mode.skips_own, figures);
+void caching_client::change(tracking_mode mode, const std::shared_ptr<const commands::store_statistics>& replica) {
+  table_->begin(id_, mode.skips_own, replica);
   for (const auto& each : mode.prefixes)
     table_->add_prefix(id_, each);
   mode.prefixes.merge(mode_.prefixes);
@@ -160,7 +160,7 @@ void caching_client::remember(std::uint64_t command, std::vector<std::string> ke
   readings_.push_back({what, std::move(keys)});
 }
 
-void caching_client::hear(const invalidation& what, std::uint64_t open) {
+void caching_client::invalidate(const invalidation& what, std::uint64_t open) {
   const auto message = invalidation_message(what.keys);
   if (what.own && *what.own >= open) {
     // Its reply comes behind those to all reads that have not seen the change; and soon, since one that waits has

@@ -46,13 +46,13 @@ struct tracking_words {
 class caching_client {
 public:
   caching_client(std::shared_ptr<tracking_table> table, std::uint64_t id, tracking_mode mode,
-                 const std::shared_ptr<const commands::store_figures>& figures);
+                 const std::shared_ptr<const commands::store_statistics>& replica);
   ~caching_client() { table_->end(id_); }
   caching_client(const caching_client&) = delete;
   caching_client& operator=(const caching_client&) = delete;
 
   /// CLIENT TRACKING ON once more.
-  void change(tracking_mode mode, const std::shared_ptr<const commands::store_figures>& figures);
+  void change(tracking_mode mode, const std::shared_ptr<const commands::store_statistics>& replica);
   [[nodiscard]] const tracking_mode& mode() const { return mode_; }
 
   /// CLIENT CACHING: the next command is an exception. Empty, or Redis's error.
@@ -73,7 +73,7 @@ public:
   void execute(std::uint64_t command) { remember(command, std::exchange(queued_, {})); }
 
   /// It has to be told something. All commands before `open` are answered.
-  void hear(const invalidation& what, std::uint64_t open);
+  void invalidate(const invalidation& what, std::uint64_t open);
   /// What may be said by now: the messages, as they are in RESP3.
   [[nodiscard]] std::vector<std::string> due(std::uint64_t open);
 

@@ -1,8 +1,8 @@
 #include "app/node/client_filter.hpp"
 
-#include "app/admin/node_call.hpp"
-#include "app/node/commands.hpp"
+#include "app/commands/call.hpp"
 #include "app/protocol/integer.hpp"
+#include "app/protocol/words.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -48,7 +48,7 @@ filter_words read_kill_filter(words given, std::uint64_t asker) {
     return found;
   }
   if (given.size() % 2 != 0)
-    return bad_filter(syntax_error);
+    return bad_filter(commands::syntax_error);
   filter.spared = asker;
   for (std::size_t i = 0; i < given.size(); i += 2) {
     const auto name = given[i];
@@ -71,7 +71,7 @@ filter_words read_kill_filter(words given, std::uint64_t asker) {
     } else if (is_word(name, "skipme") && (is_word(value, "yes") || is_word(value, "no"))) {
       filter.spared = is_word(value, "yes") ? asker : 0;
     } else {
-      return bad_filter(syntax_error);
+      return bad_filter(commands::syntax_error);
     }
   }
   return found;
@@ -86,7 +86,7 @@ filter_words read_list_filter(words given) {
     return found.filter.type == client_type::any ? bad_filter(quoted("ERR Unknown client type ", given[1])) : found;
   }
   if (given.size() < 2 || !is_word(given[0], "id"))
-    return bad_filter(syntax_error);
+    return bad_filter(commands::syntax_error);
   for (const auto each : given.subspan(1)) {
     const auto id = strict_integer(each);
     if (!id)

@@ -1,5 +1,5 @@
 /// \file
-/// When the log has to hear that memory is full.
+/// Decides when the leader writes to the log that memory is full.
 #pragma once
 
 #include <chrono>
@@ -28,24 +28,25 @@ public:
 
   /// The process takes up `used` bytes, and the log says whether memory is full: what it is to say instead, if it is
   /// wrong. There is room again when a 64th of the bound is free, so that it does not change with each command.
-  [[nodiscard]] std::optional<bool> look(std::uint64_t used, bool log_says) {
-    const auto before = is_full(log_says);
+  [[nodiscard]] std::optional<bool> look(std::uint64_t used, bool is_full_in_log) {
+    const auto before = is_full(is_full_in_log);
     const auto kept_free = before && !is_new_ ? most_ / 64 : 0;
     is_new_ = false;
     const bool now = most_ != 0 && used > most_ - kept_free;
     return now == before ? std::nullopt : std::optional{now};
   }
-  /// An entry that says so is on its way, and then it has been applied, or lost.
-  void say(bool is_full) { said_ = is_full; }
-  void hear_end() { said_.reset(); }
+  /// An entry with this value is submitted.
+  void begin_entry(bool is_full) { submitted_ = is_full; }
+  /// That entry was applied or lost.
+  void end_entry() { submitted_.reset(); }
 
   /// Whether commands that take memory would be refused now.
-  [[nodiscard]] bool is_full(bool log_says) const { return said_.value_or(log_says); }
+  [[nodiscard]] bool is_full(bool is_full_in_log) const { return submitted_.value_or(is_full_in_log); }
 
 private:
   std::uint64_t most_ = 0;
   bool is_new_ = false;
-  std::optional<bool> said_;
+  std::optional<bool> submitted_;
 };
 
 } // namespace troupe::resp

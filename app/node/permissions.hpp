@@ -2,6 +2,7 @@
 /// What a user's rules allow, among the commands of this release.
 #pragma once
 
+#include "app/commands/table.hpp"
 #include "app/users/user.hpp"
 
 #include <cstddef>
@@ -15,47 +16,44 @@
 namespace troupe::resp {
 
 struct denial {
-  std::string_view reason; ///< As ACL LOG says it: `command`, `key` or `auth`.
+  std::string_view reason; ///< As ACL LOG shows it: `command`, `key` or `auth`.
   std::string object;      ///< The command's name, or the key.
   std::string error;       ///< For the client.
 };
 
-/// Commands go by their numbers here: see `number_of`.
 class permissions {
 public:
-  explicit permissions(const users::user& of);
+  permissions(const commands::command_table& table, const users::user& of);
 
-  /// Nothing if the command may be carried out.
-  [[nodiscard]] std::optional<denial> check(std::size_t command, std::span<const std::string_view> arguments) const;
+  /// Returns nothing if the user may run the command.
+  [[nodiscard]] std::optional<denial> check(const commands::command& row, command_words arguments) const;
 
   /// The same for users who differ in nothing but their passwords and flags.
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
 
 private:
   struct grant {
-    std::vector<bool> commands;
+    std::vector<bool> allowed;                                        ///< By the number of the row.
     std::vector<std::pair<std::size_t, std::string>> first_arguments; ///< `+select|1`
     std::vector<users::key_pattern> keys;
     bool has_all_keys = false;
 
-    void add(std::string_view rule);
-    [[nodiscard]] bool allows(std::size_t command, std::span<const std::string_view> arguments) const;
-    [[nodiscard]] std::optional<denial> check_keys(std::size_t command,
-                                                   std::span<const std::string_view> arguments) const;
+    void add(const commands::command_table& table, std::string_view rule);
+    [[nodiscard]] bool allows(const commands::command& row, command_words arguments) const;
+    [[nodiscard]] std::optional<denial> check_keys(const commands::command& row, command_words arguments) const;
   };
 
   std::vector<grant> grants_; ///< One for each selector.
   std::vector<std::string> rules_;
 };
 
-/// A `users::command_check`. It also takes the commands that Redis has and Troupe lacks, so that users' rules move
+/// Returns the check for rules such as `+get`. It also accepts the commands that only Redis has, so that rules move
 /// over.
-[[nodiscard]] std::string_view check_command_rule(std::string_view rule);
+[[nodiscard]] users::command_check command_rule_check(const commands::command_table& table);
 
-/// The numbers of the commands in a category, whose name is in lower case. Null if there is no such category.
-[[nodiscard]] const std::vector<std::size_t>* commands_in(std::string_view category);
-
-/// TROUPE TRANSFER and BACKUP, CONFIG SET, DEBUG, and what ACL shows or changes of others.
-[[nodiscard]] bool is_administration(std::size_t command);
+/// Returns the rows that a rule names: `@read`, `get`, `config` with its subcommands, `config|get`. `name` is in lower
+/// case. Returns nothing if it names no category or command.
+[[nodiscard]] std::optional<std::vector<const commands::command*>> commands_named(const commands::command_table& table,
+                                                                                  std::string_view name);
 
 } // namespace troupe::resp

@@ -1,8 +1,8 @@
 #include "app/node/server_settings.hpp"
 
 #include "app/commands/glob.hpp"
-#include "app/node/commands.hpp"
 #include "app/protocol/integer.hpp"
+#include "app/protocol/words.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,7 +1,7 @@
 // How the values of CONFIG SET are read, with Redis's errors.
-#include "app/node/commands.hpp"
 #include "app/node/server_settings.hpp"
 #include "app/protocol/integer.hpp"
+#include "app/protocol/words.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -13,11 +13,11 @@ constexpr auto any_entry = std::numeric_limits<std::uint64_t>::max();
 } // namespace
 
 void tracking_table::begin(std::uint64_t client, bool skips_own,
-                           std::shared_ptr<const commands::store_figures> figures) {
+                           std::shared_ptr<const commands::store_statistics> replica) {
   clients_[client] = skips_own;
-  figures_ = std::move(figures);
-  if (figures_)
-    figures_->want_changes(true);
+  replica_ = std::move(replica);
+  if (replica_)
+    replica_->want_changes(true);
 }
 
 void tracking_table::end(std::uint64_t client) {
@@ -28,8 +28,8 @@ void tracking_table::end(std::uint64_t client) {
 }
 
 void tracking_table::stop() {
-  if (figures_)
-    figures_->want_changes(false);
+  if (replica_)
+    replica_->want_changes(false);
   readers_.clear(); // Nobody says any more when they change.
   items_ = 0;
 }
@@ -55,31 +55,32 @@ void tracking_table::remember(std::string_view key, std::uint64_t client, const 
   ++items_;
 }
 
-void tracking_table::hear(const commands::key_changes& changes, const commands::node_start& home, const teller& tell) {
+void tracking_table::invalidate(const commands::key_changes& changes, const commands::node_start& home,
+                                const notifier& notify) {
   if (clients_.empty())
     return stop();
-  auto heard = std::map<std::string, heard_keys>{};
+  auto changed = std::map<std::string, changed_keys>{};
   auto next = changes.keys.begin();
   for (const auto& step : changes.steps) {
     const auto what = change{step.entry, step.by && step.by->home == home ? &*step.by : nullptr};
     if (step.is_whole)
-      hear_whole(what, tell);
+      invalidate_databases(what, notify);
     for (const auto end = next + static_cast<std::ptrdiff_t>(step.keys); next != end; ++next) {
-      hear_key(*next, what, tell);
+      invalidate_key(*next, what, notify);
       for (std::size_t bytes = 0; !prefixes_.empty() && bytes <= next->size(); ++bytes) {
         const auto prefix = prefixes_.find(std::string_view{*next}.substr(0, bytes));
         if (prefix == prefixes_.end())
           continue;
-        auto& known = heard[prefix->first].try_emplace(*next, what).first->second;
+        auto& known = changed[prefix->first].try_emplace(*next, what).first->second;
         const auto is_by_one = known.by != nullptr && what.own(known.by->client);
         known = {what.entry, is_by_one ? what.by : nullptr};
       }
     }
   }
-  broadcast(heard, tell);
+  broadcast(changed, notify);
 }
 
-void tracking_table::hear_key(const std::string& key, const change& what, const teller& tell) {
+void tracking_table::invalidate_key(const std::string& key, const change& what, const notifier& notify) {
   const auto found = readers_.find(key);
   if (found == readers_.end())
     return;
@@ -97,10 +98,10 @@ void tracking_table::hear_key(const std::string& key, const change& what, const 
     readers_.erase(found);
   for (const auto& one : told)
     if (const auto own = what.own(one.client); !own || !skips_own(one.client))
-      tell(one.client, {{&key, 1}, what.entry, own, one.first.command});
+      notify(one.client, {{&key, 1}, what.entry, own, one.first.command});
 }
 
-void tracking_table::hear_whole(const change& what, const teller& tell) {
+void tracking_table::invalidate_databases(const change& what, const notifier& notify) {
   for (auto at = readers_.begin(); at != readers_.end();) {
     items_ -= std::erase_if(at->second, [&](const reader& one) {
       const auto own = what.own(one.client);
@@ -109,12 +110,12 @@ void tracking_table::hear_whole(const change& what, const teller& tell) {
     at = at->second.empty() ? readers_.erase(at) : std::next(at);
   }
   for (const auto& [client, skips] : clients_)
-    tell(client, {{}, what.entry, what.own(client), 0});
+    notify(client, {{}, what.entry, what.own(client), 0});
 }
 
 /// One message for all keys of a prefix, in their order.
-void tracking_table::broadcast(const std::map<std::string, heard_keys>& heard, const teller& tell) const {
-  for (const auto& [prefix, changed] : heard)
+void tracking_table::broadcast(const std::map<std::string, changed_keys>& changed, const notifier& notify) const {
+  for (const auto& [prefix, changed] : changed)
     for (const auto client : prefixes_.find(prefix)->second) {
       auto keys = std::vector<std::string>{};
       auto last = change{};
@@ -128,19 +129,19 @@ void tracking_table::broadcast(const std::map<std::string, heard_keys>& heard, c
         own = std::max(own, its);
       }
       if (!keys.empty())
-        tell(client, {keys, last.entry, own, 0});
+        notify(client, {keys, last.entry, own, 0});
     }
 }
 
-void tracking_table::hear_of_loss(const teller& tell) {
-  hear_whole({any_entry, nullptr}, tell);
+void tracking_table::invalidate_all(const notifier& notify) {
+  invalidate_databases({any_entry, nullptr}, notify);
 }
 
-void tracking_table::shrink(const teller& tell) {
+void tracking_table::shrink(const notifier& notify) {
   while (is_over_limit()) {
     hand_ = (hand_ + 1) % readers_.bucket_count();
     if (readers_.bucket_size(hand_) > 0)
-      hear_key(std::string{readers_.begin(hand_)->first}, {any_entry, nullptr}, tell);
+      invalidate_key(std::string{readers_.begin(hand_)->first}, {any_entry, nullptr}, notify);
   }
 }
 

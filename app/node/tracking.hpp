@@ -4,7 +4,7 @@
 #pragma once
 
 #include "app/store/key_changes.hpp"
-#include "app/store/store_figures.hpp"
+#include "app/store/store_statistics.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -45,30 +45,30 @@ struct invalidation {
 /// it. The first change that the read does not see is told, and then the key is forgotten, as in Redis.
 class tracking_table {
 public:
-  using teller = std::function<void(std::uint64_t client, const invalidation&)>;
+  using notifier = std::function<void(std::uint64_t client, const invalidation&)>;
 
-  /// The replica is asked to tell changes as long as a client caches. `figures` are those of that replica. One that
+  /// The replica is asked to tell changes as long as a client caches. `replica` are those of that replica. One that
   /// `skips_own` does not hear what it has changed itself (NOLOOP). Said again it only changes that.
-  void begin(std::uint64_t client, bool skips_own, std::shared_ptr<const commands::store_figures> figures);
+  void begin(std::uint64_t client, bool skips_own, std::shared_ptr<const commands::store_statistics> replica);
   /// Of the last client this ends nothing until changes are heard: it may begin at once anew, and keep what it has.
   void end(std::uint64_t client);
   /// The client hears of all keys that begin like this, whether or not it has read them.
   void add_prefix(std::uint64_t client, std::string_view prefix);
 
   /// The last entry that the replica is known to have applied.
-  [[nodiscard]] std::uint64_t applied() const { return figures_ ? figures_->applied() : 0; }
+  [[nodiscard]] std::uint64_t applied() const { return replica_ ? replica_->applied() : 0; }
   /// The client reads a key, and may keep what it is told.
   void remember(std::string_view key, std::uint64_t client, const tracked_read& read);
 
   /// `home` is the node, as authors are called by it.
-  void hear(const commands::key_changes& changes, const commands::node_start& home, const teller& tell);
+  void invalidate(const commands::key_changes& changes, const commands::node_start& home, const notifier& notify);
   /// Changes may have been missed: any key may have changed.
-  void hear_of_loss(const teller& tell);
+  void invalidate_all(const notifier& notify);
   /// `tracking-table-max-keys`; 0: any number may be there.
   void limit_keys(std::uint64_t most) { most_keys_ = most; }
   [[nodiscard]] bool is_over_limit() const { return most_keys_ != 0 && keys() > most_keys_; }
   /// Forgets keys until that is obeyed, and has them taken for changed.
-  void shrink(const teller& tell);
+  void shrink(const notifier& notify);
 
   [[nodiscard]] std::size_t clients() const { return clients_.size(); }
   /// Keys that clients may hold, and for how many clients each, in sum. Those of clients that are gone count until the
@@ -94,15 +94,15 @@ private:
     }
   };
   /// Keys that were changed under a prefix; `by` is null for one that several clients have changed.
-  using heard_keys = std::map<std::string, change>;
+  using changed_keys = std::map<std::string, change>;
 
   void stop();
   [[nodiscard]] bool skips_own(std::uint64_t client) const;
-  void hear_key(const std::string& key, const change& what, const teller& tell);
-  void hear_whole(const change& what, const teller& tell);
-  void broadcast(const std::map<std::string, heard_keys>& heard, const teller& tell) const;
+  void invalidate_key(const std::string& key, const change& what, const notifier& notify);
+  void invalidate_databases(const change& what, const notifier& notify);
+  void broadcast(const std::map<std::string, changed_keys>& changed, const notifier& notify) const;
 
-  std::shared_ptr<const commands::store_figures> figures_;
+  std::shared_ptr<const commands::store_statistics> replica_;
   std::map<std::uint64_t, bool> clients_;                        ///< Whether each skips its own changes.
   std::unordered_map<std::string, std::vector<reader>> readers_; ///< By key; each in the order of the clients.
   std::map<std::string, std::set<std::uint64_t>, std::less<>> prefixes_;

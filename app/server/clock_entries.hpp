@@ -18,10 +18,10 @@ public:
 
   static constexpr auto longest_wait = std::chrono::hours{1};
 
-  /// The replica says from when on an entry is wanted, in milliseconds since 1970; 0: not at all.
-  void hear_due(std::int64_t due) { due_ = due; }
-  /// How long to wait before `is_due` may say so; nothing to wait for if it is negative.
-  /// Never more than `longest_wait`: a deadline may lie farther away than alarms can say.
+  /// Sets the time from which the store needs an entry, in milliseconds since 1970; 0: not at all.
+  void set_due(std::int64_t due) { due_ = due; }
+  /// Returns how long to wait until `is_due`; negative if no entry is needed.
+  /// Never more than `longest_wait`: a deadline may lie beyond the range of timers.
   [[nodiscard]] std::chrono::milliseconds time_left(std::int64_t unix_now) const {
     using std::chrono::milliseconds;
     if (due_ == 0 || due_ < unix_now)

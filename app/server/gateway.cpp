@@ -5,7 +5,6 @@
 #include "actors/logging.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "actors/peer/handover.hpp"
-#include "app/admin/member_commands.hpp"
 #include "app/node/process_memory.hpp"
 #include "app/server/server.hpp"
 
@@ -46,12 +45,13 @@ public:
       : on_loop_with_sockets<gateway_actor::base>{config}, peer_{std::move(peer)}, options_{std::move(options)},
         sockets_{std::move(sockets)}, local_address_{to_string(bound)}, port_{bound.port},
         server_{{options_.limits, options_.together, options_.gather, options_.batch_wait}, *this} {
-    auto& records = server_.records();
-    records.settings = server_settings{shown_settings(), options_.most_clients};
-    records.access.start(!options_.insecure);
-    records.figures = options_.figures;
-    records.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
-    records.run_id = options_.run_id;
+    auto& node = server_.node();
+    node.settings = server_settings{shown_settings(), options_.most_clients};
+    node.access.start(!options_.insecure);
+    node.replica = options_.replica;
+    node.home = options_.home;
+    node.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
+    node.run_id = options_.run_id;
   }
 
 private:
@@ -64,15 +64,15 @@ private:
     send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
     set_down_handler([this](const caf::down_msg& m) { lose_peer(m.reason); });
     run(event::watch_memory{});
-    run(event::learn_users{});
+    run(event::poll_users{});
     return {
         // CAF looks for a message's handler from the first on: the frequent ones stand first.
         [this](const submission_answered& m) { run(m); },
         [this](const submission_accepted& m) { run(m); },
         [this](server_due m) { run(m); },
         [this](const submission_refused& m) { run(m); },
-        [this](const founding_news& m) { run(event::founding{m.waits_for}); },
-        [this](const replica_news& m) { run(m.news); },
+        [this](const founding_news& m) { server_.node().waits_for = m.waits_for; },
+        [this](const replica_report& m) { run(m.events); },
         [this](linger_over m) { hang_up(m.line); },
         [this](handshake_due m) { end_handshake(m.line); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
@@ -112,7 +112,7 @@ private:
                                          : "warning";
   }
 
-  [[nodiscard]] std::size_t most_clients() { return server_.records().settings.now().max_clients; }
+  [[nodiscard]] std::size_t most_clients() { return server_.node().settings.now().max_clients; }
 
   // --- From the connections ------------------------------------------------------------------------------------------
 
@@ -120,7 +120,7 @@ private:
     if (parting_)
       return from.close();
     if (server_.size() >= most_clients() + most_refused_at_once) {
-      ++server_.records().seen.refused_connections;
+      ++server_.node().traffic.refused_connections;
       return from.close();
     }
     notice_vanished(from.descriptor(), options_.vanished_after);
@@ -134,7 +134,7 @@ private:
     }
     if (!full)
       return;
-    ++server_.records().seen.refused_connections;
+    ++server_.node().traffic.refused_connections;
     run(event::dismiss{last_client_, "ERR max number of clients reached"});
   }
 
@@ -216,10 +216,6 @@ private:
 
   // --- Gauges --------------------------------------------------------------------------------------------------------
 
-  [[nodiscard]] bool knows_all_commands() const override {
-    return !options_.releases || options_.releases->are_all_new();
-  }
-
   [[nodiscard]] std::int64_t unix_microseconds() const override {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
@@ -230,8 +226,6 @@ private:
     return ::ioctl(socket_of(id).descriptor(), FIONREAD, &bytes) == 0 && bytes > 0;
   }
 
-  [[nodiscard]] commands::node_start home() const override { return options_.home; }
-
   [[nodiscard]] std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t bound) const override {
     const auto begin = now();
     return {resp::memory_in_use(bound), now() - begin};
@@ -241,17 +235,18 @@ private:
 
   template <class Event>
   void run(const Event& what) {
-    carry_out_all(server_.step(what, now()));
+    server_.node().level = !options_.releases || options_.releases->are_all_new() ? 1 : 0;
+    execute_all(server_.step(what, now()));
   }
 
-  void carry_out_all(server_output& out) {
+  void execute_all(server_output& out) {
     output_ = &out;
     for (auto& each : out.actions)
-      std::visit([this](auto& one) { carry_out(one); }, each);
+      std::visit([this](auto& one) { execute(one); }, each);
   }
 
-  void carry_out(action::apply_settings) {
-    const auto& settings = server_.records().settings;
+  void execute(action::apply_settings) {
+    const auto& settings = server_.node().settings;
     if (const auto level = settings.value_of("loglevel"); level != log_level_of(logs().level()))
       logs().set_level(level == "debug"         ? spdlog::level::trace
                            : level == "verbose" ? spdlog::level::debug
@@ -261,46 +256,46 @@ private:
       options_.make_room(settings.now().max_clients);
   }
 
-  static void carry_out(const action::log& line) {
+  static void execute(const action::log& line) {
     const bool is_info =
         line.level == action::log::info || (line.level == action::log::audit && logs().should_log(spdlog::level::info));
     logs().log(is_info ? spdlog::level::info : spdlog::level::warn, "{}", line.text);
   }
 
-  void carry_out(action::write part) {
+  void execute(action::write part) {
     auto& socket = socket_of(part.line);
     const auto bytes = output_->bytes_of(part);
     socket.output().insert(socket.output().end(), bytes.begin(), bytes.end());
     socket.flush();
   }
 
-  void carry_out(action::read order) { socket_of(order.line).read(order.is_wanted); }
-  void carry_out(action::close order) { lines_.extract(order.line).mapped().socket->close(); }
+  void execute(action::read order) { socket_of(order.line).read(order.is_wanted); }
+  void execute(action::close order) { lines_.extract(order.line).mapped().socket->close(); }
 
-  void carry_out(action::set_timer timer) {
+  void execute(action::set_timer timer) {
     timer.due.what == server_due::submit ? send(this, timer.due)
                                          : delayed_send(this, timer.after, timer.due, timer.slack);
   }
 
   /// What the client still sends is read and dropped for a while (`server_limits::lingers`).
-  void carry_out(action::last_reply to) {
+  void execute(action::last_reply to) {
     if (to.has_input_ended)
       return;
     delayed_send(this, linger_time, linger_over{to.line});
     socket_of(to.line).read(true);
   }
 
-  void carry_out(action::end_output of) {
+  void execute(action::end_output of) {
     if (auto& at = lines_.at(of.line); !std::exchange(at.lingering, true))
       at.socket->end_output();
   }
 
-  void carry_out(request_batcher::submission& batch) {
+  void execute(request_batcher::submission& batch) {
     send(peer_, submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block), batch.reads});
   }
 
   /// The deadline is the loop's timer: a request's own would wake CAF's clock thread twice.
-  void carry_out(action::ask_state) {
+  void execute(action::ask_state) {
     const auto question = ++question_;
     answer_due_ = now() + status_deadline;
     if (!is_question_watched_)
@@ -326,7 +321,7 @@ private:
     state != nullptr ? tell_status(*state) : run(event::no_status{});
   }
 
-  void carry_out(action::hand_over order) {
+  void execute(action::hand_over order) {
     request(caf::actor_cast<governed_peer>(peer_), status_deadline, troupe::hand_over{order.to})
         .then(
             [](const std::string& why) {
@@ -336,10 +331,10 @@ private:
             [](const caf::error&) {});
   }
 
-  void carry_out(const action::change_members& order) {
+  void execute(const action::change_members& order) {
     const auto& prepared = *order.change;
     const auto end = [this, client = order.client](const change_result& result) {
-      run(event::member_reply{client, member_reply(result)});
+      run(event::members_changed{client, result});
     };
     request(caf::actor_cast<member_changer>(peer_), caf::infinite, prepared.request)
         .then(
@@ -351,15 +346,15 @@ private:
   }
 
   void note_members(const membership& members) {
-    if (auto& known = server_.records().members; !members.members.empty() && members.version >= known.version)
+    if (auto& known = server_.node().members; !members.members.empty() && members.version >= known.version)
       known = members;
   }
 
   void tell_status(const peer_state& state) {
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
-    server_.records().io = to_string(loop().its_sockets().interface());
+    server_.node().io = to_string(loop().its_sockets().interface());
     run(node_status{state, server_.size(), most_clients(), port_, uptime,
-                            static_cast<std::int64_t>(::getpid()), server_.waiting(), state_of_tls()});
+                            static_cast<std::int64_t>(::getpid()), server_.blocked(), state_of_tls()});
   }
 
   [[nodiscard]] tls_status state_of_tls() const {

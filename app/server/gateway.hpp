@@ -6,10 +6,10 @@
 #include "actors/link/dialer.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "actors/tls/names.hpp"
-#include "app/store/store_figures.hpp"
+#include "app/store/store_statistics.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/server/server_events.hpp"
-#include "app/server/replica_news.hpp"
+#include "app/server/replica_relay.hpp"
 #include "app/node/server_settings.hpp"
 #include "messages/protocol.hpp"
 
@@ -50,7 +50,7 @@ struct gateway_options {
   /// What clients that wait are called by in the log: this node, and a number drawn at its start.
   commands::node_start home;
   /// What the node's replica holds, for INFO.
-  std::shared_ptr<const commands::store_figures> figures;
+  std::shared_ptr<const commands::store_statistics> replica;
   /// Says whether the cluster takes commands that releases up to 022c53a do not know.
   std::shared_ptr<const known_releases> releases;
 };
@@ -79,7 +79,7 @@ struct parted_due {};
 /// and ends.
 using gateway_actor =
     client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<server_due>,
-                         caf::reacts_to<replica_news>, caf::reacts_to<founding_news>,
+                         caf::reacts_to<replica_report>, caf::reacts_to<founding_news>,
                          caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
                          caf::reacts_to<members_committed>, caf::reacts_to<parted_due>, caf::reacts_to<status_due>,
                          caf::replies_to<part_from_clients>::with<bool>>;

@@ -1,8 +1,7 @@
 #include "app/server/server.hpp"
 
-#include "app/kv/command.hpp"
-#include "app/admin/member_commands.hpp"
-#include "troupe/assert.hpp"
+#include "app/node/process_memory.hpp"
+#include "app/protocol/integer.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -11,472 +10,355 @@ namespace troupe::resp {
 
 namespace {
 
-/// That a client is gone is said again after this, if it was not heard.
-constexpr auto farewell_again_after = std::chrono::seconds{1};
+/// How often idle clients are looked for, if the setting `timeout` is on.
+constexpr auto between_idle_checks = std::chrono::seconds{1};
 
 } // namespace
 
-void server::handle(server_due due) {
-  due.what == server_due::submit ? submit_gathered() : due.what == server_due::alarm ? wake() : look_at_slow_readers();
+// -- steps -----------------------------------------------------------------------------------------------------------
+
+void server::begin_step(instant now) {
+  out_.actions.clear();
+  out_.bytes.clear();
+  if (out_.bytes.capacity() > 128 * outbox::piece_bytes)
+    out_.bytes.shrink_to_fit();
+  node_.now = now;
+  node_.unix_microseconds = gauges_.unix_microseconds();
+  if (now - rate_counted_at_ < std::chrono::seconds{1})
+    return;
+  rate_counted_at_ = now;
+  node_.statistics.look(static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::microseconds{1}));
 }
 
-// -- connections -----------------------------------------------------------------------------------------------------
-
-void server::handle(const event::connected& client) {
-  surroundings& around = *this;
-  ++records_.seen.connections;
-  const auto made = connections_.try_emplace(client.who.id, client.who, client.line, limits_.each, batcher_, around);
-  TROUPE_ASSERT(made.second, "no two clients have the same id");
+void server::end_step() {
+  if (clients_.has_departures()) {
+    for (auto& [client, entry] : clients_.take_departures())
+      if (!entry.empty())
+        group_.submit_departure(client, std::move(entry));
+    if (group_.batcher().holds_any())
+      submit_soon();
+  }
+  if (clients_.has_touched() || node_.tracked->is_over_limit())
+    submit_soon();
+  if (const auto wake_up = timers_.next_wake_up(node_.now))
+    out_.add(*wake_up);
 }
 
-client_connection* server::find(std::uint64_t id) {
-  const auto at = connections_.find(id);
-  return at == connections_.end() ? nullptr : &at->second;
+/// Executes the connection's actions, and writes its output. The connection may be gone afterwards.
+void server::flush(client_connection& one) {
+  while (one.core.has_actions()) {
+    for (const auto& each : one.core.take_actions())
+      std::visit([&](const auto& wanted) { execute(wanted, one); }, each);
+    one.core.resume();
+  }
+  clients_.flush(one);
 }
+
+void server::flush_touched() {
+  while (clients_.has_touched())
+    for (const auto id : clients_.take_touched())
+      if (auto* one = clients_.find(id))
+        flush(*one);
+}
+
+/// Flushes all touched connections, and submits what they have gathered.
+void server::submit() {
+  flush_touched();
+  if (node_.has_peer)
+    return group_.submit_batches();
+  // The commands behind refused ones are refused as well, until nothing is left.
+  while (group_.batcher().holds_any()) {
+    group_.batcher().abandon([this](const operation_run& run, bool was_submitted) {
+      refuse(run, was_submitted ? refusal::uncertain : refusal::stopped);
+    });
+    flush_touched();
+  }
+}
+
+/// Submits behind all input that has arrived by now, so that it goes as one batch.
+void server::submit_soon() {
+  if (!std::exchange(is_submit_due_, true))
+    out_.add(action::set_timer{{server_due::submit}, {}});
+}
+
+/// Returns a copy, since clients may leave during a walk.
+std::vector<std::uint64_t> server::client_ids() const {
+  std::vector<std::uint64_t> ids;
+  ids.reserve(node_.clients.size());
+  for (const auto& [id, client] : node_.clients)
+    ids.push_back(id);
+  return ids;
+}
+
+void server::notify(std::uint64_t client, const pending_command::event& what) {
+  if (auto* one = clients_.touch(client))
+    one->core.notify(what);
+}
+
+// -- sockets ---------------------------------------------------------------------------------------------------------
 
 void server::handle(const event::received& input, client_connection& from) {
-  if (from.leaving)
+  if (from.has_last_reply)
     return;
-  if (input.has_certificate)
-    from.core.note_certificate();
-  records_.seen.input_bytes += input.bytes.size();
-  from.core.hear(input.bytes, from.replies.end());
-  if (from.core.sends_large_value())
-    pace_input(from, input.bytes.size());
-  tend(from);
-  // Whoever holds most makes room: commands that never end cannot keep out those that do.
-  while (input_bytes_ > limits_.together.input_bytes)
-    dismiss(holder_of_most(&client_connection::input_bytes),
-            "BUSY too much input of all clients is waiting; what follows was not carried out, try again later");
-  submit_soon();
-}
-
-void server::handle(event::written report, client_connection& by) {
-  records_.seen.output_bytes += report.bytes;
-  by.has_taken = true;
-  by.replies.written(report.bytes);
-  by.core.taken(report.bytes, by.replies.end());
-  tend(by);
-  submit_batches();
-}
-
-/// Some clients send all of their commands before they read. While such a one is not read from, neither side would go
-/// on. So its replies are kept, as long as those of all clients take less than half of their bound.
-void server::look_at_slow_readers() {
-  const auto looked_at = std::exchange(watched_, {});
-  for (const auto id : looked_at) {
-    auto* one = find(id);
-    if (one == nullptr)
-      continue;
-    one->is_watched = false;
-    if (one->leaving || !one->core.waits_for_its_reader())
-      continue;
-    const auto is_stuck = !one->has_taken && !one->is_read && gauges_->has_unread_input(one->line);
-    if (is_stuck && output_bytes_ < limits_.together.output_bytes / 2)
-      one->core.keep_more(one->replies.end());
-    tend(*one); // Watches it again if it still waits.
-  }
-  submit_batches();
-}
-
-void server::handle(event::input_ended, client_connection& of) {
-  of.silent = true;
-  of.core.hear_end();
-  tend(of);
-}
-
-void server::handle(event::stop) {
-  for (const auto id : ids_of({}))
-    if (auto* one = find(id)) {
-      one->core.hear_end();
-      tend(*one);
-    }
-}
-
-void server::handle(const event::hung_up& end, client_connection& one) {
-  log_end(one, end.trouble);
-  if (end.trouble.empty() && !one.leaving && one.core.output_bytes() > 0)
-    log_end(one, "it was gone before it took its replies", action::log::info);
-  forget(one);
-}
-
-void server::forget(client_connection& one) {
-  const auto id = one.id();
-  count(one, 0, 0);
-  waiting_ -= one.is_waiting ? 1 : 0;
-  if (one.alarm)
-    alarms_.erase({*one.alarm, id});
-  records_.monitors -= one.core.about().is_monitor ? 1 : 0;
-  const auto farewell = one.core.farewell();
-  const bool was_uploading = has_peer_ && one.core.abandon_upload();
-  connections_.erase(id);
-  if (!farewell.empty() && has_peer_)
-    say_farewell(id, farewells_[id] = farewell);
-  if (was_uploading || (!farewell.empty() && has_peer_))
+  clients_.receive(from, input);
+  flush(from);
+  // The client that holds most makes room: commands that never end cannot keep out those that do.
+  while (auto* holder = clients_.excess_input_holder())
+    handle(event::dismiss{holder->id(), "BUSY too much input of all clients is waiting; what follows was not carried out, try again later"},
+           *holder);
+  if (group_.batcher().holds_any())
     submit_soon();
 }
 
-void server::dismiss(client_connection& whom, std::string_view error) {
-  whom.core.dismiss(error, whom.replies.end());
-  tend(whom);
+void server::handle(event::written report, client_connection& to) {
+  clients_.written(to, report.bytes);
+  flush(to);
+  submit();
 }
 
-/// Does what a conversation wants done after it has heard something. The connection may be gone then.
-void server::tend(client_connection& one) {
-  one.touched = false;
-  waiting_ -= one.is_waiting ? 1 : 0;
-  one.is_waiting = one.core.is_waiting();
-  waiting_ += one.is_waiting ? 1 : 0;
-  hand_over_replies(one);
-  set_alarm(one);
-  count(one, one.core.input_bytes(), one.core.output_bytes() + one.replies.lingering_bytes());
-  if (output_bytes_ > limits_.together.output_bytes && !make_room(one))
-    return;
-  if (one.core.is_stuck())
-    return part_from(one, "it does not take its replies");
-  if (one.core.wants_status() && !await_status(one))
-    return tend(one); // It has been told at once.
-  if (one.core.is_over())
-    return take_leave(one);
-  if (one.core.waits_for_its_reader())
-    watch(one);
-  if ((one.core.wants_input() && !(one.pace.is_pausing() && one.core.sends_large_value())) == one.is_read)
-    return;
-  one.is_read = !one.is_read;
-  emit(action::read{one.line, one.is_read});
+void server::handle(event::input_ended, client_connection& from) {
+  from.has_input_ended = true;
+  from.core.end_input();
+  flush(from);
 }
 
-void server::hand_over_replies(client_connection& one) {
-  one.replies.share(one.core.take_shared());
-  one.pace.look(now());
-  const bool is_large = one.replies.next_shared_bytes() > limits_.each.piece_bytes;
-  const auto from = out_.bytes.size();
-  if ((is_large && one.pace.is_pausing()) || !one.replies.hand_over(out_.bytes))
-    return;
-  emit(action::write{one.line, from, out_.bytes.size() - from});
-  if (is_large)
-    count_transfer(one, out_.bytes.size() - from);
+void server::handle(const event::dismiss& order, client_connection& one) {
+  one.core.dismiss(order.error);
+  flush(one);
 }
 
-void server::watch(client_connection& one) {
-  if (std::exchange(one.is_watched, true))
-    return;
-  one.has_taken = false;
-  if (watched_.empty())
-    emit(action::set_timer{{server_due::slow_readers}, patience_with_readers});
-  watched_.push_back(one.id());
-}
+// -- the node and its timers -----------------------------------------------------------------------------------------
 
-/// Once per connection, however many answers came for it.
-void server::tend_touched() {
-  for (const auto id : std::exchange(touched_, {}))
-    if (auto* one = find(id))
-      tend(*one);
-}
-
-client_connection* server::touch(std::uint64_t id) {
-  auto* one = find(id);
-  if (one != nullptr && !std::exchange(one->touched, true))
-    touched_.push_back(id);
-  return one;
-}
-
-void server::count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes) {
-  input_bytes_ = input_bytes_ - one.input_bytes + input_bytes;
-  one.input_bytes = input_bytes;
-  records_.is_input_scarce = input_bytes_ > limits_.together.input_bytes / 2;
-  output_bytes_ = output_bytes_ - one.output_bytes + output_bytes;
-  one.output_bytes = output_bytes;
-}
-
-/// Of equals the one that came first, so that the order of the map does not matter.
-client_connection& server::holder_of_most(std::size_t client_connection::*bytes) {
-  const auto most = std::max_element(connections_.begin(), connections_.end(), [bytes](const auto& a, const auto& b) {
-    return std::pair{a.second.*bytes, b.first} < std::pair{b.second.*bytes, a.first};
-  });
-  return most->second;
-}
-
-/// Hangs up on those who have most of the replies that nobody takes, until the others have room. Returns whether
-/// `present` is still there.
-bool server::make_room(const client_connection& present) {
-  const auto id = present.id();
-  while (output_bytes_ > limits_.together.output_bytes)
-    part_from(holder_of_most(&client_connection::output_bytes), "replies of all clients exceed their bound");
-  return connections_.contains(id);
-}
-
-void server::take_leave(client_connection& one) {
-  if (!std::exchange(one.leaving, true)) {
-    log_end(one, one.core.dismissal());
-    emit(action::last_reply{one.line, one.silent});
-  }
-  if (one.core.unsent_bytes() == 0)
-    one.silent || !limits_.lingers ? part_from(one, "") : emit(action::end_output{one.line});
-}
-
-void server::part_from(client_connection& one, std::string_view why) {
-  log_end(one, why);
-  emit(action::close{one.line, why});
-  forget(one);
-}
-
-// -- operations ------------------------------------------------------------------------------------------------------
-
-/// Many connections may have said something by now: it goes as one batch.
-void server::submit_soon() {
-  if (batcher_.holds_any())
-    return_soon();
-}
-
-void server::return_soon() {
-  if (!std::exchange(submit_is_due_, true))
-    emit(action::set_timer{{server_due::submit}, {}});
-}
-
-void server::submit_gathered() {
-  submit_is_due_ = false;
-  if (records_.tracked->is_over_limit())
-    records_.tracked->shrink([this](std::uint64_t id, const invalidation& what) { tell_invalidation(id, what); });
-  for (const auto id : std::exchange(ending_, {}))
-    if (auto* one = find(id))
-      part_from(*one, "");
-  tend_touched();
-  submit_batches();
-}
-
-/// Under load there is a batch under way, and what comes gathers behind it; else it goes at once.
-void server::submit_batches() {
-  if (!has_peer_)
-    return abandon_batches();
-  submit_next(operation::command, commands_wait_until_, commands_alarm);
-  submit_next(operation::query, queries_wait_until_, queries_alarm);
-  if (auto stale = batcher_.next_stale())
-    emit(std::move(*stale));
-}
-
-void server::submit_next(operation what, instant& waits_until, std::uint64_t alarm) {
-  if (batcher_.has_few_behind_unanswered(what) && now() < waits_until) {
-    alarms_.insert({waits_until, alarm}); // `wake` ends by submitting.
-    return ask_for_alarm();
-  }
-  if (auto next = batcher_.next(what)) {
-    alarms_.erase({waits_until, alarm});
-    waits_until = now() + limits_.batch_wait;
-    emit(std::move(*next));
-  }
-}
-
-void server::handle(const submission_accepted& m) {
-  batcher_.accepted(m.number);
-  submit_batches();
-}
-
-void server::handle(const submission_answered& m) {
-  batcher_.answered(m, [this](const request_batcher::delivery& part) {
-    if (part.run.client == users_alarm) {
-      records_.access.hear(users::read_answer(part.answers.at(part.first)).table, true);
-      return ask_for_users_later();
-    }
-    if (auto* one = touch(part.run.client))
-      one->core.hear_answers(part, one->replies.end());
-    else if (part.run.client == memory_teller)
-      records_.memory.hear_end();
-    else if (part.run.first_sequence == farewell_sequence)
-      farewells_.erase(part.run.client);
-  });
-  follow_users();
-  tend_touched();
-  submit_batches();
-}
-
-void server::handle(const submission_refused& m) {
-  batcher_.refused(m, [this, &m](const operation_run& run) { refuse(run, m.why); });
-  tend_touched();
-  submit_batches();
-}
-
-void server::refuse(const operation_run& run, refusal why) {
-  if (auto* one = touch(run.client))
-    one->core.hear_refusal(run, why, one->replies.end());
-  else if (run.client == users_alarm)
-    ask_for_users_later();
-  else if (run.client == memory_teller)
-    records_.memory.hear_end();
-  else if (run.first_sequence == farewell_sequence && farewells_.contains(run.client) && has_peer_)
-    alarms_.emplace(now() + farewell_again_after, run.client), ask_for_alarm();
-}
-
-/// What follows the refused commands of a pipeline is refused as well, until nothing is left.
-void server::abandon_batches() {
-  while (batcher_.holds_any()) {
-    batcher_.abandon([this](const operation_run& run, bool submitted) {
-      refuse(run, submitted ? refusal::uncertain : refusal::stopped);
-    });
-    tend_touched();
-  }
-}
-
-// -- clients that wait, and the clock --------------------------------------------------------------------------------
-
-void server::set_alarm(client_connection& one) {
-  auto when = one.core.wakes_at();
-  if (const auto pause_ends = one.pace.wakes_at())
-    when = std::min(when.value_or(instant::max()), *pause_ends);
-  if (when == one.alarm)
-    return;
-  if (one.alarm)
-    alarms_.erase({*one.alarm, one.id()});
-  one.alarm = when;
-  if (when)
-    alarms_.emplace(*when, one.id());
-  ask_for_alarm();
-}
-
-void server::ask_for_alarm() {
-  const auto next = std::ranges::find_if(alarms_, [](const auto& each) { return each.second != memory_alarm; });
-  if (next == alarms_.end() || (!wake_ups_.empty() && *wake_ups_.begin() <= next->first))
-    return; // It looks again when it is woken.
-  wake_ups_.insert(next->first);
-  emit(action::set_timer{{server_due::alarm}, std::max(next->first - now(), duration::zero())});
-}
-
-void server::wake() {
-  wake_ups_.erase(wake_ups_.begin(), wake_ups_.upper_bound(now()));
-  while (!alarms_.empty() && alarms_.begin()->first <= now()) {
-    const auto id = alarms_.begin()->second;
-    alarms_.erase(alarms_.begin());
-    if (id == clock_alarm) {
-      look_at_clock();
-    } else if (id == pause_alarm) {
-      resume_all();
-    } else if (id == idle_alarm) {
-      end_idle();
-    } else if (id == users_alarm) {
-      ask_for_users();
-    } else if (id == memory_alarm) {
-      look_at_memory();
-    } else if (id == release_alarm) {
-      release_pages();
-    } else if (auto* one = touch(id)) {
-      one->alarm.reset();
-      if (one->core.wakes_at().value_or(instant::max()) <= now()) // Else only a pause has ended.
-        one->core.wake(one->replies.end());
-    } else if (const auto last = farewells_.find(id); last != farewells_.end()) {
-      say_farewell(id, last->second);
-    }
-  }
-  tend_touched();
-  submit_batches();
-  ask_for_alarm();
-}
-
-bool server::unblock(std::uint64_t id, bool with_error) {
-  auto* one = find(id);
-  if (one == nullptr || !one->core.is_waiting())
-    return false;
-  touch(id);
-  one->core.unblock(with_error, one->replies.end());
+void server::handle(event::poll_users) {
+  group_.poll_users();
   submit_soon();
-  return true;
 }
 
-void server::handle(const commands::waiting_news& news) {
-  records_.access.hear(news.users, false);
-  follow_users();
-  if (news.is_new_state || news.keys)
-    tell_changes(news);
-  if (news.is_new_state) {
-    auto ids = std::vector<std::uint64_t>{};
-    for (const auto& [id, one] : connections_)
-      if (one.core.is_waiting())
-        ids.push_back(id);
-    std::sort(ids.begin(), ids.end());
-    for (const auto id : ids) {
-      auto* one = touch(id);
-      one->core.hear_change(nullptr, one->replies.end());
-    }
+void server::handle(event::stop) {
+  for (const auto id : client_ids())
+    clients_.touch(id)->core.end_input();
+  flush_touched();
+}
+
+void server::handle(server_due due) {
+  if (due.what == server_due::submit) {
+    is_submit_due_ = false;
+    if (node_.tracked->is_over_limit())
+      node_.tracked->shrink([this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
+  } else if (due.what == server_due::slow_readers) {
+    clients_.check_slow_readers();
+  } else {
+    while (const auto timer = timers_.pop_due(node_.now))
+      fire(*timer);
   }
-  for (const auto& each : news.changed)
-    if (auto* one = each.home.node == home().node ? touch(each.client) : nullptr)
-      one->core.hear_change(&each, one->replies.end());
-  release_later(news.dropped);
-  if (news.due) {
-    clock_.hear_due(*news.due);
-    look_at_clock();
+  submit();
+}
+
+void server::fire(const timers::timer& due) {
+  switch (due.kind) {
+  case timer_kind::clock: return group_.check_clock();
+  case timer_kind::departure: return group_.repeat_departure(due.client);
+  case timer_kind::users: return group_.poll_users();
+  case timer_kind::memory: return group_.check_memory(clients_.input_bytes());
+  case timer_kind::idle: return close_idle();
+  case timer_kind::pause: return resume_paused();
+  case timer_kind::queries:
+  case timer_kind::commands: return; // The step ends by submitting.
+  case timer_kind::release:
+    give_back_pages(node_.dropped.step(node_.now));
+    if (const auto next = node_.dropped.due())
+      timers_.set(timer_kind::release, *next);
+    return;
+  case timer_kind::client:
+    auto& one = *clients_.touch(due.client);
+    one.timer.reset();
+    if (one.core.wakes_at().value_or(instant::max()) <= node_.now) // Otherwise only a pause in a large value has ended.
+      one.core.notify(pending_command::woken{});
   }
-  tend_touched();
-  submit_batches();
+}
+
+void server::resume_paused() {
+  for (const auto id : client_ids())
+    clients_.touch(id)->core.resume();
+  const auto [first, last] = std::minmax(node_.paused.all_until, node_.paused.writes_until);
+  if (last > node_.now)
+    timers_.set(timer_kind::pause, first > node_.now ? first : last);
+}
+
+void server::close_idle() {
+  const auto timeout = node_.settings.now().idle_time;
+  if (timeout.count() == 0)
+    return;
+  for (const auto id : client_ids()) {
+    auto& one = *clients_.find(id);
+    const auto& client = one.core.client();
+    if (!one.has_last_reply && !client.usage.waits_for_elements && !node_.monitors.contains(id)
+        && node_.now - client.last_active > timeout)
+      clients_.close(one, "it said nothing for longer than the setting timeout allows");
+  }
+  timers_.set(timer_kind::idle, node_.now + between_idle_checks);
 }
 
 // -- the peer --------------------------------------------------------------------------------------------------------
 
-/// Returns whether it will be told later; if not, it has been told that it cannot.
-bool server::await_status(client_connection& one) {
-  if (!has_peer_) {
-    one.core.hear_no_status(one.replies.end());
-    return false;
-  }
-  status_wanted_.push_back(one.id());
-  if (!is_asking_)
-    ask_state();
-  return true;
+void server::handle(const submission_accepted& m) {
+  group_.batcher().accepted(m.number);
+  submit();
 }
 
-/// One question for all who want to know.
-void server::ask_state() {
-  is_asking_ = true;
-  status_asked_ = std::exchange(status_wanted_, {});
-  emit(action::ask_state{});
+void server::handle(const submission_answered& m) {
+  group_.batcher().answered(m, [this](const request_batcher::delivery& part) {
+    if (group_client::is_own(part.run))
+      group_.receive_own_answers(part);
+    else if (auto* one = clients_.touch(part.run.client))
+      one->core.receive_answers(part);
+  });
+  update_logins();
+  submit();
 }
 
-void server::handle(const node_status& status) {
-  is_asking_ = false;
-  records_.log_window_bytes = status.peer.log_window_bytes;
-  hear_role(status.peer.role == "leader");
-  if (std::exchange(wants_memory_, false))
-    tell_of_memory();
-  for (const auto id : std::exchange(status_asked_, {}))
-    if (auto* one = touch(id))
-      one->core.hear_status(status, one->replies.end());
-  tend_touched();
-  submit_batches();
-  if (!status_wanted_.empty() && !is_asking_)
-    ask_state();
+void server::handle(const submission_refused& m) {
+  group_.batcher().refused(m, [this, &m](const operation_run& run) { refuse(run, m.why); });
+  submit();
 }
 
-void server::handle(event::no_status) {
-  is_asking_ = false;
-  hear_role(false);
-  tell_no_status(std::exchange(status_asked_, {}));
-  if (!status_wanted_.empty() && !is_asking_) // Who asked meanwhile has waited no longer than may be.
-    ask_state();
+void server::refuse(const operation_run& run, refusal why) {
+  if (group_client::is_own(run))
+    group_.receive_own_refusal(run);
+  else if (auto* one = clients_.touch(run.client))
+    one->core.receive_refusal(run, why);
 }
 
-void server::tell_no_status(const std::vector<std::uint64_t>& whom) {
-  for (const auto id : whom)
-    if (auto* one = touch(id))
-      one->core.hear_no_status(one->replies.end());
-  tend_touched();
-  submit_batches();
+void server::deliver_status(const node_status* status) {
+  for (const auto id : group_.receive_status(status != nullptr ? &status->peer : nullptr, clients_.input_bytes()))
+    notify(id, pending_command::status_received{status});
+  submit();
 }
 
-bool server::change_members(std::uint64_t client, const member_command& command) {
-  if (has_peer_)
-    emit(action::change_members{client, std::make_shared<prepared_change>(command.asks)});
-  return has_peer_;
-}
-
-void server::handle(const event::member_reply& answer, client_connection& to) {
-  to.core.hear_member_reply(answer.reply, to.replies.end());
-  tend(to);
-  submit_batches();
+void server::handle(const event::members_changed& end, client_connection& one) {
+  notify(one.id(), pending_command::members_changed{end.result});
+  submit();
 }
 
 void server::handle(event::peer_lost) {
-  has_peer_ = false;
-  tell_no_status(std::exchange(status_wanted_, {}));
-  abandon_batches();
+  for (const auto id : group_.lose_peer())
+    notify(id, pending_command::status_received{nullptr});
+  submit();
+}
+
+/// Applies a change of the users to all connections.
+void server::update_logins() {
+  if (node_.access.table().version() > 0 && !group_.polls_users())
+    group_.poll_users();
+  if (std::exchange(logins_generation_, node_.access.generation()) != node_.access.generation())
+    for (const auto id : client_ids())
+      clients_.touch(id)->core.update_login();
+}
+
+// -- the replica -----------------------------------------------------------------------------------------------------
+
+void server::handle(const commands::replica_events& events) {
+  for (const auto& each : events)
+    std::visit([this](const auto& what) { handle(what); }, each);
+  submit();
+}
+
+void server::handle(const commands::users_changed& change) {
+  node_.access.update(change.table, false);
+  update_logins();
+}
+
+void server::handle(commands::state_replaced) {
+  node_.tracked->invalidate_all([this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
+  for (const auto& [id, client] : node_.clients)
+    if (client->usage.waits_for_elements)
+      notify(id, pending_command::waiter_changed{nullptr});
+}
+
+void server::handle(const commands::keys_changed& change) {
+  node_.tracked->invalidate(*change.changes, node_.home,
+                            [this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
+}
+
+void server::invalidate(std::uint64_t client, const invalidation& what) {
+  if (auto* one = clients_.touch(client))
+    one->core.invalidate(what);
+}
+
+void server::handle(const commands::waiters_changed& change) {
+  for (const auto& each : change.waiters)
+    if (each.home.node == node_.home.node)
+      notify(each.client, pending_command::waiter_changed{&each});
+}
+
+void server::handle(const commands::strings_dropped& dropped) {
+  for (const auto& each : dropped.strings)
+    node_.dropped.add(each, node_.now);
+  if (const auto due = node_.dropped.due())
+    timers_.set(timer_kind::release, *due);
+}
+
+// -- actions of connections ------------------------------------------------------------------------------------------
+
+void server::execute(client_action::fetch_status, client_connection& by) {
+  if (node_.has_peer)
+    group_.fetch_status(by.id());
+  else
+    by.core.notify(pending_command::status_received{nullptr});
+}
+
+void server::execute(const client_action::change_members& order, client_connection& by) {
+  out_.add(action::change_members{by.id(), order.change});
+}
+
+void server::execute(client_action::hand_over order, client_connection&) {
+  out_.add(action::hand_over{order.to});
+}
+
+void server::execute(client_action::apply_settings, client_connection&) {
+  const auto& settings = node_.settings;
+  out_.add(action::apply_settings{});
+  if (settings.now().max_memory != node_.memory.most())
+    group_.check_memory(clients_.input_bytes());
+  node_.tracked->limit_keys(static_cast<std::uint64_t>(strict_integer(settings.value_of("tracking-table-max-keys")).value_or(0)));
+  if (settings.now().idle_time.count() != 0)
+    timers_.set(timer_kind::idle, node_.now + between_idle_checks);
+}
+
+void server::execute(client_action::apply_pause, client_connection&) {
+  timers_.set(timer_kind::pause, node_.now);
+}
+
+void server::execute(client_action::kill order, client_connection&) {
+  if (auto* one = clients_.find(order.client))
+    clients_.close(*one, "");
+}
+
+void server::execute(client_action::unblock order, client_connection&) {
+  notify(order.client, pending_command::unblocked{order.with_error});
+}
+
+void server::execute(const client_action::push& order, client_connection&) {
+  if (auto* one = clients_.touch(order.client))
+    one->core.push(order.message);
+}
+
+void server::execute(const client_action::feed_monitors& order, client_connection&) {
+  for (const auto id : node_.monitors)
+    if (auto* one = clients_.touch(id); !one->has_last_reply)
+      one->core.push(order.line);
+}
+
+void server::execute(const client_action::log_message& order, client_connection&) {
+  log_.debug_message(order.text);
+}
+
+void server::execute(client_action::log_failed_login, client_connection& by) {
+  log_.failed_login(by.core.client().who);
+}
+
+void server::execute(const client_action::audit& entry, client_connection& by) {
+  log_.audit(by.core.client().who, entry);
 }
 
 } // namespace troupe::resp

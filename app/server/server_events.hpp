@@ -4,12 +4,28 @@
 
 #include "actors/members/tickets.hpp"
 #include "actors/port/request_batcher.hpp"
-#include "app/node/session.hpp"
+#include "app/node/client_state.hpp"
+#include "app/protocol/limits.hpp"
 #include "messages/timer_slack.hpp"
 
 #include <variant>
 
 namespace troupe::resp {
+
+/// How long a client waits for the peer's status before it gets an error.
+inline constexpr auto status_deadline = std::chrono::seconds{5};
+
+/// What the clients of a node may take up.
+struct server_limits {
+  client_limits each;
+  gateway_limits together;
+  gather_limits gather;
+  /// A small batch waits for the answer to the batch before it, at most this long after that one left. Each batch costs
+  /// messages and a sync on every node, so fewer of them serve more clients. With nothing under way, none waits.
+  duration batch_wait{};
+  /// A connection stays open behind its last reply: closing it on unread bytes would reset it, and lose that reply.
+  bool lingers = true;
+};
 
 /// A timer that the server has asked for.
 struct server_due {
@@ -51,17 +67,13 @@ struct dismiss {
   std::uint64_t client;
   std::string_view error;
 };
-struct member_reply {
+struct members_changed {
   std::uint64_t client;
-  std::string_view reply;
+  change_result result;
 };
-/// Why the cluster is not founded yet; empty once it is.
-struct founding {
-  std::string_view waits_for;
-};
-struct watch_memory {}; ///< From now on the log is told whether memory is full.
-struct learn_users {};  ///< Asks until a leader has answered, so that no later client waits for that.
-struct no_status {};    ///< The peer did not tell its state in time.
+struct watch_memory {}; ///< From now on the leader writes to the log whether memory is full.
+struct poll_users {};   ///< The node asks for the users before any client needs them.
+struct no_status {};    ///< The peer did not report its status in time.
 struct peer_lost {};
 struct stop {}; ///< Each connection ends behind the replies to what the node has read from it.
 
@@ -69,7 +81,7 @@ struct stop {}; ///< Each connection ends behind the replies to what the node ha
 
 namespace action {
 
-/// Names a part of `server_output::bytes`. `event::written` says how much of it went out.
+/// Names a part of `server_output::bytes`. `event::written` reports how much of it went out.
 struct write {
   std::uint64_t line;
   std::size_t from;
@@ -102,7 +114,7 @@ struct ask_state {}; ///< A `node_status` is to follow, or `event::no_status` af
 struct hand_over {
   peer_id to;
 };
-/// `event::member_reply` is to follow.
+/// `event::members_changed` is to follow.
 struct change_members {
   std::uint64_t client;
   std::shared_ptr<const prepared_change> change;
@@ -117,30 +129,27 @@ struct log {
 } // namespace action
 
 struct server_output {
-  /// To be carried out in this order. A submission goes to the peer.
+  /// To be executed in this order. A submission goes to the peer.
   std::vector<std::variant<action::write, request_batcher::submission, action::set_timer, action::read,
                            action::last_reply, action::end_output, action::close, action::ask_state, action::hand_over,
                            action::change_members, action::apply_settings, action::log>>
       actions;
   std::vector<char> bytes;
 
+  void add(auto one) { actions.emplace_back(std::move(one)); }
   [[nodiscard]] std::string_view bytes_of(action::write part) const { return {&bytes[part.from], part.count}; }
 };
 
-/// What a server may measure during a step. Most steps need none of it, and nothing here changes anything.
+/// What a server may measure during a step. Nothing here changes anything.
 class gauges {
 public:
   virtual ~gauges() = default;
-  /// Since 1970.
+  /// Returns the time since 1970.
   [[nodiscard]] virtual std::int64_t unix_microseconds() const = 0;
-  /// Whether the client has sent bytes that nobody has read yet.
+  /// Returns whether the client has sent bytes that nobody has read yet.
   [[nodiscard]] virtual bool has_unread_input(std::uint64_t line) const = 0;
-  /// The bytes that the process takes up, to be compared with `bound`; and how long it took to learn that.
+  /// Returns the bytes that the process takes up, to be compared with `bound`, and how long the measurement took.
   [[nodiscard]] virtual std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const { return {}; }
-  /// This node, since it was started. The log names waiting clients by it.
-  [[nodiscard]] virtual commands::node_start home() const { return {}; }
-  /// Whether all members of the cluster know today's commands.
-  [[nodiscard]] virtual bool knows_all_commands() const { return true; }
 };
 
 } // namespace troupe::resp

@@ -133,7 +133,7 @@ call::words named_keys(const call& c) {
 } // namespace
 
 std::vector<std::string> awaited_keys(const call& c) {
-  if (!may_wait(c.arguments) || !find_command(c[0])->takes(c.size()))
+  if (!may_wait(c.arguments) || !command_of(c.arguments).takes(c.size()))
     return {};
   call::words named;
   try {

@@ -1,7 +1,7 @@
 #include "app/store/prefetch.hpp"
 
 #include "app/kv/command.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 
 namespace troupe::commands {
 

@@ -52,18 +52,18 @@ std::uint64_t number_at(std::string_view bytes) {
   throw std::runtime_error{std::string{"key-value snapshot: "} + why};
 }
 
-std::string clock_words(const machine_clock& clock) {
+std::string clock_words(const shared_state& shared) {
   std::string words;
-  append_ordered(words, clock.index);
-  append_ordered(words, static_cast<std::uint64_t>(clock.now));
-  append_ordered(words, clock.expired_keys);
-  append_ordered(words, clock.changes);
-  append_ordered(words, clock.is_full ? 1 : 0);
-  for (std::size_t bucket = 0; bucket < machine_clock::buckets; ++bucket)
-    if (clock.changed_at[bucket] != 0) {
+  append_ordered(words, shared.clock.index);
+  append_ordered(words, static_cast<std::uint64_t>(shared.clock.now));
+  append_ordered(words, shared.expired_keys);
+  append_ordered(words, shared.changes);
+  append_ordered(words, shared.is_full ? 1 : 0);
+  for (std::size_t bucket = 0; bucket < shared_state::buckets; ++bucket)
+    if (shared.changed_at[bucket] != 0) {
       words += static_cast<char>(bucket >> 8);
       words += static_cast<char>(bucket);
-      append_ordered(words, clock.changed_at[bucket]);
+      append_ordered(words, shared.changed_at[bucket]);
     }
   return words;
 }
@@ -73,24 +73,24 @@ std::uint64_t checksum_of(std::uint64_t state_hash, std::string_view clock_words
   return entry_hash(state_hash, words_sum(clock_words), clock_words.size());
 }
 
-void read_clock(machine_clock& clock, std::string_view words) {
+void read_clock(shared_state& shared, std::string_view words) {
   constexpr std::size_t numbers = 5;
   constexpr std::size_t place_bytes = 2 + number_bytes;
   if (words.size() < numbers * number_bytes || (words.size() - numbers * number_bytes) % place_bytes != 0)
     refuse("its clock makes no sense");
-  clock.index = ordered_at(words);
-  clock.now = static_cast<std::int64_t>(ordered_at(words.substr(number_bytes)));
-  clock.expired_keys = ordered_at(words.substr(2 * number_bytes));
-  clock.changes = ordered_at(words.substr(3 * number_bytes));
-  clock.is_full = ordered_at(words.substr(4 * number_bytes)) != 0;
+  shared.clock.index = ordered_at(words);
+  shared.clock.now = static_cast<std::int64_t>(ordered_at(words.substr(number_bytes)));
+  shared.expired_keys = ordered_at(words.substr(2 * number_bytes));
+  shared.changes = ordered_at(words.substr(3 * number_bytes));
+  shared.is_full = ordered_at(words.substr(4 * number_bytes)) != 0;
   std::size_t next = 0;
   for (words.remove_prefix(numbers * number_bytes); !words.empty(); words.remove_prefix(place_bytes)) {
     const auto bucket =
         static_cast<std::size_t>(static_cast<unsigned char>(words[0])) << 8 | static_cast<unsigned char>(words[1]);
     const auto changed_at = ordered_at(words.substr(2));
-    if (bucket < next || bucket >= machine_clock::buckets || changed_at == 0)
+    if (bucket < next || bucket >= shared_state::buckets || changed_at == 0)
       refuse("a place of its clock makes no sense");
-    clock.changed_at[bucket] = changed_at;
+    shared.changed_at[bucket] = changed_at;
     next = bucket + 1;
   }
 }
@@ -126,7 +126,7 @@ public:
         static_cast<void>(all.at(number).view()); // All are always of one generation, so that values can move.
     } else {
       out() = snapshot_magic;
-      const auto clock = clock_words(all.clock());
+      const auto clock = clock_words(all.shared());
       append_number(out(), checksum_of(state.state_hash(), clock));
       append_argument(out(), clock);
       for (unsigned number = 0; number < databases::count; ++number)
@@ -402,12 +402,12 @@ void read_new(parts_of& parts, store_state& state) {
     order.check(key);
     auto& space = made.at(number);
     auto entry = read_record(parts, what, key, space.now());
-    entry.note_limits(made.clock().limits);
+    entry.note_limits(made.context().limits);
     entry.set_deadline(space.now(), deadline);
     space.put_record(std::move(entry));
   }
   made.forget_changes();
-  read_clock(made.clock(), clock);
+  read_clock(made.shared(), clock);
   for (auto row = parts.argument(); !row.empty(); row = parts.argument())
     if (!state.waiting.read_row(made, row))
       refuse("a client that waits makes no sense");
@@ -417,11 +417,11 @@ void read_new(parts_of& parts, store_state& state) {
     refuse("holds other entries than it says");
 }
 
-store_state read_all_of(chunk_source& chunks, const commands::store_figures* figures) {
+store_state read_all_of(chunk_source& chunks, const commands::store_statistics* statistics) {
   parts_of parts{chunks};
   store_state made;
-  if (figures != nullptr)
-    made.all.clock().limits = figures->limits();
+  if (statistics != nullptr)
+    made.all.context().limits = statistics->limits();
   const std::string begins{parts.bytes(snapshot_magic.size())};
   if (begins == old_magic)
     read_old(parts, made.all);
@@ -456,13 +456,13 @@ std::unique_ptr<state_view> store::save() {
 }
 
 void store::load(chunk_source& chunks) {
-  state_ = read_all_of(chunks, listeners_.figures.get());
-  tell_new_state();
+  state_ = read_all_of(chunks, listeners_.statistics.get());
+  report_new_state();
 }
 
 std::unique_ptr<built_state> store::build(chunk_source& chunks) {
-  return std::make_unique<state_aside>(state_, read_all_of(chunks, listeners_.figures.get()),
-                                       [this] { tell_new_state(); });
+  return std::make_unique<state_aside>(state_, read_all_of(chunks, listeners_.statistics.get()),
+                                       [this] { report_new_state(); });
 }
 
 } // namespace troupe::kv

@@ -5,7 +5,8 @@
 #include "actors/known_releases.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/open_backups.hpp"
-#include "app/store/store_figures.hpp"
+#include "app/store/replica_events.hpp"
+#include "app/store/store_statistics.hpp"
 #include "app/store/uploads.hpp"
 #include "app/store/waiting.hpp"
 #include "app/kv/command.hpp"
@@ -32,24 +33,25 @@ struct store_state {
   [[nodiscard]] std::uint64_t state_hash() const {
     return all.state_hash() + waiting.state_hash() + users->state_hash() + uploads.state_hash();
   }
-  /// When an entry is wanted next; see `commands::waiting_news`. 0: at no time.
+  /// When an entry is wanted next; see `commands::entry_due`. 0: at no time.
   [[nodiscard]] std::int64_t next_due() const;
 };
 
-/// What a store tells its own node, beside its answers. All of it may be left out.
+/// What a store reports to its own node, beside its answers. All of it may be left out.
 struct store_listeners {
   /// Told once an entry is met that only newer releases write: then all members know it.
   std::shared_ptr<known_releases> releases;
-  std::shared_ptr<commands::store_figures> figures;
+  std::shared_ptr<commands::store_statistics> statistics;
   /// Called by whoever applies entries, at most once for those that came together.
-  std::function<void(const commands::waiting_news&)> tell;
+  std::function<void(const commands::replica_events&)> notify;
   /// Answers to GET and MGET may share large strings with the store (`answer_list::shared`).
   bool shares_values = false;
 };
 
 /// The databases that clients see. Takes the commands of command.hpp, answers with the bytes of replies that Redis 7.0
 /// would give. Deterministic: the answer and the new state follow from the old state, the command, its index and its
-/// log time alone; what cannot be decoded changes nothing and answers an error.
+/// log time alone. A malformed entry changes nothing and answers an error. For a code or a command that this release
+/// does not know, `apply` throws `commands::unknown_entry`, which stops the node.
 ///
 /// Reads may come through the log (`apply`) as well as by `query`.
 class store final : public state_machine {
@@ -80,52 +82,34 @@ public:
   [[nodiscard]] std::uint64_t last_index() const { return all_.clock().index; }
 
   /// How many keys database 0 has.
-  [[nodiscard]] std::size_t size() const { return values().size(); }
+  [[nodiscard]] std::size_t size() const { return all_.at(0).size(); }
 
 private:
   void prefetch(std::span<const command> next) const;
-  void carry_out(std::string_view content, bool may_write, std::string& out);
+  void execute(std::string_view content, bool is_entry, std::string& out);
+  bool execute(opcode code, command_reader& arguments, bool is_entry, std::string& out);
   bool change(opcode code, command_reader& arguments, std::string& out);
-  bool write(opcode code, command_reader& arguments, std::string& out);
-  bool read(opcode code, command_reader& arguments, bool is_entry, std::string& out);
-
-  bool get(command_reader& arguments, bool is_entry, std::string& out);
   bool watch(command_reader& arguments, bool is_entry, std::string& out);
   bool reload(command_reader& arguments, bool is_entry, std::string& out);
-  bool set(command_reader& arguments, std::string& out);
-  bool get_set(command_reader& arguments, std::string& out);
-  bool set_nx(command_reader& arguments, std::string& out);
-  bool del(command_reader& arguments, std::string& out);
-  bool add(command_reader& arguments, std::string& out);
-  bool append(command_reader& arguments, std::string& out);
-  bool mset(command_reader& arguments, std::string& out);
-  bool mget(command_reader& arguments, std::string& out) const;
-  bool exists(command_reader& arguments, std::string& out) const;
-
-  [[nodiscard]] keyspace& values() { return all_.at(0); }
-  [[nodiscard]] const keyspace& values() const { return all_.at(0); }
-  [[nodiscard]] const record* string(std::string_view key) const;
-  [[nodiscard]] std::optional<std::string_view> value(std::string_view key) const;
-  void append_value(std::string& out, std::optional<std::string_view> value) const;
 
   /// An entry is applied that releases up to 022c53a do not know.
   void note_new_form();
   /// Before the first such entry: old snapshots do not tell what was changed when, so no replica may know it then.
   void forget_old_changes();
 
-  void tell_news(bool is_new_state);
+  void report_events(bool is_new_state);
   /// A snapshot has taken the state's place.
-  void tell_new_state();
-  /// Keeps what was changed since it was called last, for `tell_news`.
+  void report_new_state();
+  /// Keeps what was changed since it was called last, for `report_events`.
   void note_changes(const std::optional<commands::author>& by);
 
   store_state state_;
   databases& all_ = state_.all;
   store_listeners listeners_;
-  std::int64_t told_due_ = 0;
-  std::uint64_t told_users_ = 0;  ///< Their version.
-  commands::key_changes changes_; ///< Not told yet.
-  dropped_strings dropped_;       ///< Until the node is told.
+  std::int64_t reported_due_ = 0;
+  std::uint64_t reported_users_ = 0;  ///< Their version.
+  commands::key_changes changes_; ///< Not reported yet.
+  dropped_strings dropped_;       ///< Not reported yet.
   commands::open_backups backups_;
 };
 

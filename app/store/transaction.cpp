@@ -4,7 +4,7 @@
 #include "app/kv/command.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/protocol/reply_writer.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -42,7 +42,9 @@ bool makes_sense(std::string_view words) {
   case of_answered: return words.size() > 1;
   case of_call: {
     const auto call = call_of(words.substr(1));
-    return call && find_command(call->arguments.front()) != nullptr;
+    if (call)
+      static_cast<void>(command_of(call->arguments)); // Throws before any command has run.
+    return call.has_value();
   }
   default: return false;
   }
@@ -62,7 +64,7 @@ void append_transaction(std::string& out, bool resp3, std::span<const watched_ke
   }
 }
 
-bool carry_out_transaction(kv::databases& all, std::string_view content, std::string& out) {
+bool execute_transaction(kv::databases& all, std::string_view content, std::string& out) {
   auto parts = kv::command_reader{content};
   const auto protocol = parts.next();
   if (protocol != "2" && protocol != "3")
@@ -80,9 +82,9 @@ bool carry_out_transaction(kv::databases& all, std::string_view content, std::st
     return true;
   }
   const auto needs_memory = [](auto each) {
-    return each[0] == of_call && takes_memory(*find_command(call_of(each.substr(1))->arguments.front()));
+    return each[0] == of_call && command_of(call_of(each.substr(1))->arguments).takes_memory();
   };
-  if (all.clock().is_full && std::any_of(commands, steps.end(), needs_memory)) {
+  if (all.shared().is_full && std::any_of(commands, steps.end(), needs_memory)) {
     reply.error(std::string{"EXECABORT Transaction discarded because of: "}.append(out_of_memory));
     return true;
   }
@@ -92,8 +94,8 @@ bool carry_out_transaction(kv::databases& all, std::string_view content, std::st
     if (each->front() == of_answered)
       reply.raw(each->substr(1));
     else
-      static_cast<void>(carry_out(all, each->substr(1), !TROUPE_MUTANT(D2) || each == commands, out,
-                                  kv::max_answer_bytes - std::min(kv::max_answer_bytes, out.size() - begin)));
+      static_cast<void>(execute(all, each->substr(1), !TROUPE_MUTANT(D2) || each == commands, out,
+                                kv::max_answer_bytes - std::min(kv::max_answer_bytes, out.size() - begin)));
   return true;
 }
 

@@ -31,6 +31,6 @@ void append_transaction(std::string& out, bool resp3, std::span<const watched_ke
 
 /// Carries out what `append_transaction` wrote, and appends one reply: an array of replies, or a null array if a
 /// watched key has changed. False, and nothing done, if it makes no sense.
-[[nodiscard]] bool carry_out_transaction(kv::databases& all, std::string_view content, std::string& out);
+[[nodiscard]] bool execute_transaction(kv::databases& all, std::string_view content, std::string& out);
 
 } // namespace troupe::commands

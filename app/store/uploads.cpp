@@ -77,7 +77,7 @@ bool uploads::take_piece(kv::databases& all, std::string_view content, std::stri
   // A deposed leader may deliver a piece late, when its client has begun the next upload.
   if (const auto old = all_.find(owner); offset == 0 && old != all_.end() && old->second.number <= number)
     all_.erase(old);
-  if (offset == 0 && size > 0 && !all.clock().is_full && has_room(size))
+  if (offset == 0 && size > 0 && !all.shared().is_full && has_room(size))
     all_.try_emplace(std::string{owner}, upload{number, size, 0, {now, *key, std::string_view{}}});
   const auto found = all_.find(owner);
   auto* one = found != all_.end() ? &found->second : nullptr;
@@ -91,7 +91,7 @@ bool uploads::take_piece(kv::databases& all, std::string_view content, std::stri
   return true;
 }
 
-bool uploads::carry_out_call(kv::databases& all, std::string_view content, std::string& out) {
+bool uploads::execute_call(kv::databases& all, std::string_view content, std::string& out) {
   kv::command_reader parts{content};
   const auto owner = parts.next().value_or("");
   const auto numbers = parts.next().value_or("");
@@ -106,9 +106,9 @@ bool uploads::carry_out_call(kv::databases& all, std::string_view content, std::
   }
   const auto whole = std::move(all_.extract(found).mapped().arrived);
   asked->arguments[upload_number(numbers, 1)] = whole.value();
-  all.clock().uploaded = &whole;
-  carry_out(all, asked->header, asked->arguments, true, out);
-  all.clock().uploaded = nullptr;
+  all.context().uploaded = &whole;
+  execute(all, asked->header, asked->arguments, true, out);
+  all.context().uploaded = nullptr;
   return true;
 }
 

@@ -64,7 +64,7 @@ public:
   /// Carry out what follows `opcode::piece` and `opcode::uploaded_call`, and append one answer. False, and nothing
   /// done, if it makes no sense.
   [[nodiscard]] bool take_piece(kv::databases& all, std::string_view content, std::string& out);
-  [[nodiscard]] bool carry_out_call(kv::databases& all, std::string_view content, std::string& out);
+  [[nodiscard]] bool execute_call(kv::databases& all, std::string_view content, std::string& out);
 
   /// Drops those that are due by the entry's log time.
   void begin_entry(std::int64_t now) {

@@ -37,7 +37,7 @@ std::vector<std::string_view> arguments_in(std::string_view words) {
 }
 
 std::size_t bucket_of(unsigned database, std::string_view key) {
-  return kv::machine_clock::bucket_of(database, kv::key_hash(key));
+  return kv::shared_state::bucket_of(database, kv::key_hash(key));
 }
 
 } // namespace
@@ -63,7 +63,7 @@ bool waiting_clients::wait(kv::databases& all, std::string_view content, std::st
   }
   const auto read = call_of(call);
   std::string reply;
-  carry_out(all, read->header, read->arguments, true, reply, kv::max_answer_bytes, true);
+  execute(all, read->header, read->arguments, true, reply, kv::max_answer_bytes, true);
   out += reply;
   auto& one = all_[key];
   one.number = who.number;
@@ -164,11 +164,11 @@ bool waiting_clients::enqueue(kv::databases& all, const client_key& who, client&
   one.now = phase::waits;
   one.reads_group = present.is(0, "xreadgroup");
   one.wants = awaited_kind(present);
-  ++all.clock().waiting[static_cast<std::size_t>(one.wants)];
+  ++all.shared().waiting[static_cast<std::size_t>(one.wants)];
   for (auto& key : keys) {
-    ++all.clock().awaited[bucket_of(present.number, key)];
+    ++all.shared().awaited[bucket_of(present.number, key)];
     one.keys.emplace_back(present.number, std::move(key));
-    all.clock().awaited_keys.insert(one.keys.back());
+    all.shared().awaited_keys.insert(one.keys.back());
     auto& queue = queues_[one.keys.back()];
     queue.line.emplace(one.since, who);
     queue.group_readers += one.reads_group ? 1 : 0;
@@ -177,15 +177,15 @@ bool waiting_clients::enqueue(kv::databases& all, const client_key& who, client&
 }
 
 void waiting_clients::leave_queue(kv::databases& all, client& one) {
-  --all.clock().waiting[static_cast<std::size_t>(one.wants)];
+  --all.shared().waiting[static_cast<std::size_t>(one.wants)];
   for (const auto& key : one.keys) {
-    --all.clock().awaited[bucket_of(key.first, key.second)];
+    --all.shared().awaited[bucket_of(key.first, key.second)];
     const auto queue = queues_.find(key);
     queue->second.line.erase(one.since);
     queue->second.group_readers -= one.reads_group ? 1 : 0;
     if (queue->second.line.empty()) {
       queues_.erase(queue);
-      all.clock().awaited_keys.erase(key);
+      all.shared().awaited_keys.erase(key);
     }
   }
   one.keys.clear();
@@ -196,9 +196,9 @@ void waiting_clients::put_back(kv::databases& all, const client_key& who, client
   if (one.undo.empty() || TROUPE_MUTANT(D6))
     return;
   std::string unused; // If the key has come to stand for something else, its elements were written over.
-  const auto is_full = std::exchange(all.clock().is_full, false); // They were there before.
-  static_cast<void>(carry_out(all, one.undo, true, unused));
-  all.clock().is_full = is_full;
+  const auto is_full = std::exchange(all.shared().is_full, false); // They were there before.
+  static_cast<void>(execute(all, one.undo, true, unused));
+  all.shared().is_full = is_full;
 }
 
 void waiting_clients::forget(kv::databases& all, clients::iterator who) {
@@ -257,9 +257,9 @@ void waiting_clients::begin_entry(kv::databases& all) {
 }
 
 void waiting_clients::serve_touched(kv::databases& all) {
-  auto& clock = all.clock();
-  while (!clock.touched.empty())
-    for (const auto& each : std::exchange(clock.touched, {}))
+  auto& shared = all.shared();
+  while (!shared.touched.empty())
+    for (const auto& each : std::exchange(shared.touched, {}))
       serve_from(all, {each.database, each.key});
 }
 

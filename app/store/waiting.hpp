@@ -36,7 +36,7 @@ public:
   void begin_entry(kv::databases& all);
   /// An entry ends: clients that wait for what it has changed are served, first come, first served.
   void serve(kv::databases& all) {
-    if (!all.clock().touched.empty()) // Seldom.
+    if (!all.shared().touched.empty()) // Seldom.
       serve_touched(all);
   }
 

@@ -4,6 +4,8 @@
 #include "app/kv/command.hpp"
 #include "app/kv/sequence.hpp"
 
+#include <charconv>
+
 namespace troupe::commands {
 
 namespace {
@@ -25,8 +27,8 @@ waiter_id id_of(std::string_view words) {
 } // namespace
 
 bool may_wait(std::span<const std::string_view> arguments) {
-  const auto* found = find_command(arguments.front());
-  if (found == nullptr || found->flags.find("blocking") == std::string_view::npos)
+  const auto* found = store_commands().find(arguments.front());
+  if (found == nullptr || !found->has(blocking))
     return false;
   if (!is_word(arguments[0], "xread") && !is_word(arguments[0], "xreadgroup"))
     return true;
@@ -54,6 +56,14 @@ void append_wait(std::string& out, const waiter_id& who, const call_header& head
 void append_end_of_wait(std::string& out, const waiter_id& who, end_of_wait why) {
   kv::append_argument(out, words_of(who));
   kv::append_argument(out, std::string(1, static_cast<char>(why)));
+}
+
+wait_answer read_wait_answer(std::string_view answer) {
+  if (!answer.starts_with(still_waits))
+    return {answer == not_waiting ? wait_answer::gone : wait_answer::replied};
+  wait_answer read{wait_answer::queued};
+  std::from_chars(answer.data() + still_waits.size(), answer.data() + answer.size(), read.timeout);
+  return read;
 }
 
 std::optional<read_wait> wait_of(std::string_view content) {

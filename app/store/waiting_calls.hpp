@@ -6,21 +6,16 @@
 /// of `opcode::end_wait`; so no element is lost with a node that dies. Both may come twice, and then answer the same.
 #pragma once
 
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
-
-namespace troupe::users {
-class user_table;
-}
 
 namespace troupe::commands {
 
@@ -52,8 +47,6 @@ enum class end_of_wait : std::uint8_t {
 /// Replies from this size on are large. The state keeps any other until the client's next command that may wait.
 inline constexpr std::size_t large_reply_bytes = std::size_t{4} << 10;
 
-/// The answer to an entry whose client is queued: this, the milliseconds it waits at most (0: for ever), and CR LF.
-inline constexpr std::string_view still_waits = "?wait ";
 /// As the answer to `opcode::end_wait`: the client is unknown and must be queued again. As the answer to
 /// `opcode::wait`: the log shows a later start of the node. If the node still runs, it must take a new start number.
 inline constexpr std::string_view not_waiting = "?gone\r\n";
@@ -67,24 +60,12 @@ void append_wait(std::string& out, const waiter_id& who, const call_header& head
                  std::span<const std::string_view> arguments);
 void append_end_of_wait(std::string& out, const waiter_id& who, end_of_wait why);
 
-struct key_changes;
-
-/// What a replica tells its own node beside the answers.
-struct waiting_news {
-  std::vector<waiter_id> changed; ///< They were served, or taken off the queue: to be asked about.
-  bool is_new_state = false;      ///< A snapshot took the state's place: all are to be asked about, any key may differ.
-  /// Something is to be done that only an entry can do, from this time on (milliseconds since 1970): keys are due, or
-  /// elements were not taken. 0: nothing.
-  std::optional<std::int64_t> due;
-  /// If the node has asked for them (`store_figures::want_changes`); null: there are none.
-  std::shared_ptr<const key_changes> keys = {};
-  std::shared_ptr<const users::user_table> users = {}; ///< Null: they have not changed.
-  std::vector<kv::dropped_string> dropped = {};        ///< Large strings, for the node to free in steps.
-
-  [[nodiscard]] bool is_empty() const {
-    return changed.empty() && !is_new_state && !due && !keys && !users && dropped.empty();
-  }
+/// The answer to `opcode::wait` or `opcode::end_wait`.
+struct wait_answer {
+  enum kind : std::uint8_t { replied, queued, gone } what; ///< `replied`: the answer is the client's reply.
+  std::int64_t timeout = 0;                                ///< Of a queued client, in milliseconds; 0: none.
 };
+[[nodiscard]] wait_answer read_wait_answer(std::string_view answer);
 
 /// What `append_wait` and `append_end_of_wait` wrote; nothing if it makes no sense.
 struct read_wait {

@@ -27,7 +27,7 @@ public:
     std::optional<std::string> ended; ///< Why; empty if nothing is wrong.
   };
 
-  explicit fake_gateway(const server_limits& limits = {}) : core{limits, *this} { core.records().figures = figures; }
+  explicit fake_gateway(const server_limits& limits = {}) : core{limits, *this} { core.node().replica = figures; }
 
   // -- clients -------------------------------------------------------------------------------------------------------
 
@@ -141,8 +141,8 @@ public:
   server core;
   duration passed{};               ///< Since the beginning.
   std::multiset<instant> wake_ups; ///< All that were asked for.
-  std::shared_ptr<commands::store_figures> figures = std::make_shared<commands::store_figures>();
-  std::vector<commands::waiting_news> news; ///< Of the store, and not heard yet.
+  std::shared_ptr<commands::store_statistics> figures = std::make_shared<commands::store_statistics>();
+  std::vector<commands::replica_events> news; ///< Of the store, and not heard yet.
   kv::store store{kv::store_listeners{{}, figures, [this](const auto& each) { news.push_back(each); }, true}};
   std::map<std::uint64_t, connection> connections; ///< Those that have ended included.
   std::map<std::uint64_t, request_batcher::submission> batches;

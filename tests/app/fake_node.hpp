@@ -1,9 +1,10 @@
 /// \file
-/// A gateway and a peer without sockets and Raft: conversations over one book of batches and one store.
+/// A gateway and a peer without sockets and Raft: connections over one batcher and one store.
 #pragma once
 
 #include "app/store/store.hpp"
-#include "app/connection/conversation.hpp"
+#include "app/connection/connection.hpp"
+#include "app/connection/dispatch.hpp"
 #include "troupe/entry.hpp"
 
 #include <map>
@@ -33,33 +34,27 @@ inline std::shared_ptr<const answer_list> carried_out(const request_batcher::sub
   return answers;
 }
 
-class fake_node final : public surroundings {
+class fake_node {
 public:
   struct client {
-    explicit client(fake_node& node, std::uint64_t id)
-        : core{{id, "127.0.0.1:9", "127.0.0.1:7001", instant{}}, node.limits, node.book, node} {}
-    conversation core;
-    output out;
+    client(fake_node& node, std::uint64_t id)
+        : core{{id, "127.0.0.1:9", "127.0.0.1:7001", instant{}}, node.known, node.limits, node.book} {}
+
+    /// Drops the actions that concern others, and notes whether the status is wanted.
+    void take_actions() {
+      for (; core.has_actions(); core.resume())
+        for (const auto& each : core.take_actions())
+          wants_status = wants_status || std::holds_alternative<client_action::fetch_status>(each);
+    }
+
+    connection core;
+    bool wants_status = false;
   };
 
-  instant now() const override { return instant{} + std::chrono::seconds{7}; }
-  bool are_all_new = true;
-  bool knows_all_commands() const override { return are_all_new; }
-  std::int64_t unix_time() const override {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(now().time_since_epoch()).count();
+  fake_node() {
+    known.now = instant{} + std::chrono::seconds{7};
+    known.unix_microseconds = 7'000'000;
   }
-  node_records& records() override { return known; }
-  std::string client_list(const client_filter& which) const override {
-    auto text = std::string{};
-    for (const auto& [id, one] : clients)
-      if (which.fits({id, "127.0.0.1:9", "127.0.0.1:7001"}))
-        text += one->core.description();
-    return text;
-  }
-  std::size_t end_clients(const client_filter&, std::uint64_t) override { return 0; }
-  bool unblock(std::uint64_t, bool) override { return false; }
-  void pause_changed() override {}
-  void tell_monitors(std::string_view) override {}
 
   std::uint64_t connect() {
     ++last_client;
@@ -69,18 +64,18 @@ public:
 
   void tell(std::uint64_t id, std::string_view bytes) {
     auto& one = *clients.at(id);
-    one.core.hear(bytes, one.out);
+    one.core.receive(bytes);
+    one.take_actions();
   }
 
   /// What a client has been told since the last call; it takes it all.
   std::string hears(std::uint64_t id) {
     auto& one = *clients.at(id);
     auto text = std::string{};
-    while (!one.out.empty()) {
-      auto bytes = std::move(one.out);
-      one.out.clear();
-      text.append(bytes.begin(), bytes.end());
-      one.core.taken(bytes.size(), one.out);
+    for (std::vector<char> wire; one.core.output().hand_over(wire); wire.clear()) {
+      text.append(wire.begin(), wire.end());
+      one.core.written(wire.size());
+      one.take_actions();
     }
     return text;
   }
@@ -96,23 +91,29 @@ public:
   void answer(std::uint64_t number, std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
     const auto answers = carried_out(batches.at(number), store, from, count);
     book.answered({number, from, answers}, [&](const request_batcher::delivery& part) {
-      if (const auto found = clients.find(part.run.client); found != clients.end())
-        found->second->core.hear_answers(part, found->second->out);
+      if (const auto found = clients.find(part.run.client); found != clients.end()) {
+        found->second->core.receive_answers(part);
+        found->second->take_actions();
+      }
     });
   }
 
   void refuse(std::uint64_t number, refusal why, std::uint32_t from = 0) {
     book.refused({number, from, why}, [&](const operation_run& run) {
-      if (const auto found = clients.find(run.client); found != clients.end())
-        found->second->core.hear_refusal(run, why, found->second->out);
+      if (const auto found = clients.find(run.client); found != clients.end()) {
+        found->second->core.receive_refusal(run, why);
+        found->second->take_actions();
+      }
     });
   }
 
   /// Tells the node's status to whoever asked for it.
   void tell_status() {
     for (auto& [id, one] : clients)
-      if (one->core.wants_status())
-        one->core.hear_status(status, one->out);
+      while (std::exchange(one->wants_status, false)) {
+        one->core.notify(pending_command::status_received{&status});
+        one->take_actions();
+      }
   }
 
   /// Submits and answers until nothing is left to do.
@@ -137,6 +138,7 @@ public:
     return text + hears(id);
   }
 
+  node_state known{all_commands()};
   client_limits limits;
   gather_limits gather;
   request_batcher book{gather};
@@ -145,7 +147,6 @@ public:
   std::map<std::uint64_t, request_batcher::submission> batches;
   std::map<std::uint64_t, std::unique_ptr<client>> clients;
   std::uint64_t last_client = 0;
-  node_records known;
 };
 
 using words = std::vector<std::string>;

@@ -3,7 +3,7 @@
 // default.
 #include "app/cli/child_process.hpp"
 #include "app/cli/resp_client.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "app/store/store.hpp"
 
 #include <malloc.h>

@@ -1,7 +1,6 @@
 // Conversations of clients with a node, down to the store: answers come late, in parts, as refusals. Input: steps, each
 // u8 what | u8 how much, and, if the step is words of a client, that many bytes. In an input of odd size,
 // arguments of over 4 bytes go through the log in pieces.
-#include "app/connection/conversation.hpp"
 #include "tests/app/fake_node.hpp"
 #include "tests/fuzz/input.hpp"
 #include "tests/fuzz/replies.hpp"
@@ -29,7 +28,7 @@ std::size_t count_commands(std::string_view said) {
 
 /// Whether CLIENT REPLY may have been said.
 bool may_want_no_reply(const std::string& said) {
-  return resp::lower_case(said).find("reply") != std::string::npos;
+  return lower_case(said).find("reply") != std::string::npos;
 }
 
 /// One walk through the steps: several clients at once, answers late, in parts, or never.
@@ -65,9 +64,13 @@ public:
   void end() {
     while (!parts_.empty())
       refuse(0);
-    node_.known.present += std::chrono::seconds{2}; // Nobody else has asked of late, so no upload pauses.
-    for (auto& [who, one] : node_.clients)
-      one->core.resume(one->out);
+    node_.known.now += std::chrono::seconds{2}; // Nobody else has asked of late, so no upload pauses.
+    for (auto& [who, one] : node_.clients) {
+      if (one->core.wakes_at() && !one->core.client().usage.is_blocked)
+        one->core.notify(resp::pending_command::woken{});
+      one->core.resume();
+      one->take_actions();
+    }
     node_.settle();
     for (std::uint64_t who = 1; who <= clients; ++who) {
       hear(who);

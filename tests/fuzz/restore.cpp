@@ -2,7 +2,7 @@
 // dumped and restored again, and a stream is worked on until nothing is left.
 #include "app/commands/rdb/dump_bytes.hpp"
 #include "app/kv/stream.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "tests/fuzz/input.hpp"
 #include "tests/fuzz/replies.hpp"
 
@@ -18,7 +18,7 @@ public:
   std::string ask(const std::vector<std::string_view>& arguments) {
     all_.begin_entry(++index_, 1'700'000'000'000);
     std::string reply;
-    commands::carry_out(all_, {}, arguments, true, reply);
+    commands::execute(all_, {}, arguments, true, reply);
     std::string_view rest{reply};
     TROUPE_ASSERT(fuzz::take_reply(rest) && rest.empty(), "a command gets one whole reply");
     return reply;

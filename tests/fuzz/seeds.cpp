@@ -1,7 +1,7 @@
 // Writes a first corpus with the program's own encoders: fuzz_seeds DIR makes DIR/TARGET/*.
 #include "actors/link/frame.hpp"
 #include "actors/link/hello.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "app/store/store.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/waiting_calls.hpp"

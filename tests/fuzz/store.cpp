@@ -3,7 +3,7 @@
 // given; or, if `which` is odd, a snapshot: see `LLVMFuzzerTestOneInput`.
 #include "app/store/store.hpp"
 #include "app/commands/rdb/dump_bytes.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "tests/fuzz/input.hpp"
 #include "tests/fuzz/replies.hpp"
 #include "tests/fuzz/snapshots.hpp"
@@ -102,11 +102,14 @@ public:
     ++index_;
     time_ += step_;
   }
-  std::string apply(kv::store& machine, std::string_view content) const {
+  std::string apply(kv::store& machine, std::string_view content) const try {
     const command one{log_index{index_}, term_number{1}, time_, 0, content};
     answer_list answers;
     TROUPE_ASSERT(machine.apply({&one, 1}, answers) == 1 && answers.count() == 1, "one entry, one answer");
     return answers.bytes;
+  } catch (const commands::unknown_entry&) {
+    // A node would stop here. An entry that does nothing takes its place, so that the rest of the input counts.
+    return apply(machine, std::string(1, static_cast<char>(kv::opcode::tick)));
   }
 
 private:

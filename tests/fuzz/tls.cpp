@@ -27,7 +27,7 @@ void hear_as_gateway(std::string_view plain) {
   node.known.access.start(true);
   const auto client = node.connect();
   static_cast<void>(node.ask(client, plain));
-  TROUPE_ASSERT(!node.clients.at(client)->core.about().as.may, "nobody logs in without the password");
+  TROUPE_ASSERT(!node.clients.at(client)->core.client().as.may, "nobody logs in without the password");
   TROUPE_ASSERT(node.store.last_index() == 0, "a stranger writes no entry");
 }
 

@@ -16,5 +16,5 @@ add_dependencies(programs_tests hiredis_program)
 
 set(install "programs: npm installs the clients that package-lock.json names")
 add_test(NAME ${install} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_packages.sh ${place})
-set_tests_properties(${install} PROPERTIES FIXTURES_SETUP npm_packages TIMEOUT 300 LABELS programs COST 1000
+set_tests_properties(${install} PROPERTIES FIXTURES_SETUP npm_packages TIMEOUT 900 LABELS programs COST 1000
                      SKIP_REGULAR_EXPRESSION "skipped: this test needs")

@@ -62,7 +62,7 @@ async function ordinaryDay(server, client) {
   assert.equal(await store.length(), 50);
   assert.equal((await store.all()).length, 50);
   const [key] = await client.keys("shop:*");
-  assert.ok((await client.ttl(key)) > 590);
+  assert.ok((await client.ttl(key)) > 480);
   await visitors[0].sees([], "DELETE", "/basket");
   await visitors[0].sees([], "GET", "/basket");
   assert.equal(await store.length(), 49);

@@ -28,8 +28,8 @@ namespace {
 bool is_same_time(const std::vector<std::string>& words, const std::string& one, const std::string& other,
                   std::chrono::nanoseconds skew) {
   using namespace std::chrono_literals;
-  const bool is_idle_time = words.size() == 3 && commands::is_word(words[1], "idletime");
-  if (!(is_idle_time || commands::is_word(words[0], "ttl")) || !one.starts_with(':') || !other.starts_with(':'))
+  const bool is_idle_time = words.size() == 3 && is_word(words[1], "idletime");
+  if (!(is_idle_time || is_word(words[0], "ttl")) || !one.starts_with(':') || !other.starts_with(':'))
     return false;
   const auto first = std::stoll(one.substr(1));
   const auto second = std::stoll(other.substr(1));
@@ -57,7 +57,7 @@ std::size_t compare(const std::filesystem::path& file, bool resp3) {
     }
     const auto began = std::chrono::steady_clock::now();
     auto wanted = redis.ask(words);
-    if (commands::is_word(words.front(), "select")) {
+    if (is_word(words.front(), "select")) {
       ours.select(words.at(1));
       continue;
     }

@@ -1,5 +1,4 @@
 // What a node answers alone is what redis-server answers, byte for byte, in RESP2 and RESP3.
-#include "app/node/command_categories.hpp"
 #include "tests/app/fake_gateway.hpp"
 #include "tests/redis/oracle.hpp"
 #include "tests/redis/replies.hpp"
@@ -415,7 +414,7 @@ std::string encoded(const std::vector<std::string>& words) {
 void compare(std::string_view asked, bool resp3) {
   oracle redis;
   auto house = resp::fake_gateway{};
-  house.core.records().settings = resp::server_settings{{{"enable-debug-command", "yes"}}};
+  house.core.node().settings = resp::server_settings{{{"enable-debug-command", "yes"}}};
   const auto client = house.client_comes();
   const std::vector<std::string> hello{"HELLO", resp3 ? "3" : "2"};
   static_cast<void>(redis.ask(hello));
@@ -454,16 +453,16 @@ TEST_CASE("every category and every kind of key pattern allows the commands that
       call += " 1";
     calls.push_back(call);
   };
-  for (const auto& each : resp::all_commands())
-    if (!each.has_subcommands)
-      add(std::string{each.name}, 1,
-          each.name == "pfmerge" ? 3 : each.arity); // Without a source Redis 7.0 checks no key.
-  for (const auto& each : resp::all_subcommands())
-    if (each.container != "troupe" && !each.container.starts_with("raft.") && each.name != "setinfo"
-        && each.name != "no-touch") // Not of Redis 7.0.
-      add(std::string{each.container} + " " + std::string{each.name}, 2, each.arity);
+  for (const auto& each : resp::all_commands().listed()) {
+    std::string name{each.name};
+    const bool is_of_redis_7_0 = !name.starts_with("troupe|") && !name.starts_with("raft.") && name != "client|setinfo"
+        && name != "client|no-touch";
+    std::replace(name.begin(), name.end(), '|', ' ');
+    if (each.subcommands.empty() && is_of_redis_7_0) // Without a source, Redis 7.0 checks no key of PFMERGE.
+      add(name, each.container != nullptr ? 2 : 1, name == "pfmerge" ? 3 : each.arity);
+  }
   std::vector<std::string> rules{"+@all -@scripting", "+@all -@scripting %R~*", "+@all -@scripting %W~*"};
-  for (const auto each : resp::all_categories())
+  for (const auto each : commands::category_names)
     rules.push_back("~* +@" + std::string{each});
   std::string asked = "\n";
   for (const auto& rule : rules) {

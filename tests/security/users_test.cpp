@@ -1,5 +1,4 @@
 #include "app/cli/backup/restored_users.hpp"
-#include "app/node/key_places.hpp"
 #include "app/users/passwords.hpp"
 #include "tests/app/fake_gateway.hpp"
 #include "tests/security/checks.hpp"
@@ -51,8 +50,8 @@ struct gateway_with_users : resp::fake_gateway {
   }
 
   void start_with(const std::string& requirepass) {
-    core.records().settings = resp::server_settings{resp::server_settings::pairs{{"requirepass", requirepass}}};
-    core.records().access.start(true);
+    core.node().settings = resp::server_settings{resp::server_settings::pairs{{"requirepass", requirepass}}};
+    core.node().access.start(true);
   }
 
   std::string ask_without_leader(std::uint64_t client, const std::string& line) {
@@ -83,9 +82,11 @@ TEST_CASE("users: no option smuggles a key past the permissions") {
 }
 
 TEST_CASE("users: permissions know the keys of every command that has some") {
-  for (const auto& each : resp::all_commands())
-    if (each.first_key > 0 && !each.has_subcommands)
-      CHECK_MESSAGE(!resp::key_places(each.name).empty(), each.name);
+  const std::set<std::string_view> without_keys{"dbsize",     "flushall",  "flushdb", "keys",
+                                                "pfselftest", "randomkey", "scan",    "swapdb"};
+  for (const auto& each : resp::all_commands().listed())
+    if (each.runs_in_store() && !each.name.ends_with("|help"))
+      CHECK_MESSAGE(each.key_specs().empty() == without_keys.contains(each.name), each.name);
 }
 
 TEST_CASE("users: the rules that are stored make the same user again") {
@@ -217,7 +218,7 @@ TEST_CASE("users: protected mode serves other machines only with a password or a
 
 TEST_CASE("users: administration needs its permission, default has it from loopback only, and each use is logged") {
   gateway_with_users node;
-  node.core.records().access.start(false);
+  node.core.node().access.start(false);
   const auto ordinary = node.client_of_new_user("+@all -@admin ~*");
   const auto remote = node.remote_client();
   CHECK(node.ask(remote, "SET k 1") == ok);

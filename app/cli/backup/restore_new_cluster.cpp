@@ -4,7 +4,7 @@
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/cli/recover/new_cluster.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "app/store/store.hpp"
 #include "messages/snapshot_content.hpp"
 

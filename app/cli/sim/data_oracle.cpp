@@ -1,6 +1,6 @@
 #include "app/cli/sim/data_oracle.hpp"
 
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,7 +1,7 @@
 #include "app/cli/sim/data_request.hpp"
 
 #include "app/kv/command.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"
 
 #include <algorithm>

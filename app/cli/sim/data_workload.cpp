@@ -2,7 +2,7 @@
 
 #include "app/cli/sim/data_oracle.hpp"
 #include "app/cli/sim/data_search.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "app/store/store.hpp"
 #include "stage/cluster/client_time.hpp"
 

@@ -1,6 +1,6 @@
 #include "app/cli/sim/queue_workload.hpp"
 
-#include "app/connection/waiting.hpp"
+#include "app/connection/waiting_command.hpp"
 #include "app/store/store.hpp"
 #include "stage/cluster/client_time.hpp"
 
@@ -42,7 +42,7 @@ public:
 
   std::shared_ptr<state_machine> machine() override {
     const auto made = std::make_shared<kv::store>(
-        kv::store_listeners{{}, {}, [this](const commands::waiting_news& news) { hear(news); }});
+        kv::store_listeners{{}, {}, [this](const commands::replica_events& events) { hear(events); }});
     machines_.push_back(made);
     return made;
   }
@@ -149,10 +149,11 @@ private:
     return {operation::command, as_entry(words), words[0] + " " + words[1] + " " + words[2]};
   }
 
-  void hear(const commands::waiting_news& news) {
-    for (auto& [client, one] : workers_)
-      for (const auto& each : news.changed)
-        one.has_changed = one.has_changed || each == one.who;
+  void hear(const commands::replica_events& events) {
+    if (const auto* changed = commands::find_event<commands::waiters_changed>(events))
+      for (auto& [client, one] : workers_)
+        for (const auto& each : changed->waiters)
+          one.has_changed = one.has_changed || each == one.who;
   }
 
   void tell(operation_id id, const waiting_command::event& what) {

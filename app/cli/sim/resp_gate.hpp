@@ -1,5 +1,5 @@
 /// \file
-/// Redis clients in the simulator: what they say goes byte by byte through production's parser and conversation.
+/// Redis clients in the simulator: what they say goes byte by byte through production's parser and connection.
 #pragma once
 
 #include "stage/cluster/gate.hpp"

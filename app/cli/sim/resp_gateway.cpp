@@ -1,7 +1,7 @@
 #include "app/cli/sim/resp_gateway.hpp"
 
 #include "actors/peer/handover.hpp"
-#include "app/store/machine.hpp"
+#include "app/store/execute.hpp"
 #include "app/server/server.hpp"
 #include "app/cli/sim/resp_words.hpp"
 
@@ -23,6 +23,7 @@ public:
       : self_{self}, peer_{std::move(peer)}, parts_{parts},
         server_{{parts.limits, {}, parts.gather, resp::usual_batch_wait, false}, *this} {
     self_->send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
+    server_.node().level = parts.knows_all_commands ? 1 : 0; // The judges of strings know only short entries.
   }
 
   void hear(const client_bytes& m) {
@@ -57,8 +58,6 @@ public:
 
 private:
   [[nodiscard]] instant now() const { return parts_.runtime.now(); }
-  /// The judges of strings know the short forms of commands alone.
-  [[nodiscard]] bool knows_all_commands() const override { return parts_.knows_all_commands; }
   [[nodiscard]] bool has_unread_input(std::uint64_t line) const override { return parts_.has_unread_input(line); }
   [[nodiscard]] std::int64_t unix_microseconds() const override {
     constexpr auto beginning = std::chrono::seconds{1'700'000'000}; // 0 would be no time.

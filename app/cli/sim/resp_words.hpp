@@ -15,7 +15,7 @@ namespace troupe {
 
 /// Redis commands, word by word, that ask for what `content` (app/kv/command.hpp) asks of the store: one, or those of a
 /// transaction, of which the last is answered with what the store says. The operation's number stands in front of the
-/// first key, `17:k1`: so it travels through parser and conversation to the peer. Where Redis has several ways to say
+/// first key, `17:k1`: so it travels through parser and connection to the peer. Where Redis has several ways to say
 /// something, chance picks one.
 [[nodiscard]] std::vector<std::vector<std::string>> redis_words(operation_id id, std::string_view content,
                                                                 dice& chance);

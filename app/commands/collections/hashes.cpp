@@ -51,14 +51,14 @@ void hsetnx(call& c) {
 }
 
 void hget(call& c) {
-  say(c, field(c, c[2]));
+  reply_string(c, field(c, c[2]));
 }
 
 void hmget(call& c) {
   const auto* hash = c.find<hash_value>(c[1]);
   c.reply.array(c.size() - 2);
   for (const auto name : c.arguments.subspan(2))
-    say(c, hash != nullptr ? hash->fields.find(name) : std::nullopt);
+    reply_string(c, hash != nullptr ? hash->fields.find(name) : std::nullopt);
 }
 
 void hdel(call& c) {
@@ -160,24 +160,42 @@ void hrandfield(call& c) {
   });
 }
 
+// clang-format off
 constexpr command hashes_table[] = {
-    {"hdel", -3, "write fast", 1, 1, 1, runs::write, hdel, "Delete fields of a hash"},
-    {"hexists", 3, "readonly fast", 1, 1, 1, runs::read, hexists, "Say whether a hash has a field"},
-    {"hget", 3, "readonly fast", 1, 1, 1, runs::read, hget, "Get the value of a field"},
-    {"hgetall", 2, "readonly", 1, 1, 1, runs::read, hgetall, "Get all fields and values of a hash"},
-    {"hincrby", 4, "write denyoom fast", 1, 1, 1, runs::write, hincrby, "Add to an integer in a hash"},
-    {"hincrbyfloat", 4, "write denyoom fast", 1, 1, 1, runs::write, hincrbyfloat, "Add to a decimal number in a hash"},
-    {"hkeys", 2, "readonly", 1, 1, 1, runs::read, tell_all<&kv::field_map::entry::field>, "Get all fields of a hash"},
-    {"hlen", 2, "readonly fast", 1, 1, 1, runs::read, hlen, "Get the number of fields of a hash"},
-    {"hmget", -3, "readonly fast", 1, 1, 1, runs::read, hmget, "Get the values of several fields"},
-    {"hmset", -4, "write denyoom fast", 1, 1, 1, runs::write, hmset, "Set fields of a hash; HSET is its newer name"},
-    {"hrandfield", -2, "readonly", 1, 1, 1, runs::read, hrandfield, "Get any fields of a hash", true},
-    {"hscan", -3, "readonly", 1, 1, 1, runs::read, hscan, "Go through the fields of a hash"},
-    {"hset", -4, "write denyoom fast", 1, 1, 1, runs::write, hset, "Set fields of a hash"},
-    {"hsetnx", 4, "write denyoom fast", 1, 1, 1, runs::write, hsetnx, "Set a field if it is not there"},
-    {"hstrlen", 3, "readonly fast", 1, 1, 1, runs::read, hstrlen, "Get the length of a field's value"},
-    {"hvals", 2, "readonly", 1, 1, 1, runs::read, tell_all<&kv::field_map::entry::value>, "Get all values of a hash"},
+    {.name = "hdel", .arity = -3, .flags = write | fast, .keys = {key_at(1, deletes)}, .run = hdel,
+     .summary = "Delete fields of a hash"},
+    {.name = "hexists", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = hexists,
+     .summary = "Say whether a hash has a field"},
+    {.name = "hget", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = hget,
+     .summary = "Get the value of a field"},
+    {.name = "hgetall", .arity = 2, .flags = readonly, .keys = {key_at(1, reads)}, .run = hgetall,
+     .summary = "Get all fields and values of a hash"},
+    {.name = "hincrby", .arity = 4, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)}, .run = hincrby,
+     .summary = "Add to an integer in a hash"},
+    {.name = "hincrbyfloat", .arity = 4, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)},
+     .run = hincrbyfloat, .summary = "Add to a decimal number in a hash"},
+    {.name = "hkeys", .arity = 2, .flags = readonly, .keys = {key_at(1, reads)},
+     .run = tell_all<&kv::field_map::entry::field>, .summary = "Get all fields of a hash"},
+    {.name = "hlen", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = hlen,
+     .summary = "Get the number of fields of a hash"},
+    {.name = "hmget", .arity = -3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = hmget,
+     .summary = "Get the values of several fields"},
+    {.name = "hmset", .arity = -4, .flags = write | denyoom | fast, .keys = {key_at(1, updates)}, .run = hmset,
+     .summary = "Set fields of a hash; HSET is its newer name"},
+    {.name = "hrandfield", .arity = -2, .flags = readonly | seeded, .keys = {key_at(1, reads)}, .run = hrandfield,
+     .summary = "Get any fields of a hash"},
+    {.name = "hscan", .arity = -3, .flags = readonly, .keys = {key_at(1, reads)}, .run = hscan,
+     .summary = "Go through the fields of a hash"},
+    {.name = "hset", .arity = -4, .flags = write | denyoom | fast, .keys = {key_at(1, updates)}, .run = hset,
+     .summary = "Set fields of a hash"},
+    {.name = "hsetnx", .arity = 4, .flags = write | denyoom | fast, .keys = {key_at(1, inserts)}, .run = hsetnx,
+     .summary = "Set a field if it is not there"},
+    {.name = "hstrlen", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = hstrlen,
+     .summary = "Get the length of a field's value"},
+    {.name = "hvals", .arity = 2, .flags = readonly, .keys = {key_at(1, reads)},
+     .run = tell_all<&kv::field_map::entry::value>, .summary = "Get all values of a hash"},
 };
+// clang-format on
 
 } // namespace
 

@@ -96,20 +96,33 @@ void geopos(call& c) {
       c.reply.null_array();
 }
 
+// clang-format off
 constexpr command geo_table[] = {
-    {"geoadd", -5, "write denyoom", 1, 1, 1, runs::write, geoadd, "Add places"},
-    {"geodist", -4, "readonly", 1, 1, 1, runs::read, geodist, "Get the distance between two places"},
-    {"geohash", -2, "readonly", 1, 1, 1, runs::read, geohash, "Get places as geohash.org writes them"},
-    {"geopos", -2, "readonly", 1, 1, 1, runs::read, geopos, "Get longitude and latitude of places"},
-    {"georadius", -6, "write denyoom movablekeys", 1, 1, 1, runs::write, georadius, "Find places around a position"},
-    {"georadius_ro", -6, "readonly", 1, 1, 1, runs::read, georadius_ro, "Find places around a position"},
-    {"georadiusbymember", -5, "write denyoom movablekeys", 1, 1, 1, runs::write, georadiusbymember,
-     "Find places around a place"},
-    {"georadiusbymember_ro", -5, "readonly", 1, 1, 1, runs::read, georadiusbymember_ro, "Find places around a place"},
-    {"geosearch", -7, "readonly", 1, 1, 1, runs::read, geosearch, "Find places within a circle or a box"},
-    {"geosearchstore", -8, "write denyoom", 1, 2, 1, runs::write, geosearchstore,
-     "Store the places within a circle or a box"},
+    {.name = "geoadd", .arity = -5, .flags = write | denyoom, .keys = {key_at(1, updates)}, .run = geoadd,
+     .summary = "Add places"},
+    {.name = "geodist", .arity = -4, .flags = readonly, .keys = {key_at(1, reads)}, .run = geodist,
+     .summary = "Get the distance between two places"},
+    {.name = "geohash", .arity = -2, .flags = readonly, .keys = {key_at(1, reads)}, .run = geohash,
+     .summary = "Get places as geohash.org writes them"},
+    {.name = "geopos", .arity = -2, .flags = readonly, .keys = {key_at(1, reads)}, .run = geopos,
+     .summary = "Get longitude and latitude of places"},
+    {.name = "georadius", .arity = -6, .flags = write | denyoom,
+     .keys = {key_at(1, reads), key_after("STORE", 6, overwrites), key_after("STOREDIST", 6, overwrites)},
+     .run = georadius, .read_form = "georadius_ro", .summary = "Find places around a position"},
+    {.name = "georadius_ro", .arity = -6, .flags = readonly, .keys = {key_at(1, reads)}, .run = georadius_ro,
+     .summary = "Find places around a position"},
+    {.name = "georadiusbymember", .arity = -5, .flags = write | denyoom,
+     .keys = {key_at(1, reads), key_after("STORE", 5, overwrites), key_after("STOREDIST", 5, overwrites)},
+     .run = georadiusbymember, .read_form = "georadiusbymember_ro", .summary = "Find places around a place"},
+    {.name = "georadiusbymember_ro", .arity = -5, .flags = readonly, .keys = {key_at(1, reads)},
+     .run = georadiusbymember_ro, .summary = "Find places around a place"},
+    {.name = "geosearch", .arity = -7, .flags = readonly, .keys = {key_at(1, reads)}, .run = geosearch,
+     .summary = "Find places within a circle or a box"},
+    {.name = "geosearchstore", .arity = -8, .flags = write | denyoom,
+     .keys = {key_at(1, overwrites), key_at(2, reads)}, .run = geosearchstore,
+     .summary = "Store the places within a circle or a box"},
 };
+// clang-format on
 
 } // namespace
 

@@ -1,5 +1,5 @@
-// MEMORY USAGE, DEBUG OBJECT and DEBUG DIGEST: what the replica that is asked knows of its keys. Their other
-// subcommands are answered by the node (app/resp/), and never come here.
+// MEMORY USAGE, DEBUG OBJECT and DEBUG DIGEST: what the replica that is asked knows of its keys. The rows
+// of MEMORY and DEBUG themselves are in app/admin.
 #include "app/commands/call.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/hash.hpp"
@@ -39,9 +39,7 @@ std::uint64_t bytes_of(const kv::record& one) {
   return head;
 }
 
-void memory(call& c) {
-  if (!c.is(1, "usage"))
-    call::refuse("ERR only MEMORY USAGE asks for a key");
+void memory_usage(call& c) {
   for (std::size_t i = 3; i < c.size(); i += 2) {
     if (!c.is(i, "samples") || i + 1 == c.size())
       call::refuse(syntax_error);
@@ -60,7 +58,7 @@ std::string reply_text(call& c, std::span<const std::string_view> arguments) {
   auto reply = std::string{};
   try {
     call other{arguments, c.all, c.number, reply_writer{reply, false}, 0, false};
-    find_command(arguments.front())->carry_out(other);
+    std::get<store_handler>(store_commands().find(arguments)->run)(other);
   } catch (const refused&) {
     return {};
   }
@@ -80,7 +78,7 @@ std::string digits_of(std::uint64_t hash) {
   return digits;
 }
 
-void describe(call& c) {
+void debug_object(call& c) {
   const auto* found = c.db.find(c[2]);
   if (found == nullptr)
     call::refuse(no_such_key);
@@ -92,13 +90,11 @@ void describe(call& c) {
                  + " lru:0 lru_seconds_idle:0");
 }
 
-void debug(call& c) {
-  if (c.is(1, "object") && c.size() == 3)
-    return describe(c);
-  if (c.is(1, "digest") && c.size() == 2)
-    return c.reply.status(digits_of(c.all.state_hash()));
-  if (!c.is(1, "digest-value"))
-    call::refuse("ERR only DEBUG OBJECT, DIGEST and DIGEST-VALUE ask for data");
+void debug_digest(call& c) {
+  c.reply.status(digits_of(c.all.state_hash()));
+}
+
+void debug_digest_value(call& c) {
   c.reply.array(c.size() - 2);
   for (const auto key : c.arguments.subspan(2)) {
     const auto* found = c.db.find(key);
@@ -106,14 +102,17 @@ void debug(call& c) {
   }
 }
 
+// clang-format off
 constexpr command memory_usage_table[] = {
-    {"memory", -2, "", 0, 0, 0, runs::read, memory, "Tell what keys and the process take up"},
-    {"debug", -2, "admin noscript loading stale", 0, 0, 0, runs::read, debug,
-     "Help to test clients, if --enable-debug-command allows it"},
+    {.name = "memory|usage", .arity = -3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = memory_usage},
+    {.name = "debug|object", .arity = 3, .flags = unlisted, .run = debug_object},
+    {.name = "debug|digest", .arity = 2, .flags = unlisted, .run = debug_digest},
+    {.name = "debug|digest-value", .arity = -2, .flags = unlisted, .run = debug_digest_value},
 };
+// clang-format on
 
 } // namespace
 
-const command_group server_commands{"server", memory_usage_table};
+const command_group inspection_commands{"server", memory_usage_table};
 
 } // namespace troupe::commands

@@ -64,9 +64,7 @@ void freq(call& c) {
   });
 }
 
-void object(call& c) {
-  static constexpr subcommand all[] = {
-      {"encoding", 3, encoding}, {"freq", 3, freq}, {"idletime", 3, idletime}, {"refcount", 3, refcount}};
+void object_help(call& c) {
   static constexpr std::string_view help[] = {
       "ENCODING <key>",
       "    Return the kind of internal representation used in order to store the value",
@@ -81,12 +79,19 @@ void object(call& c) {
       "    Return the number of references of the value associated with the specified",
       "    <key>.",
   };
-  carry_out_one_of(c, "OBJECT", all, help);
+  reply_help(c.reply, "OBJECT", help);
 }
 
+// clang-format off
 constexpr command object_table[] = {
-    {"object", -2, "", 0, 0, 0, runs::read, object, "Say how Redis would keep a value"},
+    {.name = "object", .arity = -2, .summary = "Say how Redis would keep a value"},
+    {.name = "object|encoding", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = encoding},
+    {.name = "object|freq", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = freq},
+    {.name = "object|help", .arity = 2, .flags = loading | stale, .run = object_help},
+    {.name = "object|idletime", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = idletime},
+    {.name = "object|refcount", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = refcount},
 };
+// clang-format on
 
 } // namespace
 

@@ -202,11 +202,17 @@ void sort_ro(call& c) {
   sort_with(c, sort_options_of(c, false));
 }
 
+// clang-format off
 constexpr command sorting_table[] = {
-    {"sort", -2, "write denyoom movablekeys", 1, 1, 1, runs::write, sort,
-     "Put items in order, and store them if asked"},
-    {"sort_ro", -2, "readonly movablekeys", 1, 1, 1, runs::read, sort_ro, "Put items in order"},
+    {.name = "sort", .arity = -2, .flags = write | denyoom,
+     .keys = {key_at(1, reads), key_after("STORE", 2, overwrites)}, .run = sort, .read_form = "sort_ro",
+     .acl_add = category("set") | category("sortedset") | category("list") | category("dangerous"),
+     .acl_remove = category("keyspace"), .summary = "Put items in order, and store them if asked"},
+    {.name = "sort_ro", .arity = -2, .flags = readonly | movablekeys, .keys = {key_at(1, reads)}, .run = sort_ro,
+     .acl_add = category("set") | category("sortedset") | category("list") | category("dangerous"),
+     .acl_remove = category("keyspace"), .summary = "Put items in order"},
 };
+// clang-format on
 
 } // namespace
 

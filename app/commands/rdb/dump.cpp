@@ -68,7 +68,7 @@ void restore(call& c) {
   if (is_past) {
     c.db.erase(c[1]);
   } else {
-    made.note_limits(c.all.clock().limits);
+    made.note_limits(c.all.context().limits);
     made.set_deadline(c.db.now(), deadline);
     c.db.put_record(std::move(made));
     if (idle_seconds)
@@ -77,10 +77,14 @@ void restore(call& c) {
   c.reply.ok();
 }
 
+// clang-format off
 constexpr command dump_table[] = {
-    {"dump", 2, "readonly", 1, 1, 1, runs::read, dump_key, "Get a value as bytes for RESTORE"},
-    {"restore", -4, "write denyoom", 1, 1, 1, runs::write, restore, "Make a key of what DUMP gave"},
+    {.name = "dump", .arity = 2, .flags = readonly, .keys = {key_at(1, reads)}, .run = dump_key,
+     .summary = "Get a value as bytes for RESTORE"},
+    {.name = "restore", .arity = -4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = restore,
+     .acl_add = category("dangerous"), .summary = "Make a key of what DUMP gave"},
 };
+// clang-format on
 
 } // namespace
 

@@ -1,6 +1,7 @@
 // Groups of consumers: XGROUP, XACK.
 #include "app/commands/streams/stream_handlers.hpp"
 #include "app/commands/streams/stream_ids.hpp"
+#include "app/commands/table.hpp"
 
 #include <optional>
 #include <vector>
@@ -115,16 +116,7 @@ void delete_consumer(call& c) {
   c.reply.integer(held);
 }
 
-} // namespace
-
-void xgroup(call& c) {
-  static constexpr subcommand all[] = {
-      {"create", -5, create},
-      {"createconsumer", 5, quietly<create_consumer>},
-      {"delconsumer", 5, quietly<delete_consumer>},
-      {"destroy", 4, destroy},
-      {"setid", -5, quietly<set_id>},
-  };
+void xgroup_help(call& c) {
   static constexpr std::string_view help[] = {
       "CREATE <key> <groupname> <id|$> [option]",
       "    Create a new consumer group. Options are:",
@@ -141,8 +133,27 @@ void xgroup(call& c) {
       "SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]",
       "    Set the current group ID and entries_read counter.",
   };
-  carry_out_one_of(c, "XGROUP", all, help);
+  reply_help(c.reply, "XGROUP", help);
 }
+
+// clang-format off
+constexpr command stream_groups_table[] = {
+    {.name = "xgroup", .arity = -2, .summary = "Make, change and remove groups of consumers"},
+    {.name = "xgroup|create", .arity = -5, .flags = write | denyoom, .keys = {key_at(2, inserts)}, .run = create},
+    {.name = "xgroup|createconsumer", .arity = 5, .flags = write | denyoom, .keys = {key_at(2, inserts)},
+     .run = quietly<create_consumer>},
+    {.name = "xgroup|delconsumer", .arity = 5, .flags = write, .keys = {key_at(2, deletes)},
+     .run = quietly<delete_consumer>},
+    {.name = "xgroup|destroy", .arity = 4, .flags = write, .keys = {key_at(2, deletes)}, .run = destroy},
+    // Release 0.2 refuses any XGROUP as a query.
+    {.name = "xgroup|help", .arity = 2, .flags = loading | stale | logged, .run = xgroup_help},
+    {.name = "xgroup|setid", .arity = -5, .flags = write, .keys = {key_at(2, updates)}, .run = quietly<set_id>},
+};
+// clang-format on
+
+} // namespace
+
+const command_group stream_group_commands{"stream", stream_groups_table};
 
 void xack(call& c) {
   const auto* found = c.find<stream_value>(c[1]);

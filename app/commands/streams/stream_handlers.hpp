@@ -1,5 +1,5 @@
 /// \file
-/// The commands of streams that have files of their own. Their lines in the table are in streams.cpp.
+/// The commands of streams that have files of their own. Their rows are in streams.cpp.
 #pragma once
 
 #include "app/commands/call.hpp"
@@ -13,33 +13,30 @@ namespace troupe::commands {
 /// or when a stream or group is created or deleted.
 class quiet_change {
 public:
-  explicit quiet_change(call& c) : touched_{c.all.clock().touched}, before_{touched_.size()} {}
+  explicit quiet_change(call& c) : touched_{c.all.shared().touched}, before_{touched_.size()} {}
   quiet_change(const quiet_change&) = delete;
   quiet_change& operator=(const quiet_change&) = delete;
   ~quiet_change() { touched_.erase(touched_.begin() + static_cast<std::ptrdiff_t>(before_), touched_.end()); }
 
 private:
-  std::vector<kv::machine_clock::touched_key>& touched_;
+  std::vector<kv::shared_state::touched_key>& touched_;
   std::size_t before_;
 };
 
 /// A command that changes streams and wakes nobody.
-template <void (*carry_out)(call&)>
+template <void (*handler)(call&)>
 void quietly(call& c) {
   const quiet_change quiet{c};
-  carry_out(c);
+  handler(c);
 }
 
 void xread(call& c);
 void xreadgroup(call& c);
 
-void xgroup(call& c);
 void xack(call& c);
 
 void xpending(call& c);
 void xclaim(call& c);
 void xautoclaim(call& c);
-
-void xinfo(call& c);
 
 } // namespace troupe::commands

@@ -1,6 +1,7 @@
 // XINFO: what a stream, its groups and their consumers look like.
 #include "app/commands/streams/stream_handlers.hpp"
 #include "app/commands/streams/stream_ids.hpp"
+#include "app/commands/table.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -220,14 +221,7 @@ void tell_consumers(call& c) {
   });
 }
 
-} // namespace
-
-void xinfo(call& c) {
-  static constexpr subcommand all[] = {
-      {"consumers", 4, tell_consumers},
-      {"groups", 3, tell_groups},
-      {"stream", -3, tell_stream},
-  };
+void xinfo_help(call& c) {
   static constexpr std::string_view help[] = {
       "CONSUMERS <key> <groupname>",
       "    Show consumers of <groupname>.",
@@ -236,7 +230,21 @@ void xinfo(call& c) {
       "STREAM <key> [FULL [COUNT <count>]",
       "    Show information about the stream.",
   };
-  carry_out_one_of(c, "XINFO", all, help);
+  reply_help(c.reply, "XINFO", help);
 }
+
+// clang-format off
+constexpr command stream_info_table[] = {
+    {.name = "xinfo", .arity = -2, .summary = "Describe a stream, its groups or their consumers"},
+    {.name = "xinfo|consumers", .arity = 4, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_consumers},
+    {.name = "xinfo|groups", .arity = 3, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_groups},
+    {.name = "xinfo|help", .arity = 2, .flags = loading | stale, .run = xinfo_help},
+    {.name = "xinfo|stream", .arity = -3, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_stream},
+};
+// clang-format on
+
+} // namespace
+
+const command_group stream_info_commands{"stream", stream_info_table};
 
 } // namespace troupe::commands

@@ -229,25 +229,36 @@ void xsetid(call& c) {
   c.reply.ok();
 }
 
+// clang-format off
 constexpr command streams_table[] = {
-    {"xack", -4, "write fast", 1, 1, 1, runs::write, quietly<xack>, "Say that entries were dealt with"},
-    {"xadd", -5, "write denyoom fast", 1, 1, 1, runs::write, xadd, "Add an entry to a stream"},
-    {"xautoclaim", -6, "write fast", 1, 1, 1, runs::write, quietly<xautoclaim>,
-     "Take over entries that others left waiting"},
-    {"xclaim", -6, "write fast", 1, 1, 1, runs::write, quietly<xclaim>, "Take over some entries from other consumers"},
-    {"xdel", -3, "write fast", 1, 1, 1, runs::write, quietly<xdel>, "Delete entries of a stream"},
-    {"xgroup", -2, "", 0, 0, 0, runs::write, xgroup, "Make, change and remove groups of consumers"},
-    {"xinfo", -2, "", 0, 0, 0, runs::read, xinfo, "Describe a stream, its groups or their consumers"},
-    {"xlen", 2, "readonly fast", 1, 1, 1, runs::read, xlen, "Get the number of entries of a stream"},
-    {"xpending", -3, "readonly", 1, 1, 1, runs::read, xpending, "Get what a group was given and has not acknowledged"},
-    {"xrange", -4, "readonly", 1, 1, 1, runs::read, xrange, "Get entries by a range of ids"},
-    {"xread", -4, "readonly blocking movablekeys", 0, 0, 0, runs::read, xread, "Get new entries of streams"},
-    {"xreadgroup", -7, "write blocking movablekeys", 0, 0, 0, runs::write, xreadgroup,
-     "Get new entries for a consumer"},
-    {"xrevrange", -4, "readonly", 1, 1, 1, runs::read, xrevrange, "Get entries by a range of ids, the last first"},
-    {"xsetid", -3, "write denyoom fast", 1, 1, 1, runs::write, quietly<xsetid>, "Set the last id of a stream"},
-    {"xtrim", -4, "write", 1, 1, 1, runs::write, quietly<xtrim>, "Remove the oldest entries of a stream"},
+    {.name = "xack", .arity = -4, .flags = write | fast, .keys = {key_at(1, updates)}, .run = quietly<xack>,
+     .summary = "Say that entries were dealt with"},
+    {.name = "xadd", .arity = -5, .flags = write | denyoom | fast, .keys = {key_at(1, updates)}, .run = xadd,
+     .summary = "Add an entry to a stream"},
+    {.name = "xautoclaim", .arity = -6, .flags = write | fast, .keys = {key_at(1, deletes)},
+     .run = quietly<xautoclaim>, .summary = "Take over entries that others left waiting"},
+    {.name = "xclaim", .arity = -6, .flags = write | fast, .keys = {key_at(1, updates)}, .run = quietly<xclaim>,
+     .summary = "Take over some entries from other consumers"},
+    {.name = "xdel", .arity = -3, .flags = write | fast, .keys = {key_at(1, deletes)}, .run = quietly<xdel>,
+     .summary = "Delete entries of a stream"},
+    {.name = "xlen", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = xlen,
+     .summary = "Get the number of entries of a stream"},
+    {.name = "xpending", .arity = -3, .flags = readonly, .keys = {key_at(1, reads)}, .run = xpending,
+     .summary = "Get what a group was given and has not acknowledged"},
+    {.name = "xrange", .arity = -4, .flags = readonly, .keys = {key_at(1, reads)}, .run = xrange,
+     .summary = "Get entries by a range of ids"},
+    {.name = "xread", .arity = -4, .flags = readonly | blocking, .keys = {stream_keys(1, reads)}, .run = xread,
+     .summary = "Get new entries of streams"},
+    {.name = "xreadgroup", .arity = -7, .flags = write | blocking, .keys = {stream_keys(4, reads)}, .run = xreadgroup,
+     .summary = "Get new entries for a consumer"},
+    {.name = "xrevrange", .arity = -4, .flags = readonly, .keys = {key_at(1, reads)}, .run = xrevrange,
+     .summary = "Get entries by a range of ids, the last first"},
+    {.name = "xsetid", .arity = -3, .flags = write | denyoom | fast, .keys = {key_at(1, updates)},
+     .run = quietly<xsetid>, .summary = "Set the last id of a stream"},
+    {.name = "xtrim", .arity = -4, .flags = write, .keys = {key_at(1, deletes)}, .run = quietly<xtrim>,
+     .summary = "Remove the oldest entries of a stream"},
 };
+// clang-format on
 
 } // namespace
 

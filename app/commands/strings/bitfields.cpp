@@ -105,7 +105,7 @@ wide value_of(const step& field, std::string_view string) {
   return field.type.wrapped(static_cast<wide>(place.read(string) >> place.behind));
 }
 
-void write(call& c, const step& field, wide value) {
+void write_field(call& c, const step& field, wide value) {
   const field_bytes place{field};
   const auto mask = ((static_cast<unsigned __int128>(1) << field.type.width) - 1) << place.behind;
   auto number = (place.read(c.string(c[1]).value_or("")) & ~mask)
@@ -146,7 +146,7 @@ void carry_out(call& c, const std::vector<step>& steps) {
       continue;
     }
     if (each.what != action::get)
-      write(c, each, *next);
+      write_field(c, each, *next);
     c.reply.integer(static_cast<std::int64_t>(each.what == action::add ? *next : old));
   }
 }

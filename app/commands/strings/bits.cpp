@@ -183,15 +183,29 @@ void bitop(call& c) {
   c.reply.integer(static_cast<std::int64_t>(result.size()));
 }
 
+key_flags bitfield_key_flags(command_words arguments) {
+  const auto options = arguments.subspan(2);
+  return has_word(options, "set") || has_word(options, "incrby") ? modifies : reads;
+}
+
+// clang-format off
 constexpr command bits_table[] = {
-    {"bitcount", -2, "readonly", 1, 1, 1, runs::read, bitcount, "Count the bits of a string that are set"},
-    {"bitfield", -2, "write denyoom", 1, 1, 1, runs::write, bitfield, "Read and write integers within a string"},
-    {"bitfield_ro", -2, "readonly fast", 1, 1, 1, runs::read, bitfield_ro, "Read integers within a string"},
-    {"bitop", -4, "write denyoom", 2, -1, 1, runs::write, bitop, "Combine the bits of strings"},
-    {"bitpos", -3, "readonly", 1, 1, 1, runs::read, bitpos, "Find the first bit that is set, or is not"},
-    {"getbit", 3, "readonly fast", 1, 1, 1, runs::read, getbit, "Get a bit of a string"},
-    {"setbit", 4, "write denyoom", 1, 1, 1, runs::write, setbit, "Set a bit of a string, or clear it"},
+    {.name = "bitcount", .arity = -2, .flags = readonly, .keys = {key_at(1, reads)}, .run = bitcount,
+     .summary = "Count the bits of a string that are set"},
+    {.name = "bitfield", .arity = -2, .flags = write | denyoom, .keys = {key_at(1, modifies, bitfield_key_flags)},
+     .run = bitfield, .summary = "Read and write integers within a string"},
+    {.name = "bitfield_ro", .arity = -2, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = bitfield_ro,
+     .summary = "Read integers within a string"},
+    {.name = "bitop", .arity = -4, .flags = write | denyoom, .keys = {key_at(2, overwrites), key_range(3, -1, reads)},
+     .run = bitop, .summary = "Combine the bits of strings"},
+    {.name = "bitpos", .arity = -3, .flags = readonly, .keys = {key_at(1, reads)}, .run = bitpos,
+     .summary = "Find the first bit that is set, or is not"},
+    {.name = "getbit", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = getbit,
+     .summary = "Get a bit of a string"},
+    {.name = "setbit", .arity = 4, .flags = write | denyoom, .keys = {key_at(1, modifies)}, .run = setbit,
+     .summary = "Set a bit of a string, or clear it"},
 };
+// clang-format on
 
 } // namespace
 

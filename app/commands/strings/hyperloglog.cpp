@@ -118,13 +118,20 @@ void pfselftest(call& c) {
   c.reply.ok();
 }
 
+// clang-format off
 constexpr command hyperloglog_table[] = {
-    {"pfadd", -2, "write denyoom fast", 1, 1, 1, runs::write, pfadd, "Add elements to a HyperLogLog"},
-    {"pfcount", -2, "readonly", 1, -1, 1, runs::read, pfcount, "Estimate how many different elements were added"},
-    {"pfdebug", 3, "write denyoom admin", 2, 2, 1, runs::write, pfdebug, "Look into a HyperLogLog"},
-    {"pfmerge", -2, "write denyoom", 1, -1, 1, runs::write, pfmerge, "Merge HyperLogLogs into one"},
-    {"pfselftest", 1, "admin", 0, 0, 0, runs::read, pfselftest, "Test that counting with HyperLogLogs works"},
+    {.name = "pfadd", .arity = -2, .flags = write | denyoom | fast, .keys = {key_at(1, inserts)}, .run = pfadd,
+     .summary = "Add elements to a HyperLogLog"},
+    {.name = "pfcount", .arity = -2, .flags = readonly, .keys = {key_range(1, -1, caches)}, .run = pfcount,
+     .summary = "Estimate how many different elements were added"},
+    {.name = "pfdebug", .arity = 3, .flags = write | denyoom | admin, .keys = {key_at(2, caches)}, .run = pfdebug,
+     .summary = "Look into a HyperLogLog"},
+    {.name = "pfmerge", .arity = -2, .flags = write | denyoom, .keys = {key_at(1, merges), key_range(2, -1, reads)},
+     .run = pfmerge, .summary = "Merge HyperLogLogs into one"},
+    {.name = "pfselftest", .arity = 1, .flags = admin, .run = pfselftest,
+     .summary = "Test that counting with HyperLogLogs works"},
 };
+// clang-format on
 
 } // namespace
 

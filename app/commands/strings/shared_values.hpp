@@ -15,8 +15,8 @@ namespace troupe::commands {
 inline constexpr std::size_t least_shared_bytes = std::size_t{256} << 10;
 
 /// Whether the present reply may share that string. It would hold the key as well, which no bound counts.
-[[nodiscard]] inline bool is_shared(const kv::machine_clock& clock, const kv::record& string) {
-  return clock.sharing != nullptr && string.value().size() >= least_shared_bytes
+[[nodiscard]] inline bool is_shared(const kv::apply_context& context, const kv::record& string) {
+  return context.sharing != nullptr && string.value().size() >= least_shared_bytes
       && string.key().size() < least_shared_bytes;
 }
 

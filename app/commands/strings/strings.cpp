@@ -19,11 +19,11 @@ namespace troupe::commands {
 
 namespace {
 
-void say_string(call& c, const kv::record& string) {
-  if (!is_shared(c.all.clock(), string))
+void reply_record(call& c, const kv::record& string) {
+  if (!is_shared(c.all.context(), string))
     return c.reply.bulk(string.value());
   c.reply.take_room(string.value().size());
-  append_shared(*c.all.clock().sharing, string);
+  append_shared(*c.all.context().sharing, string);
 }
 
 void get(call& c) {
@@ -32,7 +32,7 @@ void get(call& c) {
     return c.reply.null();
   if (found->what() != kv::kind::string)
     call::refuse(wrong_type);
-  say_string(c, *found);
+  reply_record(c, *found);
 }
 
 void set(call& c) {
@@ -59,9 +59,9 @@ void set(call& c) {
       call::refuse(syntax_error);
   }
   const auto deadline = time_at ? deadline_of(c, *time_at, unit, "set") : 0;
-  const auto* old = c.db.find(c[1]);
+  const auto* old = if_absent || if_present ? c.db.find(c[1]) : nullptr;
   if (gets)
-    say(c, c.string(c[1]));
+    reply_string(c, c.string(c[1]));
   if ((if_absent && old != nullptr) || (if_present && old == nullptr)) {
     if (!gets)
       c.reply.null();
@@ -75,6 +75,10 @@ void set(call& c) {
     c.db.set_deadline(c[1], deadline);
   if (!gets)
     c.reply.ok();
+}
+
+key_flags set_key_flags(command_words arguments) {
+  return arguments.size() > 3 && has_word(arguments.subspan(3), "get") ? modifies : overwrites;
 }
 
 void setnx(call& c) {
@@ -100,13 +104,13 @@ void psetex(call& c) {
 }
 
 void getset(call& c) {
-  say(c, c.string(c[1]));
+  reply_string(c, c.string(c[1]));
   c.db.put(c[1], c[2]);
 }
 
 void getdel(call& c) {
   const auto value = c.string(c[1]);
-  say(c, value);
+  reply_string(c, value);
   if (value)
     c.db.erase(c[1]);
 }
@@ -127,7 +131,7 @@ void getex(call& c) {
   }
   const auto value = c.string(c[1]);
   const auto deadline = time_at && value ? deadline_of(c, *time_at, unit, "getex") : 0;
-  say(c, value);
+  reply_string(c, value);
   if (!value)
     return;
   if (time_at && deadline <= c.now())
@@ -141,7 +145,7 @@ void mget(call& c) {
   for (const auto key : c.arguments.subspan(1)) {
     const auto* found = c.db.find(key);
     if (found != nullptr && found->what() == kv::kind::string)
-      say_string(c, *found);
+      reply_record(c, *found);
     else
       c.reply.null();
   }
@@ -149,7 +153,7 @@ void mget(call& c) {
 
 void require_pairs(const call& c, std::string_view name) {
   if (c.size() % 2 == 0)
-    call::refuse(std::string{"ERR wrong number of arguments for '"}.append(name).append("' command"));
+    call::refuse(wrong_arity(name));
 }
 
 void mset(call& c) {
@@ -248,30 +252,54 @@ void setrange(call& c) {
   c.reply.integer(std::max<std::uint64_t>(size, end));
 }
 
+// clang-format off
 constexpr command strings_table[] = {
-    {"append", 3, "write denyoom fast", 1, 1, 1, runs::write, append, "Append a value to a key"},
-    {"decr", 2, "write denyoom fast", 1, 1, 1, runs::write, decr, "Subtract one from an integer"},
-    {"decrby", 3, "write denyoom fast", 1, 1, 1, runs::write, decrby, "Subtract from an integer"},
-    {"get", 2, "readonly fast", 1, 1, 1, runs::read, get, "Get the value of a key"},
-    {"getdel", 2, "write fast", 1, 1, 1, runs::write, getdel, "Get the value of a key and delete the key"},
-    {"getex", -2, "write fast", 1, 1, 1, runs::write, getex, "Get the value of a key and set how long it lives"},
-    {"getrange", 4, "readonly", 1, 1, 1, runs::read, getrange, "Get a part of a string"},
-    {"getset", 3, "write denyoom fast", 1, 1, 1, runs::write, getset, "Set a string and get what was there"},
-    {"incr", 2, "write denyoom fast", 1, 1, 1, runs::write, incr, "Add one to an integer"},
-    {"incrby", 3, "write denyoom fast", 1, 1, 1, runs::write, incrby, "Add to an integer"},
-    {"incrbyfloat", 3, "write denyoom fast", 1, 1, 1, runs::write, incrbyfloat, "Add to a decimal number"},
-    {"lcs", -3, "readonly", 1, 2, 1, runs::read, lcs, "Find the longest common subsequence of two strings"},
-    {"mget", -2, "readonly fast", 1, -1, 1, runs::read, mget, "Get the values of several keys"},
-    {"mset", -3, "write denyoom", 1, -1, 2, runs::write, mset, "Set several keys"},
-    {"msetnx", -3, "write denyoom", 1, -1, 2, runs::write, msetnx, "Set several keys if none of them is there"},
-    {"psetex", 4, "write denyoom", 1, 1, 1, runs::write, psetex, "Set a string that lives some milliseconds"},
-    {"set", -3, "write denyoom", 1, 1, 1, runs::write, set, "Set a string"},
-    {"setex", 4, "write denyoom", 1, 1, 1, runs::write, setex, "Set a string that lives some seconds"},
-    {"setnx", 3, "write denyoom fast", 1, 1, 1, runs::write, setnx, "Set a string if the key is not there"},
-    {"setrange", 4, "write denyoom", 1, 1, 1, runs::write, setrange, "Write over a part of a string"},
-    {"strlen", 2, "readonly fast", 1, 1, 1, runs::read, strlen, "Get the length of a string"},
-    {"substr", 4, "readonly", 1, 1, 1, runs::read, getrange, "Get a part of a string; GETRANGE is its newer name"},
+    {.name = "append", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, inserts)}, .run = append,
+     .short_form = kv::opcode::append, .summary = "Append a value to a key"},
+    {.name = "decr", .arity = 2, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)}, .run = decr,
+     .short_form = kv::opcode::add, .summary = "Subtract one from an integer"},
+    {.name = "decrby", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)}, .run = decrby,
+     .short_form = kv::opcode::add, .summary = "Subtract from an integer"},
+    {.name = "get", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = get,
+     .short_form = kv::opcode::get, .summary = "Get the value of a key"},
+    {.name = "getdel", .arity = 2, .flags = write | fast, .keys = {key_at(1, pops)}, .run = getdel,
+     .summary = "Get the value of a key and delete the key"},
+    {.name = "getex", .arity = -2, .flags = write | fast, .keys = {key_at(1, modifies)}, .run = getex,
+     .summary = "Get the value of a key and set how long it lives"},
+    {.name = "getrange", .arity = 4, .flags = readonly, .keys = {key_at(1, reads)}, .run = getrange,
+     .summary = "Get a part of a string"},
+    {.name = "getset", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)}, .run = getset,
+     .short_form = kv::opcode::get_set, .summary = "Set a string and get what was there"},
+    {.name = "incr", .arity = 2, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)}, .run = incr,
+     .short_form = kv::opcode::add, .summary = "Add one to an integer"},
+    {.name = "incrby", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)}, .run = incrby,
+     .short_form = kv::opcode::add, .summary = "Add to an integer"},
+    {.name = "incrbyfloat", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)},
+     .run = incrbyfloat, .summary = "Add to a decimal number"},
+    {.name = "lcs", .arity = -3, .flags = readonly, .keys = {key_range(1, 2, reads)}, .run = lcs,
+     .summary = "Find the longest common subsequence of two strings"},
+    {.name = "mget", .arity = -2, .flags = readonly | fast, .keys = {key_range(1, -1, reads)}, .run = mget,
+     .short_form = kv::opcode::mget, .summary = "Get the values of several keys"},
+    {.name = "mset", .arity = -3, .flags = write | denyoom, .keys = {key_range(1, -1, overwrites, 2)}, .run = mset,
+     .short_form = kv::opcode::mset, .summary = "Set several keys"},
+    {.name = "msetnx", .arity = -3, .flags = write | denyoom, .keys = {key_range(1, -1, creates, 2)}, .run = msetnx,
+     .summary = "Set several keys if none of them is there"},
+    {.name = "psetex", .arity = 4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = psetex,
+     .summary = "Set a string that lives some milliseconds"},
+    {.name = "set", .arity = -3, .flags = write | denyoom, .keys = {key_at(1, modifies, set_key_flags)}, .run = set,
+     .short_form = kv::opcode::set, .summary = "Set a string"},
+    {.name = "setex", .arity = 4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = setex,
+     .summary = "Set a string that lives some seconds"},
+    {.name = "setnx", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, creates)}, .run = setnx,
+     .short_form = kv::opcode::set_nx, .summary = "Set a string if the key is not there"},
+    {.name = "setrange", .arity = 4, .flags = write | denyoom, .keys = {key_at(1, updates)}, .run = setrange,
+     .summary = "Write over a part of a string"},
+    {.name = "strlen", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = strlen,
+     .short_form = kv::opcode::strlen, .summary = "Get the length of a string"},
+    {.name = "substr", .arity = 4, .flags = readonly, .keys = {key_at(1, reads)}, .run = getrange,
+     .summary = "Get a part of a string; GETRANGE is its newer name"},
 };
+// clang-format on
 
 } // namespace
 

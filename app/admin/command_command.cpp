@@ -1,0 +1,201 @@
+// COMMAND: shows the table to redis-cli and client libraries.
+#include "app/admin/node_call.hpp"
+#include "app/commands/glob.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <vector>
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr std::string_view command_help_lines[] = {
+    "(no subcommand)",
+    "    Return details about all commands.",
+    "COUNT",
+    "    Return the total number of commands in this server.",
+    "LIST [FILTERBY (MODULE <module-name>|ACLCAT <category>|PATTERN <pattern>)]",
+    "    Return a list of all commands in this server.",
+    "INFO [<command-name> ...]",
+    "    Return details about multiple commands.",
+    "    If no command names are given, details for all commands are returned.",
+    "DOCS [<command-name> ...]",
+    "    Return documentation details about multiple commands.",
+    "    If no command names are given, documentation details for all commands are returned.",
+    "GETKEYS <full-command>",
+    "    Return the keys from a full command.",
+    "GETKEYSANDFLAGS <full-command>",
+    "    Return the keys and the access flags from a full command.",
+};
+
+/// Writes the names of the bits that are set. Bits without a name are left out.
+void write_flags(commands::reply_writer& reply, std::uint32_t bits, std::span<const std::string_view> names,
+                 std::string_view prefix = {}) {
+  reply.set(static_cast<std::uint64_t>(std::popcount(bits & ((1U << names.size()) - 1))));
+  for (std::size_t i = 0; i < names.size(); ++i)
+    if ((bits >> i & 1) != 0)
+      reply.status(std::string{prefix}.append(names[i]));
+}
+
+void write_pair(commands::reply_writer& reply, std::string_view name, std::int64_t value) {
+  reply.bulk(name);
+  reply.integer(value);
+}
+
+void write_key_spec(commands::reply_writer& reply, const commands::key_spec& spec) {
+  reply.map(3);
+  reply.bulk("flags");
+  write_flags(reply, spec.flags, commands::key_flag_names);
+  reply.bulk("begin_search");
+  reply.map(2);
+  reply.bulk("type");
+  reply.bulk(spec.keyword.empty() ? "index" : "keyword");
+  reply.bulk("spec");
+  if (spec.keyword.empty()) {
+    reply.map(1);
+    write_pair(reply, "index", spec.first);
+  } else {
+    reply.map(2);
+    reply.bulk("keyword");
+    reply.bulk(spec.keyword);
+    write_pair(reply, "startfrom", spec.first);
+  }
+  reply.bulk("find_keys");
+  reply.map(2);
+  reply.bulk("type");
+  reply.bulk(spec.is_counted ? "keynum" : "range");
+  reply.bulk("spec");
+  reply.map(3);
+  write_pair(reply, spec.is_counted ? "keynumidx" : "lastkey", spec.is_counted ? 0 : spec.last);
+  if (spec.is_counted)
+    write_pair(reply, "firstkey", 1);
+  write_pair(reply, "keystep", spec.step);
+  if (!spec.is_counted)
+    write_pair(reply, "limit", spec.limit);
+}
+
+/// Writes the ten fields of Redis 7.
+void write_command(commands::reply_writer& reply, const commands::command& row) {
+  reply.array(10);
+  reply.bulk(row.name);
+  reply.integer(row.arity);
+  write_flags(reply, row.flags, commands::command_flag_names);
+  const auto positions = commands::fixed_positions(row.key_specs());
+  for (const auto each : {positions.first, positions.last, positions.step})
+    reply.integer(each);
+  write_flags(reply, row.categories, commands::category_names, "@");
+  reply.set(0);
+  reply.set(row.key_specs().size());
+  for (const auto& each : row.key_specs())
+    write_key_spec(reply, each);
+  reply.set(row.subcommands.size());
+  for (const auto& each : row.subcommands)
+    write_command(reply, each);
+}
+
+/// Returns the commands that the arguments behind the subcommand name, or all if there are none. Null for unknown
+/// names.
+std::vector<const commands::command*> chosen_commands(const node_call& c) {
+  std::vector<const commands::command*> chosen;
+  if (c.size() <= 2)
+    for (const auto& row : c.node.table.commands())
+      chosen.push_back(&row);
+  for (std::size_t i = 2; i < c.size(); ++i)
+    chosen.push_back(c.node.table.find(c[i]));
+  return chosen;
+}
+
+void command_info(node_call& c) {
+  const auto chosen = chosen_commands(c);
+  c.reply.array(chosen.size());
+  for (const auto* row : chosen)
+    row != nullptr ? write_command(c.reply, *row) : c.reply.null();
+}
+
+void command_docs(node_call& c) {
+  auto chosen = chosen_commands(c);
+  std::erase(chosen, nullptr);
+  c.reply.map(chosen.size());
+  for (const auto* row : chosen) {
+    c.reply.bulk(row->name);
+    c.reply.map(3);
+    c.reply.bulk("summary");
+    c.reply.bulk(row->summary);
+    c.reply.bulk("since");
+    c.reply.bulk("1.0.0");
+    c.reply.bulk("group");
+    c.reply.bulk(row->group);
+  }
+}
+
+void count_commands(node_call& c) {
+  c.reply.integer(static_cast<std::uint64_t>(c.node.table.commands().size()));
+}
+
+void list_commands(node_call& c) {
+  const auto filters_by = [&c](std::string_view what) { return c.size() == 5 && c.is(2, "filterby") && c.is(3, what); };
+  std::vector<const commands::command*> rows;
+  if (c.size() == 2) {
+    rows = chosen_commands(c);
+  } else if (filters_by("aclcat")) {
+    if (!c.is(4, "all"))
+      rows = commands_named(c.node.table, '@' + lower_case(c[4])).value_or(rows);
+  } else if (filters_by("pattern")) {
+    rows = commands_named(c.node.table, "@all").value_or(rows);
+    std::erase_if(rows,
+                  [pattern = lower_case(c[4])](const auto* row) { return !commands::matches(pattern, row->name); });
+  } else if (!filters_by("module")) {
+    return c.reply.error(syntax_error);
+  }
+  c.reply.array(rows.size());
+  for (const auto* row : rows)
+    c.reply.bulk(row->name);
+}
+
+void get_keys(node_call& c) {
+  const bool with_flags = c.is(1, "getkeysandflags");
+  const auto arguments = c.arguments.subspan(2);
+  const auto* row = c.node.table.find(arguments);
+  if (row == nullptr || !row->subcommands.empty())
+    return c.reply.error("ERR Invalid command specified");
+  if (row->key_specs().empty())
+    return c.reply.error("ERR The command has no key arguments");
+  if (!row->takes(arguments.size()))
+    return c.reply.error("ERR Invalid number of arguments specified for command");
+  const auto found = commands::find_keys(row->key_specs(), arguments);
+  if (!found)
+    return c.reply.error("ERR Invalid arguments specified for command");
+  c.reply.array(found->size());
+  for (const auto& [key, flags] : *found) {
+    if (with_flags)
+      c.reply.array(2);
+    c.reply.bulk(key);
+    if (with_flags)
+      write_flags(c.reply, flags, commands::key_flag_names);
+  }
+}
+
+void command_help(node_call& c) {
+  commands::reply_help(c.reply, "COMMAND", command_help_lines);
+}
+
+// clang-format off
+constexpr commands::command command_rows[] = {
+    {.name = "command", .arity = -1, .flags = loading | stale | harmless, .run = command_info,
+     .acl_add = category("connection"), .summary = "Describe the commands"},
+    {.name = "command|count", .arity = 2, .flags = loading | stale | harmless, .run = count_commands},
+    {.name = "command|docs", .arity = -2, .flags = loading | stale | harmless, .run = command_docs},
+    {.name = "command|getkeys", .arity = -4, .flags = loading | stale | harmless, .run = get_keys},
+    {.name = "command|getkeysandflags", .arity = -4, .flags = loading | stale | harmless, .run = get_keys},
+    {.name = "command|help", .arity = 2, .flags = loading | stale, .run = command_help},
+    {.name = "command|info", .arity = -2, .flags = loading | stale | harmless, .run = command_info},
+    {.name = "command|list", .arity = -2, .flags = loading | stale | harmless, .run = list_commands},
+};
+// clang-format on
+
+} // namespace
+
+const command_group command_commands{"server", command_rows};
+
+} // namespace troupe::resp

@@ -1,0 +1,157 @@
+// Commands about the node and its cluster: INFO, ROLE, TIME, MONITOR, TROUPE, and those that ask for a save.
+#include "app/admin/info.hpp"
+#include "app/admin/node_call.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+#include <string>
+
+namespace troupe::resp {
+
+namespace {
+
+void info(node_call& c) {
+  std::string sections;
+  for (const auto each : c.arguments.subspan(1))
+    sections += lower_case(each) + " ";
+  c.reply.verbatim(info_text(*c.status, c.node, sections, c.node.unix_time()));
+}
+
+/// Every node takes writes, so each is a master without replicas.
+void role(node_call& c) {
+  c.reply.array(3);
+  c.reply.bulk("master");
+  c.reply.integer(c.status->peer.commit.value());
+  c.reply.array(0);
+}
+
+void server_time(node_call& c) {
+  c.reply.array(2);
+  c.reply.bulk(std::to_string(c.node.unix_microseconds / 1'000'000));
+  c.reply.bulk(std::to_string(c.node.unix_microseconds % 1'000'000));
+}
+
+void monitor(node_call& c) {
+  if (c.is_queued)
+    return c.reply.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
+  c.node.monitors.insert(c.client.who.id);
+  c.reply.ok();
+}
+
+// Each acknowledged write is on the disks of a majority, so nothing is left to save.
+
+void save(node_call& c) {
+  c.reply.ok();
+}
+
+void last_save(node_call& c) {
+  c.reply.integer(c.node.unix_time() / 1000);
+}
+
+void save_in_background(node_call& c) {
+  if (c.size() > 2 || (c.size() == 2 && !c.is(1, "schedule")))
+    return c.reply.error(syntax_error);
+  c.reply.status("Background saving started");
+}
+
+void rewrite_in_background(node_call& c) {
+  c.reply.status("Background append only file rewriting started");
+}
+
+void troupe_status(node_call& c) {
+  c.reply.bulk(status_json(c.status->peer, c.status->tls));
+}
+
+/// Returns why the node cannot hand over to `to`, or to anybody if that is `nobody`. Empty if it can.
+std::string why_no_handover(const peer_state& of, peer_id to) {
+  const auto name = [](peer_id id) { return "node " + std::to_string(id.value()); };
+  if (!of.is_leader)
+    return of.leader == nobody ? "CLUSTERDOWN no leader is known; nothing was done, try again in a moment"
+                               : "ERR " + name(of.leader) + " leads, not this one: ask that to hand over";
+  if (to == of.id)
+    return "ERR " + name(to) + " leads already";
+  const auto is_learner = [&](peer_id id) {
+    return std::any_of(of.members.begin(), of.members.end(),
+                       [&](const auto& each) { return each.id == id && each.role != member_role::voter; });
+  };
+  if (is_learner(to))
+    return "ERR " + name(to) + " is no voter; see troupe member list";
+  const auto is_meant = [&](const follower_state& each) { return to == nobody ? !is_learner(each.id) : each.id == to; };
+  if (std::none_of(of.followers.begin(), of.followers.end(), is_meant))
+    return to == nobody ? "ERR there is no other node that votes" : "ERR " + name(to) + " is no member";
+  if (std::none_of(of.followers.begin(), of.followers.end(),
+                   [&](const follower_state& each) { return is_meant(each) && each.connected && each.has_say; }))
+    return "ERR " + (to == nobody ? "no other node" : name(to)) + " answers and may lead; nothing was done";
+  return {};
+}
+
+void troupe_transfer(node_call& c) {
+  const auto id = c.size() > 2 ? strict_integer(c[2]) : std::int64_t{0};
+  if (!id || (c.size() > 2 && *id <= 0))
+    return c.reply.error("ERR TROUPE TRANSFER takes the id of a member, or none for any that can lead");
+  const peer_id to{static_cast<std::uint64_t>(*id)};
+  if (const auto why = why_no_handover(c.status->peer, to); !why.empty())
+    return c.reply.error(why);
+  c.actions.emplace_back(client_action::hand_over{to});
+  c.reply.ok();
+}
+
+void troupe_reads(node_call& c) {
+  constexpr std::int64_t most_age = 86'400'000;
+  const auto age = c.size() == 4 && c.is(2, "stale") ? strict_integer(c[3]) : std::nullopt;
+  if (age && *age >= 0 && *age <= most_age)
+    c.client.reads = {read_policy::kind::stale, std::chrono::milliseconds{*age}};
+  else if (c.size() == 3 && c.is(2, "linearizable"))
+    c.client.reads = {read_policy::kind::local};
+  else
+    return c.reply.error("ERR TROUPE READS takes LINEARIZABLE, or STALE and 0 to 86400000 milliseconds");
+  c.reply.ok();
+}
+
+void troupe_help(node_call& c) {
+  const auto lines = {"BACKUP BEGIN | READ NAME NUMBER | END NAME",
+                      "JOIN ID SECRET",
+                      ("MEMBER LIST | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID [HOST:PORT] "
+                       "[LEARNER] | MOVE ID HOST:PORT"),
+                      "READS LINEARIZABLE | STALE MILLISECONDS",
+                      "STATUS",
+                      "TRANSFER [ID]",
+                      "WAIT",
+                      "HELP"};
+  c.reply.array(lines.size());
+  for (const auto* each : lines)
+    c.reply.status(each);
+}
+
+// clang-format off
+constexpr commands::command node_rows[] = {
+    {.name = "bgrewriteaof", .arity = 1, .flags = admin | noscript | no_async_loading, .run = rewrite_in_background,
+     .summary = "Return that rewriting has begun"},
+    {.name = "bgsave", .arity = -1, .flags = admin | noscript | no_async_loading, .run = save_in_background,
+     .summary = "Return that saving has begun"},
+    {.name = "info", .arity = -1, .flags = loading | stale | harmless | needs_status, .run = info,
+     .acl_add = category("dangerous"), .summary = "Tell about this node and its part in the cluster"},
+    {.name = "lastsave", .arity = 1, .flags = loading | stale | fast, .run = last_save,
+     .acl_add = category("admin") | category("dangerous"), .summary = "Tell the time: all is saved at once"},
+    {.name = "monitor", .arity = 1, .flags = admin | noscript | loading | stale, .run = monitor,
+     .summary = "Hear what the clients of this node ask"},
+    {.name = "role", .arity = 1, .flags = noscript | loading | stale | fast | harmless | needs_status, .run = role,
+     .acl_add = category("admin") | category("dangerous"), .summary = "Tell that this node takes writes"},
+    {.name = "save", .arity = 1, .flags = admin | noscript | no_async_loading | no_multi, .run = save,
+     .summary = "Return OK: all is saved"},
+    {.name = "time", .arity = 1, .flags = loading | stale | fast | harmless, .run = server_time,
+     .summary = "Tell the time of this node"},
+    {.name = "troupe", .arity = -2, .flags = loading | stale,
+     .summary = "Status, members, leadership, backups and stale reads"},
+    {.name = "troupe|help", .arity = 2, .flags = loading | stale, .run = troupe_help},
+    {.name = "troupe|reads", .arity = -3, .flags = loading | stale | harmless | alone, .run = troupe_reads},
+    {.name = "troupe|status", .arity = 2, .flags = loading | stale | harmless | needs_status, .run = troupe_status},
+    {.name = "troupe|transfer", .arity = -2, .flags = admin | audited | needs_status | alone, .run = troupe_transfer},
+};
+// clang-format on
+
+} // namespace
+
+const command_group node_commands{"server", node_rows};
+
+} // namespace troupe::resp

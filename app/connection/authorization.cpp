@@ -1,0 +1,166 @@
+#include "app/connection/authorization.hpp"
+
+#include "app/node/client_reports.hpp"
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr std::string_view users_unknown =
+    "LOADING this node has not heard the cluster's users from a leader yet; until then it admits "
+    "only the user default, with the node's own requirepass";
+
+constexpr std::string_view debug_disabled =
+    "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a "
+    "local "
+    "connection, otherwise you need to set this option in the configuration file, and then restart the server.";
+
+/// Asks the leader for the cluster's users. A leader of release 0.1 answers with an error, which means there are none.
+class user_lookup final : public pending_command {
+public:
+  explicit user_lookup(connection_state& connection) {
+    const auto query = users::users_query(connection.node.access.table().version());
+    connection.requests.submit_preparation(operation::query, query.size(), [&](std::string& out) { out += query; });
+  }
+
+  output step(const event& what, connection_state& connection) override {
+    const auto* answer = std::get_if<answered>(&what);
+    if (answer == nullptr)
+      return {};
+    if (!answer->refused)
+      connection.node.access.update(users::read_answer(answer->reply).table, true);
+    connection.prepared.has_asked_for_users = true;
+    connection.prepared.users_refused = answer->refused;
+    return {.is_done = true};
+  }
+};
+
+struct login_words {
+  std::string_view user;
+  std::string_view password;
+};
+
+/// Returns what AUTH or HELLO logs in with, if anything.
+std::optional<login_words> login_in(const connection_call& c) {
+  if (c.row.name == "auth" && c.size() <= 3)
+    return login_words{c.size() == 3 ? c[1] : users::default_user, c.arguments.back()};
+  for (std::size_t i = 2; c.row.name == "hello" && i + 2 < c.size(); i += 2)
+    if (c.is(i, "auth"))
+      return login_words{c[i + 1], c[i + 2]};
+  return std::nullopt;
+}
+
+/// Returns whether the node must ask the leader for the users before it decides on this command.
+bool needs_users(const connection_call& c) {
+  auto& node = c.connection.node;
+  const auto& client = c.connection.client;
+  if (c.row.has(no_auth)) {
+    const auto given = login_in(c);
+    if (!given)
+      return false;
+    // The user, or its password, may have been made a moment ago through another node.
+    const auto user = node.access.find(given->user, node.requirepass());
+    return !user || (user->needs_no_password && given->user == users::default_user)
+        || !node.access.log_in(given->user, given->password, client.who.origin, node.requirepass());
+  }
+  if (node.access.knows_users())
+    return c.row.has(shows_users) && client.as.may;
+  // Behind a refused MULTI, commands would run one by one.
+  if (!client.as.may || c.row.name == "multi" || c.row.name == "discard")
+    return false;
+  const bool gave_requirepass = !client.as.provisional.value_or("").empty();
+  return !c.row.has(harmless) || (!gave_requirepass && node.access.table().version() > 0);
+}
+
+dispatch_result deny(const connection_call& c, std::string_view error) {
+  if (c.row.name != "exec")
+    return c.reject(error);
+  c.connection.multi.close();
+  return c.reject("EXECABORT Transaction discarded because of: " + std::string{error});
+}
+
+/// Returns nothing once the node knows the users as well as it can.
+std::optional<dispatch_result> await_users(const connection_call& c) {
+  auto& connection = c.connection;
+  if (!connection.prepared.has_asked_for_users)
+    return connection.requests.is_idle() ? dispatch_result::preparing(std::make_unique<user_lookup>(connection))
+                                         : dispatch_result::postponed();
+  if (connection.node.access.knows_users())
+    return std::nullopt;
+  if (c.row.has(no_auth))
+    return deny(c, users_unknown);
+  const auto why = connection.prepared.users_refused.value_or(refusal::no_leader);
+  return deny(c,
+              refusal_text(why == refusal::busy || why == refusal::stopped ? why : refusal::no_leader, false,
+                           connection.node.waits_for));
+}
+
+std::string_view login_error(const node_state& node, const client_state& client) {
+  const auto user = node.access.find(users::default_user, node.requirepass());
+  return user && node.access.is_protected_from(*user, client.who.origin) ? protected_mode_error
+                                                                         : "NOAUTH Authentication required.";
+}
+
+denial loopback_denial(const commands::command& row) {
+  const std::string name{row.listed_name()};
+  return {"command", name,
+          "NOPERM the user default may run '" + name
+              + "' from loopback only; log in as another user who has +@admin, or connect to 127.0.0.1 on "
+                "the node's machine (its --client must be 0.0.0.0)"};
+}
+
+dispatch_result log_and_deny(const connection_call& c, const denial& denied) {
+  auto& connection = c.connection;
+  connection.publish_usage();
+  log_denial(connection.node, connection.client, denied, connection.client.as.user);
+  if (c.row.has(audited))
+    connection.actions.emplace_back(audit_of(connection.node, connection.client, c.arguments, false));
+  return deny(c, denied.error);
+}
+
+/// Administration has rules beyond the user's permissions.
+std::optional<dispatch_result> authorize_administration(const connection_call& c) {
+  auto& connection = c.connection;
+  const bool is_loopback = connection.client.who.origin.is_loopback;
+  if (connection.client.as.user == users::default_user && !is_loopback)
+    return log_and_deny(c, loopback_denial(c.row));
+  const auto allowed = connection.node.settings.value_of("enable-debug-command");
+  if (!c.row.has(debugging) || allowed == "yes" || (allowed == "local" && is_loopback))
+    return std::nullopt;
+  connection.actions.emplace_back(audit_of(connection.node, connection.client, c.arguments, false));
+  return c.reject(debug_disabled);
+}
+
+} // namespace
+
+void log_in_by_default(connection_state& connection) {
+  auto& node = connection.node;
+  auto& client = connection.client;
+  client.as =
+      node.access.log_in(users::default_user, std::nullopt, client.who.origin, node.requirepass()).value_or(login{});
+}
+
+std::optional<dispatch_result> authorize(const connection_call& c) {
+  const auto& node = c.connection.node;
+  const auto& client = c.connection.client;
+  if ((!node.access.knows_users() || c.row.has(no_auth | shows_users)) && needs_users(c))
+    if (auto result = await_users(c))
+      return result;
+  if (c.row.has(no_auth))
+    return std::nullopt;
+  if (!client.as.may)
+    return deny(c, login_error(node, client));
+  if (const auto denied = client.as.may->check(c.row, c.arguments))
+    return log_and_deny(c, *denied);
+  if (c.row.has(audited))
+    return authorize_administration(c);
+  return std::nullopt;
+}
+
+void audit(connection_state& connection, const client_request& request) {
+  // A backup is one use, however many pieces it has.
+  if (request.row.name != "troupe|backup" || is_word(request.arguments[2], "begin"))
+    connection.actions.emplace_back(audit_of(connection.node, connection.client, request.arguments, true));
+}
+
+} // namespace troupe::resp

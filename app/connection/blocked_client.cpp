@@ -1,0 +1,71 @@
+#include "app/connection/blocked_client.hpp"
+
+#include "app/connection/waiting_command.hpp"
+
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+class blocked_client final : public pending_command {
+public:
+  explicit blocked_client(waiting_command command) : command_{std::move(command)} {}
+
+  output step(const event& what, connection_state& connection) override {
+    const auto own = translate(what);
+    if (!own)
+      return {};
+    auto next = command_.step(*own, connection.node.now);
+    connection.encoder.set_last_waiter(command_.who());
+    if (next.refused)
+      next.reply = error_reply(refusal_text(*next.refused, true, connection.node.waits_for));
+    if (!next.reply)
+      return {.entry = std::move(next.entry)};
+    connection.client.last_active = connection.node.now;
+    if (next.reply->size() >= commands::large_reply_bytes)
+      connection.requests.submit_unanswered(receipt_of(command_.who()));
+    return {.is_done = true, .reply = std::move(*next.reply), .was_waiting = true};
+  }
+
+  [[nodiscard]] std::optional<instant> wakes_at() const override { return command_.wakes_at(); }
+  [[nodiscard]] blocking blocks() const override { return blocking::elements; }
+  [[nodiscard]] bool ends_with_input() const override { return command_.is_queued(); }
+
+private:
+  [[nodiscard]] std::optional<waiting_command::event> translate(const event& what) const {
+    if (const auto* answer = std::get_if<answered>(&what); answer != nullptr && answer->refused)
+      return waiting_command::not_answered{*answer->refused};
+    if (const auto* answer = std::get_if<answered>(&what))
+      return waiting_command::answered{answer->reply};
+    if (const auto* change = std::get_if<waiter_changed>(&what))
+      if (change->waiter == nullptr || *change->waiter == command_.who())
+        return waiting_command::changed{};
+    if (const auto* order = std::get_if<unblocked>(&what))
+      return waiting_command::unblocked{order->with_error};
+    if (std::holds_alternative<woken>(what))
+      return waiting_command::time_passed{};
+    if (std::holds_alternative<dismissed>(what))
+      return waiting_command::dismissed{};
+    return std::nullopt;
+  }
+
+  waiting_command command_;
+};
+
+} // namespace
+
+dispatch_result submit_blocking(const connection_call& c) {
+  auto& encoder = c.connection.encoder;
+  waiting_command command{encoder.next_waiter(),
+                          encoder.embedded_call(c.row, c.arguments, c.connection.client.database),
+                          c.connection.node.now};
+  const auto entry = command.entry();
+  const auto encode = [&](std::string& out) { out += entry; };
+  return c.submit({.bytes = entry.size(), .values = 1}, encode, [&] {
+    encoder.set_last_waiter(command.who());
+    return std::make_unique<blocked_client>(std::move(command));
+  });
+}
+
+} // namespace troupe::resp

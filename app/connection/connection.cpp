@@ -1,0 +1,283 @@
+#include "app/connection/connection.hpp"
+
+#include "app/connection/authorization.hpp"
+#include "app/connection/dispatch.hpp"
+#include "app/connection/upload_submission.hpp"
+#include "app/connection/waiting_command.hpp"
+#include "app/node/missing_commands.hpp"
+
+namespace troupe::resp {
+
+namespace {
+
+/// Returns whether `word` begins a line of an HTTP request. A web page could otherwise send commands to localhost.
+bool is_http(std::string_view word) {
+  return is_word(word, "post") || is_word(word, "host:");
+}
+
+} // namespace
+
+connection::connection(client_identity who, node_state& node, const client_limits& limits, request_batcher& batcher)
+    : state_{std::move(who), node, limits, batcher}, parser_{limits} {
+  node.clients.emplace(state_.client.who.id, &state_.client);
+  log_in_by_default(state_);
+}
+
+connection::~connection() {
+  state_.node.clients.erase(state_.client.who.id);
+  state_.node.monitors.erase(state_.client.who.id);
+}
+
+// -- commands --------------------------------------------------------------------------------------------------------
+
+void connection::receive(std::string_view bytes) {
+  if (state_.client.is_closing)
+    return;
+  state_.client.last_active = state_.node.now;
+  received_bytes_ += bytes.size();
+  parser_.feed(bytes);
+  resume();
+}
+
+void connection::resume() {
+  const auto before = state_.requests.replies().next_sequence();
+  run_commands();
+  parser_.settle();
+  if (state_.requests.replies().next_sequence() != before && state_.requests.has_operations())
+    state_.node.requests.note(state_.client.who.id, state_.node.now);
+  state_.client.usage.input_bytes = input_bytes();
+  state_.publish_usage();
+}
+
+void connection::run_commands() {
+  const auto& client = state_.client;
+  const auto& replies = state_.requests.replies();
+  has_waiting_command_ = false;
+  if (client.as.generation != state_.node.access.generation())
+    update_login();
+  while (!client.is_closing && state_.requests.flow().may_run(replies.size(), replies.bytes())) {
+    parser_.limit_to_login(!client.as.may);
+    const auto found = parser_.next();
+    if (found == parser::outcome::incomplete)
+      return;
+    if (has_actions())
+      break; // They take effect before the next command.
+    if (found == parser::outcome::broken)
+      return dismiss("ERR " + std::string{parser_.error()});
+    if (pending_ || !run_command(parser_.arguments()))
+      break;
+    finish_command(parser_.arguments());
+    parser_.drop_command();
+  }
+  has_waiting_command_ = !client.is_closing;
+}
+
+/// Returns false if the command is to stay in the parser.
+bool connection::run_command(command_words arguments) {
+  const auto* named = find(arguments.front());
+  if (named == nullptr && is_http(arguments.front())) {
+    dismiss("ERR this is no web server");
+    return false;
+  }
+  if (named == nullptr) {
+    state_.multi.abort();
+    state_.requests.reply_error(unknown_command(arguments));
+    return true;
+  }
+  const auto& row = commands::resolve(*named, arguments);
+  state_.client.last_command = &row;
+  connection_call call{{row, arguments, parser_.text()}, state_};
+  auto result = dispatch(call);
+  if (result.pending)
+    set_pending(std::move(result.pending),
+                result.is_consumed ? state_.requests.replies().next_sequence() - 1 : pipeline::preparation_sequence);
+  return result.is_consumed;
+}
+
+const commands::command* connection::find(std::string_view name) {
+  if (last_found_ != nullptr && name == last_name_)
+    return last_found_;
+  last_found_ = state_.node.table.find(name);
+  if (last_found_ != nullptr)
+    last_name_ = name;
+  return last_found_;
+}
+
+/// Ends what was meant for this one command: its preparations, CLIENT REPLY SKIP and CLIENT CACHING.
+void connection::finish_command(command_words arguments) {
+  auto& client = state_.client;
+  state_.prepared.has_asked_for_users = false;
+  if (state_.prepared.large_value)
+    abandon_upload(state_);
+  if (client.skip_countdown > 0)
+    --client.skip_countdown;
+  if (!client.caching) [[likely]]
+    return;
+  // CLIENT CACHING also counts for a whole transaction. A pending EXEC ends it itself.
+  const bool awaits_exec = pending_ && is_word(arguments.front(), "exec");
+  if (state_.multi.is_open() && state_.multi.queued().empty())
+    client.caching->begin_transaction();
+  else if (!state_.multi.is_open() && !awaits_exec && !is_word(arguments.front(), "client"))
+    client.caching->unmark();
+}
+
+// -- answers ---------------------------------------------------------------------------------------------------------
+
+void connection::receive_answers(const request_batcher::delivery& delivered) {
+  const auto& answers = delivered.answers;
+  for (std::uint32_t i = 0; i < delivered.run.count; ++i) {
+    const auto sequence = delivered.run.first_sequence + i;
+    const auto which = delivered.first + i;
+    if (answers.shared.empty()) [[likely]] {
+      receive_answer(sequence, answers.at(which));
+    } else if (sequence == state_.requests.replies().first_sequence()) {
+      receive_answer(sequence, answers.at(which), answers.shared_of(which));
+    } else { // A reply that waits for an earlier one is copied. That is rare: queries are answered in order.
+      std::string whole;
+      answers.append_whole(which, whole);
+      receive_answer(sequence, whole);
+    }
+  }
+  resume();
+}
+
+void connection::receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared) {
+  if (const auto query = commands::query_for_log(answer); query && sequence != pipeline::preparation_sequence
+      && state_.requests.replies().at(sequence).what == reply_queue::awaits::query)
+    state_.requests.resubmit(sequence, *query);
+  else if (pending_ && sequence == pending_sequence_)
+    step_pending(pending_command::answered{answer});
+  else
+    state_.requests.complete(sequence, answer, shared);
+}
+
+void connection::receive_refusal(const operation_run& run, refusal why) {
+  for (std::uint32_t i = 0; i < run.count; ++i) {
+    const auto sequence = run.first_sequence + i;
+    const bool is_write = sequence != pipeline::preparation_sequence
+        && state_.requests.replies().at(sequence).what == reply_queue::awaits::write;
+    const auto reply = error_reply(refusal_text(why, is_write, state_.node.waits_for));
+    if (pending_ && sequence == pending_sequence_)
+      step_pending(pending_command::answered{reply, why});
+    else
+      state_.requests.complete(sequence, reply);
+  }
+  resume();
+}
+
+// -- the pending command ---------------------------------------------------------------------------------------------
+
+void connection::notify(const pending_command::event& what) {
+  if (!pending_)
+    return;
+  step_pending(what);
+  resume();
+  state_.status.reset();
+}
+
+void connection::step_pending(const pending_command::event& what) {
+  const auto next = pending_->step(what, state_);
+  const auto sequence = pending_sequence_;
+  if (!next.entry.empty())
+    state_.requests.resubmit(sequence, next.entry);
+  if (!next.is_done)
+    return;
+  set_pending(nullptr, 0);
+  if (sequence == pipeline::preparation_sequence)
+    return;
+  if (next.was_waiting)
+    state_.requests.replies().at(sequence).mark.started_at = state_.node.now;
+  state_.requests.complete(sequence, next.reply);
+}
+
+void connection::set_pending(std::unique_ptr<pending_command> pending, std::uint64_t sequence) {
+  pending_ = std::move(pending);
+  pending_sequence_ = sequence;
+  const auto blocks = pending_ ? pending_->blocks() : pending_command::blocking::no;
+  state_.client.usage.is_blocked = blocks != pending_command::blocking::no;
+  state_.client.usage.waits_for_elements = blocks == pending_command::blocking::elements;
+}
+
+// -- output ----------------------------------------------------------------------------------------------------------
+
+void connection::written(std::size_t bytes) {
+  state_.requests.replies().written(bytes);
+  if (bytes > 0 && unsent_bytes() > 0)
+    state_.client.last_active = state_.node.now; // A client in the middle of a long reply is not idle.
+  state_.requests.flow().output_shrank(output_bytes());
+  state_.client.usage.unsent_bytes = unsent_bytes();
+  if (has_waiting_command_)
+    resume();
+}
+
+void connection::keep_more_replies() {
+  if (!state_.client.as.may)
+    return; // A client that has not logged in gets no more room.
+  const bool are_others_busy = state_.node.requests.has_others_than(state_.client.who.id, state_.node.now);
+  state_.requests.flow().raise_limit(received_bytes_ - parser_.held_bytes(), output_bytes(), are_others_busy);
+  resume();
+}
+
+void connection::push(std::string_view message) {
+  update_login(); // The client's user may have been deleted in this very step.
+  state_.requests.push(message);
+  state_.publish_usage();
+}
+
+void connection::invalidate(const invalidation& what) {
+  if (!state_.client.caching)
+    return;
+  state_.client.caching->invalidate(what, state_.requests.replies().first_sequence());
+  state_.requests.send_invalidations();
+  state_.publish_usage();
+}
+
+// -- logins, and the end ---------------------------------------------------------------------------------------------
+
+void connection::accept_certificate() {
+  state_.client.who.origin.has_certificate = true;
+  log_in_by_default(state_);
+}
+
+void connection::update_login() {
+  using change = access_control::change;
+  auto& client = state_.client;
+  const auto what = state_.node.access.follow(client.as, client.who.origin, state_.node.requirepass());
+  if (what != change::none && !state_.multi.queued().empty())
+    state_.multi.abort(); // Other rules allowed what is queued.
+  if (what == change::deleted && !client.is_closing)
+    close("its user was deleted", {});
+}
+
+void connection::dismiss(std::string_view error) {
+  close(error, error_reply(error));
+}
+
+void connection::close(std::string_view why, std::string_view last_reply) {
+  const bool was_over = state_.client.is_closing && state_.requests.is_idle();
+  state_.client.is_closing = true;
+  dismissal_ = why;
+  if (pending_)
+    step_pending(pending_command::dismissed{});
+  if (!was_over)
+    state_.requests.reply(last_reply);
+  parser_.give_up();
+  has_waiting_command_ = false;
+}
+
+std::string connection::leave() {
+  abandon_upload(state_);
+  const auto& waiter = state_.encoder.last_waiter();
+  return waiter ? end_of_client(*waiter) : std::string{};
+}
+
+bool connection::is_over() const {
+  if (!is_ending())
+    return false;
+  if (state_.requests.is_idle())
+    return state_.client.is_closing || !has_waiting_command_;
+  return state_.has_input_ended && pending_ && pending_->ends_with_input()
+      && pending_sequence_ == state_.requests.replies().first_sequence();
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,110 @@
+/// \file
+/// One client, from its first byte to its last reply. No CAF, no sockets, no clock.
+#pragma once
+
+#include "app/connection/connection_call.hpp"
+#include "app/protocol/parser.hpp"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace troupe::resp {
+
+/// Parses the client's input and dispatches each command, until one has to wait or flow control pauses them.
+///
+/// After each call the owner executes `take_actions`, calls `resume` if there were any, and writes `output`.
+class connection {
+public:
+  /// `node`, `limits` and `batcher` must outlive the connection.
+  connection(client_identity who, node_state& node, const client_limits& limits, request_batcher& batcher);
+  ~connection();
+
+  // From the client.
+  void receive(std::string_view bytes);
+  /// No more bytes will come. The connection is over once its complete commands have their replies.
+  void end_input() { state_.has_input_ended = true; }
+  /// TLS has verified the client's certificate. This comes before the first bytes.
+  void accept_certificate();
+  /// The socket has written so many bytes of `output`.
+  void written(std::size_t bytes);
+
+  // From the peer.
+  void receive_answers(const request_batcher::delivery& delivered);
+  void receive_refusal(const operation_run& run, refusal why);
+
+  // From the server.
+  /// Passes an event to the pending command, if there is one.
+  void notify(const pending_command::event& what);
+  /// Runs the commands that wait in the parser, as far as they may run now.
+  void resume();
+  /// Applies the cluster's present users. If the client's user is gone, the connection ends behind its open replies.
+  void update_login();
+  /// Sends a line of MONITOR, or an invalidation that another client has redirected here.
+  void push(std::string_view message);
+  void invalidate(const invalidation& what);
+  /// Raises the limit of a client that sends all its commands before it reads: see `flow_control::raise_limit`.
+  void keep_more_replies();
+  /// Replies with an error behind the open replies, drops the input, and ends the connection.
+  void dismiss(std::string_view error);
+  /// The client is gone. Returns the entry that ends its blocking commands; empty if it had none.
+  [[nodiscard]] std::string leave();
+
+  // For the server.
+  [[nodiscard]] bool has_actions() const { return !state_.actions.empty(); }
+  [[nodiscard]] client_actions take_actions() { return std::exchange(state_.actions, {}); }
+  [[nodiscard]] outbox& output() { return state_.requests.replies().output(); }
+  /// Returns when the pending command needs `pending_command::woken`.
+  [[nodiscard]] std::optional<instant> wakes_at() const { return pending_ ? pending_->wakes_at() : std::nullopt; }
+  [[nodiscard]] const client_state& client() const { return state_.client; }
+  /// Returns why the connection was dismissed; empty if it was not.
+  [[nodiscard]] const std::string& dismissal() const { return dismissal_; }
+
+  /// Returns whether the socket is to be read. It is not while many commands wait in the parser.
+  [[nodiscard]] bool wants_input() const {
+    return !is_ending() && (!has_waiting_command_ || state_.requests.flow().may_read_ahead(parser_.held_bytes()));
+  }
+  /// Returns whether commands wait because the client does not read its replies.
+  [[nodiscard]] bool waits_for_reader() const {
+    return has_waiting_command_ && state_.requests.flow().is_over_limit(output_bytes());
+  }
+  /// Returns whether the connection accepts no further input.
+  [[nodiscard]] bool is_ending() const { return state_.client.is_closing || state_.has_input_ended; }
+  /// Returns whether all replies are in `output`. The socket is to be closed once they are written.
+  [[nodiscard]] bool is_over() const;
+  /// Returns whether the client has left too much unread. The socket is to be closed at once.
+  [[nodiscard]] bool is_stuck() const { return state_.requests.replies().is_overflowing(); }
+
+  [[nodiscard]] std::size_t input_bytes() const { return parser_.taken_bytes(); }
+  [[nodiscard]] std::size_t unsent_bytes() const { return state_.requests.replies().unsent_bytes(); }
+  /// Returns the unsent bytes, and those of replies that wait behind an earlier one.
+  [[nodiscard]] std::size_t output_bytes() const { return state_.requests.replies().bytes(); }
+  /// Returns whether the client is in the middle of an argument of over `piece_bytes`.
+  [[nodiscard]] bool sends_large_value() const { return parser_.awaited_argument_bytes() > state_.limits.piece_bytes; }
+  [[nodiscard]] std::string_view input_room() const { return parser_.room(); }
+
+private:
+  void run_commands();
+  [[nodiscard]] bool run_command(command_words arguments);
+  [[nodiscard]] const commands::command* find(std::string_view name);
+  void finish_command(command_words arguments);
+  void receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared = {});
+  void step_pending(const pending_command::event& what);
+  void set_pending(std::unique_ptr<pending_command> pending, std::uint64_t sequence);
+  void close(std::string_view why, std::string_view last_reply);
+
+  connection_state state_;
+  parser parser_;
+  std::uint64_t received_bytes_ = 0;
+  bool has_waiting_command_ = false; ///< The parser may hold a command that has not run.
+  std::unique_ptr<pending_command> pending_;
+  std::uint64_t pending_sequence_ = 0; ///< Of its slot, or `pipeline::preparation_sequence`.
+  /// The last command that was found, and its spelling. Most clients send the same command again.
+  const commands::command* last_found_ = nullptr;
+  std::string last_name_;
+  std::string dismissal_;
+};
+
+} // namespace troupe::resp

@@ -1,0 +1,107 @@
+/// \file
+/// What the handler of a connection command is given, and the groups of those commands.
+#pragma once
+
+#include "app/admin/node_call.hpp"
+#include "app/connection/entry_encoder.hpp"
+#include "app/connection/pending_command.hpp"
+#include "app/connection/pipeline.hpp"
+#include "app/connection/transaction.hpp"
+#include "app/connection/upload.hpp"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace troupe::resp {
+
+/// What preparations have done for the command that waits in the parser.
+struct prepared_state {
+  bool has_asked_for_users = false;
+  std::optional<refusal> users_refused; ///< Why the leader did not answer that query.
+  std::unique_ptr<upload> large_value;
+};
+
+/// What the commands of one connection read and change.
+struct connection_state {
+  /// `node`, `limits` and `batcher` must outlive the state.
+  connection_state(client_identity who, node_state& node, const client_limits& limits, request_batcher& batcher)
+      : node{node}, limits{limits}, client{std::move(who)}, requests{node, client, actions, limits, batcher},
+        encoder{node, client} {}
+  connection_state(const connection_state&) = delete;
+  connection_state& operator=(const connection_state&) = delete;
+
+  /// Copies into `client.usage` what the reply queue and the transaction take up.
+  void publish_usage() {
+    const auto& replies = requests.replies();
+    client.usage.unsent_bytes = replies.unsent_bytes();
+    client.usage.held_bytes = replies.held_bytes();
+    client.usage.open_replies = replies.size();
+    client.usage.queued_commands = multi.is_open() ? std::optional{multi.queued().size()} : std::nullopt;
+    client.usage.queued_bytes = multi.bytes();
+  }
+
+  node_state& node;
+  const client_limits& limits;
+  client_state client;
+  client_actions actions;
+  pipeline requests;
+  entry_encoder encoder;
+  transaction multi;
+  prepared_state prepared;
+  /// The node's status, during the step in which it has arrived. A null pointer: the peer did not answer.
+  std::optional<const node_status*> status;
+  bool has_input_ended = false;
+};
+
+/// A command that is being dispatched. The number of its arguments is checked already.
+struct connection_call : client_request {
+  connection_state& connection;
+
+  [[nodiscard]] std::size_t size() const { return arguments.size(); }
+  [[nodiscard]] std::string_view operator[](std::size_t i) const { return arguments[i]; }
+  [[nodiscard]] bool is(std::size_t i, std::string_view word) const { return is_word(arguments[i], word); }
+
+  /// `text` is a whole reply in the client's protocol.
+  [[nodiscard]] dispatch_result reply(std::string_view text) const {
+    connection.requests.reply(text);
+    return dispatch_result::done();
+  }
+  [[nodiscard]] dispatch_result error(std::string_view text) const {
+    connection.requests.reply_error(text);
+    return dispatch_result::done();
+  }
+  /// An error that also aborts the open transaction.
+  [[nodiscard]] dispatch_result abort(std::string_view text) const {
+    connection.multi.abort();
+    return error(text);
+  }
+  /// The same, and the statistics count the call as rejected.
+  [[nodiscard]] dispatch_result reject(std::string_view text) const {
+    connection.node.statistics.rejected(row.number);
+    return abort(text);
+  }
+
+  /// Submits the command's operation. Its answer is the client's reply.
+  template <class Encode>
+  [[nodiscard]] dispatch_result submit(const operation_plan& plan, const Encode& encode) const {
+    return {connection.requests.submit(*this, plan, encode) != admission::postponed};
+  }
+  /// Submits the command's operation. Its answer goes to the pending command that `make_pending` then returns.
+  template <class Encode, class Make>
+  [[nodiscard]] dispatch_result submit(const operation_plan& plan, const Encode& encode,
+                                       const Make& make_pending) const {
+    const auto result = connection.requests.submit(*this, plan, encode);
+    return result == admission::submitted ? dispatch_result::awaiting(make_pending())
+                                          : dispatch_result{result == admission::refused};
+  }
+};
+
+extern const command_group maintenance_commands;
+extern const command_group member_commands;
+extern const command_group reset_commands;
+extern const command_group transaction_commands;
+extern const command_group user_commands;
+extern const command_group wait_commands;
+
+} // namespace troupe::resp

@@ -1,0 +1,76 @@
+#include "app/connection/dispatch.hpp"
+
+#include "app/connection/authorization.hpp"
+#include "app/connection/node_execution.hpp"
+#include "app/connection/store_submission.hpp"
+#include "app/connection/transaction_commands.hpp"
+#include "app/node/client_reports.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace troupe::resp {
+
+namespace {
+
+bool is_paused(const connection_call& c) {
+  const auto& node = c.connection.node;
+  const auto& multi = c.connection.multi;
+  if (node.now < node.paused.all_until)
+    return true;
+  return node.now < node.paused.writes_until
+      && (c.row.name == "exec" ? multi.has_writes() : !multi.is_open() && c.row.is_write());
+}
+
+dispatch_result run(connection_call& c) {
+  if (c.connection.multi.is_open() && !c.row.has(not_queued))
+    return queue_command(c);
+  if (c.connection.node.level < c.row.since)
+    return c.error(level_error(c.row));
+  if (c.row.runs_in_store())
+    return submit_to_store(c);
+  if (const auto* handler = std::get_if<commands::connection_handler>(&c.row.run))
+    return (*handler)(c);
+  return execute_at_node(c);
+}
+
+/// Logs a command that was accepted, and shows it to the monitors.
+void report(const connection_call& c) {
+  auto& connection = c.connection;
+  // EXEC logs the node commands that it runs.
+  if (c.row.has(audited) && (!connection.multi.is_open() || c.row.runs_in_store()))
+    audit(connection, c);
+  if (!connection.node.monitors.empty() && !c.row.has(admin | skip_monitor))
+    connection.actions.emplace_back(
+        client_action::feed_monitors{monitor_line(connection.node, connection.client, c.arguments)});
+}
+
+} // namespace
+
+const commands::command_table& all_commands() {
+  static const commands::command_table table{[] {
+    std::vector groups{&acl_commands,         &basic_commands,       &client_commands, &command_commands,
+                       &config_commands,      &debug_commands,       &node_commands,   &script_commands,
+                       &statistics_commands,  &maintenance_commands, &member_commands, &reset_commands,
+                       &transaction_commands, &user_commands,        &wait_commands};
+    groups.insert(groups.end(), commands::store_groups().begin(), commands::store_groups().end());
+    return groups;
+  }()};
+  return table;
+}
+
+dispatch_result dispatch(connection_call& c) {
+  if (!c.row.takes(c.size()) || !c.row.subcommands.empty())
+    if (const auto error = commands::check_arguments(c.row, c.arguments); !error.empty())
+      return c.reject(error);
+  if (auto refused = authorize(c))
+    return std::move(*refused);
+  if (is_paused(c))
+    return dispatch_result::postponed();
+  auto result = run(c);
+  if (result.is_consumed)
+    report(c);
+  return result;
+}
+
+} // namespace troupe::resp

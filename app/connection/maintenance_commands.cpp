@@ -1,0 +1,47 @@
+// TROUPE BACKUP and DEBUG RELOAD: queries that concern a replica's whole state.
+#include "app/connection/connection_call.hpp"
+#include "app/protocol/integer.hpp"
+#include "app/store/open_backups.hpp"
+
+namespace troupe::resp {
+
+namespace {
+
+/// The leader writes the backup, and each READ fetches one piece.
+dispatch_result troupe_backup(connection_call& c) {
+  using commands::backup_step;
+  if (!c.connection.requests.is_idle())
+    return dispatch_result::postponed(); // Behind an entry this query would go through the log, too.
+  const bool is_begin = c.size() == 3 && c.is(2, "begin");
+  const bool is_read = c.size() == 5 && c.is(2, "read");
+  const bool is_end = c.size() == 4 && c.is(2, "end");
+  const auto name = is_begin ? c.connection.encoder.draw() | 1 : is_read || is_end ? commands::backup_named(c[3]) : 0;
+  const auto number = is_read ? strict_integer(c[4]) : std::int64_t{0};
+  if (name == 0 || !number || *number < 0)
+    return c.error(
+        "ERR TROUPE BACKUP takes BEGIN, READ with the name that BEGIN gave and 1, 2, 3 and so on, or END with "
+        "the name");
+  const auto step = is_begin ? backup_step::begin : is_read ? backup_step::read : backup_step::end;
+  const auto query =
+      commands::backup_query(step, name, static_cast<std::uint64_t>(*number), c.connection.node.unix_time());
+  return c.submit({.is_read = true, .bytes = query.size(), .values = 1, .needs_leader = true},
+                  [&](std::string& out) { out += query; });
+}
+
+dispatch_result debug_reload(connection_call& c) {
+  return c.submit({.is_read = true, .bytes = 1}, [](std::string& out) { kv::append_opcode(out, kv::opcode::reload); });
+}
+
+// clang-format off
+constexpr commands::command maintenance_rows[] = {
+    {.name = "debug|loadaof", .arity = -2, .flags = unlisted | alone, .run = debug_reload, .since = 1},
+    {.name = "debug|reload", .arity = -2, .flags = unlisted | alone, .run = debug_reload, .since = 1},
+    {.name = "troupe|backup", .arity = -3, .flags = admin | audited | alone, .run = troupe_backup, .since = 1},
+};
+// clang-format on
+
+} // namespace
+
+const command_group maintenance_commands{"server", maintenance_rows};
+
+} // namespace troupe::resp

@@ -1,0 +1,146 @@
+// TROUPE MEMBER, JOIN and WAIT, and RedisRaft's RAFT.NODE and RAFT.CLUSTER.
+#include "app/connection/connection_call.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+namespace troupe::resp {
+
+namespace {
+
+/// Returns OK or a ticket, or an error that begins with `ERR not done:` or `UNCERTAIN unknown:`.
+std::string member_reply(const change_result& result) {
+  if (result.what == change_result::kind::not_done)
+    return error_reply("ERR not done: " + result.why);
+  if (result.what == change_result::kind::unknown)
+    return error_reply("UNCERTAIN unknown: " + result.why + "; it is safe to send the command again");
+  std::string text;
+  if (!result.ticket.empty())
+    reply::append_bulk(text, result.ticket);
+  return text.empty() ? std::string{reply::ok} : text;
+}
+
+std::string not_done(std::string why) {
+  return member_reply({change_result::kind::not_done, std::move(why)});
+}
+
+class pending_member_change final : public pending_command {
+public:
+  output step(const event& what, connection_state&) override {
+    const auto* changed = std::get_if<members_changed>(&what);
+    return changed != nullptr ? output{.is_done = true, .reply = member_reply(changed->result)} : output{};
+  }
+};
+
+/// Returns `nobody` if `word` is no id.
+peer_id id_in(std::string_view word) {
+  std::uint64_t id = 0;
+  return std::from_chars(word.begin(), word.end(), id).ptr == word.end() ? peer_id{id} : nobody;
+}
+
+dispatch_result reply_at_once(const connection_call& c, std::string_view text) {
+  c.connection.requests.reply_to(c, text);
+  return dispatch_result::done();
+}
+
+dispatch_result ask_peer(const connection_call& c, prepared_change change) {
+  auto& connection = c.connection;
+  if (!connection.requests.is_idle())
+    return dispatch_result::postponed();
+  if (!connection.node.has_peer)
+    return c.reject(refusal_text(refusal::stopped, true));
+  connection.actions.emplace_back(client_action::change_members{std::make_shared<prepared_change>(std::move(change))});
+  connection.requests.reserve(c);
+  return dispatch_result::awaiting(std::make_unique<pending_member_change>());
+}
+
+/// `given` begins with the action.
+dispatch_result change_member(const connection_call& c, command_words given) {
+  using kind = member_change::kind;
+  constexpr std::array actions{"add", "remove", "promote", "replace", "move"};
+  const auto* found = std::ranges::find_if(actions, [&](const auto* each) { return is_word(given[0], each); });
+  const auto what = static_cast<kind>(found - actions.begin());
+  const bool invites = what == kind::add || what == kind::replace;
+  const bool stays_learner = invites && is_word(given.back(), "learner");
+  const auto count = given.size() - (stays_learner ? 1 : 0);
+  if (found == actions.end() || count < 2 || count > (invites || what == kind::move ? 3 : 2))
+    return reply_at_once(c, not_done("TROUPE MEMBER does not take these words; see TROUPE HELP"));
+  auto change = prepare({what, id_in(given[1]), std::string{count == 3 ? given[2] : ""}, stays_learner},
+                        c.connection.node.may_have_remote_members);
+  return change.wrong.empty() ? ask_peer(c, std::move(change)) : reply_at_once(c, not_done(change.wrong));
+}
+
+std::string member_list(const membership& present, bool resp3) {
+  std::string text;
+  commands::reply_writer reply{text, resp3};
+  reply.array(present.members.size());
+  for (const auto& each : present.listed()) {
+    reply.array(4);
+    reply.bulk(std::to_string(each.id.value()));
+    reply.bulk(name_of(each.role));
+    reply.bulk(each.address);
+    reply.bulk(each.disk == uuid{} ? "" : to_string(each.disk));
+  }
+  return text;
+}
+
+dispatch_result troupe_member(connection_call& c) {
+  if (c.size() == 3 && c.is(2, "list"))
+    return reply_at_once(c, member_list(c.connection.node.members, c.connection.client.resp3));
+  return change_member(c, c.arguments.subspan(2));
+}
+
+/// The ticket's secret is the permission, so the row has `no_auth`.
+dispatch_result troupe_join(connection_call& c) {
+  return ask_peer(
+      c, {{change_request::kind::check_ticket, id_in(c[2]), {}, false, tls::hash_of(c[3])}, std::string{c[3]}});
+}
+
+dispatch_result troupe_wait(connection_call& c) {
+  return ask_peer(c, {{change_request::kind::catch_up}});
+}
+
+dispatch_result raft_node(connection_call& c) {
+  return change_member(c, c.arguments.subspan(1));
+}
+
+void raft_cluster_init(node_call& c) {
+  if (c.size() > 2)
+    return c.reply.raw(not_done("the first start has founded this cluster, and its id cannot be chosen"));
+  c.reply.status("OK " + std::to_string(c.node.members.cluster_id));
+}
+
+void raft_cluster_join(node_call& c) {
+  c.reply.raw(
+      not_done("this node has a cluster; get a ticket with RAFT.NODE ADD at the other one, and start a node with "
+               "--ticket on an empty directory"));
+}
+
+void raft_help(node_call& c) {
+  c.reply.raw("*3\r\n+RAFT.CLUSTER INIT\r\n+RAFT.NODE ADD ID HOST:PORT\r\n+RAFT.NODE REMOVE ID\r\n");
+}
+
+// clang-format off
+constexpr commands::command member_rows[] = {
+    {.name = "raft.cluster", .arity = -2, .flags = loading | stale,
+     .summary = "For users of RedisRaft: the cluster's id"},
+    {.name = "raft.cluster|help", .arity = 2, .flags = loading | stale | alone, .run = raft_help},
+    {.name = "raft.cluster|init", .arity = -2, .flags = admin | audited | alone, .run = raft_cluster_init},
+    {.name = "raft.cluster|join", .arity = -3, .flags = admin | audited | alone, .run = raft_cluster_join},
+    {.name = "raft.node", .arity = -2, .flags = loading | stale,
+     .summary = "For users of RedisRaft: add or remove a member"},
+    {.name = "raft.node|add", .arity = 4, .flags = admin | audited | alone, .run = raft_node},
+    {.name = "raft.node|help", .arity = 2, .flags = loading | stale | alone, .run = raft_help},
+    {.name = "raft.node|remove", .arity = 3, .flags = admin | audited | alone, .run = raft_node},
+    {.name = "troupe|join", .arity = 4, .flags = loading | stale | no_auth | alone, .run = troupe_join},
+    {.name = "troupe|member", .arity = -3, .flags = admin | audited | alone, .run = troupe_member},
+    {.name = "troupe|wait", .arity = 2, .flags = loading | stale | alone, .run = troupe_wait},
+};
+// clang-format on
+
+} // namespace
+
+const command_group member_commands{"server", member_rows};
+
+} // namespace troupe::resp

@@ -1,0 +1,50 @@
+#include "app/connection/node_execution.hpp"
+
+namespace troupe::resp {
+
+namespace {
+
+/// The commands that are in the parser when the status arrives all get that one.
+class status_lookup final : public pending_command {
+public:
+  output step(const event& what, connection_state& connection) override {
+    const auto* received = std::get_if<status_received>(&what);
+    if (received != nullptr)
+      connection.status = received->status;
+    return {.is_done = received != nullptr};
+  }
+};
+
+} // namespace
+
+dispatch_result execute_at_node(connection_call& c) {
+  if (c.row.has(needs_status) && !c.connection.status)
+    return fetch_status(c.connection);
+  c.connection.requests.reply_to(c, run_node_handler(c.connection, c.row, c.arguments, false));
+  return dispatch_result::done();
+}
+
+std::string run_node_handler(connection_state& connection, const commands::command& row, command_words arguments,
+                             bool is_queued) {
+  const auto* status = connection.status.value_or(nullptr);
+  if (row.has(needs_status) && status == nullptr)
+    return error_reply(refusal_text(refusal::stopped, false));
+  connection.publish_usage();
+  std::string reply;
+  node_call call{connection.node,
+                 connection.client,
+                 connection.actions,
+                 arguments,
+                 commands::reply_writer{reply, connection.client.resp3},
+                 status,
+                 is_queued};
+  (row.run_queued != nullptr ? row.run_queued : std::get<commands::node_handler>(row.run))(call);
+  return reply;
+}
+
+dispatch_result fetch_status(connection_state& connection) {
+  connection.actions.emplace_back(client_action::fetch_status{});
+  return dispatch_result::preparing(std::make_unique<status_lookup>());
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,22 @@
+/// \file
+/// Runs the commands that the node executes without the log.
+#pragma once
+
+#include "app/connection/connection_call.hpp"
+
+#include <string>
+
+namespace troupe::resp {
+
+/// Runs a command whose row has a node handler, and replies.
+[[nodiscard]] dispatch_result execute_at_node(connection_call& c);
+
+/// Runs a row's node handler, or its `run_queued`, and returns the reply. The reply is empty for CLIENT REPLY OFF.
+/// A row with `needs_status` needs `connection_state::status`.
+[[nodiscard]] std::string run_node_handler(connection_state& connection, const commands::command& row,
+                                           command_words arguments, bool is_queued);
+
+/// Starts the preparation that sets `connection_state::status`.
+[[nodiscard]] dispatch_result fetch_status(connection_state& connection);
+
+} // namespace troupe::resp

@@ -1,0 +1,122 @@
+#include "app/connection/pipeline.hpp"
+
+#include "app/protocol/reply.hpp"
+#include "app/protocol/resp3.hpp"
+
+namespace troupe::resp {
+
+void pipeline::reply_to(const client_request& request, std::string_view text) {
+  timer_.count(request, text);
+  reply(text);
+}
+
+void pipeline::reply_error(std::string_view text) {
+  node_.statistics.error(text);
+  reply(error_reply(text));
+}
+
+bool pipeline::admit(std::size_t bytes, bool is_write) {
+  const bool has_room = batcher_.has_room(bytes);
+  if (!has_room)
+    reply_error(refusal_text(refusal::busy, is_write));
+  return has_room;
+}
+
+reply_queue::slot& pipeline::reserve(const client_request& request, reply_queue::awaits what) {
+  const auto mark = timer_.start(request, is_idle() ? nullptr : &replies_.at(replies_.first_sequence()).mark);
+  auto& slot = replies_.reserve();
+  slot.what = what;
+  slot.is_muted = client_.gets_no_reply();
+  slot.mark = mark;
+  return slot;
+}
+
+/// Tracks the keys from now on. A write names its author, so that its own invalidation follows its reply.
+void pipeline::track(const client_request& request, bool is_read, std::string& content) {
+  const auto sequence = replies_.next_sequence();
+  if (request.row.name == "exec")
+    client_.caching->execute(sequence);
+  else
+    client_.caching->read(sequence, tracked_keys(request));
+  if (!is_read)
+    commands::append_author(content, {node_.home, client_.who.id, sequence});
+}
+
+void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
+  auto& slot = replies_.at(sequence);
+  batcher_.begin(operation::command, entry.size(), slot.values * flow_.value_bytes()) += entry;
+  batcher_.end(operation::command, client_.who.id, sequence);
+  if (slot.what != reply_queue::awaits::query)
+    return;
+  slot.what = reply_queue::awaits::logged_read;
+  --queries_;
+  ++entries_;
+}
+
+void pipeline::submit_unanswered(std::string_view entry) {
+  batcher_.begin(operation::command, entry.size()) += entry;
+  batcher_.end(operation::command, 0, 0);
+}
+
+void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared) {
+  using awaits = reply_queue::awaits;
+  const auto& slot = replies_.at(sequence);
+  TROUPE_ASSERT(slot.what != awaits::nothing, "a request gets one reply");
+  if (slot.what != awaits::pending_command)
+    --(slot.what == awaits::query ? queries_ : entries_);
+  if (slot.values > 0) {
+    auto bytes = reply.size();
+    for (const auto& each : shared)
+      bytes += each.bytes.size();
+    flow_.received(slot.values, bytes / slot.values);
+    batcher_.learn_value_bytes(bytes / slot.values);
+  }
+  timer_.finish(slot.mark, reply);
+  bool is_sent = false;
+  if (slot.needs_resp3 && (reply.starts_with('*') || reply.starts_with("$-"))) { // Only nulls differ.
+    std::string converted;
+    append_as_resp3(converted, reply);
+    is_sent = replies_.fill(sequence, converted, {});
+  } else {
+    is_sent = replies_.fill(sequence, reply, shared);
+  }
+  for (; is_sent; is_sent = replies_.send_next())
+    if (client_.caching) [[unlikely]]
+      send_invalidations();
+  if (is_idle())
+    timer_.clear();
+}
+
+void pipeline::push(std::string_view message) {
+  if (!client_.is_closing || !is_idle())
+    replies_.send(message);
+}
+
+void pipeline::send_invalidations() {
+  auto& caching = *client_.caching;
+  const auto redirect = caching.mode().redirect;
+  for (auto& message : caching.due(replies_.first_sequence())) {
+    if (redirect != 0 && redirect != client_.who.id) {
+      const auto* target = node_.find_client(redirect);
+      caching.is_broken = target == nullptr || target->is_closing;
+      if (!caching.is_broken) {
+        if (target->resp3)
+          actions_.emplace_back(client_action::push{redirect, std::move(message)});
+        continue;
+      }
+    }
+    if (client_.resp3)
+      push(caching.is_broken ? broken_redirect_message(redirect) : message);
+  }
+}
+
+std::vector<std::string> tracked_keys(const client_request& request) {
+  std::vector<std::string> keys;
+  if (request.row.has(commands::readonly))
+    if (const auto found = commands::find_keys(request.row.key_specs(), request.arguments))
+      for (const auto& each : *found)
+        keys.emplace_back(each.key);
+  return keys;
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,136 @@
+/// \file
+/// The requests of one connection that are under way: submits their operations, and turns answers into replies.
+#pragma once
+
+#include "actors/port/request_batcher.hpp"
+#include "app/connection/flow_control.hpp"
+#include "app/connection/refusals.hpp"
+#include "app/connection/reply_queue.hpp"
+#include "app/node/client_actions.hpp"
+#include "app/node/command_timer.hpp"
+#include "app/store/key_changes.hpp"
+
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <string_view>
+
+namespace troupe::resp {
+
+/// What the pipeline has to know of an operation before it is encoded.
+struct operation_plan {
+  bool is_read = false;
+  std::size_t bytes = 0;      ///< An upper bound of its content.
+  std::size_t values = 0;     ///< How many values of the store the reply may bring.
+  bool answers_resp2 = false; ///< The answer is in RESP2, whatever the client uses.
+  bool needs_leader = false;  ///< No other node may answer this read.
+};
+
+enum class admission : std::uint8_t {
+  submitted,
+  postponed, ///< Earlier requests have to be answered first.
+  refused,   ///< The node is busy, and the client has that error.
+};
+
+/// Writes go through the log. Reads go by read index, unless an entry of the same client is unanswered: then they
+/// follow it through the log, and so see it. A write waits for the reads by index before it, so that none sees it.
+/// See docs/decisions/0003-reads-behind-writes.md.
+class pipeline {
+public:
+  /// The sequence number of an operation that prepares a command. It has no slot.
+  static constexpr auto preparation_sequence = std::numeric_limits<std::uint64_t>::max() / 2;
+
+  /// All arguments must outlive the pipeline.
+  pipeline(node_state& node, client_state& client, client_actions& actions, const client_limits& limits,
+           request_batcher& batcher)
+      : node_{node}, client_{client}, actions_{actions}, batcher_{batcher}, replies_{limits.output_bytes},
+        flow_{limits, batcher.value_bytes()}, timer_{node, client} {}
+
+  // Replies that are known at once.
+  void reply(std::string_view text) { replies_.append(client_.gets_no_reply() ? std::string_view{} : text); }
+  /// Also counts the command in the statistics.
+  void reply_to(const client_request& request, std::string_view text);
+  /// `text` begins with its code word.
+  void reply_error(std::string_view text);
+
+  /// Submits a request's operation, and reserves its slot. `encode(std::string&)` appends the content to the batch.
+  template <class Encode>
+  admission submit(const client_request& request, const operation_plan& plan, const Encode& encode);
+  /// Reserves the slot of a pending command that submits no operation.
+  void reserve(const client_request& request) { reserve(request, reply_queue::awaits::pending_command); }
+  /// Submits a further entry for a slot. A query's slot awaits that entry from now on.
+  void resubmit(std::uint64_t sequence, std::string_view entry);
+  /// Submits an operation of at most `bytes` under `preparation_sequence`.
+  template <class Encode>
+  void submit_preparation(operation way, std::size_t bytes, const Encode& encode) {
+    encode(batcher_.begin(way, bytes));
+    batcher_.end(way, client_.who.id, preparation_sequence);
+  }
+  /// Submits an entry whose answer nobody needs.
+  void submit_unanswered(std::string_view entry);
+  /// Returns whether the node has room for an operation of `bytes`. If not, the client gets the error.
+  [[nodiscard]] bool admit(std::size_t bytes, bool is_write);
+
+  /// Gives a slot its reply, and sends all replies that are then in order.
+  void complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared = {});
+
+  /// Sends a message that no request asked for.
+  void push(std::string_view message);
+  /// Sends the invalidations of CLIENT TRACKING that no open reply has to precede.
+  void send_invalidations();
+
+  /// Returns whether all requests so far have their reply.
+  [[nodiscard]] bool is_idle() const { return replies_.empty(); }
+  [[nodiscard]] bool has_operations() const { return queries_ + entries_ > 0; }
+  [[nodiscard]] reply_queue& replies() { return replies_; }
+  [[nodiscard]] const reply_queue& replies() const { return replies_; }
+  [[nodiscard]] flow_control& flow() { return flow_; }
+  [[nodiscard]] const flow_control& flow() const { return flow_; }
+
+private:
+  reply_queue::slot& reserve(const client_request& request, reply_queue::awaits what);
+  void track(const client_request& request, bool is_read, std::string& content);
+
+  node_state& node_;
+  client_state& client_;
+  client_actions& actions_;
+  request_batcher& batcher_;
+  reply_queue replies_;
+  flow_control flow_;
+  command_timer timer_;
+  std::size_t queries_ = 0; ///< Slots that await a query.
+  std::size_t entries_ = 0; ///< Slots that await an entry.
+};
+
+/// Returns the keys that CLIENT TRACKING has to remember for a command: those that it reads, if it does nothing else.
+[[nodiscard]] std::vector<std::string> tracked_keys(const client_request& request);
+
+template <class Encode>
+admission pipeline::submit(const client_request& request, const operation_plan& plan, const Encode& encode) {
+  using awaits = reply_queue::awaits;
+  if ((!plan.is_read && queries_ > 0) || !flow_.may_request(plan.values))
+    return admission::postponed;
+  const auto bytes = plan.bytes + (client_.caching ? commands::author_bytes : 0);
+  if (!admit(bytes, !plan.is_read))
+    return admission::refused;
+  const auto way = plan.is_read && entries_ == 0 ? operation::query : operation::command;
+  // Release 0.1 does not know the request for a read index alone.
+  const bool may_be_local = way == operation::query && !plan.needs_leader && node_.level >= 1;
+  auto& content =
+      batcher_.begin(way, bytes, plan.values * flow_.value_bytes(), may_be_local ? client_.reads : read_policy{});
+  if (client_.caching) [[unlikely]]
+    track(request, plan.is_read, content);
+  encode(content);
+  batcher_.end(way, client_.who.id, replies_.next_sequence());
+  auto& slot = reserve(request,
+                       way == operation::query ? awaits::query
+                           : plan.is_read      ? awaits::logged_read
+                                               : awaits::write);
+  slot.needs_resp3 = plan.answers_resp2 && client_.resp3;
+  slot.values = static_cast<std::uint32_t>(plan.values);
+  flow_.requested(plan.values);
+  ++(way == operation::query ? queries_ : entries_);
+  return admission::submitted;
+}
+
+} // namespace troupe::resp

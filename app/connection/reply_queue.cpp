@@ -1,0 +1,57 @@
+#include "app/connection/reply_queue.hpp"
+
+namespace troupe::resp {
+
+bool reply_queue::fill(std::uint64_t sequence, std::string_view reply, shared_parts shared) {
+  if (sequence != first_sequence_) {
+    auto& place = at(sequence);
+    hold(place, place.is_muted ? std::string_view{} : reply);
+    return false;
+  }
+  if (!slots_.front().is_muted)
+    send(reply, shared);
+  pop();
+  return true;
+}
+
+bool reply_queue::send_next() {
+  if (empty() || slots_.front().what != awaits::nothing)
+    return false;
+  held_bytes_ -= slots_.front().text.size();
+  send(slots_.front().text);
+  pop();
+  return true;
+}
+
+void reply_queue::send(std::string_view bytes, shared_parts shared) {
+  if (is_overflowing())
+    return;
+  for (const auto& each : shared) {
+    output_.share({{copied_bytes_ + each.at, each.bytes}});
+    unsent_bytes_ += each.bytes.size();
+  }
+  auto& end = output_.end();
+  end.insert(end.end(), bytes.begin(), bytes.end());
+  copied_bytes_ += bytes.size();
+  unsent_bytes_ += bytes.size();
+}
+
+void reply_queue::written(std::size_t bytes) {
+  TROUPE_ASSERT(bytes <= unsent_bytes_, "a socket writes no more than it was given");
+  output_.written(bytes);
+  unsent_bytes_ -= bytes;
+}
+
+void reply_queue::hold(slot& place, std::string_view reply) {
+  place.what = awaits::nothing;
+  place.text = reply;
+  held_bytes_ += reply.size();
+}
+
+void reply_queue::pop() {
+  slots_.pop_front();
+  --size_;
+  ++first_sequence_;
+}
+
+} // namespace troupe::resp

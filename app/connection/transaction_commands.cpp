@@ -1,0 +1,236 @@
+#include "app/connection/transaction_commands.hpp"
+
+#include "app/connection/authorization.hpp"
+#include "app/connection/node_execution.hpp"
+#include "app/protocol/integer.hpp"
+#include "app/protocol/reply_parts.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+std::vector<std::string_view> words_of(const queued_node_command& queued) {
+  return {queued.arguments.begin(), queued.arguments.end()};
+}
+
+/// Runs the node commands of a transaction once the log has committed the others, and merges the replies.
+class pending_exec final : public pending_command {
+public:
+  pending_exec(std::vector<queued_node_command> queued, std::uint64_t sequence)
+      : queued_{std::move(queued)}, sequence_{sequence} {}
+
+  output step(const event& what, connection_state& connection) override {
+    const auto* answer = std::get_if<answered>(&what);
+    if (answer == nullptr)
+      return {};
+    const bool has_run = answer->reply.starts_with('*') && !answer->reply.starts_with("*-");
+    output result{.is_done = true, .reply = has_run ? merge(answer->reply, connection) : std::string{answer->reply}};
+    if (auto& caching = connection.client.caching) {
+      caching->unmark();
+      // A transaction that turns tracking on has read its own keys untracked: the client must not keep them.
+      if (std::ranges::any_of(queued_, [](const auto& each) { return each.row->name == "client|tracking"; }))
+        caching->invalidate({.keys = {}, .own = sequence_}, connection.requests.replies().first_sequence());
+    }
+    return result;
+  }
+
+private:
+  std::string merge(std::string_view from_store, connection_state& connection) const {
+    std::string whole;
+    const auto copy = [&](std::size_t bytes) {
+      whole += from_store.substr(0, bytes);
+      from_store.remove_prefix(bytes);
+    };
+    copy(from_store.find("\r\n") + 2);
+    std::size_t position = 0;
+    for (const auto& each : queued_) {
+      for (; position < each.position; ++position)
+        copy(first_reply_bytes(from_store));
+      from_store.remove_prefix(first_reply_bytes(from_store)); // The placeholder.
+      ++position;
+      const auto arguments = words_of(each);
+      const auto own = each.reply.empty() ? run_node_handler(connection, *each.row, arguments, true) : each.reply;
+      whole += own.empty() ? reply::ok : own; // CLIENT REPLY OFF has no reply, and an array has no place for that.
+      if (each.row->has(audited))
+        audit(connection, {*each.row, arguments});
+    }
+    connection.client.skip_countdown = std::min(connection.client.skip_countdown, 1U);
+    return whole.append(from_store);
+  }
+
+  std::vector<queued_node_command> queued_;
+  std::uint64_t sequence_;
+};
+
+/// The store answers with the index of its last entry. The keys must not change behind that entry.
+class pending_watch final : public pending_command {
+public:
+  explicit pending_watch(command_words keys) : keys_{keys.begin(), keys.end()} {}
+
+  output step(const event& what, connection_state& connection) override {
+    const auto* answer = std::get_if<answered>(&what);
+    if (answer == nullptr)
+      return {};
+    const auto text = answer->reply;
+    std::uint64_t index = 0;
+    if (!text.starts_with(':') || std::from_chars(text.data() + 1, text.data() + text.size(), index).ec != std::errc{})
+      return {.is_done = true, .reply = std::string{text}};
+    for (auto& each : keys_)
+      connection.multi.watch({connection.client.database, index, std::move(each)});
+    return {.is_done = true, .reply = std::string{reply::ok}};
+  }
+
+private:
+  std::vector<std::string> keys_;
+};
+
+dispatch_result multi(connection_call& c) {
+  if (c.connection.multi.is_open())
+    return c.error("ERR MULTI calls can not be nested");
+  c.connection.multi.open(c.connection.client.database);
+  // The transaction opens even so. The commands behind it must not run one by one.
+  if (c.connection.node.level < 1)
+    return c.abort(
+        "ERR MULTI is not served yet: not every node of the cluster runs a release that knows it; nothing is "
+        "carried out until EXEC or DISCARD");
+  return c.reply(reply::ok);
+}
+
+dispatch_result discard(connection_call& c) {
+  if (!c.connection.multi.is_open())
+    return c.error("ERR DISCARD without MULTI");
+  c.connection.multi.close();
+  return c.reply(reply::ok);
+}
+
+std::size_t entry_bytes(const transaction& queued) {
+  std::size_t bytes = 16;
+  for (const auto& each : queued.queued())
+    bytes += kv::encoded_argument_bytes(each.content.size() + 1);
+  for (const auto& each : queued.watched())
+    bytes += kv::encoded_argument_bytes(each.key.size() + 16);
+  return bytes;
+}
+
+/// Returns the pending command of a submitted transaction; null if the store's answer is the whole reply.
+std::unique_ptr<pending_command> await_exec(connection_state& connection) {
+  for (const auto number : connection.multi.store_commands())
+    connection.node.statistics.answered(number, 0, false, false);
+  auto queued = connection.multi.take_node_commands();
+  if (queued.empty())
+    return nullptr;
+  for (auto& each : queued)
+    if (each.row->has(needs_status))
+      each.reply = run_node_handler(connection, *each.row, words_of(each), true);
+  return std::make_unique<pending_exec>(std::move(queued), connection.requests.replies().next_sequence() - 1);
+}
+
+dispatch_result exec(connection_call& c) {
+  auto& connection = c.connection;
+  auto& queued = connection.multi;
+  if (!queued.is_open() || queued.is_aborted()) {
+    const bool was_open = queued.is_open();
+    queued.close();
+    return c.error(was_open ? "EXECABORT Transaction discarded because of previous errors." : "ERR EXEC without MULTI");
+  }
+  if (queued.needs_status() && !connection.status)
+    return fetch_status(connection);
+  const auto encode = [&](std::string& out) {
+    kv::append_opcode(out, kv::opcode::exec);
+    commands::append_transaction(out, connection.client.resp3, queued.watched(), queued.queued());
+  };
+  auto result = c.submit({.bytes = entry_bytes(queued), .values = 1}, encode, [&] { return await_exec(connection); });
+  if (result.is_consumed)
+    queued.close();
+  return result;
+}
+
+dispatch_result watch(connection_call& c) {
+  if (c.connection.multi.is_open())
+    return c.error("ERR WATCH inside MULTI is not allowed");
+  if (!c.connection.requests.is_idle())
+    return dispatch_result::postponed(); // The watch begins behind all earlier commands.
+  const auto encode = [](std::string& out) { kv::append_opcode(out, kv::opcode::watch); };
+  return c.submit({.is_read = true, .bytes = 1}, encode,
+                  [&] { return std::make_unique<pending_watch>(c.arguments.subspan(1)); });
+}
+
+dispatch_result unwatch(connection_call& c) {
+  c.connection.multi.unwatch();
+  return c.reply(reply::ok);
+}
+
+/// As in Redis, EXEC has checked the watched keys by now.
+void queued_unwatch(node_call& c) {
+  c.reply.ok();
+}
+
+dispatch_result reset(connection_call& c) {
+  auto& connection = c.connection;
+  connection.multi.close();
+  connection.node.monitors.erase(connection.client.who.id);
+  static_cast<client_options&>(connection.client) = {};
+  log_in_by_default(connection);
+  return c.reply("+RESET\r\n");
+}
+
+/// Returns why the command cannot be part of this transaction; empty if it can.
+std::string why_not_queued(const connection_call& c) {
+  const auto most = c.connection.limits.command_bytes;
+  if (c.connection.multi.bytes() + entry_encoder::encoded_bytes(c.arguments) > most)
+    return "ERR the transaction is larger than --max-command-size allows (" + std::to_string(most)
+        + " bytes); nothing will be carried out";
+  if (c.row.has(alone))
+    return "ERR " + upper_case(c[0]) + ' ' + lower_case(c[1]) + " is not supported in a transaction; send it by itself";
+  return c.row.has(no_multi) ? "ERR Command not allowed inside a transaction" : "";
+}
+
+// clang-format off
+constexpr commands::command transaction_rows[] = {
+    {.name = "discard", .arity = 1, .flags = noscript | loading | stale | fast | allow_busy | not_queued,
+     .run = discard, .summary = "Drop a transaction"},
+    {.name = "exec", .arity = 1, .flags = noscript | loading | stale | skip_slowlog | not_queued, .run = exec,
+     .summary = "Carry out a transaction"},
+    {.name = "multi", .arity = 1, .flags = noscript | loading | stale | fast | allow_busy | not_queued, .run = multi,
+     .summary = "Begin a transaction"},
+    {.name = "unwatch", .arity = 1, .flags = noscript | loading | stale | fast | allow_busy, .run = unwatch,
+     .run_queued = queued_unwatch, .summary = "Forget the keys that are watched"},
+    {.name = "watch", .arity = -2, .flags = noscript | loading | stale | fast | allow_busy | not_queued,
+     .keys = {key_range(1, -1, inspects)}, .run = watch, .since = 1,
+     .summary = "Have the next transaction fail if a key changes before it"},
+};
+constexpr commands::command reset_rows[] = {
+    {.name = "reset", .arity = 1, .flags = noscript | loading | stale | fast | no_auth | allow_busy | not_queued,
+     .run = reset, .summary = "Put the connection back to how it began"},
+};
+// clang-format on
+
+} // namespace
+
+const command_group transaction_commands{"transactions", transaction_rows};
+const command_group reset_commands{"connection", reset_rows};
+
+dispatch_result queue_command(const connection_call& c) {
+  auto& connection = c.connection;
+  auto& queued = connection.multi;
+  if (const auto error = why_not_queued(c); !error.empty())
+    return c.abort(error);
+  if (c.row.takes_memory() && connection.node.is_memory_full())
+    return c.reject(commands::out_of_memory);
+  if (c.row.runs_in_store())
+    queued.queue_for_store(c.row, connection.encoder.embedded_call(c.row, c.arguments, queued.database()));
+  else
+    queued.queue_for_node(c.row, c.arguments);
+  if (const auto number = c.row.name == "select" ? strict_integer(c[1]) : std::nullopt;
+      number && *number >= 0 && *number < kv::databases::count)
+    queued.select(static_cast<std::uint8_t>(*number));
+  if (auto& caching = connection.client.caching)
+    c.row.name == "client|caching" ? caching->queue_mark(c[2]) : caching->queue(tracked_keys(c));
+  return c.reply("+QUEUED\r\n");
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,67 @@
+/// \file
+/// What a command wants done beyond its own connection.
+#pragma once
+
+#include "actors/members/tickets.hpp"
+#include "troupe/types.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace troupe::resp {
+
+namespace client_action {
+
+/// The node's status is to be passed to the connection.
+struct fetch_status {};
+/// The result is to be passed to the connection.
+struct change_members {
+  std::shared_ptr<const prepared_change> change;
+};
+/// The node leads, and is to hand over to this member, or to any if it is `nobody`.
+struct hand_over {
+  peer_id to;
+};
+struct apply_settings {}; ///< CONFIG SET has changed `node_state::settings`.
+struct apply_pause {};    ///< `node_state::paused` has changed.
+
+struct kill {
+  std::uint64_t client;
+};
+struct unblock {
+  std::uint64_t client;
+  bool with_error;
+};
+/// A RESP3 push message for another client.
+struct push {
+  std::uint64_t client;
+  std::string message;
+};
+struct feed_monitors {
+  std::string line;
+};
+
+struct log_message {
+  std::string text;
+};
+struct log_failed_login {};
+struct audit {
+  std::string user;
+  std::string subcommand; ///< Refusals are throttled by it.
+  std::string command;    ///< Without secrets.
+  bool is_allowed;
+};
+
+} // namespace client_action
+
+/// The server executes them in order, before the connection's next command.
+using client_actions =
+    std::vector<std::variant<client_action::fetch_status, client_action::change_members, client_action::hand_over,
+                             client_action::apply_settings, client_action::apply_pause, client_action::kill,
+                             client_action::unblock, client_action::push, client_action::feed_monitors,
+                             client_action::log_message, client_action::log_failed_login, client_action::audit>>;
+
+} // namespace troupe::resp

@@ -1,0 +1,128 @@
+#include "app/node/client_reports.hpp"
+
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr std::string_view redacted = "(redacted)";
+constexpr std::size_t most_shown_rules = users::most_rule_bytes / 2;
+
+bool is_secret_setting(std::string_view name) {
+  return is_word(name, "requirepass") || is_word(name, "masterauth") || is_word(name, "tls-key-file-pass")
+      || is_word(name, "tls-client-key-file-pass");
+}
+
+void append_quoted(std::string& out, std::string_view text) {
+  constexpr std::string_view escaped = "\\\"\n\r\t\a\b";
+  constexpr std::string_view letters = "\\\"nrtab";
+  constexpr std::string_view digits = "0123456789abcdef";
+  out += '"';
+  for (const auto each : text) {
+    const auto byte = static_cast<unsigned char>(each);
+    if (const auto at = escaped.find(each); at != std::string_view::npos)
+      out.append("\\") += letters[at];
+    else if (byte >= 0x20 && byte < 0x7f)
+      out += each;
+    else
+      (out.append("\\x") += digits[byte >> 4]) += digits[byte & 15];
+  }
+  out += '"';
+}
+
+} // namespace
+
+std::string describe_client(const node_state& node, const client_state& client) {
+  const auto seconds_since = [&node](instant then) {
+    return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(node.now - then).count());
+  };
+  const auto& who = client.who;
+  const auto& usage = client.usage;
+  std::string flags;
+  flags += node.monitors.contains(who.id) ? "O" : "";
+  flags += usage.queued_commands ? "x" : "";
+  flags += usage.is_blocked ? "b" : "";
+  flags += client.caching ? "t" : "";
+  flags += client.caching && client.caching->is_broken ? "R" : "";
+  flags += client.caching && client.caching->mode().is_broadcast ? "B" : "";
+  flags += client.no_evict ? "e" : "";
+  auto text = "id=" + std::to_string(who.id) + " addr=" + who.address + " laddr=" + who.local_address;
+  text += " fd=" + std::to_string(who.id) + " name=" + client.name + " age=" + seconds_since(who.since);
+  text += " idle=" + seconds_since(client.last_active) + " flags=" + (flags.empty() ? "N" : flags);
+  text += " db=" + std::to_string(client.database) + " sub=0 psub=0 ssub=0 multi=";
+  text += usage.queued_commands ? std::to_string(*usage.queued_commands) : "-1";
+  text += " qbuf=" + std::to_string(usage.input_bytes);
+  text += " qbuf-free=0 argv-mem=0 multi-mem=" + std::to_string(usage.queued_bytes);
+  text += " obl=" + std::to_string(usage.unsent_bytes) + " oll=" + std::to_string(usage.open_replies);
+  text += " omem=" + std::to_string(usage.held_bytes) + " tot-mem=";
+  text += std::to_string(usage.input_bytes + usage.queued_bytes + usage.unsent_bytes + usage.held_bytes);
+  text += " events=r cmd=";
+  text += client.last_command != nullptr ? client.last_command->listed_name() : "NULL";
+  text += " user=" + client.as.user + " redir=" + std::to_string(client.redirect());
+  text += client.resp3 ? " resp=3" : " resp=2";
+  return text + " lib-name=" + client.library_name + " lib-ver=" + client.library_version;
+}
+
+std::string monitor_line(const node_state& node, const client_state& client, command_words arguments) {
+  const auto now = node.unix_microseconds;
+  const auto fraction = std::to_string(1'000'000 + now % 1'000'000).substr(1);
+  auto line = "+" + std::to_string(now / 1'000'000) + "." + fraction + " [" + std::to_string(client.database) + " "
+      + client.who.address + "]";
+  for (const auto each : without_secrets(node.table, arguments)) {
+    line += ' ';
+    append_quoted(line, each);
+  }
+  return line + "\r\n";
+}
+
+void log_denial(node_state& node, const client_state& client, const denial& denied, std::string_view user) {
+  const auto most = strict_integer(node.settings.value_of("acllog-max-len")).value_or(0);
+  node.denials.add({denied.reason, client.usage.queued_commands ? "multi" : "toplevel", denied.object,
+                    std::string{user}, describe_client(node, client), node.now},
+                   static_cast<std::size_t>(most));
+}
+
+client_action::audit audit_of(const node_state& node, const client_state& client, command_words arguments,
+                              bool is_allowed) {
+  constexpr auto most_bytes = 4 * users::most_rule_bytes; // No ACL SETUSER that is accepted is cut off.
+  const auto shown = without_secrets(node.table, arguments);
+  std::string text;
+  for (std::size_t i = 0; i < shown.size() && text.size() < most_bytes; ++i)
+    text.append(i == 0 ? "" : " ").append(shown[i].substr(0, most_bytes - text.size()));
+  return {client.as.user, std::string{shown.size() > 1 ? shown[1].substr(0, 32) : ""}, std::move(text), is_allowed};
+}
+
+std::vector<std::string_view> without_secrets(const commands::command_table& table, command_words arguments) {
+  auto shown = std::vector<std::string_view>{arguments.begin(), arguments.end()};
+  const auto hide = [&shown](std::size_t from, std::size_t count) {
+    for (auto i = from; i < std::min(from + count, shown.size()); ++i)
+      shown[i] = redacted;
+  };
+  if (is_word(arguments.front(), "auth"))
+    hide(1, arguments.size());
+  if (arguments.size() > 2 && is_word(arguments[0], "troupe") && is_word(arguments[1], "join"))
+    hide(2, arguments.size());
+  // A password without its > is a mistake, and still a password. So only what is plainly none is shown.
+  if (arguments.size() > 3 && is_word(arguments[0], "acl") && is_word(arguments[1], "setuser"))
+    for (std::size_t i = 3; i < arguments.size(); ++i)
+      if (const std::string rule{arguments[i]}; rule.starts_with('#') || rule.starts_with('!') || i >= most_shown_rules
+          || !users::check_rules({&rule, 1}, command_rule_check(table)).empty())
+        hide(i, 1);
+  // A forgotten name, or wrong quotes in a shell, put the password where a name belongs.
+  if (arguments.size() > 2 && (is_word(arguments[0], "acl") || is_word(arguments[0], "config"))
+      && arguments[2].find_first_of(" <>=") != std::string_view::npos)
+    hide(2, 1);
+  if (arguments.size() > 4 && is_word(arguments[0], "acl") && is_word(arguments[1], "dryrun"))
+    hide(4, arguments.size());
+  for (std::size_t i = 1; i < arguments.size(); ++i)
+    if (is_word(arguments.front(), "hello") && is_word(arguments[i], "auth"))
+      hide(i + 1, 2);
+    else if (is_word(arguments.front(), "config") && is_secret_setting(arguments[i]))
+      hide(i + 1, 1);
+  return shown;
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,113 @@
+/// \file
+/// What all clients of a node share: its settings, users and statistics, and the list of those clients.
+#pragma once
+
+#include "app/commands/table.hpp"
+#include "app/node/access_control.hpp"
+#include "app/node/client_state.hpp"
+#include "app/node/command_statistics.hpp"
+#include "app/node/denial_log.hpp"
+#include "app/node/latency_events.hpp"
+#include "app/node/memory_watch.hpp"
+#include "app/node/recent_requests.hpp"
+#include "app/node/release_queue.hpp"
+#include "app/node/server_settings.hpp"
+#include "app/node/slow_log.hpp"
+#include "app/node/tracking.hpp"
+#include "app/store/store_statistics.hpp"
+#include "messages/membership.hpp"
+#include "troupe/types.hpp"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+namespace troupe::resp {
+
+/// Counted since the node started, or since CONFIG RESETSTAT.
+struct traffic_statistics {
+  std::uint64_t connections = 0;
+  std::uint64_t refused_connections = 0; ///< Beyond `maxclients`.
+  std::uint64_t input_bytes = 0;
+  std::uint64_t output_bytes = 0;
+};
+
+/// CLIENT PAUSE: commands wait until these times.
+struct client_pause {
+  instant all_until;
+  instant writes_until;
+};
+
+struct node_state {
+  /// `table` must outlive the state.
+  explicit node_state(const commands::command_table& table) : table{table} {}
+
+  /// Returns the node's clock in milliseconds since 1970.
+  [[nodiscard]] std::int64_t unix_time() const { return unix_microseconds / 1000; }
+  [[nodiscard]] std::size_t voters() const { return members.ids().incoming.size(); }
+  [[nodiscard]] const std::string& requirepass() const { return settings.now().password; }
+  /// Returns how many keys have expired since CONFIG RESETSTAT.
+  [[nodiscard]] std::uint64_t expired_keys() const { return replica ? replica->expired_keys() - expired_before : 0; }
+  /// Returns whether commands that may take memory would be refused.
+  [[nodiscard]] bool is_memory_full() const { return memory.is_full(replica && replica->is_full()); }
+  /// Returns whether large values may go in pieces. Release 0.1 cannot read those, so a cluster that could still go
+  /// back to it writes none. A value waits in its client's input meanwhile, which must leave room for others.
+  [[nodiscard]] bool allows_uploads() const {
+    return level >= 1 && !is_input_scarce
+        && (members.cluster_id != 0 || members.version > 0 || (replica && replica->has_new_forms()));
+  }
+  /// Returns the client with this id; null if it is gone.
+  [[nodiscard]] client_state* find_client(std::uint64_t id) const {
+    const auto found = clients.find(id);
+    return found == clients.end() || found->second->is_killed ? nullptr : found->second;
+  }
+  void reset_statistics() {
+    statistics.reset();
+    traffic = {};
+    expired_before += expired_keys();
+  }
+
+  const commands::command_table& table;
+  server_settings settings;
+  access_control access{table};
+
+  // The server reads both clocks once for each of its steps.
+  instant now;
+  std::int64_t unix_microseconds = 0;
+
+  // The node and its cluster.
+  commands::node_start home;     ///< The log names this node's clients by it.
+  std::string run_id;            ///< 40 hexadecimal digits, new at each start.
+  std::string_view io = "epoll"; ///< How the event loop reads and writes sockets.
+  unsigned level = 1;            ///< The feature level in force.
+  bool has_peer = true;          ///< False once the peer has stopped.
+  std::string waits_for;         ///< Why the cluster is not founded yet; empty once it is.
+  membership members;            ///< As committed.
+  bool may_have_remote_members = false;
+  std::shared_ptr<const commands::store_statistics> replica; ///< Of the node's own replica. May be null.
+
+  // Clients.
+  std::map<std::uint64_t, client_state*> clients; ///< Each connection adds and removes its own.
+  std::set<std::uint64_t> monitors;               ///< The clients that sent MONITOR.
+  std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>();
+  client_pause paused;
+  recent_requests requests;
+  bool is_input_scarce = false; ///< The input of all clients takes over half of its bound.
+
+  // Memory.
+  memory_watch memory;
+  release_queue dropped;
+  std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as last reported. It does not count as used memory.
+
+  // Statistics.
+  command_statistics statistics{table.listed().size()};
+  traffic_statistics traffic;
+  std::uint64_t expired_before = 0; ///< Keys that had expired at CONFIG RESETSTAT.
+  resp::slow_log slow_log;
+  latency_events latency;
+  denial_log denials;
+};
+
+} // namespace troupe::resp

@@ -1,0 +1,191 @@
+#include "app/server/client_registry.hpp"
+
+#include "app/node/process_memory.hpp"
+#include "troupe/assert.hpp"
+
+#include <algorithm>
+
+namespace troupe::resp {
+
+void client_registry::add(const event::connected& client, request_batcher& batcher) {
+  ++node_.traffic.connections;
+  const bool is_new = connections_.try_emplace(client.who.id, client, node_, limits_.each, batcher).second;
+  TROUPE_ASSERT(is_new, "no two clients have the same id");
+}
+
+client_connection* client_registry::find(std::uint64_t id) {
+  const auto found = connections_.find(id);
+  return found == connections_.end() ? nullptr : &found->second;
+}
+
+client_connection* client_registry::touch(std::uint64_t id) {
+  auto* one = find(id);
+  if (one != nullptr && !std::exchange(one->is_touched, true))
+    touched_.push_back(id);
+  return one;
+}
+
+// -- input and output ------------------------------------------------------------------------------------------------
+
+void client_registry::receive(client_connection& from, const event::received& input) {
+  if (input.has_certificate)
+    from.core.accept_certificate();
+  node_.traffic.input_bytes += input.bytes.size();
+  from.core.receive(input.bytes);
+  if (!from.core.sends_large_value() || !is_paced(from))
+    return;
+  from.pace.count(input.bytes.size(), limits_.each.transfer_rate, node_.now);
+  // Huge pages fill a buffer sooner, but all clients wait for each of them.
+  const auto room = from.core.input_room();
+  const auto* end = room.data() + room.size();
+  if (std::exchange(from.room_end, end) != end && room.size() > limits_.each.piece_bytes)
+    prefer_small_pages(room);
+}
+
+void client_registry::written(client_connection& to, std::size_t bytes) {
+  node_.traffic.output_bytes += bytes;
+  to.has_read = true;
+  to.core.written(bytes);
+}
+
+void client_registry::flush(client_connection& one) {
+  const auto id = one.id();
+  auto& core = one.core;
+  one.is_touched = false;
+  write_output(one);
+  const auto pause_ends = one.pace.wakes_at();
+  set_timer(one, pause_ends ? std::min(core.wakes_at().value_or(instant::max()), *pause_ends) : core.wakes_at());
+  count(one, core.input_bytes(), core.output_bytes() + core.output().lingering_bytes(),
+        core.client().usage.waits_for_elements);
+  if (output_bytes_ > limits_.together.output_bytes) {
+    while (output_bytes_ > limits_.together.output_bytes)
+      close(holder_of_most(&client_connection::output_bytes), "replies of all clients exceed their bound");
+    if (!connections_.contains(id))
+      return;
+  }
+  if (core.is_stuck())
+    return close(one, "it does not take its replies");
+  if (core.is_over())
+    return finish(one);
+  if (core.waits_for_reader())
+    watch_slow_reader(one);
+  const bool wants_input = core.wants_input() && !(one.pace.is_pausing() && core.sends_large_value());
+  if (std::exchange(one.is_reading, wants_input) != wants_input)
+    out_.add(action::read{one.socket, wants_input});
+}
+
+void client_registry::write_output(client_connection& one) {
+  auto& output = one.core.output();
+  one.pace.look(node_.now);
+  const bool is_large = output.next_shared_bytes() > limits_.each.piece_bytes;
+  const auto from = out_.bytes.size();
+  if ((is_large && one.pace.is_pausing()) || !output.hand_over(out_.bytes))
+    return;
+  out_.add(action::write{one.socket, from, out_.bytes.size() - from});
+  if (is_large && is_paced(one))
+    one.pace.count(out_.bytes.size() - from, limits_.each.transfer_rate, node_.now);
+}
+
+/// A large value crosses its socket in small steps while other clients are busy. An ending connection has no time for
+/// that.
+bool client_registry::is_paced(const client_connection& one) const {
+  return !one.core.is_ending() && node_.requests.has_others_than(one.id(), node_.now);
+}
+
+void client_registry::set_timer(client_connection& one, std::optional<instant> at) {
+  if (at == one.timer)
+    return;
+  if (one.timer)
+    timers_.remove({*one.timer, timer_kind::client, one.id()});
+  one.timer = at;
+  if (at)
+    timers_.add({*at, timer_kind::client, one.id()});
+}
+
+// -- bounds ----------------------------------------------------------------------------------------------------------
+
+void client_registry::count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes,
+                            bool is_blocked) {
+  input_bytes_ += input_bytes - std::exchange(one.input_bytes, input_bytes);
+  output_bytes_ += output_bytes - std::exchange(one.output_bytes, output_bytes);
+  blocked_ = blocked_ + (is_blocked ? 1 : 0) - (std::exchange(one.is_blocked, is_blocked) ? 1 : 0);
+  node_.is_input_scarce = input_bytes_ > limits_.together.input_bytes / 2;
+}
+
+client_connection* client_registry::excess_input_holder() {
+  return input_bytes_ > limits_.together.input_bytes ? &holder_of_most(&client_connection::input_bytes) : nullptr;
+}
+
+/// Of equals, returns the oldest client, so that the order of the map does not matter.
+client_connection& client_registry::holder_of_most(std::size_t client_connection::*bytes) {
+  const auto most = std::max_element(connections_.begin(), connections_.end(), [bytes](const auto& a, const auto& b) {
+    return std::pair{a.second.*bytes, b.first} < std::pair{b.second.*bytes, a.first};
+  });
+  return most->second;
+}
+
+void client_registry::watch_slow_reader(client_connection& one) {
+  if (std::exchange(one.is_slow_reader, true))
+    return;
+  one.has_read = false;
+  if (slow_readers_.empty())
+    out_.add(action::set_timer{{server_due::slow_readers}, patience_with_readers});
+  slow_readers_.push_back(one.id());
+}
+
+// Some clients send all their commands before they read. If the node stopped reading, neither side would go on.
+// So their replies are kept, as long as those of all clients take less than half of their bound.
+void client_registry::check_slow_readers() {
+  auto kept_bytes = output_bytes_;
+  for (const auto id : std::exchange(slow_readers_, {})) {
+    auto* one = touch(id); // The flush watches it again if it still waits.
+    if (one == nullptr)
+      continue;
+    one->is_slow_reader = false;
+    if (one->has_last_reply || !one->core.waits_for_reader() || one->has_read || one->is_reading
+        || kept_bytes >= limits_.together.output_bytes / 2 || !gauges_.has_unread_input(one->socket))
+      continue;
+    const auto before = one->core.output_bytes();
+    one->core.keep_more_replies();
+    kept_bytes += one->core.output_bytes() - before;
+  }
+}
+
+// -- the end of a connection -----------------------------------------------------------------------------------------
+
+/// All replies are in the connection's output.
+void client_registry::finish(client_connection& one) {
+  if (!std::exchange(one.has_last_reply, true)) {
+    log_.client_ended(one.core, one.input_bytes, one.core.dismissal());
+    out_.add(action::last_reply{one.socket, one.has_input_ended});
+  }
+  if (one.core.unsent_bytes() > 0)
+    return;
+  if (one.has_input_ended || !limits_.lingers)
+    close(one, "");
+  else
+    out_.add(action::end_output{one.socket});
+}
+
+void client_registry::close(client_connection& one, std::string_view why) {
+  log_.client_ended(one.core, one.input_bytes, why);
+  out_.add(action::close{one.socket, why});
+  remove(one);
+}
+
+void client_registry::hung_up(client_connection& one, std::string_view trouble) {
+  log_.client_ended(one.core, one.input_bytes, trouble);
+  if (trouble.empty() && !one.has_last_reply && one.core.output_bytes() > 0)
+    log_.client_ended(one.core, one.input_bytes, "it was gone before it took its replies", action::log::info);
+  remove(one);
+}
+
+void client_registry::remove(client_connection& one) {
+  const auto id = one.id();
+  count(one, 0, 0, false);
+  set_timer(one, std::nullopt);
+  departures_.push_back({id, one.core.leave()});
+  connections_.erase(id);
+}
+
+} // namespace troupe::resp

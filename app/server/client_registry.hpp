@@ -1,0 +1,120 @@
+/// \file
+/// The connections of a node: moves their output to the sockets, and keeps all of them within the node's bounds.
+#pragma once
+
+#include "app/connection/connection.hpp"
+#include "app/server/client_log.hpp"
+#include "app/server/server_events.hpp"
+#include "app/server/timers.hpp"
+#include "app/server/transfer_pace.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace troupe::resp {
+
+/// A client that reads nothing for this long, while its commands wait for that, is taken to send all of them first.
+inline constexpr auto patience_with_readers = std::chrono::milliseconds{100};
+
+/// A connection, and the state of its socket.
+struct client_connection {
+  client_connection(const event::connected& client, node_state& node, const client_limits& limits,
+                    request_batcher& batcher)
+      : socket{client.line}, core{client.who, node, limits, batcher} {}
+
+  [[nodiscard]] std::uint64_t id() const { return core.client().who.id; }
+
+  std::uint64_t socket; ///< What actions call its socket.
+  connection core;
+  transfer_pace pace;
+  const char* room_end = nullptr; ///< Of its input buffer, when its input was last paced.
+  std::optional<instant> timer;
+  // What the registry's sums count for this client.
+  std::size_t input_bytes = 0;
+  std::size_t output_bytes = 0;
+  bool is_blocked = false;
+
+  bool is_reading = true;      ///< The socket is being read.
+  bool is_slow_reader = false; ///< Its commands wait until it reads its replies.
+  bool has_read = false;       ///< It has read some since it became a slow reader.
+  bool is_touched = false;     ///< It has to be flushed.
+  bool has_last_reply = false; ///< `action::last_reply` is out.
+  bool has_input_ended = false;
+};
+
+/// A client that is gone, with the entry that ends its blocking commands. The entry is empty if it had none.
+struct departure {
+  std::uint64_t client;
+  std::string entry;
+};
+
+/// Whoever calls a connection touches it, and flushes all touched ones at the end of the step.
+/// So each connection gets one write, however many answers came for it.
+class client_registry {
+public:
+  /// All arguments must outlive the registry.
+  client_registry(const server_limits& limits, const gauges& measures, node_state& node, timers& alarms,
+                  client_log& log, server_output& out)
+      : limits_{limits}, gauges_{measures}, node_{node}, timers_{alarms}, log_{log}, out_{out} {}
+
+  void add(const event::connected& client, request_batcher& batcher);
+  /// Returns null if the client is gone.
+  [[nodiscard]] client_connection* find(std::uint64_t id);
+  /// The same, and marks the client to be flushed.
+  client_connection* touch(std::uint64_t id);
+  [[nodiscard]] bool has_touched() const { return !touched_.empty(); }
+  [[nodiscard]] std::vector<std::uint64_t> take_touched() { return std::exchange(touched_, {}); }
+
+  void receive(client_connection& from, const event::received& input);
+  void written(client_connection& to, std::size_t bytes);
+  /// Writes the connection's output, and sets its timer and its reading. May close this connection or others.
+  void flush(client_connection& one);
+  /// Returns the client that holds the most input, if all input together is over its bound. Else null.
+  [[nodiscard]] client_connection* excess_input_holder();
+  /// Keeps more replies for slow readers that cannot send any more. Touches them.
+  void check_slow_readers();
+
+  /// Closes the socket at once. `why` is logged, unless it is empty.
+  void close(client_connection& one, std::string_view why);
+  /// The socket is closed already.
+  void hung_up(client_connection& one, std::string_view trouble);
+  [[nodiscard]] bool has_departures() const { return !departures_.empty(); }
+  [[nodiscard]] std::vector<departure> take_departures() { return std::exchange(departures_, {}); }
+
+  [[nodiscard]] std::size_t size() const { return connections_.size(); }
+  /// Returns how many clients wait for elements.
+  [[nodiscard]] std::size_t blocked() const { return blocked_; }
+  [[nodiscard]] std::size_t input_bytes() const { return input_bytes_; }
+
+private:
+  void write_output(client_connection& one);
+  [[nodiscard]] bool is_paced(const client_connection& one) const;
+  void set_timer(client_connection& one, std::optional<instant> at);
+  void count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes, bool is_blocked);
+  [[nodiscard]] client_connection& holder_of_most(std::size_t client_connection::*bytes);
+  void watch_slow_reader(client_connection& one);
+  void finish(client_connection& one);
+  void remove(client_connection& one);
+
+  const server_limits& limits_;
+  const gauges& gauges_;
+  node_state& node_;
+  timers& timers_;
+  client_log& log_;
+  server_output& out_;
+  std::unordered_map<std::uint64_t, client_connection> connections_; ///< By id.
+  std::vector<std::uint64_t> touched_;
+  std::vector<std::uint64_t> slow_readers_;
+  std::vector<departure> departures_;
+  // Sums over the connections.
+  std::size_t input_bytes_ = 0;
+  std::size_t output_bytes_ = 0;
+  std::size_t blocked_ = 0;
+};
+
+} // namespace troupe::resp

@@ -1,0 +1,139 @@
+#include "app/store/execute.hpp"
+
+#include "app/commands/call.hpp"
+#include "app/kv/command.hpp"
+#include "app/kv/sequence.hpp"
+
+#include <utility>
+
+namespace troupe::commands {
+
+namespace {
+
+enum header_flags : std::uint8_t { in_resp3 = 1, has_seed = 2, has_time = 4, has_limits = 8 };
+
+std::string words_of(const call_header& header) {
+  std::string words;
+  words += static_cast<char>((header.resp3 ? in_resp3 : 0) | (header.seed ? has_seed : 0)
+                             | (header.asked_at ? has_time : 0) | (header.limits ? has_limits : 0));
+  words += static_cast<char>(header.database);
+  if (header.seed)
+    kv::append_ordered(words, *header.seed);
+  if (header.asked_at)
+    kv::append_ordered(words, static_cast<std::uint64_t>(header.asked_at));
+  if (const auto& its = header.limits)
+    for (const auto each :
+         {its->hash_entries, its->hash_bytes, its->set_integers, its->sorted_set_entries, its->sorted_set_bytes})
+      kv::append_ordered(words, each);
+  return words;
+}
+
+} // namespace
+
+std::optional<call_header> header_of(std::string_view words) {
+  if (words.size() < 2)
+    return std::nullopt;
+  const auto flags = static_cast<std::uint8_t>(words[0]);
+  call_header header;
+  header.resp3 = flags & in_resp3;
+  header.database = static_cast<std::uint8_t>(words[1]);
+  words.remove_prefix(2);
+  const std::size_t numbers = (flags & has_seed ? 1 : 0) + (flags & has_time ? 1 : 0) + (flags & has_limits ? 5 : 0);
+  if (flags > (in_resp3 | has_seed | has_time | has_limits) || header.database >= kv::databases::count
+      || words.size() != 8 * numbers)
+    return std::nullopt;
+  const auto next = [&] {
+    const auto number = kv::ordered_at(words);
+    words.remove_prefix(8);
+    return number;
+  };
+  if (flags & has_seed)
+    header.seed = next();
+  if (flags & has_time)
+    header.asked_at = static_cast<std::int64_t>(next());
+  if (flags & has_limits)
+    header.limits = kv::encoding_limits{next(), next(), next(), next(), next()};
+  return header;
+}
+
+void append_call(std::string& out, const call_header& header, std::span<const std::string_view> arguments) {
+  kv::append_argument(out, words_of(header));
+  for (const auto each : arguments)
+    kv::append_argument(out, each);
+}
+
+std::optional<read_call> call_of(std::string_view call) {
+  auto parts = kv::command_reader{call};
+  const auto words = parts.next();
+  const auto header = words ? header_of(*words) : std::nullopt;
+  if (!header)
+    return std::nullopt;
+  read_call found{*header, {}};
+  found.arguments.reserve(8); // Few commands have more.
+  while (const auto each = parts.next())
+    found.arguments.push_back(*each);
+  if (!parts.ended() || found.arguments.empty())
+    return std::nullopt;
+  return found;
+}
+
+bool is_call(std::string_view call) {
+  return call_of(call).has_value();
+}
+
+const command& command_of(command_words arguments) {
+  const auto* row = store_commands().find(arguments);
+  if (row == nullptr)
+    throw unknown_entry{"the command " + lower_case(arguments.front().substr(0, 32))};
+  return *row;
+}
+
+bool execute(kv::databases& all, std::string_view call, bool is_entry, std::string& out, std::size_t most_bytes) {
+  const auto found = call_of(call);
+  if (found)
+    execute(all, found->header, found->arguments, is_entry, out, most_bytes);
+  return found.has_value();
+}
+
+void execute(kv::databases& all, const call_header& header, command_words arguments, bool is_entry, std::string& out,
+             std::size_t most_bytes, bool may_wait) {
+  const auto& row = command_of(arguments);
+  if (const auto error = check_arguments(row, arguments); !error.empty())
+    return reply::append_error(out, error);
+  if (row.is_write() && !is_entry)
+    return reply::append_error(out, "ERR a write cannot run as a query; nothing was done");
+  const auto own_limits = std::exchange(all.context().limits, header.limits.value_or(all.context().limits));
+  execute(all, row, header, arguments, is_entry, out, most_bytes, may_wait);
+  all.context().limits = own_limits;
+}
+
+void execute(kv::databases& all, const command& row, const call_header& header, command_words arguments, bool is_entry,
+             std::string& out, std::size_t most_bytes, bool may_wait) {
+  if (is_entry && all.shared().is_full && row.takes_memory())
+    return reply::append_error(out, out_of_memory);
+  if (!is_entry)
+    all.begin_query(header.asked_at);
+  const auto before = out.size();
+  try {
+    call present{arguments, all, header.database, reply_writer{out, header.resp3, most_bytes}, header.seed.value_or(0),
+                 may_wait};
+    std::get<store_handler>(row.run)(present);
+    if (const auto timeout = present.blocks_for())
+      out.append(still_waits).append(std::to_string(*timeout)).append("\r\n");
+  } catch (const refused& why) {
+    out.resize(before);
+    reply::append_error(out, why.text);
+  } catch (const reply_too_large&) {
+    out.resize(before);
+    reply::append_error(out,
+                        row.is_write()
+                            ? "ERR the reply would exceed the limit of 48 MiB; some of it may have been carried out"
+                            : "ERR the reply would exceed the limit of 48 MiB; ask for less");
+  }
+  if (!is_entry && all.is_in_doubt()) {
+    out.resize(before);
+    out += ask_through_log;
+  }
+}
+
+} // namespace troupe::commands

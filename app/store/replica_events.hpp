@@ -1,0 +1,58 @@
+/// \file
+/// What a replica reports to its own node, beside its answers.
+#pragma once
+
+#include "app/kv/dropped_strings.hpp"
+#include "app/store/key_changes.hpp"
+#include "app/store/waiting_calls.hpp"
+#include "app/users/user_table.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <variant>
+#include <vector>
+
+namespace troupe::commands {
+
+struct users_changed {
+  users::shared_table table;
+};
+
+/// A snapshot has replaced the state. Any key may differ, and any blocked client may have been served.
+struct state_replaced {};
+
+/// Entries have changed keys. Reported only while `store_statistics::want_changes` asks for it.
+struct keys_changed {
+  std::shared_ptr<const key_changes> changes;
+};
+
+/// These blocked clients were served or left their queue. Their nodes have to ask for the reply.
+struct waiters_changed {
+  std::vector<waiter_id> waiters;
+};
+
+/// The store has dropped large strings. The node frees them in steps.
+struct strings_dropped {
+  std::vector<kv::dropped_string> strings;
+};
+
+/// The store needs an entry from `unix_time` on, in milliseconds: keys expire, or elements go back. 0: it needs none.
+struct entry_due {
+  std::int64_t unix_time = 0;
+};
+
+using replica_event =
+    std::variant<users_changed, state_replaced, keys_changed, waiters_changed, strings_dropped, entry_due>;
+/// The events of the entries that were applied together, in the order of `replica_event`.
+using replica_events = std::vector<replica_event>;
+
+/// Returns the event of that type; null if there is none.
+template <class Event>
+[[nodiscard]] const Event* find_event(const replica_events& events) {
+  for (const auto& each : events)
+    if (const auto* found = std::get_if<Event>(&each))
+      return found;
+  return nullptr;
+}
+
+} // namespace troupe::commands

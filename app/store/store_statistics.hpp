@@ -1,0 +1,91 @@
+/// \file
+/// What a node tells of its databases without asking the cluster.
+#pragma once
+
+#include "app/kv/databases.hpp"
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+namespace troupe::commands {
+
+/// Statistics of a node's own replica, as of the last entries that it has applied.
+///
+/// The actor that applies entries writes them, and others read them on their threads; hence the atomics. Each value
+/// stands for itself: no reader concludes anything from two of them, so their order is free.
+///
+/// The other way goes `want_changes`, which the gateway writes before it hands in a read whose client caches. An entry
+/// that such a read does not see is told of: it is committed behind the moment when the node's peer has taken the read,
+/// and whoever applies it hears of it from that peer, so behind the gateway's write. What was applied without looking
+/// was committed before, and the read sees it. Messages between actors see to that order; the atomic needs none.
+class store_statistics {
+public:
+  store_statistics() { use_limits({}); }
+
+  [[nodiscard]] std::uint64_t keys(unsigned database) const { return keys_[database].load(std::memory_order_relaxed); }
+  /// Keys with a deadline.
+  [[nodiscard]] std::uint64_t expiring(unsigned database) const {
+    return expiring_[database].load(std::memory_order_relaxed);
+  }
+  [[nodiscard]] std::uint64_t expired_keys() const { return expired_keys_.load(std::memory_order_relaxed); }
+  /// Keys written to, as `rdb_changes_since_last_save` counts them.
+  [[nodiscard]] std::uint64_t changes() const { return changes_.load(std::memory_order_relaxed); }
+
+  /// Whether commands that may take more memory are refused.
+  [[nodiscard]] bool is_full() const { return is_full_.load(std::memory_order_relaxed); }
+
+  /// Whether the log holds entries that releases up to 022c53a cannot read.
+  [[nodiscard]] bool has_new_forms() const { return has_new_forms_.load(std::memory_order_relaxed); }
+  /// The memory of large values that are under way (uploads.hpp).
+  [[nodiscard]] std::uint64_t upload_bytes() const { return upload_bytes_.load(std::memory_order_relaxed); }
+
+  /// The last entry that is applied, or an earlier one: whatever is read from now on sees it.
+  [[nodiscard]] std::uint64_t applied() const { return applied_.load(std::memory_order_relaxed); }
+
+  /// Whether the replica is to tell which keys entries change (`keys_changed`). Its readers decide it.
+  void want_changes(bool are_wanted) const { are_wanted_.store(are_wanted, std::memory_order_relaxed); }
+  [[nodiscard]] bool are_changes_wanted() const { return are_wanted_.load(std::memory_order_relaxed); }
+
+  /// The limits by which this node answers OBJECT ENCODING. The gateway sets them, and whoever applies entries goes by
+  /// them: for an entry that was asked for later, for the same reason. CONFIG SET is answered behind that.
+  void use_limits(const kv::encoding_limits& limits) const {
+    limits_[0].store(limits.hash_entries, std::memory_order_relaxed);
+    limits_[1].store(limits.hash_bytes, std::memory_order_relaxed);
+    limits_[2].store(limits.set_integers, std::memory_order_relaxed);
+    limits_[3].store(limits.sorted_set_entries, std::memory_order_relaxed);
+    limits_[4].store(limits.sorted_set_bytes, std::memory_order_relaxed);
+  }
+  [[nodiscard]] kv::encoding_limits limits() const {
+    const auto at = [this](std::size_t i) { return limits_[i].load(std::memory_order_relaxed); };
+    return {at(0), at(1), at(2), at(3), at(4)};
+  }
+
+  void note(const kv::databases& all, std::uint64_t upload_bytes) {
+    has_new_forms_.store(all.has_new_forms(), std::memory_order_relaxed);
+    upload_bytes_.store(upload_bytes, std::memory_order_relaxed);
+    for (unsigned number = 0; number < kv::databases::count; ++number) {
+      keys_[number].store(all.at(number).size(), std::memory_order_relaxed);
+      expiring_[number].store(all.at(number).expiring(), std::memory_order_relaxed);
+    }
+    expired_keys_.store(all.shared().expired_keys, std::memory_order_relaxed);
+    changes_.store(all.shared().changes, std::memory_order_relaxed);
+    is_full_.store(all.shared().is_full, std::memory_order_relaxed);
+    applied_.store(all.clock().index, std::memory_order_relaxed);
+  }
+
+private:
+  std::array<std::atomic<std::uint64_t>, kv::databases::count> keys_{};
+  std::array<std::atomic<std::uint64_t>, kv::databases::count> expiring_{};
+  std::atomic<std::uint64_t> expired_keys_{0};
+  std::atomic<std::uint64_t> changes_{0};
+  std::atomic<bool> is_full_{false};
+  std::atomic<bool> has_new_forms_{false};
+  std::atomic<std::uint64_t> upload_bytes_{0};
+  std::atomic<std::uint64_t> applied_{0};
+  mutable std::atomic<bool> are_wanted_{false};
+  mutable std::array<std::atomic<std::uint64_t>, 5> limits_;
+};
+
+} // namespace troupe::commands
