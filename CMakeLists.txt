@@ -1,5 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
-project(troupe VERSION 0.1.0 LANGUAGES CXX)
+file(STRINGS app/node/version.hpp version_line REGEX "release_version = ")
+string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" release_version "${version_line}")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS app/node/version.hpp)
+project(troupe VERSION ${release_version} LANGUAGES CXX)
 
 # A project that takes Troupe in (FetchContent, add_subdirectory) gets the library: troupe::troupe, and troupe::stage if
 # it links that. Nothing here reaches that project's own targets.

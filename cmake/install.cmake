@@ -38,9 +38,9 @@ install(FILES ${stage_headers} DESTINATION ${headers} COMPONENT stage)
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/troupe-config.cmake.in
                               ${PROJECT_BINARY_DIR}/package/troupe-config.cmake INSTALL_DESTINATION ${package_dir})
-# Before 1.0 a minor version may change the interface.
+# Programs written for an earlier release still build: tests/released checks that.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/troupe-config-version.cmake
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/package/troupe-config.cmake
               ${PROJECT_BINARY_DIR}/package/troupe-config-version.cmake
               ${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake ${CMAKE_CURRENT_LIST_DIR}/FindISAL.cmake

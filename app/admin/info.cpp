@@ -1,6 +1,7 @@
 #include "app/admin/info.hpp"
 
 #include "app/node/process_memory.hpp"
+#include "app/node/version.hpp"
 
 #include <sys/utsname.h>
 
@@ -60,6 +61,7 @@ void server(const teller& to) {
   to.line("redis_git_dirty", 0);
   to.line("redis_mode", "standalone");
   to.line("server_name", "troupe");
+  to.line("troupe_version", release_version);
   to.line("os", std::string{system.sysname} + " " + system.release + " " + system.machine);
   to.line("arch_bits", 8 * sizeof(void*));
   to.line("multiplexing_api", to.records.io);

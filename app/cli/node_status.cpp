@@ -11,6 +11,7 @@ std::optional<node_status> read_status(const std::string& json) try {
   auto read = nlohmann::json::parse(json);
   node_status status;
   status.id = peer_id{read.at("id").get<std::uint64_t>()};
+  status.version = read.value("version", "");
   status.role = read.at("role").get<std::string>();
   status.term = term_number{read.at("term").get<std::uint64_t>()};
   status.leader = read.at("leader").is_null() ? nobody : peer_id{read.at("leader").get<std::uint64_t>()};
@@ -27,7 +28,7 @@ std::optional<node_status> read_status(const std::string& json) try {
                                 log_index{each.at("match").get<std::uint64_t>()}, each.at("lag").get<std::uint64_t>(),
                                 each.at("connected").get<bool>(), each.at("has_say").get<bool>()});
   if (const auto waits_for = read.find("waits_for"); waits_for != read.end() && !waits_for->is_null())
-    status.waits_for = waits_for->get<std::string>(); // Nodes of the first release do not say it.
+    status.waits_for = waits_for->get<std::string>(); // Release 0.1 does not report it.
   if (const auto found = read.find("tls"); found != read.end()) {
     status.tls = "nodes " + found->at("nodes").get<std::string>() + ", clients " + found->at("clients").get<std::string>()
         + ", valid until " + tls::date_of(found->at("expires_at").get<std::int64_t>());
@@ -47,6 +48,7 @@ std::optional<node_status> read_status(const std::string& json) try {
 std::string status_table_text(const node_status& status) {
   std::ostringstream out;
   out << "node      " << status.id.value() << '\n'
+      << "version   " << (status.version.empty() ? "0.2 or older" : status.version) << '\n'
       << "role      " << status.role << '\n'
       << "term      " << status.term.value() << '\n'
       << "leader    " << (status.leader == nobody ? "none" : std::to_string(status.leader.value())) << '\n'

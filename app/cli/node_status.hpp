@@ -22,6 +22,7 @@ struct follower_status {
 
 struct node_status {
   peer_id id;
+  std::string version; ///< Empty for releases 0.1 and 0.2, which do not report it.
   std::string role;
   term_number term;
   peer_id leader; ///< `nobody` if the node knows none.

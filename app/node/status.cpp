@@ -1,5 +1,6 @@
 #include "app/node/status.hpp"
 
+#include "app/node/version.hpp"
 #include "messages/membership.hpp"
 
 #include <nlohmann/json.hpp>
@@ -55,6 +56,7 @@ void append_raft_lines(std::string& out, const peer_state& peer) {
 std::string status_json(const peer_state& peer, const tls_status& tls) {
   auto json = nlohmann::ordered_json{};
   json["id"] = peer.id.value();
+  json["version"] = release_version;
   json["role"] = peer.role;
   json["term"] = peer.term.value();
   json["leader"] = nullptr;

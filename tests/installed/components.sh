@@ -32,7 +32,30 @@ add stage
 configure "$@" || fail "the stage is not found: $(cat "$scratch/configure.out")"
 
 add program
-"$prefix/bin/troupe" --version >/dev/null || fail "the program does not run"
+version=$("$prefix/bin/troupe" --version) || fail "the program does not run"
+version=${version#troupe }
+for module in troupe troupe-stage; do
+  found=$(PKG_CONFIG_PATH=$(dirname "$(find "$prefix" -name troupe.pc)") pkg-config --modversion "$module")
+  [ "$found" = "$version" ] || fail "pkg-config reports $found for $module, and the program $version"
+done
+
+# find_package accepts this release and all earlier ones, but no later one.
+mkdir "$scratch/versions"
+cat >"$scratch/versions/CMakeLists.txt" <<'END'
+cmake_minimum_required(VERSION 3.25)
+project(versions LANGUAGES CXX)
+foreach(wanted 0.1 0.2 ${INSTALLED})
+  find_package(troupe ${wanted} REQUIRED)
+endforeach()
+find_package(troupe ${INSTALLED} EXACT REQUIRED)
+math(EXPR next "${troupe_VERSION_MINOR} + 1")
+find_package(troupe ${troupe_VERSION_MAJOR}.${next} QUIET)
+if(troupe_FOUND)
+  message(FATAL_ERROR "a request for a later release is accepted")
+endif()
+END
+cmake -S "$scratch/versions" -B "$scratch/versions/build" -DCMAKE_PREFIX_PATH="$prefix" -DINSTALLED="$version" "$@" \
+  >"$scratch/configure.out" 2>&1 || fail "$(cat "$scratch/configure.out")"
 
 mapfile -t files < <(find "$prefix" -name '*.a' -o -path '*/bin/troupe')
 for file in "${files[@]}"; do

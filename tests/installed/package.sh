@@ -35,6 +35,9 @@ install_packages() {
 }
 install_packages
 troupe=$machine/usr/bin/troupe settings=$machine/etc/troupe/node.toml
+for package in "$program" "$development"; do
+  [ "troupe $(dpkg-deb --field "$package" Version)" = "$("$troupe" --version)" ] || fail "$package has another version than the program"
+done
 if [ "$(id -u)" = 0 ]; then
   grep -q '^troupe:.*:/var/lib/troupe:' "$machine/etc/passwd" || fail "the service has no user of its own"
 fi

@@ -92,6 +92,7 @@ examples
 constexpr std::string_view status_about = R"(troupe status - ask a node who leads and how far everybody is
 
 Prints what the node knows of itself, entries by their index; the same numbers as --output json, which has more.
+  version    the release that the node runs
   commit     the last entry that is known to be on a majority
   applied    the last one whose effect is in the state
   last       the last one in the node's log

@@ -9,6 +9,7 @@
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/sim_verb.hpp"
+#include "app/node/version.hpp"
 
 #include <optional>
 
@@ -151,7 +152,7 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
   if (first == "--help" || first == "-h" || first == "help")
     return early_end{exit_code::ok, general_help()};
   if (first == "--version")
-    return early_end{exit_code::ok, "troupe " TROUPE_VERSION "\n"};
+    return early_end{exit_code::ok, "troupe " + std::string{release_version} + "\n"};
   if (auto which = verb_named(first))
     return parse_verb(*which, {arguments.begin() + 1, arguments.end()}, world);
   if (first == "log")
