@@ -63,7 +63,7 @@ void print_table(const log_inspection& found) {
   }
   for (const auto& each : found.losses)
     std::cout << "loss     group " << each.group.value() << ", loss " << each.number
-              << ": what it lost is not repaired, and it has no say until a leader has done so\n";
+              << ": what it lost is not repaired, and it cannot vote until a leader has repaired it\n";
 }
 
 exit_code verify(file_system& files, const std::string& directory, output_format output) {

@@ -22,7 +22,7 @@ std::optional<node_status> read_status(const std::string& json) try {
   status.snapshot = log_index{read.at("snapshot").at("index").get<std::uint64_t>()};
   status.snapshot_bytes = read.at("snapshot").at("bytes").get<std::uint64_t>();
   status.is_disk_full = read.at("disk_full").get<bool>();
-  status.has_say = read.at("has_say").get<bool>();
+  status.has_say = read.at("has_say").get<bool>(); // Every release reports this name.
   for (const auto& each : read.at("followers"))
     status.followers.push_back({peer_id{each.at("id").get<std::uint64_t>()},
                                 log_index{each.at("match").get<std::uint64_t>()}, each.at("lag").get<std::uint64_t>(),
@@ -74,10 +74,10 @@ std::string status_table_text(const node_status& status) {
   if (status.is_disk_full)
     out << "disk      full: commands are refused, reads go on\n";
   if (!status.has_say)
-    out << "say       none: its log was damaged, it neither votes nor leads until a leader has repaired it\n";
+    out << "can_vote  no: its log was damaged, it neither votes nor leads until a leader has repaired it\n";
   if (status.followers.empty())
     return out.str();
-  out << "\nfollower  match         lag           connected  say\n" << std::left;
+  out << "\nfollower  match         lag           connected  can_vote\n" << std::left;
   for (const auto& each : status.followers) {
     // Of one that has not answered this leader yet nothing is known.
     const bool is_known = each.connected || each.match > log_index{};

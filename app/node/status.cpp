@@ -33,6 +33,7 @@ void append_raft_lines(std::string& out, const peer_state& peer) {
   line(out, "raft_snapshot_index", peer.snapshot.value());
   line(out, "raft_snapshot_bytes", peer.snapshot_bytes);
   line(out, "raft_disk_full", peer.is_disk_full ? 1 : 0);
+  line(out, "raft_can_vote", peer.has_say ? 1 : 0);
   line(out, "raft_has_say", peer.has_say ? 1 : 0);
   line(out, "raft_founded", peer.waits_for.empty() ? 1 : 0);
   if (!peer.waits_for.empty())
@@ -50,7 +51,8 @@ void append_raft_lines(std::string& out, const peer_state& peer) {
   for (const auto& follower : peer.followers)
     line(out, "raft_follower" + std::to_string(n++),
          "id=" + std::to_string(follower.id.value()) + ",match=" + std::to_string(follower.match.value())
-             + ",connected=" + (follower.connected ? "1" : "0") + ",has_say=" + (follower.has_say ? "1" : "0"));
+             + ",connected=" + (follower.connected ? "1" : "0") + ",has_say=" + (follower.has_say ? "1" : "0")
+             + ",can_vote=" + (follower.has_say ? "1" : "0"));
 }
 
 std::string status_json(const peer_state& peer, const tls_status& tls) {
@@ -68,6 +70,7 @@ std::string status_json(const peer_state& peer, const tls_status& tls) {
   json["log_start"] = peer.log_start.value();
   json["snapshot"] = {{"index", peer.snapshot.value()}, {"bytes", peer.snapshot_bytes}};
   json["disk_full"] = peer.is_disk_full;
+  json["can_vote"] = peer.has_say;
   json["has_say"] = peer.has_say;
   json["longest_leader_silence_us"] = microseconds(peer.longest_leader_silence);
   json["followers"] = nlohmann::ordered_json::array();
@@ -76,14 +79,18 @@ std::string status_json(const peer_state& peer, const tls_status& tls) {
                                  {"match", follower.match.value()},
                                  {"lag", follower.match < peer.last ? peer.last - follower.match : 0},
                                  {"connected", follower.connected},
+                                 {"can_vote", follower.has_say},
                                  {"has_say", follower.has_say}});
   json["waits_for"] = nullptr;
   if (!peer.waits_for.empty())
     json["waits_for"] = peer.waits_for;
   for (const auto& each : peer.members)
     json["members"].push_back({{"id", each.id.value()}, {"role", name_of(each.role)}, {"address", each.address}});
-  if (peer.leader_heard_ago)
-    json["leader_heard_ago_ms"] = microseconds(*peer.leader_heard_ago) / 1000;
+  if (peer.leader_heard_ago) {
+    const auto age_ms = microseconds(*peer.leader_heard_ago) / 1000;
+    json["age_ms"] = age_ms;
+    json["leader_heard_ago_ms"] = age_ms;
+  }
   if (tls.expires_at)
     json["tls"] = {{"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
   if (!tls.warning.empty())

@@ -32,15 +32,11 @@ struct node_status {
   tls_status tls = {};
 };
 
-/// Appends the lines of INFO's section about Raft.
+/// Appends the lines of INFO's section about Raft. Each `can_vote` also appears under its released name, `has_say`.
 void append_raft_lines(std::string& out, const peer_state& peer);
 
-/// `{"id","role","term","leader","commit","applied","last","log_start","snapshot":{"index","bytes"},"disk_full",
-/// "has_say","longest_leader_silence_us","followers":[{"id","match","lag","connected","has_say"}],"waits_for"}`, in one
-/// line; `leader` is null if none is known, `log_start` is the last index the log has forgotten, `lag` counts entries,
-/// `waits_for` says why the cluster is not founded yet, and is null once it is. With a certificate there is also
-/// `"tls":{"nodes","clients","expires_at","warning"}`; `warning` is null until 14 days before that time.
-/// `"members":[{"id","role","address"}]` follow, and `"leader_heard_ago_ms"` once the node has caught up with a leader.
+/// Returns the reply to TROUPE STATUS, in one line. docs/operations.md lists its fields.
+/// `can_vote` and `age_ms` also appear under their released names, `has_say` and `leader_heard_ago_ms`.
 [[nodiscard]] std::string status_json(const peer_state& peer, const tls_status& tls = {});
 
 } // namespace troupe::resp

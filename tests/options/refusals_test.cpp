@@ -404,7 +404,7 @@ TEST_CASE("Settings that contradict each other are refused, naming both with the
       {{"--max-proposal", "49MiB"}, "max-proposal: \"49MiB\" (flag --max-proposal) is too large"}, // A frame's limit.
       {{"--max-request", "64MiB"}, "max-request: \"64MiB\" (flag --max-request) is too large"},
       {{"--max-argument-size", "36865KiB"}, "max-argument-size = 36865KiB (flag --max-argument-size) must be at most"},
-      {{"--lot-size", "41MiB"}, "lot-size = 41MiB (flag --lot-size) must be at most max-proposal"},
+      {{"--batch-size", "41MiB"}, "batch-size = 41MiB (flag --batch-size) must be at most max-proposal"},
       {{"--max-output", "1023KiB"}, "output-pause = 1MiB (default) must be at most max-output"},
       {{"--max-gathered", "14MiB", "--max-command-size", "15MiB"}, "max-gathered"},
       {{"--listen", "0.0.0.0:7102"}, "0.0.0.0:7102 is not loopback"},

@@ -110,10 +110,10 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
       {"max-input-all", "25MiB", [](const node_settings& n) { return n.max_input_all; }, 25u << 20},
       {"client-keepalive", "8s", microseconds([](auto& n) { return n.client_vanished_after; }), 8'000'000},
       {"max-output-all", "129MiB", [](const node_settings& n) { return n.max_output_all; }, 129u << 20},
-      {"lot-size", "11MiB", [](const node_settings& n) { return n.gather.lot_bytes; }, 11u << 20},
+      {"batch-size", "11MiB", [](const node_settings& n) { return n.gather.lot_bytes; }, 11u << 20},
       {"max-gathered", "36MiB", [](const node_settings& n) { return n.gather.waiting_bytes; }, 36u << 20},
       {"max-unanswered", "26MiB", [](const node_settings& n) { return n.gather.unanswered_bytes; }, 26u << 20},
-      {"lot-answers", "27MiB", [](const node_settings& n) { return n.gather.lot_answer_bytes; }, 27u << 20},
+      {"batch-answers", "27MiB", [](const node_settings& n) { return n.gather.lot_answer_bytes; }, 27u << 20},
       {"max-answers", "28MiB", [](const node_settings& n) { return n.gather.answer_bytes; }, 28u << 20},
   };
   std::size_t numbers = 0;
@@ -287,8 +287,8 @@ TEST_CASE("Bounds that would stop all traffic are refused") {
   CHECK(
       has(refusal_of(good_node + std::vector<std::string>{"--max-in-flight", "1KiB"}), "max-request = 1MiB (default)"));
   CHECK(has(refusal_of(good_node + std::vector<std::string>{"--max-argument-size", "36865KiB"}), "max-command-size"));
-  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--lot-size", "41MiB"}),
-            "lot-size = 41MiB (flag --lot-size)"));
+  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--batch-size", "41MiB"}),
+            "batch-size = 41MiB (flag --batch-size)"));
   CHECK(has(refusal_of(good_node + std::vector<std::string>{"--max-output", "1023KiB"}), "output-pause"));
   CHECK(has(refusal_of(good_node + std::vector<std::string>{"--segment-size", "4095B"}), "too small"));
 }

@@ -148,13 +148,15 @@ TEST_CASE(
     three.start(victim);
     CHECK(comes_true([&] { return on.has_logged(victim, "event=log_lost "); }));
     CHECK(comes_true([&] { return on.has_logged(victim, "event=no_say "); }));
+    CHECK(on.is_told(victim, "raft_can_vote:0"));
     CHECK(on.is_told(victim, "raft_has_say:0"));
+    CHECK(has(on.status(victim).json, R"("can_vote":false,"has_say":false)"));
     CHECK(on.status(victim).last < committed);
     const auto table = three.status(victim, "table").out;
-    CHECK_MESSAGE(table.find("\nsay       none: its log was damaged") != std::string::npos, table);
+    CHECK_MESSAGE(table.find("\ncan_vote  no: its log was damaged") != std::string::npos, table);
 
     on.signal_all_but(victim, SIGCONT);
-    REQUIRE(comes_true([&] { return on.is_told(victim, "raft_has_say:1"); }, fault_patience));
+    REQUIRE(comes_true([&] { return on.is_told(victim, "raft_can_vote:1"); }, fault_patience));
     CHECK(comes_true([&] { return on.has_logged(victim, "event=repaired "); }));
     const auto is_noticed = [&] {
       const auto event = "event=follower_lost follower=" + std::to_string(victim.value()) + " ";

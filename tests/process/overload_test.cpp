@@ -14,9 +14,9 @@ constexpr std::uint64_t mebi = std::uint64_t{1} << 20;
 /// Small bounds; what they add up to is below.
 const std::vector<std::string> small_bounds{
     "--max-uncommitted", "4MiB", "--apply-backlog", "4MiB", "--log-window", "4MiB", "--max-forwarded", "4MiB",
-    "--max-in-flight", "4MiB", "--max-request", "1MiB", "--lot-size", "512KiB", "--max-proposal", "2MiB",
+    "--max-in-flight", "4MiB", "--max-request", "1MiB", "--batch-size", "512KiB", "--max-proposal", "2MiB",
     "--max-argument-size", "1536KiB", "--max-command-size", "1600KiB", "--max-gathered", "4MiB", "--max-unanswered",
-    "16MiB", "--lot-answers", "2MiB", "--max-answers", "8MiB", "--output-pause", "256KiB", "--max-output", "8MiB",
+    "16MiB", "--batch-answers", "2MiB", "--max-answers", "8MiB", "--output-pause", "256KiB", "--max-output", "8MiB",
     "--max-output-all", "16MiB", "--max-input-all", "16MiB",
     // A leader without a quorum stays in office for some seconds, and clients' deadlines are further away.
     "--election-timeout", "6s..7s", "--client-deadline", "15s"};

@@ -88,7 +88,7 @@ void lower_defaults(node_settings& node, std::vector<resolved_value>& values) {
   lower("max-command-size", clients.command_bytes,
         std::min({encoded, node.max_input_all, node.gather.waiting_bytes, unanswered}));
   lower("max-argument-size", clients.argument_bytes, clients.command_bytes);
-  lower("lot-size", node.gather.lot_bytes, limits.proposal_bytes);
+  lower("batch-size", node.gather.lot_bytes, limits.proposal_bytes);
 }
 
 /// Whoever has tuned the timing gets no other heartbeats than the ones they chose.
@@ -150,7 +150,7 @@ std::vector<std::string> validate(const node_settings& node, const std::vector<r
   if (clients.command_bytes > node.max_input_all)
     complain("max-command-size", "at most", "max-input-all", "the largest command could otherwise never come whole");
   if (node.gather.lot_bytes > limits.proposal_bytes)
-    complain("lot-size", "at most", "max-proposal", "a full batch would otherwise always be refused");
+    complain("batch-size", "at most", "max-proposal", "a full batch would otherwise always be refused");
   if (clients.output_pause_bytes > clients.output_bytes)
     complain("output-pause", "at most", "max-output", "a slow client would otherwise be cut off before it is slowed");
   if (clients.output_bytes > node.max_output_all)

@@ -50,7 +50,7 @@ public:
     help_ = add("--help,-h", 0);
     print_config_ = add("--print-config", 0);
     config_ = add("--config", 1);
-    for (const auto& each : settings_of(which))
+    for (const auto& each : accepted_settings(which))
       settings_.emplace_back(&each, add(each.flag(), each.form == setting::shape::toggle ? 0 : 1));
   }
 

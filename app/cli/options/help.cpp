@@ -99,7 +99,8 @@ Prints what the node knows of itself, entries by their index; the same numbers a
   log_start  the last one that the log has forgotten, which begins behind it; 0: it goes back to the first ever
   snapshot   the last one whose effect is in the newest snapshot, and how many bytes of content that has
   age        how long ago it was last up to date with a leader; TROUPE READS STALE goes by this
-A leader says of each follower: match, the last entry it is known to have, and lag, how many it lacks.
+  can_vote   shown as no while the node's damaged log waits for its repair
+A leader lists each follower: match is the last entry it is known to have, and lag how many it lacks.
 
 Exit code 3 if the node knows no leader, 4 if it does not answer, 1 if --wait has waited in vain.
 

@@ -363,16 +363,18 @@ void add_client_bounds(std::vector<setting>& table) {
             "When a client whose machine does not answer, or that leaves answers unread, is "
             "taken for gone and its connection closed."),
       120s, 3s, 24h, [](program_options& options) -> duration& { return node_of(options).client_vanished_after; }));
-  gathered("lot-size", "Commands of all clients are handed to the peer in batches of about this much.",
+  gathered("batch-size", "Commands of all clients are handed to the peer in batches of about this much.",
            &gather_limits::lot_bytes, largest_message);
+  table.back().former_name = "lot-size";
   gathered("max-gathered", "Commands of all clients that wait for the peer; beyond it they are answered BUSY.",
            &gather_limits::waiting_bytes, 16_GiB);
   gathered("max-unanswered",
            "Commands of all clients that are not answered yet, each counted with 128 bytes more than it has; beyond it "
            "they are answered BUSY.",
            &gather_limits::unanswered_bytes, 1024_GiB);
-  gathered("lot-answers", "A batch of commands is closed when its answers are expected to take this much.",
+  gathered("batch-answers", "A batch of commands is closed when its answers are expected to take this much.",
            &gather_limits::lot_answer_bytes, 1_GiB);
+  table.back().former_name = "lot-answers";
   gathered("max-answers", "Answers expected to all commands under way; beyond it the next reads wait.",
            &gather_limits::answer_bytes, 1024_GiB);
 }

@@ -107,6 +107,8 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   auto unread = flags.wrong;
   unread.insert(unread.end(), variables.wrong.begin(), variables.wrong.end());
   unread.insert(unread.end(), file.wrong.begin(), file.wrong.end());
+  const auto doubled = given_by_both_names(which, flags.values, variables.values, file.values, path);
+  unread.insert(unread.end(), doubled.begin(), doubled.end());
   if (!unread.empty())
     return usage_error(program, unread);
 

@@ -41,7 +41,7 @@ what to play
 what to say
   --out DIR         where the plan, the story and the diagram of a run that broke a promise are written; made if it is
                     not there (default .)
-  --tell            tell the story of the run even if nothing was broken (one seed)
+  --print-run       print the story of the run even if nothing was broken (one seed)
   --no-shrink       do not look for a smaller plan that breaks the same promise
   --coverage        list how often each rare state was met; exit 1 if one never was
   --quiet           only the last line, and what was broken
@@ -58,7 +58,7 @@ exit codes
 examples
   troupe sim
   troupe sim --seeds 1000 --hours 0.1 --peers 5 --faults network,crash
-  troupe sim --seed 42 --tell | less
+  troupe sim --seed 42 --print-run | less
   troupe sim --seed 42 --plan ./troupe-sim-42.plan
 )";
 
@@ -116,7 +116,7 @@ std::variant<program_options, early_end> parse_sim(const std::vector<std::string
   auto* scenario = app.add_option("--scenario", settings.scenario);
   app.add_option("--out", settings.out);
   app.add_option("--mutant", settings.mutant);
-  app.add_flag("--tell", settings.tells);
+  app.add_flag("--print-run,--tell", settings.tells); // The second is its name in releases 0.1 and 0.2.
   app.add_flag("--no-shrink", settings.no_shrink);
   app.add_flag("--coverage", settings.coverage);
   app.add_flag("--quiet", settings.quiet);
@@ -167,7 +167,7 @@ std::variant<program_options, early_end> parse_sim(const std::vector<std::string
   if (plan->count() > 0 && scenario->count() > 0)
     return sim_usage_error("--plan and --scenario: give one of them");
   if (settings.tells && settings.seeds != 1)
-    return sim_usage_error("--tell: the story of one run is long enough; give one --seed");
+    return sim_usage_error("--print-run: the story of one run is long enough; give one --seed");
   return program_options{std::move(settings)};
 }
 

@@ -2,6 +2,7 @@
 
 #include "app/cli/options/as_meant.hpp"
 #include "app/cli/options/nearest.hpp"
+#include "app/cli/options/shown.hpp"
 #include "app/cli/options/unknown_name.hpp"
 
 #include <pwd.h>
@@ -61,7 +62,7 @@ bool is_of_an_orchestrator(const std::string& name, const surroundings& world) {
 
 bool is_known_to_any_verb(std::string_view name) {
   for (const auto which : all_verbs) {
-    const auto known = settings_of(which);
+    const auto known = accepted_settings(which);
     if (std::any_of(known.begin(), known.end(), [&](const setting& each) { return each.variable() == name; }))
       return true;
   }
@@ -74,7 +75,7 @@ void judge_unknown(verb asked, std::string_view name, collected_variables& into)
   std::vector<std::string> known{"CONFIG"};
   for (const auto which : all_verbs)
     if ((which != verb::bench && which != verb::cert && which != verb::member) || asked == which)
-      for (const auto& each : settings_of(which))
+      for (const auto& each : accepted_settings(which))
         known.push_back(each.variable().substr(prefix.size()));
   const auto near = nearest(name.substr(prefix.size()), known);
   const auto words = "environment variable " + std::string{name} + " is no setting of troupe";
@@ -101,7 +102,7 @@ surroundings real_surroundings() {
 
 collected_variables collect_variables(verb which, const surroundings& world) {
   collected_variables result;
-  for (const auto& known : settings_of(which))
+  for (const auto& known : accepted_settings(which))
     if (auto value = world.variable(known.variable());
         value && !as_meant(value_kind::words, *value, world).text.empty())
       result.values.emplace(known.name, std::move(*value));
@@ -117,14 +118,34 @@ collected_variables collect_variables(verb which, const surroundings& world) {
 }
 
 std::string resolved_value::source_words() const {
+  const auto* given = given_as != nullptr ? given_as : of;
   switch (from) {
-  case source::flag: return "flag " + of->flag();
-  case source::environment: return "environment variable " + of->variable();
+  case source::flag: return "flag " + given->flag();
+  case source::environment: return "environment variable " + given->variable();
   case source::file: return "file " + file;
   case source::fallback: return "default";
   case source::none: break;
   }
   return "not set";
+}
+
+std::vector<std::string> given_by_both_names(verb which, const written_values& flags, const written_values& variables,
+                                             const written_values& file, const std::string& file_path) {
+  std::vector<std::string> wrong;
+  for (const auto& known : settings_of(which)) {
+    const auto* former = former_setting(which, known);
+    if (former == nullptr)
+      continue;
+    const auto check = [&](const written_values& in, const std::string& where, const std::string& name,
+                           const std::string& former_name) {
+      if (in.contains(known.name) && in.contains(former->name))
+        wrong.push_back(where + former_name + " is the former name of " + name + ", and both are given; keep " + name);
+    };
+    check(flags, "", known.flag(), former->flag());
+    check(variables, "environment variable ", known.variable(), former->variable());
+    check(file, "file " + in_plain(file_path) + ": ", known.name, former->name);
+  }
+  return wrong;
 }
 
 std::vector<resolved_value> resolve(verb which, const written_values& flags, const written_values& variables,
@@ -133,9 +154,11 @@ std::vector<resolved_value> resolve(verb which, const written_values& flags, con
   for (const auto& known : settings_of(which)) {
     resolved_value value{&known, source::none, "", "", ""};
     auto take = [&](const written_values& from, source which_source) {
-      auto found = from.find(known.name);
+      const auto* given = from.contains(known.name) ? &known : former_setting(which, known);
+      auto found = given != nullptr ? from.find(given->name) : from.end();
       if (found == from.end())
         return false;
+      value.given_as = given;
       value.from = which_source;
       value.text = found->second;
       return true;
