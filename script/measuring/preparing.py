@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from measuring.servers import Impossible
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-FIRST_RELEASE = "022c53a"
+FIRST_RELEASE = "022c53a"  # The commit of release 0.1.
 
 
 def say(words: str) -> None:
@@ -76,7 +76,7 @@ def build_in(tree: str, targets: Sequence[str]) -> list[str]:
 
 
 def build_first_release(target: str) -> str:
-    """The path of that program of the first release. Its library_bench is today's, linked with the library of then."""
+    """The path of that program of release 0.1. Its library_bench is today's, linked with the library of then."""
     tree = f"{TOP}/build/first-release"
     os.makedirs(tree, exist_ok=True)
     run_step(["git", "archive", "--output", f"{tree}.tar", FIRST_RELEASE], TOP)

@@ -88,6 +88,16 @@ class Tables(unittest.TestCase):
         self.assertEqual(compare.cells(compare.ROWS[0], found)[2:],
                          ["300", "400", "0.75", "3", "2", "100", "0.25", "9"])
 
+    def test_a_ratio_is_that_of_the_printed_figures(self):
+        compare = load("compare")
+        found = [[Speed(rate, 1, 0) for rate in rates] for rates in ((100, 400, 500), (800, 200, 400))]
+        self.assertEqual(compare.cells(compare.ROWS[0], found)[2:5], ["400", "400", "1.00"])
+
+    def test_the_first_release_has_columns_only_on_request(self):
+        for words, columns in (([], 7), (["--first-release"], 10)):
+            done = run("compare", "--rows", "set-1", *words, TROUPE_BUILD="/nowhere")
+            self.assertEqual(done.stdout.splitlines()[1].count("---"), columns)
+
     def test_servers_that_do_not_start_leave_a_table_that_says_so(self):
         done = run("compare", "--rows", "set-1", TROUPE_BUILD="/nowhere")
         self.assertEqual(done.returncode, 0, done.stderr)
