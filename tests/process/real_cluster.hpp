@@ -89,6 +89,16 @@ struct real_cluster {
     return reply.text;
   }
 
+  /// Returns all sections of INFO. A node that is late with them is asked again.
+  std::string info(peer_id at) {
+    resp_reply reply;
+    REQUIRE_MESSAGE(comes_true([&] {
+                      return (reply = call(at, {"INFO", "everything"})).what == resp_reply::kind::bulk;
+                    }),
+                    reply.text, log_tails());
+    return reply.text;
+  }
+
   outcome status(peer_id at, const std::string& output) {
     return run_to_end({"status", "--at", to_string(cluster.at(at).client), "--output", output, "--timeout", "60s"});
   }

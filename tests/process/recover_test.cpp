@@ -170,7 +170,7 @@ TEST_CASE("All members of a new cluster have the data of the best copy, and no n
   next.start_all();
   CHECK(next.get(peer_id{2}, "precious") == "new");
 
-  // Programs since 022c53a refuse an identity that begins so, and show its first line.
+  // Programs since release 0.1 refuse an identity that begins so, and show its first line.
   CHECK(contents(copy_at(1) + "/identity").starts_with("troupe data directory, format none: given up"));
   std::string peers;
   for (const auto port : testing::free_ports(3))
@@ -243,7 +243,7 @@ TEST_CASE("recover tells damage and what follows from it, a node that runs, and 
   CHECK(has(told({nodes.disk(2), others.disk(1)}, 5), "These are disks of 2 clusters: "));
 }
 
-TEST_CASE("recover reads what release 022c53a stored") {
+TEST_CASE("recover reads what release 0.1 stored") {
   const scratch_directory scratch;
   REQUIRE(std::system(("tar -xzf '" TROUPE_RELEASED "/022c53a/data.tar.gz' -C '" + scratch.path() + "'").c_str()) == 0);
   const auto found = recovered({scratch / "1", scratch / "2", scratch / "3"}, 0);

@@ -20,7 +20,7 @@ std::string padded(int n) {
 
 } // namespace
 
-TEST_CASE("Three data directories of 022c53a open whole, and go on being written") {
+TEST_CASE("Three data directories of release 0.1 open whole, and go on being written") {
   real_cluster nodes;
   for (const auto& each : nodes.cluster.members()) {
     std::filesystem::create_directories(each.data_directory);

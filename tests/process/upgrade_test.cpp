@@ -1,4 +1,4 @@
-// Nodes of the first release and today's in one cluster. `script/soak upgrade` builds the old program and runs these.
+// Nodes of release 0.1 and today's in one cluster. `script/soak upgrade` builds the old program and runs these.
 #include "tests/process/chance.hpp"
 #include "tests/process/growing_cluster.hpp"
 #include "tests/process/real_cluster.hpp"
@@ -14,7 +14,7 @@ namespace {
 const char* old_program() {
   const char* path = ::getenv("TROUPE_OLD_PROGRAM");
   if (path == nullptr)
-    std::puts("skipped: this test needs the first release's program in TROUPE_OLD_PROGRAM (script/soak upgrade)");
+    std::puts("skipped: this test needs the program of release 0.1 in TROUPE_OLD_PROGRAM (script/soak upgrade)");
   return path;
 }
 
