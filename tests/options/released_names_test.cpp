@@ -55,7 +55,8 @@ TEST_CASE("Every flag of release 0.2 is still accepted") {
 }
 
 TEST_CASE("The batch settings have their new and their former name in every source") {
-  for (const auto& [name, variable] : {std::pair<std::string, std::string>{"batch", "BATCH"}, {"lot", "LOT"}}) {
+  for (const auto& name : word_list{"batch", "lot"}) {
+    const std::string variable = name == "batch" ? "BATCH" : "LOT";
     made_up_world world;
     word_list flags;
     const auto check = [&] {
