@@ -12,7 +12,7 @@ if ! git -C "$repository" cat-file -e "$commit^{commit}" 2>/dev/null; then
 fi
 mkdir -p "$dir/source"
 git -C "$repository" archive "$commit" | tar -x -C "$dir/source"
-# The program need not be fast, and compiles soonest without optimisation.
+# The program need not be fast, so it is compiled without optimisation.
 cmake -S "$dir/source" -B "$dir/build" -DCMAKE_UNITY_BUILD=ON -DTROUPE_TESTS=OFF -DCMAKE_BUILD_TYPE=Debug \
   -DCMAKE_CXX_FLAGS_DEBUG=-O0 "$@"
 cmake --build "$dir/build" --target troupe
