@@ -6,7 +6,7 @@
 
 namespace troupe {
 
-/// Releases up to 022c53a cannot read entries with newer commands, so none is written before every member is known to
+/// Release 0.1 cannot read entries with newer commands, so none is written before every member is known to
 /// run a newer one.
 ///
 /// Written and read by actors on several threads, hence the atomic. It only goes from false to true, and nothing else

@@ -58,7 +58,7 @@ public:
   }
 
 private:
-  /// Version 1 of the protocol is that of 022c53a.
+  /// Version 1 of the protocol is that of release 0.1.
   void note_release(peer_id of, std::uint16_t version) {
     if (version > 1)
       unheard_.erase(of);
@@ -144,7 +144,7 @@ private:
   std::map<peer_id, peer_identified> unnoted_;
   std::optional<membership> unnoted_members_;
   bool is_waiting_ = false; ///< For room.
-  std::set<peer_id> unheard_; ///< Members of whom it is not known that they run a newer release than 022c53a.
+  std::set<peer_id> unheard_; ///< Members of whom it is not known that they run a newer release than 0.1.
   std::shared_ptr<known_releases> releases_;
   log_throttle said_;
 };

@@ -45,7 +45,7 @@ struct node_options {
   /// Gives the start id, and on first use the data directory's identity. The caller draws it anew for each start:
   /// nothing here draws random numbers.
   uuid fresh_uuid;
-  /// Is told when all members are known to run newer releases than 022c53a. May be null.
+  /// Is told when all members are known to run newer releases than 0.1. May be null.
   std::shared_ptr<known_releases> releases;
 };
 

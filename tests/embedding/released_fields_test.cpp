@@ -1,4 +1,4 @@
-// Code that takes the structs of release 022c53a apart, or fills them by position, still compiles and means the same.
+// Code that takes the structs of release 0.1 apart, or fills them by position, still compiles and means the same.
 #include "troupe/actors.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/node.hpp"
