@@ -30,7 +30,6 @@ endforeach()
 add_library(troupe_app_tools OBJECT ${tools})
 troupe_plain_app_target(troupe_app_tools)
 target_compile_options(troupe_app_tools PRIVATE $<$<CONFIG:Release>:-O1>)
-target_compile_definitions(troupe_app_tools PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(troupe_app_tools PRIVATE CLI11::CLI11 tomlplusplus::tomlplusplus)
 set_target_properties(troupe_app_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 # Who links one file of a folder links all of them, and so needs what any of them needs.

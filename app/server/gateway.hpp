@@ -51,7 +51,7 @@ struct gateway_options {
   commands::node_start home;
   /// What the node's replica holds, for INFO.
   std::shared_ptr<const commands::store_statistics> replica;
-  /// Says whether the cluster takes commands that releases up to 022c53a do not know.
+  /// Says whether the cluster takes commands that release 0.1 does not know.
   std::shared_ptr<const known_releases> releases;
 };
 

@@ -1,4 +1,4 @@
-// What the store's snapshots look like. A state that only has what releases up to 022c53a know is written as they do:
+// What the store's snapshots look like. A state that only has what release 0.1 knows is written as there:
 //
 //     "TKV2" | u64 number of entries | u64 state hash | { key | value } per entry
 //

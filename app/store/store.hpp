@@ -92,7 +92,7 @@ private:
   bool watch(command_reader& arguments, bool is_entry, std::string& out);
   bool reload(command_reader& arguments, bool is_entry, std::string& out);
 
-  /// An entry is applied that releases up to 022c53a do not know.
+  /// An entry is applied that release 0.1 does not know.
   void note_new_form();
   /// Before the first such entry: old snapshots do not tell what was changed when, so no replica may know it then.
   void forget_old_changes();

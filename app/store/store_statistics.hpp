@@ -36,7 +36,7 @@ public:
   /// Whether commands that may take more memory are refused.
   [[nodiscard]] bool is_full() const { return is_full_.load(std::memory_order_relaxed); }
 
-  /// Whether the log holds entries that releases up to 022c53a cannot read.
+  /// Whether the log holds entries that release 0.1 cannot read.
   [[nodiscard]] bool has_new_forms() const { return has_new_forms_.load(std::memory_order_relaxed); }
   /// The memory of large values that are under way (uploads.hpp).
   [[nodiscard]] std::uint64_t upload_bytes() const { return upload_bytes_.load(std::memory_order_relaxed); }

@@ -9,6 +9,7 @@
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/sim_verb.hpp"
+#include "app/node/version.hpp"
 
 #include <optional>
 
@@ -106,6 +107,8 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   auto unread = flags.wrong;
   unread.insert(unread.end(), variables.wrong.begin(), variables.wrong.end());
   unread.insert(unread.end(), file.wrong.begin(), file.wrong.end());
+  const auto doubled = given_by_both_names(which, flags.values, variables.values, file.values, path);
+  unread.insert(unread.end(), doubled.begin(), doubled.end());
   if (!unread.empty())
     return usage_error(program, unread);
 
@@ -151,7 +154,7 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
   if (first == "--help" || first == "-h" || first == "help")
     return early_end{exit_code::ok, general_help()};
   if (first == "--version")
-    return early_end{exit_code::ok, "troupe " TROUPE_VERSION "\n"};
+    return early_end{exit_code::ok, "troupe " + std::string{release_version} + "\n"};
   if (auto which = verb_named(first))
     return parse_verb(*which, {arguments.begin() + 1, arguments.end()}, world);
   if (first == "log")

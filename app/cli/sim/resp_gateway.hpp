@@ -48,7 +48,7 @@ struct gateway_parts {
   std::function<void(std::uint64_t client)> closes;
   /// A query as its client means it; empty if it is none.
   std::function<std::string_view(operation_id id)> query;
-  /// Whether clients use commands that the first release did not know.
+  /// Whether clients use commands that release 0.1 did not know.
   bool knows_all_commands = false;
 };
 

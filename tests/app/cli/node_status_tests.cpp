@@ -2,6 +2,7 @@
 #include "app/cli/node_status.hpp"
 
 #include "app/node/status.hpp"
+#include "app/node/version.hpp"
 
 #include <doctest/doctest.h>
 
@@ -25,6 +26,7 @@ TEST_CASE("the table of troupe status has the numbers of its JSON") {
   REQUIRE(read);
   CHECK(status_table_text(*read)
         == "node      2\n"
+           "version   " + std::string{release_version} + "\n"
            "role      leader\n"
            "term      3\n"
            "leader    2\n"
@@ -35,17 +37,17 @@ TEST_CASE("the table of troupe status has the numbers of its JSON") {
            "snapshot  223 (4935 bytes)\n");
 }
 
-TEST_CASE("the table of troupe status says of a node that it has no say, and why") {
+TEST_CASE("the table of troupe status shows that a node cannot vote, and why") {
   peer_state peer;
   peer.role = "follower";
   const auto said = [&] { return status_table_text(read_status(resp::status_json(peer)).value()); };
-  CHECK(said().find("\nsay ") == std::string::npos);
+  CHECK(said().find("\ncan_vote ") == std::string::npos);
   peer.has_say = false;
-  CHECK(said().ends_with("\nsay       none: its log was damaged, it neither votes nor leads until a leader has "
+  CHECK(said().ends_with("\ncan_vote  no: its log was damaged, it neither votes nor leads until a leader has "
                          "repaired it\n"));
 }
 
-TEST_CASE("the table of troupe status says of each follower how far it is, whether it is heard and has a say") {
+TEST_CASE("the table of troupe status shows each follower's progress, and whether it is connected and can vote") {
   peer_state peer;
   peer.role = "leader";
   peer.last = log_index{12};
@@ -53,7 +55,7 @@ TEST_CASE("the table of troupe status says of each follower how far it is, wheth
   const auto read = read_status(resp::status_json(peer));
   REQUIRE(read);
   CHECK(status_table_text(*read).ends_with("\n\n"
-                                           "follower  match         lag           connected  say\n"
+                                           "follower  match         lag           connected  can_vote\n"
                                            "1         12            0             yes        yes\n"
                                            "3         4             8             yes        no\n"));
 }

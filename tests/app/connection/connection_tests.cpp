@@ -1,5 +1,7 @@
 #include "tests/app/fake_node.hpp"
 
+#include "app/node/version.hpp"
+
 #include <doctest/doctest.h>
 
 using namespace troupe;
@@ -431,10 +433,10 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
     CHECK_EQ(node.hears(client), "");
     node.settle();
     const auto json =
-        R"({"id":2,"role":"leader","term":3,"leader":2,"commit":10,"applied":9,"last":12,"log_start":3,)"
-        R"("snapshot":{"index":6,"bytes":700},"disk_full":false,"has_say":true,"longest_leader_silence_us":0,"followers":)"
-        R"([{"id":1,"match":12,"lag":0,"connected":true,"has_say":true},)"
-        R"({"id":3,"match":4,"lag":8,"connected":false,"has_say":false}],"waits_for":null})"s;
+        R"({"id":2,"version":")" + std::string{troupe::release_version} + R"(","role":"leader","term":3,"leader":2,"commit":10,"applied":9,"last":12,"log_start":3,)"
+        R"("snapshot":{"index":6,"bytes":700},"disk_full":false,"can_vote":true,"has_say":true,"longest_leader_silence_us":0,"followers":)"
+        R"([{"id":1,"match":12,"lag":0,"connected":true,"can_vote":true,"has_say":true},)"
+        R"({"id":3,"match":4,"lag":8,"connected":false,"can_vote":false,"has_say":false}],"waits_for":null})"s;
     CHECK_EQ(node.hears(client), "+OK\r\n$" + std::to_string(json.size()) + "\r\n" + json + "\r\n+PONG\r\n");
   }
   GIVEN("no leader") {
@@ -457,8 +459,8 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
     const auto raft = node.ask(client, "INFO raft\r\n");
     CHECK_NE(raft.find("raft_role:leader\r\n"), std::string::npos);
     CHECK_NE(raft.find("raft_has_say:1\r\n"), std::string::npos);
-    CHECK_NE(raft.find("raft_follower0:id=1,match=12,connected=1,has_say=1\r\n"), std::string::npos);
-    CHECK_NE(raft.find("raft_follower1:id=3,match=4,connected=0,has_say=0\r\n"), std::string::npos);
+    CHECK_NE(raft.find("raft_follower0:id=1,match=12,connected=1,has_say=1,can_vote=1\r\n"), std::string::npos);
+    CHECK_NE(raft.find("raft_follower1:id=3,match=4,connected=0,has_say=0,can_vote=0\r\n"), std::string::npos);
     for (const auto* section : {"# Server", "# Clients", "# Replication", "# Raft", "# Keyspace"})
       CHECK_NE(node.ask(client, "INFO\r\n").find(section), std::string::npos);
   }

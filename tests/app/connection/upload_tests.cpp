@@ -280,7 +280,7 @@ TEST_CASE("SET keeps the gathered bytes where they are") {
   CHECK((all.at(0).find("k")->value().data() == gathered.bytes.data()));
 }
 
-TEST_CASE("A cluster that could go back to the first release writes no piece") {
+TEST_CASE("A cluster that could go back to release 0.1 writes no piece") {
   uploading_node node;
   node.core.node().members.cluster_id = 0;
   CHECK_EQ(node.asks(node.writer, request({"SET", "k", value_of(200)})), "+OK\r\n");
@@ -310,7 +310,7 @@ TEST_CASE("A client that ends its input behind a large write gets it done") {
   CHECK_EQ(node.finishes(node.writer), "+OK\r\n");
 }
 
-TEST_CASE("No piece is written while a member runs the first release") {
+TEST_CASE("No piece is written while a member runs release 0.1") {
   fake_node node;
   node.known.members.cluster_id = 1;
   node.known.level = 0;
