@@ -83,7 +83,7 @@ std::optional<denial> permissions::grant::check_keys(const command& row, command
   return std::nullopt;
 }
 
-std::optional<denial> permissions::check(const command& row, command_words arguments) const {
+std::optional<denial> permissions::check_selectors(const command& row, command_words arguments) const {
   std::optional<denial> denied;
   for (const auto& each : grants_) {
     if (!each.allows(row, arguments))

@@ -26,7 +26,10 @@ public:
   permissions(const commands::command_table& table, const users::user& of);
 
   /// Returns nothing if the user may run the command.
-  [[nodiscard]] std::optional<denial> check(const commands::command& row, command_words arguments) const;
+  [[nodiscard]] std::optional<denial> check(const commands::command& row, command_words arguments) const {
+    const auto& first = grants_.front(); // Most users have one selector, with all keys.
+    return first.has_all_keys && first.allowed[row.number] ? std::nullopt : check_selectors(row, arguments);
+  }
 
   /// The same for users who differ in nothing but their passwords and flags.
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
@@ -42,6 +45,8 @@ private:
     [[nodiscard]] bool allows(const commands::command& row, command_words arguments) const;
     [[nodiscard]] std::optional<denial> check_keys(const commands::command& row, command_words arguments) const;
   };
+
+  [[nodiscard]] std::optional<denial> check_selectors(const commands::command& row, command_words arguments) const;
 
   std::vector<grant> grants_; ///< One for each selector.
   std::vector<std::string> rules_;

@@ -151,8 +151,12 @@ bool execute_short_entry(kv::databases& all, opcode code, kv::command_reader con
     return false;
   decoded_words words;
   words.add(row->name);
-  while (const auto each = content.next())
+  while (!content.ended()) {
+    const auto each = content.next();
+    if (!each)
+      return false;
     words.add(*each);
+  }
   call_header header;
   std::string digits;
   if (code == opcode::get && words.size() == 3) {
@@ -168,7 +172,7 @@ bool execute_short_entry(kv::databases& all, opcode code, kv::command_reader con
   } else if (code == opcode::set && words.size() > 3 && !decode_set_flags(words)) {
     return false;
   }
-  if (!content.ended() || !row->takes(words.size()) || (code == opcode::mset && words.size() % 2 == 0))
+  if (!row->takes(words.size()) || (code == opcode::mset && words.size() % 2 == 0))
     return false;
   if (code == opcode::mget)
     execute_short_mget(all, *row, words.all(), is_entry, out);
