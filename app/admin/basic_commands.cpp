@@ -36,7 +36,7 @@ void select_database(node_call& c) {
   }
 }
 
-/// Replies with the error if the login fails. A user without a password may come with any, as in Redis.
+/// Replies with the error if the login fails. As in Redis, a `nopass` user accepts any password.
 bool logs_in(node_call& c, std::string_view user, std::string_view password) {
   if (auto made = c.node.access.log_in(user, password, c.client.who.origin, c.node.requirepass())) {
     c.client.as = std::move(*made);

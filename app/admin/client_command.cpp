@@ -1,4 +1,4 @@
-// CLIENT: a connection, and the other ones of its node.
+// CLIENT: shows and controls the connections of this node.
 #include "app/admin/node_call.hpp"
 #include "app/node/client_reports.hpp"
 #include "app/protocol/integer.hpp"
@@ -58,7 +58,7 @@ constexpr std::string_view client_help_lines[] = {
     "    Stop the current client pause, resuming traffic.",
 };
 
-/// Printable and without blanks: a name stands in a line of CLIENT LIST.
+/// Returns whether `text` is printable and has no blanks, as a field of CLIENT LIST requires.
 bool is_plain(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= '!' && c <= '~'; });
 }
@@ -144,7 +144,7 @@ void client_kill(node_call& c) {
       continue;
     ++count;
     if (client == &c.client) {
-      client->is_closing = true; // It still gets this reply.
+      client->is_closing = true; // The client still receives this reply.
     } else {
       client->is_killed = true;
       c.actions.emplace_back(client_action::kill{id});

@@ -94,8 +94,7 @@ void write_command(commands::reply_writer& reply, const commands::command& row) 
     write_command(reply, each);
 }
 
-/// Returns the commands that the arguments behind the subcommand name, or all if there are none. Null for unknown
-/// names.
+/// Returns the commands named after the subcommand, or all commands if none is named. An unknown name yields null.
 std::vector<const commands::command*> chosen_commands(const node_call& c) {
   std::vector<const commands::command*> chosen;
   if (c.size() <= 2)

@@ -31,12 +31,12 @@ struct teller {
     (void)std::snprintf(text.data(), text.size(), "%.*f", digits, value);
     line(key, std::string_view{text.data()});
   }
-  /// Things that Troupe has none of, and tools look for.
+  /// Writes 0 for fields that tools expect and Troupe does not have.
   void none(std::initializer_list<std::string_view> keys) const {
     for (const auto key : keys)
       line(key, 0);
   }
-  /// The same number twice: in bytes, and for people.
+  /// Writes a size twice: in bytes, and as `<key>_human`.
   void bytes(const std::string& key, std::uint64_t value) const {
     line(key, value);
     auto unit = std::string_view{"BKMGTP"};
@@ -110,8 +110,7 @@ void memory(const teller& to) {
   to.none({"active_defrag_running", "lazyfree_pending_objects", "lazyfreed_objects"});
 }
 
-/// All that is answered is on the disks of a majority. To tools that ask for a file this is one that has just been
-/// saved.
+/// Every acknowledged write is on the disks of a majority. So tools see an RDB file that has just been saved.
 void persistence(const teller& to) {
   to.none({"loading", "async_loading", "rdb_changes_since_last_save", "rdb_bgsave_in_progress"});
   to.line("rdb_last_save_time", static_cast<std::uint64_t>(to.now / 1000));
@@ -150,7 +149,7 @@ void stats(const teller& to) {
   to.line("total_error_replies", to.node.statistics.total_errors());
 }
 
-/// Every node takes every command, so clients that look for a master find one in each.
+/// Every node accepts every command, so each node reports itself as a master.
 void replication(const teller& to) {
   std::size_t connected = 0;
   for (const auto& follower : to.status.peer.followers)
@@ -268,7 +267,7 @@ constexpr section all_sections[] = {
     {"Keyspace", "keyspace", told::by_default, keyspace},
 };
 
-/// Whether `name` is among `names`, each of which is followed by a blank.
+/// Returns whether `name` is among `names`, each of which is followed by a blank.
 bool is_named(std::string_view names, std::string_view name) {
   while (!names.empty()) {
     const auto end = names.find(' ');

@@ -11,8 +11,9 @@
 
 namespace troupe::resp {
 
-/// `sections` are lower-case names, each followed by a blank; empty means `default`: all but what is told of single
-/// commands. `all` and `everything` are all there are. Unknown ones give nothing. `now` is in milliseconds since 1970.
+/// Returns the text of INFO. `sections` are lower-case names, each followed by a blank; unknown names are ignored.
+/// Empty means `default`: all sections but the per-command statistics. `all` and `everything` select every section.
+/// `now` is in milliseconds since 1970.
 [[nodiscard]] std::string info_text(const node_status& status, const node_state& node, std::string_view sections,
                                     std::int64_t now);
 

@@ -108,7 +108,7 @@ void reset_latency(node_call& c) {
 
 void histograms(node_call& c) {
   const auto& counts = c.node.statistics.counts();
-  // Whoever asks for a command with subcommands gets all of these.
+  // The name of a command also selects all its subcommands.
   const auto is_asked_for = [&](std::string_view name) {
     return c.size() == 2 || std::any_of(c.arguments.begin() + 2, c.arguments.end(), [&](std::string_view each) {
              return is_word(each, name) || is_word(each, name.substr(0, name.find('|')));

@@ -1,5 +1,5 @@
 /// \file
-/// What a client is told when Raft refuses.
+/// The errors that a client receives when Raft refuses an operation.
 #pragma once
 
 #include "app/commands/row.hpp"
@@ -10,11 +10,11 @@
 
 namespace troupe::resp {
 
-/// The error for one operation that was refused: a code word to branch on, what is known, and what to do. `UNCERTAIN`
-/// is said of writes only: a read that was lost sight of has done nothing and may be asked again.
+/// Returns the error for a refused operation: an error code, what is known, and what to do. Only writes get
+/// `UNCERTAIN`: a lost read has no effect and may be repeated.
 [[nodiscard]] std::string_view refusal_text(refusal why, bool is_write);
 
-/// The same, with `waits_for` as the reason for no leader, if the cluster is not founded yet.
+/// Like the overload above. If the cluster is not founded yet, `waits_for` explains why there is no leader.
 [[nodiscard]] std::string refusal_text(refusal why, bool is_write, std::string_view waits_for);
 
 /// Returns the error for a command that needs a higher feature level than the cluster has.

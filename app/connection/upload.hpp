@@ -14,21 +14,21 @@
 
 namespace troupe::resp {
 
-/// One argument on its way. The next piece leaves when the last one is answered, so no entry waits behind more than
-/// one. While others ask, pieces are small and keep to `upload_rate`. Where answers are slow they grow, and keep that
-/// rate.
+/// Paces the upload of one argument. Each piece waits for the answer to the previous piece, so no entry waits behind
+/// more than one. While other clients are active, pieces are small and keep to `upload_rate`. If answers are slow,
+/// pieces grow to keep that rate.
 class upload {
 public:
-  /// So many bytes go next, from `offset` on.
+  /// The next `count` bytes to submit, from `offset` on.
   struct piece {
     std::size_t offset = 0;
     std::size_t count = 0;
   };
 
-  /// `limits` must outlive it.
+  /// `limits` must outlive this object.
   upload(std::size_t size, const client_limits& limits) : limits_{&limits}, size_{size} {}
 
-  /// The piece to submit now. Nothing if it is too soon: then `wakes_at` says when to ask again.
+  /// Returns the piece to submit now. Returns nothing if it is too soon: call again at `wakes_at`.
   [[nodiscard]] std::optional<piece> step(bool others_ask, instant now) {
     using seconds = std::chrono::duration<double>;
     const auto rate = static_cast<double>(limits_->upload_rate);
@@ -51,15 +51,15 @@ public:
   }
 
   [[nodiscard]] std::optional<instant> wakes_at() const { return wakes_at_; }
-  /// Whether all pieces were given out.
+  /// Returns whether `step` has returned all pieces.
   [[nodiscard]] bool is_sent() const { return sent_ == size_; }
 
-  /// Whether the last piece left so long ago that the replicas may drop the upload before its command comes.
+  /// Returns whether the last piece is so old that the replicas may drop the upload before its command arrives.
   [[nodiscard]] bool is_stale(instant now) const {
     return sent_at_ && now - *sent_at_ > std::chrono::milliseconds{commands::uploads::patience / 2};
   }
 
-  /// The state machine has not kept a piece. The command goes as one entry then.
+  /// The state machine did not keep a piece. The command is then submitted as one entry.
   bool is_declined = false;
   /// Why a piece got no answer. The command ends then, and has certainly not run.
   std::optional<refusal> refused;

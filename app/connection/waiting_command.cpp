@@ -44,7 +44,7 @@ waiting_command::output waiting_command::handle(const answered& m, instant now) 
   } else if (answer.what == commands::wait_answer::gone) {
     is_queued_ = false;
     if (has_asked_to_wait_)
-      ++who_.home.start; // All clients of this node come to the same one.
+      ++who_.home.start; // All clients of this node arrive at the same new start number.
   } else {
     return {{}, std::string{is_dismissed_ ? std::string_view{} : m.answer}, {}};
   }
@@ -63,7 +63,7 @@ waiting_command::output waiting_command::handle(const not_answered& m, instant n
   return advance(now);
 }
 
-/// Writes the next entry if there is a reason, and none is under way.
+/// Returns the next entry to submit, if an entry is needed and none is under way.
 waiting_command::output waiting_command::advance(instant now) {
   if (is_under_way_)
     return {};

@@ -1,6 +1,6 @@
 /// \file
-/// A client's command that waits for elements, as its node follows it through the log. See
-/// app/store/waiting_calls.hpp for what the entries do.
+/// A client's blocking command, as its node follows it through the log. See app/store/waiting_calls.hpp for what the
+/// entries do.
 #pragma once
 
 #include "app/store/waiting_calls.hpp"
@@ -15,13 +15,13 @@
 
 namespace troupe::resp {
 
-/// Asks for the elements, waits, and asks again when the node's replica reports a change, when the time
-/// is over, or when an entry was lost sight of. It has one entry under way at most.
+/// Submits the command and waits. Submits another entry when the replica reports a change, the timeout ends, or an
+/// answer was lost. At most one entry is under way.
 class waiting_command {
 public:
-  /// An entry that finds no leader is written again after this,
+  /// The delay before an entry that got no answer is submitted again.
   static constexpr auto retry_after = std::chrono::milliseconds{100};
-  /// and the client gets UNCERTAIN if that has not helped for so long.
+  /// The client receives UNCERTAIN if retries have failed for this long.
   static constexpr auto patience = std::chrono::seconds{10};
 
   struct answered {
@@ -30,25 +30,25 @@ public:
   struct not_answered {
     refusal why;
   };
-  /// The client was served, or is no longer queued: the replica has reported it.
+  /// The replica has reported that the client was served, or is no longer queued.
   struct changed {};
   /// CLIENT UNBLOCK.
   struct unblocked {
     bool with_error;
   };
-  /// Its connection is to end.
+  /// The client's connection is closing.
   struct dismissed {};
   struct time_passed {};
   using event = std::variant<answered, not_answered, changed, unblocked, dismissed, time_passed>;
 
-  /// At most one of the three is there. A reply or a refusal ends the command.
+  /// At most one member is set. A reply or a refusal ends the command.
   struct output {
-    std::string entry; ///< To be written.
+    std::string entry; ///< The entry to submit.
     std::optional<std::string> reply;
     std::optional<refusal> refused;
   };
 
-  /// `call` is what the client asks for, as `append_call` writes it. `entry` is to be written.
+  /// `call` is the client's command, as `append_call` writes it. The caller must then submit `entry()`.
   waiting_command(const commands::waiter_id& who, std::string call, instant now)
       : who_{who}, call_{std::move(call)}, began_{now} {}
 
@@ -56,11 +56,11 @@ public:
 
   [[nodiscard]] output step(const event& what, instant now);
 
-  /// By what the log knows the client: another start of its node, if it took this one for over.
+  /// Returns the client's id in the log. Its start number changes if the log treats the node's start as ended.
   [[nodiscard]] const commands::waiter_id& who() const { return who_; }
-  /// Nothing was there: the client waits.
+  /// Returns whether the client is blocked: the command found no elements.
   [[nodiscard]] bool is_queued() const { return is_queued_; }
-  /// When `time_passed` is due; nothing while an entry is on its way, or the client waits for ever.
+  /// Returns when `time_passed` is due; nothing while an entry is under way, or if there is no timeout.
   [[nodiscard]] std::optional<instant> wakes_at() const;
 
 private:
@@ -73,19 +73,19 @@ private:
   instant began_;
   std::optional<instant> deadline_;
   std::optional<instant> retry_at_;
-  std::optional<commands::end_of_wait> end_; ///< What is to end it.
+  std::optional<commands::end_of_wait> end_; ///< Why the wait must end.
   bool is_under_way_ = true;
   bool is_queued_ = false;
-  bool is_uncertain_ = false; ///< An entry was lost sight of.
-  bool has_changed_ = false;  ///< Since the last entry was written.
+  bool is_uncertain_ = false; ///< The outcome of an entry is unknown.
+  bool has_changed_ = false;  ///< `changed` came after the last entry was submitted.
   bool is_dismissed_ = false;
-  bool has_asked_to_wait_ = true; ///< The last entry was `entry`.
+  bool has_asked_to_wait_ = true; ///< The last entry submitted was `entry()`.
 };
 
-/// The content of the entry that ends whatever a client still has to do with waiting: it is gone.
+/// Returns the entry that ends a departed client's blocking commands.
 [[nodiscard]] std::string end_of_client(const commands::waiter_id& who);
 
-/// The content of the entry by which the state gives up the reply of its last command that might have waited.
+/// Returns the entry that lets the store drop the reply to the client's last blocking command.
 [[nodiscard]] std::string receipt_of(const commands::waiter_id& who);
 
 } // namespace troupe::resp

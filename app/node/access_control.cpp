@@ -59,7 +59,7 @@ std::optional<login> access_control::admit(std::string_view name, const std::str
   return made;
 }
 
-/// Null if there is no such user.
+/// Returns the user's permissions; null if there is no such user.
 std::shared_ptr<const permissions> access_control::permissions_of(const std::string& name) {
   auto& known = permissions_[name];
   if (const auto who = known ? std::nullopt : find(name, {}))
@@ -70,7 +70,7 @@ std::shared_ptr<const permissions> access_control::permissions_of(const std::str
 access_control::change access_control::follow(login& one, const client_origin& from, std::string_view requirepass) {
   if (std::exchange(one.generation, generation_) == generation_ || !one.may)
     return change::none;
-  // Where nobody has ever changed a user, the node has judged by the right ones.
+  // If no user was ever changed, the provisional login was already checked against the right users.
   if (const auto hash = std::exchange(one.provisional, std::nullopt);
       hash && table_->version() > 0 && !admit(one.user, *hash, from, requirepass)) {
     one.may = nullptr;

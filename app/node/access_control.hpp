@@ -1,5 +1,5 @@
 /// \file
-/// Who gets in at this node: the cluster's users as far as it knows them, its own `requirepass`, and protected mode.
+/// Decides who may log in at this node, by the cluster's users, the node's `requirepass`, and protected mode.
 #pragma once
 
 #include "app/node/permissions.hpp"
@@ -17,51 +17,54 @@ namespace troupe::resp {
 /// Where a connection comes from.
 struct client_origin {
   bool is_loopback = true;
-  bool has_certificate = false; ///< TLS has verified one.
+  bool has_certificate = false; ///< TLS has verified a client certificate.
 };
 
-/// Who a connection is.
+/// The user that a connection is logged in as.
 struct login {
   std::string user{users::default_user};
-  std::shared_ptr<const permissions> may = {}; ///< Null: it has not logged in.
-  std::uint64_t generation = 0;                ///< Of the users that `may` goes by.
-  std::uint64_t made_at = 0;                   ///< The user's: a node may skip the version in which it was deleted.
-  /// It came before the node knew the users, with this password's hash (empty: none). It is judged again by them.
+  std::shared_ptr<const permissions> may = {}; ///< Null: the client has not logged in.
+  std::uint64_t generation = 0;                ///< The generation of users that `may` was built from.
+  /// The user's `made_at`. Reveals a deletion even if the node skipped that version.
+  std::uint64_t made_at = 0;
+  /// Set if the login came before the node knew the users: the password's hash (empty: no password). The login is
+  /// checked again once the users are known.
   std::optional<std::string> provisional = {};
 };
 
-/// `requirepass` is each node's own. It is the password of `default` as long as the cluster says `nopass` of that user.
+/// Each node has its own `requirepass`. It is the password of `default` while that user has `nopass` in the cluster.
 ///
 /// A node that has just started may have an old state. So it knows the users only once a leader has confirmed them.
-/// Until then it goes by those of a new cluster, and connections hold back whatever could do harm.
+/// Until then it uses the users of a new cluster, and connections hold back commands that could do harm.
 class access_control {
 public:
-  /// `commands` must outlive it.
+  /// `commands` must outlive this object.
   explicit access_control(const commands::command_table& commands) : commands_{&commands} {}
 
-  /// For a node that starts. `is_protected`: without a password or a certificate only loopback is served.
+  /// Call when the node starts. `is_protected`: only loopback clients are served without a password or certificate.
   void start(bool is_protected);
 
-  /// Takes a table if it is newer. `is_confirmed`: it is a leader's answer, in which null means "no change".
+  /// Adopts `table` if it is newer. `is_confirmed`: the table is a leader's answer, in which null means "no change".
   void update(const users::shared_table& table, bool is_confirmed);
 
   [[nodiscard]] bool knows_users() const { return knows_users_; }
-  /// The newest that the node has seen, confirmed or not.
+  /// Returns the newest user table that the node has seen, confirmed or not.
   [[nodiscard]] const users::user_table& table() const { return *table_; }
-  /// Rises whenever logins have to `follow`.
+  /// Returns a number that rises whenever logins must be updated with `follow`.
   [[nodiscard]] std::uint64_t generation() const { return generation_; }
 
-  /// A user as this node treats it.
+  /// Returns the user with this node's `requirepass` applied.
   [[nodiscard]] std::optional<users::user> find(std::string_view name, std::string_view requirepass) const;
 
-  /// Nothing if it is refused. Without a `password`, as for a new connection, only a user who needs none gets in.
+  /// Returns the login, or nothing if it is refused. Without a `password`, as for a new connection, only a `nopass`
+  /// user can log in.
   [[nodiscard]] std::optional<login> log_in(std::string_view name, std::optional<std::string_view> password,
                                             const client_origin& from, std::string_view requirepass);
-  /// Whether protected mode is what keeps this user out.
+  /// Returns whether protected mode keeps this user out.
   [[nodiscard]] bool is_protected_from(const users::user& who, const client_origin& from) const;
 
   enum class change { none, permissions, logged_out, deleted };
-  /// Brings a login up to the present users. As in Redis, `off` and new passwords only affect later logins.
+  /// Updates a login to the current users. As in Redis, `off` and new passwords only affect later logins.
   [[nodiscard]] change follow(login& one, const client_origin& from, std::string_view requirepass);
 
 private:
@@ -71,7 +74,7 @@ private:
 
   const commands::command_table* commands_;
   users::shared_table table_ = users::user_table::initial();
-  std::map<std::string, std::shared_ptr<const permissions>> permissions_; ///< Of those who have come, by name.
+  std::map<std::string, std::shared_ptr<const permissions>> permissions_; ///< A cache, by user name.
   std::uint64_t generation_ = 0;
   bool knows_users_ = true;
   bool is_protected_ = true;

@@ -16,7 +16,7 @@ tracking_words wrong(std::string_view why) {
   return {false, {}, std::string{why}};
 }
 
-/// One of two prefixes that would tell the same key twice; Redis's words.
+/// Returns Redis's error for two prefixes that would invalidate the same key twice.
 std::string overlap(std::string_view one, std::string_view kind, std::string_view other) {
   return std::string{"ERR Prefix '"}
       .append(one)
@@ -163,8 +163,8 @@ void caching_client::remember(std::uint64_t command, std::vector<std::string> ke
 void caching_client::invalidate(const invalidation& what, std::uint64_t open) {
   const auto message = invalidation_message(what.keys);
   if (what.own && *what.own >= open) {
-    // Its reply comes behind those to all reads that have not seen the change; and soon, since one that waits has
-    // changed nothing.
+    // The message follows the reply to the client's own write, and so all reads that missed the change. That reply
+    // comes soon, since a blocked command has changed nothing.
     later_.emplace(*what.own + 1, message);
     return;
   }
@@ -173,7 +173,7 @@ void caching_client::invalidate(const invalidation& what, std::uint64_t open) {
   for (auto& each : readings_) {
     if (each.what.command < open || each.what.since >= what.entry || (what.own && each.what.command > *what.own))
       continue;
-    // What is to be told behind the reply is told once.
+    // Remove the keys from the read, so that each is invalidated only once after the reply.
     const auto known = each.keys.size();
     std::erase_if(each.keys, [&](const std::string& key) {
       return what.keys.empty() || std::find(what.keys.begin(), what.keys.end(), key) != what.keys.end();

@@ -1,5 +1,5 @@
 /// \file
-/// One client that caches: what it has asked for with CLIENT TRACKING, and when it is told what has changed.
+/// One caching client: its CLIENT TRACKING options, and when its invalidations are sent.
 #pragma once
 
 #include "app/node/tracking.hpp"
@@ -24,18 +24,19 @@ struct tracking_mode {
   bool is_opt_in = false;
   bool is_opt_out = false;
   bool skips_own = false;         ///< NOLOOP
-  std::uint64_t redirect = 0;     ///< The client that is told instead; 0: none.
-  std::set<std::string> prefixes; ///< Of BCAST.
+  std::uint64_t redirect = 0;     ///< The client that receives the invalidations instead; 0: none.
+  std::set<std::string> prefixes; ///< The prefixes of BCAST.
 };
 
-/// What follows the word TRACKING.
+/// The parsed arguments of CLIENT TRACKING.
 struct tracking_words {
   bool is_on = false;
   tracking_mode mode;
-  std::string wrong; ///< Redis's error, if they make no sense.
+  std::string wrong; ///< Redis's error if the arguments are invalid.
 };
 
-/// `present` is how the client caches already; null: it does not. `is_there` says whether there is such a client.
+/// Parses the arguments of CLIENT TRACKING. `present` is the client's current mode; null if tracking is off. `is_there`
+/// returns whether a client id exists.
 [[nodiscard]] tracking_words read_tracking(std::span<const std::string_view> given, const tracking_mode* present,
                                            const std::function<bool(std::uint64_t)>& is_there);
 
@@ -51,33 +52,33 @@ public:
   caching_client(const caching_client&) = delete;
   caching_client& operator=(const caching_client&) = delete;
 
-  /// CLIENT TRACKING ON once more.
+  /// Applies a repeated CLIENT TRACKING ON.
   void change(tracking_mode mode, const std::shared_ptr<const commands::store_statistics>& replica);
   [[nodiscard]] const tracking_mode& mode() const { return mode_; }
 
-  /// CLIENT CACHING: the next command is an exception. Empty, or Redis's error.
+  /// Executes CLIENT CACHING: the next command is an exception to the mode. Returns Redis's error, or an empty string.
   [[nodiscard]] std::string_view mark_next(std::string_view answer);
   [[nodiscard]] bool is_next_marked() const { return is_next_marked_; }
   void unmark() { is_next_marked_ = false; }
 
-  /// A transaction begins. What is queued counts when EXEC is handed in.
+  /// Begins a transaction. Its queued reads are tracked from when EXEC is submitted.
   void begin_transaction();
-  /// What it will read, if the client may keep that.
+  /// Records the keys that a queued command will read, if the client may cache them.
   void queue(std::vector<std::string> keys);
-  /// CLIENT CACHING and CLIENT TRACKING are queued, too.
+  /// Records a CLIENT CACHING that is queued in the transaction.
   void queue_mark(std::string_view answer);
 
-  /// A command that reads `keys` is handed in.
+  /// Call when a command that reads `keys` is submitted.
   void read(std::uint64_t command, std::vector<std::string> keys);
-  /// A transaction is.
+  /// Call when a transaction is submitted.
   void execute(std::uint64_t command) { remember(command, std::exchange(queued_, {})); }
 
-  /// It has to be told something. All commands before `open` are answered.
+  /// Schedules an invalidation for this client. All commands before `open` have their replies.
   void invalidate(const invalidation& what, std::uint64_t open);
-  /// What may be said by now: the messages, as they are in RESP3.
+  /// Removes and returns the messages that may be sent now, in RESP3.
   [[nodiscard]] std::vector<std::string> due(std::uint64_t open);
 
-  /// The client that is told instead is gone.
+  /// The client named by REDIRECT is gone.
   bool is_broken = false;
 
 private:
@@ -95,14 +96,14 @@ private:
   bool is_next_marked_ = false;
   bool is_queue_marked_ = false;
   std::vector<std::string> queued_; ///< Keys that the transaction reads.
-  std::deque<reading> readings_;    ///< Under way.
-  /// What is said once so many commands are answered.
+  std::deque<reading> readings_;    ///< The reads that are under way.
+  /// Pending messages. Each is sent once all commands before its key have their replies.
   std::multimap<std::uint64_t, std::string> later_;
 };
 
-/// `invalidate` with the keys; none: all of them.
+/// Returns the `invalidate` message for `keys`. No keys means all keys.
 [[nodiscard]] std::string invalidation_message(std::span<const std::string> keys);
-/// To a client whose messages should have gone to `other`.
+/// Returns the message that notifies a client that its redirect target `other` is gone.
 [[nodiscard]] std::string broken_redirect_message(std::uint64_t other);
 
 } // namespace troupe::resp

@@ -1,5 +1,5 @@
 /// \file
-/// Which clients CLIENT KILL and CLIENT LIST speak of.
+/// The filters by which CLIENT KILL and CLIENT LIST select clients.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +11,10 @@
 
 namespace troupe::resp {
 
-/// As Redis tells its clients apart. Those of Troupe are all normal, or wait for what is published.
+/// Redis's client types. A filter may name any of them; `any` matches all clients.
 enum class client_type : std::uint8_t { any, normal, master, replica, pubsub };
 
-/// What a filter looks at.
+/// The properties of a client that a filter tests.
 struct client_traits {
   std::uint64_t id = 0;
   std::string_view address;
@@ -24,26 +24,26 @@ struct client_traits {
 };
 
 struct client_filter {
-  std::vector<std::uint64_t> ids; ///< One of them; empty: any.
+  std::vector<std::uint64_t> ids; ///< The ids that match; empty: any.
   std::string address;            ///< Empty: any.
   std::string local_address;      ///< Empty: any.
   client_type type = client_type::any;
   std::optional<std::string> user;
-  std::uint64_t spared = 0; ///< Not this one; 0: nobody is spared.
+  std::uint64_t spared = 0; ///< The id of a client that never matches; 0: none.
 
   [[nodiscard]] bool fits(const client_traits& one) const;
 };
 
-/// A filter, or the error for words that make none.
+/// A parsed filter, or the error for invalid arguments.
 struct filter_words {
   client_filter filter;
-  std::string wrong; ///< Empty if nothing is.
+  std::string wrong; ///< The error; empty if the arguments are valid.
 };
 
-/// Reads what follows CLIENT KILL, which client `asker` said: an address alone, or names and values.
+/// Parses the arguments of CLIENT KILL from client `asker`: a single address, or pairs of names and values.
 [[nodiscard]] filter_words read_kill_filter(std::span<const std::string_view> words, std::uint64_t asker);
 
-/// Reads what follows CLIENT LIST.
+/// Parses the arguments of CLIENT LIST.
 [[nodiscard]] filter_words read_list_filter(std::span<const std::string_view> words);
 
 } // namespace troupe::resp

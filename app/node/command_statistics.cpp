@@ -8,7 +8,7 @@ namespace troupe::resp {
 
 namespace {
 
-/// Code words that are counted one by one; what clients make up must not take memory for ever.
+/// The most error codes that are counted separately. Codes that clients invent must not take unbounded memory.
 constexpr std::size_t most_errors = 128;
 
 } // namespace

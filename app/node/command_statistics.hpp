@@ -1,5 +1,5 @@
 /// \file
-/// How often commands are called, and how long they take: what INFO and LATENCY HISTOGRAM tell.
+/// How often commands are called and how long they take, for INFO and LATENCY HISTOGRAM.
 #pragma once
 
 #include <array>
@@ -13,14 +13,14 @@
 
 namespace troupe::resp {
 
-/// How many calls took how long. Eight steps for each doubling: what it tells is at most an eighth too long.
+/// Counts calls by duration, in eight buckets per doubling. A reported time is at most an eighth too long.
 class latency_histogram {
 public:
   void add(std::uint64_t microseconds);
   [[nodiscard]] std::uint64_t count() const { return count_; }
-  /// The time that `percent` of the calls have not exceeded.
+  /// Returns the microseconds that `percent` of the calls have not exceeded.
   [[nodiscard]] std::uint64_t percentile(double percent) const;
-  /// Calls that took up to 1, 2, 4, ... microseconds, each with those before it; steps that add none are left out.
+  /// Returns cumulative counts of the calls that took up to 1, 2, 4, ... microseconds. Omits steps that add no call.
   [[nodiscard]] std::vector<std::pair<std::uint64_t, std::uint64_t>> doublings() const;
 
 private:
@@ -33,21 +33,21 @@ private:
   std::array<std::uint32_t, steps * most_doublings> counts_{};
 };
 
-/// What is known of one command.
+/// The statistics of one command.
 struct command_count {
   std::uint64_t calls = 0;
   std::uint64_t microseconds = 0;
-  std::uint64_t rejected = 0; ///< Before they were carried out.
-  std::uint64_t failed = 0;   ///< While they were.
+  std::uint64_t rejected = 0; ///< Calls refused before execution.
+  std::uint64_t failed = 0;   ///< Calls that failed during execution.
   std::unique_ptr<latency_histogram> latency;
 };
 
-/// The commands of a node since it began, or since CONFIG RESETSTAT. Commands are counted by number, not by name.
+/// A node's command statistics since its start or CONFIG RESETSTAT. Commands are indexed by number, not by name.
 class command_statistics {
 public:
   explicit command_statistics(std::size_t commands) : counts_(commands) {}
 
-  /// A command was answered after that time.
+  /// Counts a call whose reply took `microseconds`.
   void answered(std::size_t command, std::uint64_t microseconds, bool has_failed, bool is_tracked) {
     auto& one = counts_[command];
     ++one.calls;
@@ -61,7 +61,7 @@ public:
     one.latency->add(microseconds);
   }
   void rejected(std::size_t command) { ++counts_[command].rejected; }
-  /// A client was told an error: `-ERR ...`, or without the first byte.
+  /// Counts an error reply. `text` may include or omit the leading `-`.
   void error(std::string_view text);
 
   [[nodiscard]] const std::vector<command_count>& counts() const { return counts_; }
@@ -69,17 +69,16 @@ public:
   [[nodiscard]] std::uint64_t total_calls() const { return total_calls_; }
   [[nodiscard]] std::uint64_t total_errors() const { return total_errors_; }
 
-  /// Calls per second, between the last two looks.
+  /// Returns the rate between the last two calls of `look`.
   [[nodiscard]] std::uint64_t calls_per_second() const { return rate_; }
-  /// Looks how many calls there were since the last time. `now` is in microseconds and never goes back.
+  /// Updates `calls_per_second`. `now` is in microseconds and never goes back.
   void look(std::uint64_t now);
 
-  /// Begins anew.
   void reset();
 
 private:
   std::vector<command_count> counts_;
-  std::map<std::string, std::uint64_t, std::less<>> errors_; ///< By their code words.
+  std::map<std::string, std::uint64_t, std::less<>> errors_; ///< Counts by error code.
   std::uint64_t total_calls_ = 0;
   std::uint64_t total_errors_ = 0;
   std::uint64_t looked_at_ = 0;

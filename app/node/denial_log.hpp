@@ -1,5 +1,5 @@
 /// \file
-/// ACL LOG: the commands and logins that this node has refused of late.
+/// ACL LOG: the commands and logins that this node has recently refused.
 #pragma once
 
 #include "troupe/types.hpp"
@@ -20,14 +20,15 @@ public:
     std::string_view context; ///< `toplevel` or `multi`.
     std::string object;
     std::string user;
-    std::string client; ///< Its line in CLIENT LIST.
+    std::string client; ///< The client's line in CLIENT LIST.
     instant at;
     std::uint64_t count = 1;
   };
 
-  /// Keeps the `most` newest. One like any of the last ten, within a minute, is counted with that.
+  /// Adds an entry and keeps the `most` newest. Merges it with an equal entry among the last ten, if that is at most a
+  /// minute old.
   void add(entry one, std::size_t most) {
-    constexpr std::size_t longest = 1024; // Strangers choose these texts.
+    constexpr std::size_t longest = 1024; // Untrusted clients choose these texts.
     for (auto* text : {&one.object, &one.user, &one.client})
       *text = text->substr(0, longest);
     const auto end = entries_.begin() + std::min<std::ptrdiff_t>(10, std::ssize(entries_));
@@ -44,7 +45,7 @@ public:
   }
 
   void clear() { entries_.clear(); }
-  /// The newest first.
+  /// Returns the entries, newest first.
   [[nodiscard]] const std::deque<entry>& entries() const { return entries_; }
 
 private:

@@ -11,7 +11,7 @@ constexpr std::size_t most_samples = 160;
 constexpr std::size_t graph_columns = 80;
 constexpr std::uint64_t graph_rows = 4;
 
-/// How long ago, in the largest unit that leaves a number.
+/// Formats an age in the largest unit that fits.
 std::string age_of(std::int64_t seconds) {
   if (seconds < 60)
     return std::to_string(seconds) + "s";

@@ -1,5 +1,5 @@
 /// \file
-/// LATENCY: when something took longer than `latency-monitor-threshold`.
+/// LATENCY: the events that took longer than `latency-monitor-threshold`.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace troupe::resp {
 
-/// The longest of one second.
+/// The highest latency within one second.
 struct latency_sample {
   std::int64_t at = 0; ///< Seconds since 1970.
   std::uint64_t milliseconds = 0;
@@ -19,29 +19,29 @@ struct latency_sample {
 
 struct latency_history {
   std::deque<latency_sample> samples; ///< The oldest first.
-  std::uint64_t longest = 0;          ///< Milliseconds, of all that there ever were.
+  std::uint64_t longest = 0;          ///< The all-time maximum, in milliseconds.
 };
 
-/// What is sampled has a name, as in Redis: `command`, `fast-command`.
+/// Latency samples by event name. The names are Redis's: `command`, `fast-command`.
 class latency_events {
 public:
   void add(std::string_view event, latency_sample sample);
-  /// Forgets one; returns whether there was any.
+  /// Drops the samples of `event`. Returns whether there were any.
   bool forget(std::string_view event);
-  /// Forgets all; returns how many there were.
+  /// Drops all samples. Returns how many events had samples.
   std::size_t forget_all();
   [[nodiscard]] const std::map<std::string, latency_history, std::less<>>& all() const { return events_; }
-  /// Null if nothing was sampled.
+  /// Returns the history of `event`; null if it has no samples.
   [[nodiscard]] const latency_history* find(std::string_view event) const;
 
 private:
   std::map<std::string, latency_history, std::less<>> events_;
 };
 
-/// The chart of LATENCY GRAPH: a bar for each sample, with its age below.
+/// Returns the chart of LATENCY GRAPH: a bar for each sample, with its age below.
 [[nodiscard]] std::string latency_graph(std::string_view event, const latency_history& history, std::int64_t now);
 
-/// What LATENCY DOCTOR says.
+/// Returns the text of LATENCY DOCTOR.
 [[nodiscard]] std::string latency_report(const latency_events& events, std::int64_t threshold);
 
 } // namespace troupe::resp

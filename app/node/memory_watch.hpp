@@ -8,26 +8,26 @@
 
 namespace troupe::resp {
 
-/// While the log says that memory is full, every replica refuses the same commands. The node that leads says so, by its
-/// own memory and its own bound; it takes it back when there is room again, so that no refusal outlives its reason.
+/// While the log marks memory as full, every replica refuses the same commands. The leader sets the mark by its own
+/// memory and limit. It clears the mark when there is room again, so that no refusal outlives its reason.
 class memory_watch {
 public:
-  /// A node with a bound looks so often, and so does one that finds the log saying that memory is full.
+  /// The interval between checks if the node has a limit, or if the log marks memory as full.
   static constexpr auto between_looks = std::chrono::milliseconds{100};
-  /// Any other one does so for whoever led before.
+  /// The interval on all other nodes. They check for a mark that an earlier leader has left.
   static constexpr auto between_rare_looks = std::chrono::seconds{1};
 
-  /// The node may take up so many bytes; 0: as many as it likes.
+  /// Sets the node's memory limit in bytes; 0: no limit.
   void allow(std::uint64_t most) {
     is_new_ = is_new_ || most != most_;
     most_ = most;
   }
   [[nodiscard]] std::uint64_t most() const { return most_; }
-  /// Whether `allow` was given another bound that was not looked at yet.
+  /// Returns whether the limit has changed since the last `look`.
   [[nodiscard]] bool is_new() const { return is_new_; }
 
-  /// The process takes up `used` bytes, and the log says whether memory is full: what it is to say instead, if it is
-  /// wrong. There is room again when a 64th of the bound is free, so that it does not change with each command.
+  /// Returns the new mark for the log if `used` bytes contradict the current mark. Memory stops being full only when a
+  /// 64th of the limit is free. Otherwise the mark could flip with each command.
   [[nodiscard]] std::optional<bool> look(std::uint64_t used, bool is_full_in_log) {
     const auto before = is_full(is_full_in_log);
     const auto kept_free = before && !is_new_ ? most_ / 64 : 0;
@@ -35,12 +35,12 @@ public:
     const bool now = most_ != 0 && used > most_ - kept_free;
     return now == before ? std::nullopt : std::optional{now};
   }
-  /// An entry with this value is submitted.
+  /// Call when an entry with this mark is submitted.
   void begin_entry(bool is_full) { submitted_ = is_full; }
-  /// That entry was applied or lost.
+  /// Call when that entry was applied or lost.
   void end_entry() { submitted_.reset(); }
 
-  /// Whether commands that take memory would be refused now.
+  /// Returns whether commands that take memory would be refused now.
   [[nodiscard]] bool is_full(bool is_full_in_log) const { return submitted_.value_or(is_full_in_log); }
 
 private:

@@ -1,5 +1,5 @@
 /// \file
-/// What the process takes up, as the system and its allocator tell it.
+/// The memory and processor time of the process, as the system and the allocator report them.
 #pragma once
 
 #include <cstdint>
@@ -8,34 +8,34 @@
 
 namespace troupe::resp {
 
-/// In bytes.
+/// All sizes are in bytes.
 struct process_memory {
-  std::uint64_t used = 0;     ///< Handed out by malloc and not given back.
-  std::uint64_t held = 0;     ///< What malloc has from the system for that.
+  std::uint64_t used = 0;     ///< Allocated by malloc and not yet freed.
+  std::uint64_t held = 0;     ///< What malloc has obtained from the system.
   std::uint64_t resident = 0; ///< In memory, code and stacks included.
-  std::uint64_t peak = 0;     ///< The most that ever was in memory.
-  std::uint64_t machine = 0;  ///< That the machine has.
+  std::uint64_t peak = 0;     ///< The highest resident size so far.
+  std::uint64_t machine = 0;  ///< The machine's physical memory.
 };
 
 [[nodiscard]] process_memory read_process_memory();
 
-/// What malloc has handed out, for comparing it with `bound`: if far less than that is in memory this is told instead,
-/// which takes less time.
+/// Returns the bytes that malloc has allocated, for comparison with `bound`. If the resident size is below half of
+/// `bound`, returns that size instead, which is faster.
 [[nodiscard]] std::uint64_t memory_in_use(std::uint64_t bound);
 
-/// `glibc-2.36`, or what stands in for it.
+/// Returns a name such as `glibc-2.36`, or `libc` for other allocators.
 [[nodiscard]] std::string allocator_name();
 
-/// Gives what malloc keeps and does not need back to the system.
+/// Releases malloc's unused memory to the system.
 void give_back_memory();
 
 /// Gives the system the whole pages within `unused`. They stay allocated, and their content is lost.
 void give_back_pages(std::string_view unused);
 
-/// Asks the system for no huge pages within `unused`. Clearing a fresh one stops a thread for up to milliseconds.
+/// Asks the system for no huge pages within `unused`. Clearing a fresh huge page can stop a thread for milliseconds.
 void prefer_small_pages(std::string_view unused);
 
-/// What malloc tells of its arenas, as XML.
+/// Returns malloc's report on its arenas, as XML.
 [[nodiscard]] std::string allocator_report();
 
 /// Seconds of processor time.

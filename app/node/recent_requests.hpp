@@ -10,7 +10,7 @@
 
 namespace troupe::resp {
 
-/// When a node's clients last asked something of the state machine.
+/// Records when a node's clients last sent a request to the state machine.
 class recent_requests {
 public:
   void note(std::uint64_t client, instant now) {
@@ -20,7 +20,7 @@ public:
     last_ = now;
   }
 
-  /// Whether any other client has asked within a second.
+  /// Returns whether any other client has sent a request within the last second.
   [[nodiscard]] bool has_others_than(std::uint64_t client, instant now) const {
     const auto& at = client == last_client_ ? before_ : last_;
     return at && now - *at < std::chrono::seconds{1};
@@ -29,7 +29,7 @@ public:
 private:
   std::uint64_t last_client_ = 0;
   std::optional<instant> last_;
-  std::optional<instant> before_; ///< Of any client but the last one.
+  std::optional<instant> before_; ///< The last request of any client but `last_client_`.
 };
 
 } // namespace troupe::resp

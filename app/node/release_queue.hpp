@@ -22,7 +22,7 @@ class release_queue {
 public:
   static constexpr std::size_t step_bytes = std::size_t{512} << 10;
   static constexpr duration between_steps = std::chrono::milliseconds{1};
-  /// A snapshot or a reply may still read a string. The queue waits this long, and then leaves the freeing to them.
+  /// How long the queue waits for a snapshot or reply that still reads a string. After that, the reader frees it.
   static constexpr duration patience = std::chrono::seconds{2};
   static constexpr duration between_looks = std::chrono::milliseconds{10};
 
@@ -47,10 +47,10 @@ public:
     return next;
   }
 
-  /// When `step` is to be called; nothing if the queue is empty.
+  /// Returns when to call `step`; nothing if the queue is empty.
   [[nodiscard]] std::optional<instant> due() const { return due_; }
 
-  /// What the allocator still counts for them.
+  /// Returns the bytes that the allocator still counts for the queued strings.
   [[nodiscard]] std::size_t bytes() const {
     std::size_t sum = 0;
     for (const auto& each : waiting_)

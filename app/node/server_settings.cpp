@@ -12,7 +12,7 @@ namespace troupe::resp {
 
 namespace {
 
-/// Where a parameter stands in the table; whatever the case of its name, which may be an old one.
+/// Returns a parameter's index in the table. Ignores case, and accepts old names.
 std::optional<std::size_t> place_of(std::string_view name) {
   const auto all = all_parameters();
   const auto found = std::find_if(all.begin(), all.end(), [&](const parameter& each) {

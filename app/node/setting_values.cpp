@@ -1,4 +1,4 @@
-// How the values of CONFIG SET are read, with Redis's errors.
+// Parses the values of CONFIG SET, with Redis's errors.
 #include "app/node/server_settings.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/protocol/words.hpp"
@@ -36,7 +36,7 @@ std::string joined(const std::vector<std::string>& all) {
   return text;
 }
 
-/// Bytes, with Redis's units: `1k` is 1000, `1kb` is 1024. What does not fit counts as the most there can be.
+/// Parses a size in bytes, with Redis's units: `1k` is 1000, `1kb` is 1024. Saturates on overflow.
 std::optional<std::uint64_t> size_of(std::string_view text) {
   const auto digits = std::min(text.find_first_not_of("0123456789"), text.size());
   if (digits == 0)
@@ -66,7 +66,7 @@ read_value read_number(const parameter& of, std::string_view given) {
     return bad_value("argument couldn't be parsed into an integer");
   if (*number < of.least || *number > of.most)
     return bad_value(bounds_of(of));
-  // As Redis does it, whatever was asked for.
+  // Redis clamps `hz` without an error.
   const auto taken = of.name == "hz" ? std::clamp<std::int64_t>(*number, 1, 500) : *number;
   return {std::to_string(taken), {}};
 }

@@ -30,7 +30,7 @@ void tracking_table::end(std::uint64_t client) {
 void tracking_table::stop() {
   if (replica_)
     replica_->want_changes(false);
-  readers_.clear(); // Nobody says any more when they change.
+  readers_.clear(); // The replica no longer reports changes to these keys.
   items_ = 0;
 }
 
@@ -88,7 +88,7 @@ void tracking_table::invalidate_key(const std::string& key, const change& what, 
   items_ -= std::erase_if(found->second, [&](reader& one) {
     const auto own = what.own(one.client);
     if (one.first.since >= what.entry || (own && one.first.command > *own))
-      return false; // It has seen the change: a client's reads see its writes before them.
+      return false; // The read has seen the change: a client's reads see its earlier writes.
     told.push_back(one);
     one.first = one.last;
     // A transaction that has changed the key may have read it afterwards.
@@ -113,7 +113,7 @@ void tracking_table::invalidate_databases(const change& what, const notifier& no
     notify(client, {{}, what.entry, what.own(client), 0});
 }
 
-/// One message for all keys of a prefix, in their order.
+/// Sends each client one message per prefix, with the changed keys in sorted order.
 void tracking_table::broadcast(const std::map<std::string, changed_keys>& changed, const notifier& notify) const {
   for (const auto& [prefix, changed] : changed)
     for (const auto client : prefixes_.find(prefix)->second) {

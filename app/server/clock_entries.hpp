@@ -1,5 +1,5 @@
 /// \file
-/// Entries that a leader writes only to move the log's time on.
+/// Entries that a leader writes only to advance the log's time.
 #pragma once
 
 #include <algorithm>
@@ -8,12 +8,12 @@
 
 namespace troupe::resp {
 
-/// Keys are due, or elements wait to go back, and only an entry can do it. If nobody writes any, the node that leads
-/// does: ten a second at most.
+/// Only an entry can expire keys or put held elements back. If no client writes, the leader submits such entries, at
+/// most ten a second.
 class clock_entries {
 public:
   static constexpr auto between_entries = std::chrono::milliseconds{100};
-  /// A node that does not lead looks again after this.
+  /// The interval between checks on a node that does not lead.
   static constexpr auto between_looks = std::chrono::seconds{1};
 
   static constexpr auto longest_wait = std::chrono::hours{1};

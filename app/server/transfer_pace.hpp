@@ -1,5 +1,5 @@
 /// \file
-/// How fast a large value crosses its client's connection while other clients ask.
+/// Limits how fast a large value crosses its client's connection while other clients are active.
 #pragma once
 
 #include "troupe/types.hpp"
@@ -11,14 +11,14 @@
 
 namespace troupe::resp {
 
-/// At full speed, a node and its client each take a whole core for as long as the value lasts. With short pauses the
-/// others' requests find one free.
+/// At full speed, a node and its client each take a whole core during the transfer. Short pauses leave a core free for
+/// other clients' requests.
 class transfer_pace {
 public:
   /// Timers are no finer than a millisecond. A connection that was woken late may make up for this much.
   static constexpr duration most_credit = std::chrono::milliseconds{1};
 
-  /// So many bytes have crossed, of `rate` a second.
+  /// Counts transferred `bytes`, and pauses if they exceed `rate` bytes per second.
   void count(std::size_t bytes, std::size_t rate, instant now) {
     const std::chrono::duration<double> takes{static_cast<double>(bytes) / static_cast<double>(rate)};
     free_at_ = std::max(free_at_, now - most_credit) + std::chrono::ceil<duration>(takes);

@@ -14,7 +14,7 @@ namespace troupe::commands {
 
 namespace {
 
-/// Where the keys of XREAD and XREADGROUP begin. Behind them stand as many ids.
+/// Returns the index of the first key of XREAD or XREADGROUP. One id per key follows the keys.
 std::size_t first_stream(const call& c) {
   std::size_t i = 1;
   while (i < c.size() && !c.is(i, "streams"))
@@ -22,7 +22,7 @@ std::size_t first_stream(const call& c) {
   return std::min(i + 1, c.size());
 }
 
-/// What puts elements back that were popped one after the other from an end.
+/// Returns the command that puts back the elements that `wanted` is about to pop.
 std::vector<std::string> undo_of(const call& c, const list_pop& wanted, std::string_view key) {
   const auto* list = c.find<kv::list_value>(key);
   if (wanted.to || list == nullptr)
@@ -60,7 +60,7 @@ std::vector<std::string> undo_of(const call& c, const sorted_set_pop& wanted, st
   return undo;
 }
 
-/// Takes what the command wants of one key, and notes how to put it back.
+/// Pops from one key, and sets `undo` to the command that puts the elements back.
 template <class Pop>
 bool pop_for(call& c, const Pop& wanted, std::string_view key, std::vector<std::string>& undo) {
   auto back = undo_of(c, wanted, key);
@@ -70,7 +70,7 @@ bool pop_for(call& c, const Pop& wanted, std::string_view key, std::vector<std::
   return true;
 }
 
-/// As if it had asked for this stream alone: others may have come to stand for something else.
+/// Reads as if the command named only this stream: its other keys may have changed their type.
 bool read_from(call& c, std::string_view key) {
   const auto first = first_stream(c);
   const auto count = (c.size() - first) / 2;

@@ -1,5 +1,5 @@
 /// \file
-/// Commands that wait for elements: what for, and how one is served when there are some.
+/// Blocking commands: which keys they wait for, and how they are served when elements arrive.
 #pragma once
 
 #include "app/commands/call.hpp"
@@ -10,17 +10,17 @@
 
 namespace troupe::commands {
 
-/// The arguments as they are kept of a command that begins to wait: `$` becomes the last id that the stream has.
+/// Returns the arguments to keep for a command that blocks. `$` becomes the stream's last id.
 [[nodiscard]] std::vector<std::string> kept_arguments(const call& c);
 
-/// The keys that it waits for, each once. None if it is no command that waits, or its arguments make no sense.
+/// Returns the keys that the command waits for, each once. Empty if it cannot block or its arguments are invalid.
 [[nodiscard]] std::vector<std::string> awaited_keys(const call& c);
 
-/// What such a key has to stand for.
+/// Returns the type that the awaited keys must have.
 [[nodiscard]] kv::kind awaited_kind(const call& c);
 
-/// Serves it from one key that was changed, and replies. False, and nothing done, if there is nothing for it. Throws
-/// `refused` with what ends its wait otherwise.
+/// Serves the command from one changed key, and writes the reply. Returns false, and changes nothing, if the key has
+/// nothing for the command. Throws `refused` if an error ends the wait.
 ///
 /// `undo` becomes a command that puts back what was taken; it stays empty if nothing has to be put back.
 [[nodiscard]] bool serve_from(call& c, std::string_view key, std::vector<std::string>& undo);

@@ -1,5 +1,5 @@
 /// \file
-/// How a client's command looks as the content of an entry or query, and how it is executed.
+/// How a client's command is encoded in an entry or query, and how it is executed.
 #pragma once
 
 #include "app/commands/table.hpp"
@@ -17,28 +17,26 @@
 
 namespace troupe::commands {
 
-/// What a command brings along beside its arguments.
+/// The context that is encoded with a command's arguments.
 struct call_header {
   std::uint8_t database = 0;
-  bool resp3 = false;                ///< What the reply is to be written in.
-  std::optional<std::uint64_t> seed; ///< Of a random command.
-  std::int64_t asked_at = 0;         ///< Of a query: milliseconds since 1970 by the asking node's clock.
-  /// Of a write: by which OBJECT ENCODING is to go. Nothing: by the limits of the replica that executes it.
+  bool resp3 = false;                ///< The protocol of the reply.
+  std::optional<std::uint64_t> seed; ///< For commands that draw random numbers.
+  std::int64_t asked_at = 0;         ///< For queries: milliseconds since 1970 by the asking node's clock.
+  /// For writes: the limits that decide OBJECT ENCODING. If unset, the executing replica uses its own limits.
   std::optional<kv::encoding_limits> limits;
 };
 
-/// What a header takes encoded, at most.
+/// The maximum size of an encoded header.
 inline constexpr std::size_t most_header_bytes = 72;
 
-/// Appends the content that goes behind the code: the header as one argument, then the client's, its command's name
-/// first.
+/// Appends the content that follows the opcode: the header as one argument, then the command's name and arguments.
 void append_call(std::string& out, const call_header& header, std::span<const std::string_view> arguments);
 
-/// The answer to a query that only an entry can tell, because a key may have expired: this, and then the query, which
-/// is to go through the log.
+/// Begins the answer to a query that must go through the log, because a key may have expired. The query follows.
 inline constexpr std::string_view ask_through_log = "?log\r\n";
 
-/// The answer to an entry whose client is queued: this, the milliseconds it waits at most (0: for ever), and CR LF.
+/// Begins the answer to an entry whose client is now blocked. The timeout in milliseconds (0: none) and CR LF follow.
 inline constexpr std::string_view still_waits = "?wait ";
 
 /// Returns the query that has to go through the log, if `answer` asks for that.
@@ -47,15 +45,15 @@ inline constexpr std::string_view still_waits = "?wait ";
   return asks ? std::optional{answer.substr(ask_through_log.size())} : std::nullopt;
 }
 
-/// The first argument that `append_call` wrote; nothing if it makes no sense.
+/// Decodes the first argument that `append_call` wrote. Returns nothing if it is malformed.
 [[nodiscard]] std::optional<call_header> header_of(std::string_view words);
 
-/// What `append_call` wrote.
+/// The decoded output of `append_call`.
 struct read_call {
   call_header header;
   std::vector<std::string_view> arguments;
 };
-/// Nothing if it makes no sense.
+/// Returns nothing if `call` is malformed.
 [[nodiscard]] std::optional<read_call> call_of(std::string_view call);
 [[nodiscard]] bool is_call(std::string_view call);
 
@@ -77,7 +75,7 @@ struct unknown_entry : std::runtime_error {
 void execute(kv::databases& all, const call_header& header, command_words arguments, bool is_entry, std::string& out,
              std::size_t most_bytes = kv::max_answer_bytes, bool may_wait = false);
 
-/// The same for a row that takes these `arguments`, and may run as a query unless `is_entry`.
+/// Like the overload above, without its checks: `row` must accept `arguments`, and may be a write only if `is_entry`.
 void execute(kv::databases& all, const command& row, const call_header& header, command_words arguments, bool is_entry,
              std::string& out, std::size_t most_bytes, bool may_wait = false);
 

@@ -64,7 +64,7 @@ bool open_backups::answer(std::string_view query, kv::databases& all, const user
 
 void open_backups::begin(std::uint64_t name, kv::databases& all, const users::user_table& users, std::int64_t now,
                          std::string& out) {
-  if (open_.size() >= most) // While no entry comes, nobody looks.
+  if (open_.size() >= most) // `drop_idle` does not run while no entries arrive.
     std::erase_if(open_, [&](const auto& each) { return each.second->used_at + idle_milliseconds < now; });
   if (open_.size() >= most)
     return reply::append_error(out,

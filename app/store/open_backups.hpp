@@ -14,28 +14,28 @@
 
 namespace troupe::commands {
 
-/// Beside the state, and no part of it: each node has its own. A backup that nobody asks for a piece of for a minute is
-/// dropped, because what it shows stays in memory when it is changed.
+/// Each node has its own open backups, outside the replicated state. A backup that is not read for a minute is dropped,
+/// because it keeps old values in memory.
 class open_backups {
 public:
   static constexpr std::size_t most = 4;
   static constexpr std::int64_t idle_milliseconds = 60'000;
 
-  /// Carries out a query, which `backup_query` has made, and appends the reply. False if it makes no sense.
+  /// Executes a query made by `backup_query`, and appends the reply. Returns false if the query is malformed.
   [[nodiscard]] bool answer(std::string_view query, kv::databases& all, const users::user_table& users,
                             std::string& out);
 
-  /// `now`: milliseconds since 1970, by the state's clock. Those of the nodes that ask may say something else.
+  /// `now` is in milliseconds since 1970, by the state's clock. The clocks of the asking nodes may differ.
   void drop_idle(std::int64_t now);
   [[nodiscard]] bool is_empty() const { return open_.empty(); }
 
 private:
   struct backup {
     rdb_writer writer;
-    std::uint64_t number = 0; ///< Of the piece that was given out last: it may be asked for again.
+    std::uint64_t number = 0; ///< The number of the last piece returned, which may be requested again.
     std::string piece;
-    std::int64_t used_at = 0;               ///< As the node said that asked.
-    std::optional<std::int64_t> idle_since; ///< By the state's clock; nothing if it was used since the last look.
+    std::int64_t used_at = 0;               ///< By the asking node's clock.
+    std::optional<std::int64_t> idle_since; ///< By the state's clock; unset if read since the last `drop_idle`.
   };
 
   void begin(std::uint64_t name, kv::databases& all, const users::user_table& users, std::int64_t now,
@@ -47,11 +47,11 @@ private:
 
 enum class backup_step : char { begin = 'b', read = 'r', end = 'e' };
 
-/// What the state machine is asked: `name` is the backup's, drawn by who begins it; `number` the piece's, from 1 on;
-/// `now` as above.
+/// Returns a backup query for the state machine. The node that begins a backup draws its `name`. `number` counts pieces
+/// from 1. `now` is in milliseconds since 1970, by the asking node's clock.
 [[nodiscard]] std::string backup_query(backup_step step, std::uint64_t name, std::uint64_t number, std::int64_t now);
 
-/// A name as clients see it, and back: 16 digits. 0 if it is none.
+/// Convert a backup's name to the 16 hex digits that clients see, and back. `backup_named` returns 0 for invalid text.
 [[nodiscard]] std::string text_of_backup(std::uint64_t name);
 [[nodiscard]] std::uint64_t backup_named(std::string_view text);
 

@@ -1,5 +1,5 @@
 /// \file
-/// Loads the keys of the next commands into the processor's cache, before they are carried out one by one.
+/// Loads the keys of the next commands into the processor's cache, before the commands are executed.
 #pragma once
 
 #include "app/kv/databases.hpp"

@@ -64,7 +64,7 @@ short_entry plan_add(const command& row, command_words arguments) {
   return {opcode::add, 0, subtracts ? -*amount : *amount};
 }
 
-/// Returns the row that runs a short entry; null if `code` is of none. INCRBY runs all that add.
+/// Returns the row that runs a short entry; null for any other opcode. INCRBY runs every `opcode::add`.
 const command* row_of(opcode code) {
   static const auto by_code = [] {
     std::array<const command*, 256> rows{};
@@ -88,7 +88,7 @@ public:
       many_.push_back(word);
     ++size_;
   }
-  /// Removes and returns the last word, of only a few.
+  /// Removes and returns the last word. Valid only while all words fit in `few_`.
   std::string_view pop() { return few_[--size_]; }
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] command_words all() const { return many_.empty() ? command_words{few_}.first(size_) : many_; }

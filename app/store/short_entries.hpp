@@ -17,7 +17,7 @@ namespace troupe::commands {
 struct short_entry {
   kv::opcode code = {};
   std::uint8_t set_flags = 0;
-  std::int64_t delta = 0; ///< Of INCR, DECR, INCRBY and DECRBY.
+  std::int64_t delta = 0; ///< For INCR, DECR, INCRBY and DECRBY.
   /// Not empty: the arguments fit no short entry, and the client gets this error.
   std::string_view error = {};
 };
@@ -27,7 +27,7 @@ struct short_entry {
 void append_short_entry(std::string& out, const short_entry& entry, command_words arguments);
 
 /// Decodes a short entry or query, runs the handler of its command, and appends the reply in RESP2.
-/// Returns false, and changes nothing, if it is malformed or `code` is of no short entry.
+/// Returns false, and changes nothing, if the content is malformed or `code` is not a short entry's opcode.
 [[nodiscard]] bool execute_short_entry(kv::databases& all, kv::opcode code, kv::command_reader content, bool is_entry,
                                        std::string& out);
 

@@ -15,8 +15,8 @@ namespace troupe::commands {
 
 namespace {
 
-// The content: an argument "2" or "3", the protocol; for each watched key one that begins with 'w', its database, the
-// index and the key; for each command one that begins with 'a' (answered) or 'c', and its content.
+// The first argument is the protocol, "2" or "3". Each watched key is one argument: 'w', the database, the index and
+// the key. Each command is one argument: 'a' (answered) or 'c' (call), and its content.
 constexpr char of_watched = 'w';
 constexpr char of_answered = 'a';
 constexpr char of_call = 'c';

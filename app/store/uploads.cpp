@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t upload_number_bytes = 8;
 constexpr std::size_t upload_owner_bytes = 3 * upload_number_bytes;
 
-/// An announced size is believed once so much has come.
+/// An upload's announced size is allocated only after this many bytes have arrived.
 constexpr std::size_t believed_after_bytes = std::size_t{4} << 10;
 
 std::string upload_numbers(std::initializer_list<std::uint64_t> numbers) {
@@ -52,7 +52,7 @@ void append_uploaded_call(std::string& out, const upload_id& id, const call_head
   append_call(out, header, others);
 }
 
-// A first piece replaces the client's upload, and one of no size leaves nothing.
+// A first piece replaces the client's upload. With size 0 it begins no new upload.
 std::string end_of_upload(const upload_id& id) {
   std::string entry;
   append_piece(entry, id, {}, {}, 0, 0);

@@ -2,11 +2,11 @@
 /// Large arguments that go through the log in pieces, so that other clients' entries fit in between.
 ///
 ///     opcode::piece           owner | u64 number, u64 size, u64 offset | key | bytes
-///     opcode::uploaded_call   owner | u64 number, u64 position | a call (machine.hpp)
+///     opcode::uploaded_call   owner | u64 number, u64 position | a call (execute.hpp)
 ///
-/// Each part is an argument of app/kv/command.hpp, and numbers are big-endian. The owner is three of them: node, start
-/// and client. A client has one upload at a time, and numbers them. No reader sees a piece. The command takes effect
-/// with its own entry, in which the argument at `position` is empty. See docs/decisions/0016-large-values.md.
+/// Each part is an argument of app/kv/command.hpp, and numbers are big-endian. The owner is three numbers: node, start
+/// and client. A client has one upload at a time, and numbers its uploads. No reader sees a piece. The command takes
+/// effect with its own entry, in which the argument at `position` is empty. See docs/decisions/0016-large-values.md.
 #pragma once
 
 #include "app/kv/record.hpp"
@@ -29,58 +29,58 @@ struct upload_id {
   std::uint64_t number = 0;
 };
 
-/// What an entry of an upload takes beside its key, bytes and call, at most.
+/// The maximum size of an upload's entry, without its key, bytes and call.
 inline constexpr std::size_t upload_overhead_bytes = 64;
 
-/// Appends an entry with `count` bytes of `value`, from `offset` on. The first piece names the `key` that the value is
-/// likely for, or none: a command that sets it copies nothing.
+/// Appends an entry with `count` bytes of `value`, from `offset` on. The first piece may name the `key` that the value
+/// is likely for. A command that sets this key then copies nothing.
 void append_piece(std::string& out, const upload_id& id, std::string_view key, std::string_view value,
                   std::size_t offset, std::size_t count);
 
-/// Appends the entry that carries out the command, once all of the argument at `position` is in the log.
+/// Appends the entry that executes the command, once the whole argument at `position` is in the log.
 void append_uploaded_call(std::string& out, const upload_id& id, const call_header& header,
                           std::span<const std::string_view> arguments, std::size_t position);
 
-/// An entry that drops the upload, whose client is gone.
+/// Returns the entry that drops a departed client's upload.
 [[nodiscard]] std::string end_of_upload(const upload_id& id);
 
 /// The uploads that are under way. They are part of the replicated state.
 class uploads {
 public:
-  /// One upload, and all together. A piece that would exceed them gets an error.
+  /// The size limits for one upload and for all uploads together. A piece that would exceed them gets an error.
   static constexpr std::uint64_t most_bytes = std::uint64_t{64} << 20;
   static constexpr std::uint64_t most_bytes_of_all = std::uint64_t{1} << 30;
-  /// An upload is dropped so long after its last piece, in milliseconds of log time. Its node may have died.
+  /// An upload is dropped this many milliseconds of log time after its last piece. Its node may have died.
   static constexpr std::int64_t patience = 30'000;
 
-  /// An upload as a snapshot holds it. Any thread may read and drop it, while the upload goes on.
+  /// An upload as a snapshot holds it. Any thread may read and destroy a row while the upload goes on.
   struct row {
     std::string head; ///< The owner, u64 number, u64 size, u64 when it is dropped.
     std::string_view key;
     std::string_view bytes;
-    kv::record holder; ///< Keeps the two views valid. Nothing of it may be read.
+    kv::record holder; ///< Keeps the two views valid. Must not be read itself.
   };
 
-  /// Carry out what follows `opcode::piece` and `opcode::uploaded_call`, and append one answer. False, and nothing
-  /// done, if it makes no sense.
+  /// Execute the content of `opcode::piece` and `opcode::uploaded_call`, and append one answer. Return false, and
+  /// change nothing, if `content` is malformed.
   [[nodiscard]] bool take_piece(kv::databases& all, std::string_view content, std::string& out);
   [[nodiscard]] bool execute_call(kv::databases& all, std::string_view content, std::string& out);
 
-  /// Drops those that are due by the entry's log time.
+  /// Drops the uploads that have expired by the entry's log time.
   void begin_entry(std::int64_t now) {
     if (!all_.empty())
       std::erase_if(all_, [now](const auto& each) { return now > each.second.due; });
   }
-  /// When the next one is dropped, in milliseconds of log time; 0 if there is none.
+  /// Returns when the next upload expires, in milliseconds of log time; 0 if there is none.
   [[nodiscard]] std::int64_t next_due() const;
-  /// What all of them take when they are whole.
+  /// Returns the total size of all uploads once they are complete.
   [[nodiscard]] std::uint64_t bytes() const;
-  /// 0 if there is none.
+  /// Returns 0 if there are no uploads.
   [[nodiscard]] std::uint64_t state_hash() const;
 
-  /// In the order of their owners. It takes no time for their bytes.
+  /// Returns the uploads, sorted by owner, without copying their bytes.
   [[nodiscard]] std::vector<row> rows() const;
-  /// Takes in what `rows` gave, in that order. False if it makes no sense.
+  /// Restores one row, in the order of `rows`. Returns false if the row is malformed or out of order.
   [[nodiscard]] bool read_row(kv::generation now, std::string_view head, std::string_view key, std::string_view bytes);
 
 private:

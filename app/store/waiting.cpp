@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t most_starts = 8;
 
 constexpr std::string_view unblocked_words = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
-/// Whom this is told has had the reply: nobody listens any more.
+/// Replaces a reply whose receipt the node has confirmed. No client waits for this error.
 constexpr std::string_view received_reply = "-ERR the reply was received before, and is no longer kept\r\n";
 constexpr std::string_view too_large_words = "ERR the reply would exceed the limit of 48 MiB; nothing was taken";
 
@@ -55,7 +55,7 @@ bool waiting_clients::wait(kv::databases& all, std::string_view content, std::st
   }
   const auto key = client_key{who.home, who.client};
   if (const auto known = all_.find(key); known != all_.end() && known->second.number >= who.number) {
-    // It comes again, since its node has not heard the answer.
+    // The entry is a repeat: its node did not receive the answer.
     append_answer(all, known, who, end_of_wait::served, out);
     return true;
   } else if (known != all_.end()) {
@@ -94,7 +94,7 @@ bool waiting_clients::end(kv::databases& all, std::string_view content, std::str
   return true;
 }
 
-/// Answers about a client that is known.
+/// Appends the answer about a known client, and applies `why` to its wait.
 void waiting_clients::append_answer(kv::databases& all, clients::iterator known, const waiter_id& who, end_of_wait why,
                                     std::string& out) {
   auto& [key, one] = *known;
@@ -108,7 +108,7 @@ void waiting_clients::append_answer(kv::databases& all, clients::iterator known,
     return;
   }
   if (why == end_of_wait::received) {
-    // Its number stays: the entry that took the elements may yet come a second time, and must not take others.
+    // Keep the command's number: its entry may arrive again, and must not take more elements.
     if (one.now == phase::answered)
       answer(key, one, std::string{received_reply});
     out += reply::ok;
@@ -136,20 +136,20 @@ void waiting_clients::append_answer(kv::databases& all, clients::iterator known,
   out += one.reply;
 }
 
-/// From now on this is what its node is told, however often it asks.
+/// Stores the final reply. The client's node receives this reply however often it asks.
 void waiting_clients::answer(const client_key& who, client& one, std::string reply) {
-  reply.shrink_to_fit(); // It may stay for long, and has grown piece by piece.
+  reply.shrink_to_fit(); // The reply has grown piece by piece, and may be kept for long.
   auto answered = client{};
   answered.number = one.number;
   answered.hash = one.hash;
   answered.reply = std::move(reply);
-  std::swap(one, answered); // An empty string that is assigned would leave the memory of the one before in place.
+  std::swap(one, answered); // Assigning empty strings would not free the old strings' memory.
   note_change(who, one);
 }
 
 // -- the queue --------------------------------------------------------------------------------------------------------
 
-/// False, and nothing done, if it waits for nothing, or another client has its place.
+/// Queues the client. Returns false, and changes nothing, if it awaits no key or another client has its place.
 bool waiting_clients::enqueue(kv::databases& all, const client_key& who, client& one) {
   const auto read = call_of(one.call);
   std::string unused;
@@ -195,8 +195,8 @@ void waiting_clients::put_back(kv::databases& all, const client_key& who, client
   held_.erase({one.due, who});
   if (one.undo.empty() || TROUPE_MUTANT(D6))
     return;
-  std::string unused; // If the key has come to stand for something else, its elements were written over.
-  const auto is_full = std::exchange(all.shared().is_full, false); // They were there before.
+  std::string unused; // If the key has changed its type, the elements count as overwritten.
+  const auto is_full = std::exchange(all.shared().is_full, false); // The elements were stored before.
   static_cast<void>(execute(all, one.undo, true, unused));
   all.shared().is_full = is_full;
 }
@@ -211,7 +211,7 @@ void waiting_clients::forget(kv::databases& all, clients::iterator who) {
   all_.erase(who);
 }
 
-/// Whether this is the node's latest start. An unknown start ends the previous one.
+/// Returns whether `home` is the node's latest start. An unknown start ends the previous start.
 bool waiting_clients::is_present(kv::databases& all, const node_start& home) {
   auto& starts = starts_[home.node];
   if (!starts.empty() && starts.back() == home.start)
@@ -226,7 +226,7 @@ bool waiting_clients::is_present(kv::databases& all, const node_start& home) {
   return true;
 }
 
-/// The node is told to ask about its clients. If it is still running, it queues them again.
+/// Drops the clients of an ended start, and notifies their node. If the node still runs, it queues them again.
 void waiting_clients::forget_start(kv::databases& all, const node_start& home) {
   take_for_dead(all, home);
   for (auto at = all_.lower_bound({home, 0}); at != all_.end() && at->first.first == home;)
@@ -267,7 +267,7 @@ void waiting_clients::serve_from(kv::databases& all, const awaited_key& key) {
   const auto is_there = [&] { return all.at(key.first).find(key.second) != nullptr; };
   const auto was_there = is_there();
   std::uint64_t last = 0;
-  // Who is served leaves the queue, and the queue goes with the last one.
+  // A served client leaves the queue, and the last client's departure erases the queue.
   for (auto found = queues_.find(key); found != queues_.end(); found = queues_.find(key)) {
     const auto next = found->second.line.upper_bound(last);
     if (next == found->second.line.end() || (!is_there() && (was_there || found->second.group_readers == 0)))

@@ -1,5 +1,5 @@
 /// \file
-/// The clients that wait for elements: a part of the replicated state.
+/// The blocked clients: a part of the replicated state.
 #pragma once
 
 #include "app/kv/databases.hpp"
@@ -16,7 +16,7 @@
 
 namespace troupe::commands {
 
-/// Who waits, in which order, and what was taken for them. Deterministic, as all of the state machine.
+/// Records the blocked clients, their order, and the elements popped for them. Deterministic, like the whole store.
 ///
 /// The state keeps a client's reply if it was served at once, or if its node has fetched the reply. The reply stays
 /// until the client's next blocking command, or its end. So a node that lost track of its entry can ask again, and no
@@ -27,53 +27,53 @@ public:
   /// waiting, and the elements go back. A node that still runs queues its clients again.
   static constexpr std::int64_t held_ms = 2000;
 
-  /// Carry out the contents of `opcode::wait` and `opcode::end_wait`, and append one answer. False, and nothing done,
-  /// if it makes no sense.
+  /// Execute the content of `opcode::wait` and `opcode::end_wait`, and append one answer. Return false, and change
+  /// nothing, if `content` is malformed.
   [[nodiscard]] bool wait(kv::databases& all, std::string_view content, std::string& out);
   [[nodiscard]] bool end(kv::databases& all, std::string_view content, std::string& out);
 
-  /// An entry begins: what was held too long goes back.
+  /// Call before each entry. Puts back the elements that were held too long.
   void begin_entry(kv::databases& all);
-  /// An entry ends: clients that wait for what it has changed are served, first come, first served.
+  /// Call after each entry. Serves the clients that are blocked on the changed keys, in the order they blocked.
   void serve(kv::databases& all) {
     if (!all.shared().touched.empty()) // Seldom.
       serve_touched(all);
   }
 
-  /// When the first held elements are to go back; 0 if there are none.
+  /// Returns when the first held elements go back; 0 if there are none.
   [[nodiscard]] std::int64_t next_due() const { return held_.empty() ? 0 : held_.begin()->first; }
-  /// Clients to be asked about, since this was last called.
+  /// Returns the clients that were served or dropped since the last call. Their nodes must ask about them.
   [[nodiscard]] std::vector<waiter_id> take_changed() { return std::exchange(changed_, {}); }
 
-  /// What snapshots say of each client, in order.
+  /// Returns the rows for a snapshot, in order: the starts of each node, then the clients.
   [[nodiscard]] std::vector<std::string> rows() const;
-  /// Reads one of them; false if it makes no sense or is not in order.
+  /// Restores one row. Returns false if the row is malformed or out of order.
   [[nodiscard]] bool read_row(kv::databases& all, std::string_view row);
-  /// Kept up to date with each change, so it takes no longer for large replies.
+  /// The hash is updated with each change, so large replies do not slow this call.
   [[nodiscard]] std::uint64_t state_hash() const;
 
 private:
   enum class phase : std::uint8_t {
     waits = 1,
-    held = 2,     ///< Served; its node has not taken it.
-    answered = 3, ///< Its node has been answered, or is about to be.
+    held = 2,     ///< Served, but the node has not fetched the reply.
+    answered = 3, ///< The node has received the reply, or is about to.
   };
-  /// A client, as its node counts them.
+  /// A node's start, and the client's id at that node.
   using client_key = std::pair<node_start, std::uint64_t>;
   using awaited_key = std::pair<unsigned, std::string>;
   struct client {
-    std::uint64_t number = 0; ///< Of its command.
+    std::uint64_t number = 0; ///< The sequence number of the client's command.
     phase now = phase::answered;
-    std::uint64_t since = 0;       ///< The entry that queued it.
-    std::string call;              ///< Its command, until it is answered.
-    std::string waits_reply;       ///< `still_waits` and so on.
-    std::string reply;             ///< What it was served with.
-    std::string undo;              ///< What puts back what is held, as `append_call` writes it.
-    std::int64_t due = 0;          ///< When that happens.
-    std::vector<awaited_key> keys; ///< While it waits.
-    kv::kind wants{};              ///< What they have to stand for.
-    bool reads_group = false;      ///< XREADGROUP, which also ends when its stream or group goes.
-    std::uint64_t hash = 0;        ///< What it adds to `hash_`.
+    std::uint64_t since = 0;       ///< The entry that queued the client.
+    std::string call;              ///< The command, until it is answered.
+    std::string waits_reply;       ///< The `still_waits` answer, with the timeout.
+    std::string reply;             ///< The reply, once the client is served.
+    std::string undo;              ///< The call that puts the held elements back, as `append_call` writes it.
+    std::int64_t due = 0;          ///< When the held elements go back.
+    std::vector<awaited_key> keys; ///< The keys that the client is blocked on.
+    kv::kind wants{};              ///< The type that these keys must have.
+    bool reads_group = false;      ///< XREADGROUP, which also ends when its stream or group is deleted.
+    std::uint64_t hash = 0;        ///< This client's share of `hash_`.
   };
   using clients = std::map<client_key, client>;
   [[nodiscard]] bool read_starts(std::string_view numbers);
@@ -98,15 +98,15 @@ private:
 
   [[nodiscard]] static std::string words_of(std::uint64_t node, const std::vector<std::uint64_t>& starts);
   [[nodiscard]] static std::string words_of(const client_key& who, const client& one);
-  /// Brings the hash up to date: the client is new, or what its row says has changed.
+  /// Updates the hash. Call when a client is new or its snapshot row has changed.
   void note_change(const client_key& who, client& one);
 
-  /// The starts of each node: the present one last. An entry of an earlier one may come late, and does nothing.
+  /// The starts of each node, the current start last. A late entry of an earlier start does nothing.
   std::map<std::uint64_t, std::vector<std::uint64_t>> starts_;
   clients all_;
-  std::uint64_t hash_ = 0; ///< Of all clients: the sum of theirs.
+  std::uint64_t hash_ = 0; ///< The sum of all clients' hashes.
   std::map<awaited_key, queue> queues_;
-  std::set<std::pair<std::int64_t, client_key>> held_; ///< By when it goes back.
+  std::set<std::pair<std::int64_t, client_key>> held_; ///< Sorted by when the elements go back.
   std::vector<waiter_id> changed_;
 };
 
