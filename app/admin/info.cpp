@@ -14,7 +14,7 @@ namespace troupe::resp {
 
 namespace {
 
-struct teller {
+struct info_writer {
   std::string& out;
   const node_status& status;
   const node_state& node;
@@ -53,7 +53,7 @@ double fraction(std::uint64_t part, std::uint64_t whole) {
   return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
 }
 
-void server(const teller& to) {
+void server(const info_writer& to) {
   utsname system{};
   (void)::uname(&system);
   to.line("redis_version", "7.0.15");
@@ -75,7 +75,7 @@ void server(const teller& to) {
   to.line("configured_hz", to.node.settings.value_of("hz"));
 }
 
-void clients(const teller& to) {
+void clients(const info_writer& to) {
   to.line("connected_clients", to.status.clients);
   to.line("cluster_connections", 0);
   to.line("maxclients", to.status.max_clients);
@@ -84,7 +84,7 @@ void clients(const teller& to) {
   to.none({"clients_in_timeout_table"});
 }
 
-void memory(const teller& to) {
+void memory(const info_writer& to) {
   const auto seen = read_process_memory();
   const auto peak = std::max(seen.peak, seen.used);
   to.bytes("used_memory", seen.used);
@@ -111,7 +111,7 @@ void memory(const teller& to) {
 }
 
 /// Every acknowledged write is on the disks of a majority. So tools see an RDB file that has just been saved.
-void persistence(const teller& to) {
+void persistence(const info_writer& to) {
   to.none({"loading", "async_loading", "rdb_changes_since_last_save", "rdb_bgsave_in_progress"});
   to.line("rdb_last_save_time", static_cast<std::uint64_t>(to.now / 1000));
   to.line("rdb_last_bgsave_status", "ok");
@@ -127,7 +127,7 @@ void persistence(const teller& to) {
   to.line("aof_last_cow_size", 0);
 }
 
-void stats(const teller& to) {
+void stats(const info_writer& to) {
   const auto& seen = to.node.traffic;
   to.line("total_connections_received", seen.connections);
   to.line("total_commands_processed", to.node.statistics.total_calls());
@@ -150,7 +150,7 @@ void stats(const teller& to) {
 }
 
 /// Every node accepts every command, so each node reports itself as a master.
-void replication(const teller& to) {
+void replication(const info_writer& to) {
   std::size_t connected = 0;
   for (const auto& follower : to.status.peer.followers)
     connected += follower.connected ? 1 : 0;
@@ -164,7 +164,7 @@ void replication(const teller& to) {
   to.none({"repl_backlog_active", "repl_backlog_size", "repl_backlog_first_byte_offset", "repl_backlog_histlen"});
 }
 
-void cpu(const teller& to) {
+void cpu(const info_writer& to) {
   const auto spent = read_process_time();
   to.real("used_cpu_sys", spent.system, 6);
   to.real("used_cpu_user", spent.user, 6);
@@ -172,13 +172,13 @@ void cpu(const teller& to) {
   to.real("used_cpu_user_children", 0.0, 6);
 }
 
-void modules(const teller&) {}
+void modules(const info_writer&) {}
 
-void raft(const teller& to) {
+void raft(const info_writer& to) {
   append_raft_lines(to.out, to.status.peer);
 }
 
-void encryption(const teller& to) {
+void encryption(const info_writer& to) {
   const auto& tls = to.status.tls;
   to.line("tls_nodes", tls.nodes);
   to.line("tls_clients", tls.clients);
@@ -191,7 +191,7 @@ void encryption(const teller& to) {
     to.line("tls_warning", tls.warning);
 }
 
-void command_counts(const teller& to) {
+void command_counts(const info_writer& to) {
   const auto& all = to.node.statistics.counts();
   for (std::size_t i = 0; i < all.size(); ++i) {
     const auto& one = all[i];
@@ -207,12 +207,12 @@ void command_counts(const teller& to) {
   }
 }
 
-void error_counts(const teller& to) {
+void error_counts(const info_writer& to) {
   for (const auto& [word, count] : to.node.statistics.errors())
     to.line("errorstat_" + word, "count=" + std::to_string(count));
 }
 
-void latency_counts(const teller& to) {
+void latency_counts(const info_writer& to) {
   const auto& all = to.node.statistics.counts();
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (!all[i].latency)
@@ -228,11 +228,11 @@ void latency_counts(const teller& to) {
   }
 }
 
-void cluster(const teller& to) {
+void cluster(const info_writer& to) {
   to.line("cluster_enabled", 0);
 }
 
-void keyspace(const teller& to) {
+void keyspace(const info_writer& to) {
   const auto* replica = to.node.replica.get();
   for (unsigned i = 0; replica != nullptr && i < kv::databases::count; ++i)
     if (const auto keys = replica->keys(i); keys > 0)
@@ -240,31 +240,31 @@ void keyspace(const teller& to) {
               "keys=" + std::to_string(keys) + ",expires=" + std::to_string(replica->expiring(i)) + ",avg_ttl=0");
 }
 
-enum class told : std::uint8_t { by_default, if_asked };
+enum class shown : std::uint8_t { by_default, if_asked };
 
 struct section {
   std::string_view title;
   std::string_view name;
-  told when;
-  void (*write)(const teller&);
+  shown when;
+  void (*write)(const info_writer&);
 };
 
 constexpr section all_sections[] = {
-    {"Server", "server", told::by_default, server},
-    {"Clients", "clients", told::by_default, clients},
-    {"Memory", "memory", told::by_default, memory},
-    {"Persistence", "persistence", told::by_default, persistence},
-    {"Stats", "stats", told::by_default, stats},
-    {"Replication", "replication", told::by_default, replication},
-    {"CPU", "cpu", told::by_default, cpu},
-    {"Modules", "modules", told::by_default, modules},
-    {"Raft", "raft", told::by_default, raft},
-    {"TLS", "tls", told::by_default, encryption},
-    {"Commandstats", "commandstats", told::if_asked, command_counts},
-    {"Errorstats", "errorstats", told::by_default, error_counts},
-    {"Latencystats", "latencystats", told::if_asked, latency_counts},
-    {"Cluster", "cluster", told::by_default, cluster},
-    {"Keyspace", "keyspace", told::by_default, keyspace},
+    {"Server", "server", shown::by_default, server},
+    {"Clients", "clients", shown::by_default, clients},
+    {"Memory", "memory", shown::by_default, memory},
+    {"Persistence", "persistence", shown::by_default, persistence},
+    {"Stats", "stats", shown::by_default, stats},
+    {"Replication", "replication", shown::by_default, replication},
+    {"CPU", "cpu", shown::by_default, cpu},
+    {"Modules", "modules", shown::by_default, modules},
+    {"Raft", "raft", shown::by_default, raft},
+    {"TLS", "tls", shown::by_default, encryption},
+    {"Commandstats", "commandstats", shown::if_asked, command_counts},
+    {"Errorstats", "errorstats", shown::by_default, error_counts},
+    {"Latencystats", "latencystats", shown::if_asked, latency_counts},
+    {"Cluster", "cluster", shown::by_default, cluster},
+    {"Keyspace", "keyspace", shown::by_default, keyspace},
 };
 
 /// Returns whether `name` is among `names`, each of which is followed by a blank.
@@ -285,7 +285,7 @@ std::string info_text(const node_status& status, const node_state& node, std::st
   const auto usual = sections.empty() || is_named(sections, "default");
   auto text = std::string{};
   for (const auto& one : all_sections) {
-    if (!all && !(usual && one.when == told::by_default) && !is_named(sections, one.name))
+    if (!all && !(usual && one.when == shown::by_default) && !is_named(sections, one.name))
       continue;
     if (!text.empty())
       text += "\r\n";

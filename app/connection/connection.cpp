@@ -6,6 +6,8 @@
 #include "app/connection/waiting_command.hpp"
 #include "app/node/missing_commands.hpp"
 
+#include <algorithm>
+
 namespace troupe::resp {
 
 namespace {
@@ -52,6 +54,7 @@ void connection::resume() {
 void connection::run_commands() {
   const auto& client = state_.client;
   const auto& replies = state_.requests.replies();
+  std::size_t seen_actions = 0;
   has_waiting_command_ = false;
   if (client.as.generation != state_.node.access.generation())
     update_login();
@@ -60,8 +63,8 @@ void connection::run_commands() {
     const auto found = parser_.next();
     if (found == parser::outcome::incomplete)
       return;
-    if (has_actions())
-      break; // They take effect before the next command.
+    if (has_actions() && must_yield(std::exchange(seen_actions, state_.actions.size())))
+      break;
     if (found == parser::outcome::broken)
       return dismiss("ERR " + std::string{parser_.error()});
     if (pending_ || !run_command(parser_.arguments()))
@@ -70,6 +73,14 @@ void connection::run_commands() {
     parser_.drop_command();
   }
   has_waiting_command_ = !client.is_closing;
+}
+
+/// Returns whether an action from position `from` on must take effect before the next command.
+/// Only lines for other clients' monitors can wait.
+bool connection::must_yield(std::size_t from) const {
+  const auto is_line = [](const auto& each) { return std::holds_alternative<client_action::feed_monitors>(each); };
+  return !std::ranges::all_of(std::span{state_.actions}.subspan(from), is_line)
+      || state_.node.monitors.contains(state_.client.who.id);
 }
 
 /// Returns false if the command is to stay in the parser.

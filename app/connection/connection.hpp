@@ -87,6 +87,7 @@ public:
 
 private:
   void run_commands();
+  [[nodiscard]] bool must_yield(std::size_t from) const;
   [[nodiscard]] bool run_command(command_words arguments);
   [[nodiscard]] const commands::command* find(std::string_view name);
   void finish_command(command_words arguments);

@@ -137,8 +137,8 @@ dispatch_result exec(connection_call& c) {
     queued.close();
     return c.error(was_open ? "EXECABORT Transaction discarded because of previous errors." : "ERR EXEC without MULTI");
   }
-  if (queued.needs_status() && !connection.status)
-    return fetch_status(connection);
+  if (queued.needs_status() && !connection.status) // The status lasts for one step, so nothing may postpone EXEC then.
+    return connection.requests.is_idle() ? fetch_status(connection) : dispatch_result::postponed();
   const auto encode = [&](std::string& out) {
     kv::append_opcode(out, kv::opcode::exec);
     commands::append_transaction(out, connection.client.resp3, queued.watched(), queued.queued());
@@ -185,7 +185,7 @@ std::string why_not_queued(const connection_call& c) {
     return "ERR the transaction is larger than --max-command-size allows (" + std::to_string(most)
         + " bytes); nothing will be carried out";
   if (c.row.has(alone))
-    return "ERR " + upper_case(c[0]) + ' ' + lower_case(c[1]) + " is not supported in a transaction; send it by itself";
+    return "ERR " + upper_case(c[0]) + ' ' + upper_case(c[1]) + " is not supported in a transaction; send it by itself";
   return c.row.has(no_multi) ? "ERR Command not allowed inside a transaction" : "";
 }
 

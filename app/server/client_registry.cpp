@@ -184,7 +184,7 @@ void client_registry::remove(client_connection& one) {
   const auto id = one.id();
   count(one, 0, 0, false);
   set_timer(one, std::nullopt);
-  departures_.push_back({id, one.core.leave()});
+  departures_.push_back({one.core.client().who, one.core.take_actions(), one.core.leave()});
   connections_.erase(id);
 }
 

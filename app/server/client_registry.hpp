@@ -47,10 +47,11 @@ struct client_connection {
   bool has_input_ended = false;
 };
 
-/// A client that is gone, with the entry that ends its blocking commands. The entry is empty if it had none.
+/// What is left to do for a client that is gone.
 struct departure {
-  std::uint64_t client;
-  std::string entry;
+  client_identity who;
+  client_actions actions; ///< Of commands that ran in the step in which it was closed.
+  std::string entry;      ///< Ends its blocking commands. Empty if it had none.
 };
 
 /// Whoever calls a connection touches it, and flushes all touched ones at the end of the step.

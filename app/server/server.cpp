@@ -31,10 +31,12 @@ void server::begin_step(instant now) {
 }
 
 void server::end_step() {
-  if (clients_.has_departures()) {
-    for (auto& [client, entry] : clients_.take_departures())
+  while (clients_.has_departures()) {
+    for (auto& [who, actions, entry] : clients_.take_departures()) {
+      execute_all(actions, who);
       if (!entry.empty())
-        group_.submit_departure(client, std::move(entry));
+        group_.submit_departure(who.id, std::move(entry));
+    }
     if (group_.batcher().holds_any())
       submit_soon();
   }
@@ -47,8 +49,7 @@ void server::end_step() {
 /// Executes the connection's actions, and writes its output. The connection may be gone afterwards.
 void server::flush(client_connection& one) {
   while (one.core.has_actions()) {
-    for (const auto& each : one.core.take_actions())
-      std::visit([&](const auto& wanted) { execute(wanted, one); }, each);
+    execute_all(one.core.take_actions(), one.core.client().who);
     one.core.resume();
   }
   clients_.flush(one);
@@ -300,22 +301,27 @@ void server::handle(const commands::strings_dropped& dropped) {
 
 // -- actions of connections ------------------------------------------------------------------------------------------
 
-void server::execute(client_action::fetch_status, client_connection& by) {
+void server::execute_all(const client_actions& actions, const client_identity& by) {
+  for (const auto& each : actions)
+    std::visit([&](const auto& wanted) { execute(wanted, by); }, each);
+}
+
+void server::execute(client_action::fetch_status, const client_identity& by) {
   if (node_.has_peer)
-    group_.fetch_status(by.id());
+    group_.fetch_status(by.id);
   else
-    by.core.notify(pending_command::status_received{nullptr});
+    notify(by.id, pending_command::status_received{nullptr});
 }
 
-void server::execute(const client_action::change_members& order, client_connection& by) {
-  out_.add(action::change_members{by.id(), order.change});
+void server::execute(const client_action::change_members& order, const client_identity& by) {
+  out_.add(action::change_members{by.id, order.change});
 }
 
-void server::execute(client_action::hand_over order, client_connection&) {
+void server::execute(client_action::hand_over order, const client_identity&) {
   out_.add(action::hand_over{order.to});
 }
 
-void server::execute(client_action::apply_settings, client_connection&) {
+void server::execute(client_action::apply_settings, const client_identity&) {
   const auto& settings = node_.settings;
   out_.add(action::apply_settings{});
   if (settings.now().max_memory != node_.memory.most())
@@ -325,40 +331,40 @@ void server::execute(client_action::apply_settings, client_connection&) {
     timers_.set(timer_kind::idle, node_.now + between_idle_checks);
 }
 
-void server::execute(client_action::apply_pause, client_connection&) {
+void server::execute(client_action::apply_pause, const client_identity&) {
   timers_.set(timer_kind::pause, node_.now);
 }
 
-void server::execute(client_action::kill order, client_connection&) {
+void server::execute(client_action::kill order, const client_identity&) {
   if (auto* one = clients_.find(order.client))
     clients_.close(*one, "");
 }
 
-void server::execute(client_action::unblock order, client_connection&) {
+void server::execute(client_action::unblock order, const client_identity&) {
   notify(order.client, pending_command::unblocked{order.with_error});
 }
 
-void server::execute(const client_action::push& order, client_connection&) {
+void server::execute(const client_action::push& order, const client_identity&) {
   if (auto* one = clients_.touch(order.client))
     one->core.push(order.message);
 }
 
-void server::execute(const client_action::feed_monitors& order, client_connection&) {
+void server::execute(const client_action::feed_monitors& order, const client_identity&) {
   for (const auto id : node_.monitors)
     if (auto* one = clients_.touch(id); !one->has_last_reply)
       one->core.push(order.line);
 }
 
-void server::execute(const client_action::log_message& order, client_connection&) {
+void server::execute(const client_action::log_message& order, const client_identity&) {
   log_.debug_message(order.text);
 }
 
-void server::execute(client_action::log_failed_login, client_connection& by) {
-  log_.failed_login(by.core.client().who);
+void server::execute(client_action::log_failed_login, const client_identity& by) {
+  log_.failed_login(by);
 }
 
-void server::execute(const client_action::audit& entry, client_connection& by) {
-  log_.audit(by.core.client().who, entry);
+void server::execute(const client_action::audit& entry, const client_identity& by) {
+  log_.audit(by, entry);
 }
 
 } // namespace troupe::resp

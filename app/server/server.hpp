@@ -82,19 +82,20 @@ private:
   void handle(commands::entry_due due) { group_.set_entry_due(due.unix_time); }
 
   // What connections want done.
-  void execute(client_action::fetch_status, client_connection& by);
-  void execute(const client_action::change_members& order, client_connection& by);
-  void execute(client_action::hand_over order, client_connection& by);
-  void execute(client_action::apply_settings, client_connection& by);
-  void execute(client_action::apply_pause, client_connection& by);
-  void execute(client_action::kill order, client_connection& by);
-  void execute(client_action::unblock order, client_connection& by);
-  void execute(const client_action::push& order, client_connection& by);
-  void execute(const client_action::feed_monitors& order, client_connection& by);
-  void execute(const client_action::log_message& order, client_connection& by);
-  void execute(client_action::log_failed_login, client_connection& by);
-  void execute(const client_action::audit& entry, client_connection& by);
+  void execute(client_action::fetch_status, const client_identity& by);
+  void execute(const client_action::change_members& order, const client_identity& by);
+  void execute(client_action::hand_over order, const client_identity& by);
+  void execute(client_action::apply_settings, const client_identity& by);
+  void execute(client_action::apply_pause, const client_identity& by);
+  void execute(client_action::kill order, const client_identity& by);
+  void execute(client_action::unblock order, const client_identity& by);
+  void execute(const client_action::push& order, const client_identity& by);
+  void execute(const client_action::feed_monitors& order, const client_identity& by);
+  void execute(const client_action::log_message& order, const client_identity& by);
+  void execute(client_action::log_failed_login, const client_identity& by);
+  void execute(const client_action::audit& entry, const client_identity& by);
 
+  void execute_all(const client_actions& actions, const client_identity& by);
   void flush(client_connection& one);
   void flush_touched();
   void submit();

@@ -212,7 +212,7 @@ TEST_CASE("users: protected mode serves other machines only with a password or a
   check_says(node.ask(stranger, "*11"), "unauthenticated multibulk length");
   check_says(node.ask(node.remote_client(), "*1\r\n$16385"), "unauthenticated bulk length");
   const auto certified = node.remote_client();
-  node.core.find(certified)->core.note_certificate();
+  node.core.find(certified)->core.accept_certificate();
   CHECK(node.ask(certified, "PING") == "+PONG\r\n");
 }
 
@@ -271,7 +271,7 @@ TEST_CASE("users: they outlast FLUSHALL, and are in snapshots and in the state's
   gateway_with_users other;
   other.store.load(*node.store.save());
   CHECK(other.store.state_hash() == node.store.state_hash());
-  REQUIRE(other.news.back().users);
+  REQUIRE(commands::find_event<commands::users_changed>(other.news.back()) != nullptr);
   CHECK(other.ask(other.client_comes(), "AUTH app secret") == ok);
   other.set_elsewhere("app", {"off"});
   CHECK(other.store.state_hash() != node.store.state_hash());

@@ -481,3 +481,27 @@ SCENARIO("a few commands wait a moment for the answer to the batch before them")
     CHECK_EQ(house.handed_in(), (words{"command 1", "query 1"}));
   }
 }
+
+TEST_CASE("without a peer, a transaction with INFO behind an open read gets its error") {
+  auto house = fake_gateway{};
+  const auto client = house.client_comes();
+  house.step(resp::event::peer_lost{});
+  const auto replies = house.asks(client, "GET a\r\nMULTI\r\nINFO\r\nEXEC\r\nPING\r\n");
+  CHECK(replies.find("+QUEUED\r\n-CLUSTERDOWN ") != std::string::npos);
+  CHECK(replies.ends_with("+PONG\r\n"));
+}
+
+TEST_CASE("the commands of a client that is killed in the same step still take effect") {
+  auto house = fake_gateway{};
+  const auto killer = house.client_comes();
+  const auto killed = house.client_comes();
+  const auto third = house.client_comes();
+  house.says(killer, "MULTI\r\nCLIENT KILL ID 2\r\nEXEC\r\n");
+  house.says(killed, "MULTI\r\nCLIENT KILL ID 3\r\nEXEC\r\n");
+  house.turn_ends();
+  REQUIRE_EQ(house.handed_in(), words{"command 2"});
+  house.answers(1);
+  CHECK(house.is_there(killer));
+  CHECK_FALSE(house.is_there(killed));
+  CHECK_FALSE(house.is_there(third));
+}
