@@ -300,6 +300,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   link.tls = options.tls;
   link.credentials = options.credentials;
   link.seed = options.peer.seed;
+  link.dead_after = std::max(link.dead_after, options.peer.times.election_timeout_max); // Links outlast what elections do.
   // A link's queue holds all that may be in flight to one node, each kind within its own bound. That is a window of
   // requests, including the one that fills it, and one request's size for messages that overtake. Clients' operations
   // and their answers come on top. A dropped message makes its sender wait until the loss is noticed.
