@@ -65,7 +65,7 @@ public:
   }
 
 private:
-  /// Version 1 of the protocol is that of 022c53a.
+  /// Version 1 of the protocol is that of release 0.1.
   void note_release(peer_id of, std::uint16_t version) {
     if (version > 1)
       unheard_.erase(of);
@@ -160,7 +160,7 @@ private:
   std::optional<membership> unnoted_members_;
   std::optional<store_promise> unnoted_promise_;
   bool is_waiting_ = false; ///< For room.
-  std::set<peer_id> unheard_; ///< Members of whom it is not known that they run a newer release than 022c53a.
+  std::set<peer_id> unheard_; ///< Members of whom it is not known that they run a newer release than 0.1.
   std::shared_ptr<known_releases> releases_;
   log_throttle said_;
 };
@@ -331,6 +331,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   link.tls = options.tls;
   link.credentials = options.credentials;
   link.seed = options.peer.seed;
+  link.dead_after = std::max(link.dead_after, options.peer.times.election_timeout_max); // Links outlast what elections do.
   // A link's queue holds all that may be in flight to one node, each kind within its own bound. That is a window of
   // requests, including the one that fills it, and one request's size for messages that overtake. Clients' operations
   // and their answers come on top. A dropped message makes its sender wait until the loss is noticed.

@@ -1,5 +1,4 @@
-#include "app/backup/restored_users.hpp"
-#include "app/resp/key_places.hpp"
+#include "app/cli/backup/restored_users.hpp"
 #include "app/users/passwords.hpp"
 #include "tests/app/fake_gateway.hpp"
 #include "tests/security/checks.hpp"
@@ -51,8 +50,8 @@ struct gateway_with_users : resp::fake_gateway {
   }
 
   void start_with(const std::string& requirepass) {
-    core.records().settings = resp::server_settings{resp::server_settings::pairs{{"requirepass", requirepass}}};
-    core.records().access.start(true);
+    core.node().settings = resp::server_settings{resp::server_settings::pairs{{"requirepass", requirepass}}};
+    core.node().access.start(true);
   }
 
   std::string ask_without_leader(std::uint64_t client, const std::string& line) {
@@ -83,9 +82,11 @@ TEST_CASE("users: no option smuggles a key past the permissions") {
 }
 
 TEST_CASE("users: permissions know the keys of every command that has some") {
-  for (const auto& each : resp::all_commands())
-    if (each.first_key > 0 && !each.has_subcommands)
-      CHECK_MESSAGE(!resp::key_places(each.name).empty(), each.name);
+  const std::set<std::string_view> without_keys{"dbsize",     "flushall",  "flushdb", "keys",
+                                                "pfselftest", "randomkey", "scan",    "swapdb"};
+  for (const auto& each : resp::all_commands().listed())
+    if (each.runs_in_store() && !each.name.ends_with("|help"))
+      CHECK_MESSAGE(each.key_specs().empty() == without_keys.contains(each.name), each.name);
 }
 
 TEST_CASE("users: the rules that are stored make the same user again") {
@@ -211,13 +212,13 @@ TEST_CASE("users: protected mode serves other machines only with a password or a
   check_says(node.ask(stranger, "*11"), "unauthenticated multibulk length");
   check_says(node.ask(node.remote_client(), "*1\r\n$16385"), "unauthenticated bulk length");
   const auto certified = node.remote_client();
-  node.core.find(certified)->core.note_certificate();
+  node.core.find(certified)->core.accept_certificate();
   CHECK(node.ask(certified, "PING") == "+PONG\r\n");
 }
 
 TEST_CASE("users: administration needs its permission, default has it from loopback only, and each use is logged") {
   gateway_with_users node;
-  node.core.records().access.start(false);
+  node.core.node().access.start(false);
   const auto ordinary = node.client_of_new_user("+@all -@admin ~*");
   const auto remote = node.remote_client();
   CHECK(node.ask(remote, "SET k 1") == ok);
@@ -270,7 +271,7 @@ TEST_CASE("users: they outlast FLUSHALL, and are in snapshots and in the state's
   gateway_with_users other;
   other.store.load(*node.store.save());
   CHECK(other.store.state_hash() == node.store.state_hash());
-  REQUIRE(other.news.back().users);
+  REQUIRE(commands::find_event<commands::users_changed>(other.news.back()) != nullptr);
   CHECK(other.ask(other.client_comes(), "AUTH app secret") == ok);
   other.set_elsewhere("app", {"off"});
   CHECK(other.store.state_hash() != node.store.state_hash());

@@ -1,0 +1,307 @@
+// CLIENT: shows and controls the connections of this node.
+#include "app/admin/node_call.hpp"
+#include "app/node/client_reports.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+#include <vector>
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr std::string_view bad_name = "ERR Client names cannot contain spaces, newlines or special characters.";
+
+constexpr std::string_view client_help_lines[] = {
+    "CACHING (YES|NO)",
+    "    Track the keys of the next command, or not (see TRACKING's OPTIN and OPTOUT).",
+    "GETNAME",
+    "    Return the name of the current connection.",
+    "GETREDIR",
+    "    Return the client that is told of changes instead; 0: none, -1: tracking is off.",
+    "ID",
+    "    Return the ID of the current connection.",
+    "INFO",
+    "    Return information about the current client connection.",
+    "KILL <ip:port>",
+    "    Kill connection made from <ip:port>.",
+    "KILL <option> <value> [<option> <value> [...]]",
+    "    Kill connections. Options are:",
+    "    * ADDR <ip:port>, LADDR <ip:port>, ID <client-id>, USER <username>",
+    "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
+    "    * SKIPME (YES|NO)",
+    "      Skip killing current connection (default: yes).",
+    "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <client-id> [<client-id> ...]]",
+    "    Return information about client connections of this node.",
+    "NO-EVICT (ON|OFF)",
+    "    Kept and shown; clients are not evicted.",
+    "NO-TOUCH (ON|OFF)",
+    "    Reads leave no trace anyway.",
+    "PAUSE <timeout> [WRITE|ALL]",
+    "    Suspend all, or just write, clients of this node for <timeout> milliseconds.",
+    "REPLY (ON|OFF|SKIP)",
+    "    Control the replies sent to the current connection.",
+    "SETINFO (LIB-NAME|LIB-VER) <value>",
+    "    Name the client's library, or its version.",
+    "SETNAME <name>",
+    "    Assign the name <name> to the current connection.",
+    "TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]]",
+    "         [OPTIN] [OPTOUT] [NOLOOP]",
+    "    Control server assisted client side caching.",
+    "TRACKINGINFO",
+    "    Report tracking status for the current connection.",
+    "UNBLOCK <clientid> [TIMEOUT|ERROR]",
+    "    Unblock the specified blocked client.",
+    "UNPAUSE",
+    "    Stop the current client pause, resuming traffic.",
+};
+
+/// Returns whether `text` is printable and has no blanks, as a field of CLIENT LIST requires.
+bool is_plain(std::string_view text) {
+  return std::all_of(text.begin(), text.end(), [](char c) { return c >= '!' && c <= '~'; });
+}
+
+void set_name(node_call& c) {
+  if (!is_plain(c[2]))
+    return c.reply.error(bad_name);
+  c.client.name = c[2];
+  c.reply.ok();
+}
+
+void get_name(node_call& c) {
+  if (c.client.name.empty())
+    c.reply.null();
+  else
+    c.reply.bulk(c.client.name);
+}
+
+void set_info(node_call& c) {
+  const auto is_name = c.is(2, "lib-name");
+  if (!is_name && !c.is(2, "lib-ver"))
+    return c.error_about("ERR Unrecognized option ", c[2]);
+  if (!is_plain(c[3]))
+    return c.reply.error(std::string{"ERR "}
+                             .append(is_name ? "lib-name" : "lib-ver")
+                             .append(" cannot contain spaces, newlines or special characters."));
+  (is_name ? c.client.library_name : c.client.library_version) = c[3];
+  c.reply.ok();
+}
+
+void no_evict(node_call& c) {
+  if (!c.is(2, "on") && !c.is(2, "off"))
+    return c.reply.error(syntax_error);
+  c.client.no_evict = c.is(2, "on");
+  c.reply.ok();
+}
+
+void no_touch(node_call& c) {
+  if (!c.is(2, "on") && !c.is(2, "off"))
+    return c.reply.error(syntax_error);
+  c.reply.ok();
+}
+
+void set_reply(node_call& c) {
+  auto& client = c.client;
+  if (c.is(2, "on")) {
+    client.is_muted = false;
+    client.skip_countdown = 0;
+    c.reply.ok();
+  } else if (c.is(2, "off")) {
+    client.is_muted = true;
+  } else if (c.is(2, "skip")) {
+    client.skip_countdown = client.is_muted ? 0 : 2;
+  } else {
+    c.reply.error(syntax_error);
+  }
+}
+
+void client_list(node_call& c) {
+  const auto read = read_list_filter(c.arguments.subspan(2));
+  if (!read.wrong.empty())
+    return c.reply.error(read.wrong);
+  std::string lines;
+  for (const auto& [id, client] : c.node.clients)
+    if (client->fits(read.filter))
+      lines += describe_client(c.node, *client) + '\n';
+  c.reply.verbatim(lines);
+}
+
+void client_info(node_call& c) {
+  c.reply.verbatim(describe_client(c.node, c.client) + '\n');
+}
+
+void client_kill(node_call& c) {
+  const auto read = read_kill_filter(c.arguments.subspan(2), c.client.who.id);
+  if (!read.wrong.empty())
+    return c.reply.error(read.wrong);
+  if (read.filter.user && !c.node.access.table().all().contains(*read.filter.user))
+    return c.error_about("ERR No such user ", *read.filter.user);
+  std::size_t count = 0;
+  for (const auto& [id, client] : c.node.clients) {
+    if (!client->fits(read.filter))
+      continue;
+    ++count;
+    if (client == &c.client) {
+      client->is_closing = true; // The client still receives this reply.
+    } else {
+      client->is_killed = true;
+      c.actions.emplace_back(client_action::kill{id});
+    }
+  }
+  if (c.size() > 3)
+    c.reply.integer(static_cast<std::uint64_t>(count));
+  else if (count == 0)
+    c.reply.error("ERR No such client");
+  else
+    c.reply.ok();
+}
+
+void begin_pause(node_call& c) {
+  if (c.size() > 4)
+    return c.reply.error(syntax_error);
+  const auto is_for_all = c.size() == 3 || c.is(3, "all");
+  if (!is_for_all && !c.is(3, "write"))
+    return c.reply.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  const auto time = strict_integer(c[2]);
+  constexpr auto most = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::hours{24 * 365}).count();
+  if (!time)
+    return c.reply.error("ERR timeout is not an integer or out of range");
+  if (*time < 0)
+    return c.reply.error("ERR timeout is negative");
+  // As in Redis one pause does not shorten another.
+  auto& paused = c.node.paused;
+  auto& until = is_for_all ? paused.all_until : paused.writes_until;
+  until = std::max(until, c.node.now + std::chrono::milliseconds{std::min(*time, most)});
+  c.actions.emplace_back(client_action::apply_pause{});
+  c.reply.ok();
+}
+
+void end_pause(node_call& c) {
+  c.node.paused = {};
+  c.actions.emplace_back(client_action::apply_pause{});
+  c.reply.ok();
+}
+
+void client_unblock(node_call& c) {
+  if (c.size() > 4 || (c.size() == 4 && !c.is(3, "timeout") && !c.is(3, "error")))
+    return c.reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  const auto id = strict_integer(c[2]);
+  if (!id)
+    return c.reply.error(not_an_integer);
+  const auto* other = c.node.find_client(static_cast<std::uint64_t>(*id));
+  const bool is_blocked = other != nullptr && other->usage.waits_for_elements;
+  if (is_blocked)
+    c.actions.emplace_back(client_action::unblock{other->who.id, c.size() == 4 && c.is(3, "error")});
+  c.reply.integer(is_blocked ? 1 : 0);
+}
+
+void client_track(node_call& c) {
+  auto& caching = c.client.caching;
+  const auto is_there = [&c](std::uint64_t id) { return c.node.find_client(id) != nullptr; };
+  auto read = read_tracking(c.arguments.subspan(2), caching ? &caching->mode() : nullptr, is_there);
+  if (!read.wrong.empty())
+    return c.reply.error(read.wrong);
+  const auto& node = c.node;
+  if (!read.is_on)
+    caching.reset();
+  else if (!node.replica)
+    return c.reply.error("ERR CLIENT TRACKING ON is not supported here: this node does not learn which keys change; "
+                         "nothing was done");
+  else if (node.level < 1)
+    return c.reply.error("ERR CLIENT TRACKING ON is not served yet: not every node of the cluster runs a release that "
+                         "knows it; nothing was done");
+  else if (caching)
+    caching->change(std::move(read.mode), node.replica);
+  else
+    caching = std::make_unique<caching_client>(node.tracked, c.client.who.id, std::move(read.mode), node.replica);
+  c.reply.ok();
+}
+
+void tracking_info(node_call& c) {
+  const auto* caching = c.client.caching.get();
+  auto flags = std::vector<std::string_view>{};
+  if (caching != nullptr) {
+    const auto& mode = caching->mode();
+    const std::pair<bool, std::string_view> all[] = {
+        {true, "on"},
+        {mode.is_broadcast, "bcast"},
+        {mode.is_opt_in, "optin"},
+        {mode.is_opt_in && caching->is_next_marked(), "caching-yes"},
+        {mode.is_opt_out, "optout"},
+        {mode.is_opt_out && caching->is_next_marked(), "caching-no"},
+        {mode.skips_own, "noloop"},
+        {caching->is_broken, "broken_redirect"},
+    };
+    for (const auto& [is_set, name] : all)
+      if (is_set)
+        flags.push_back(name);
+  } else {
+    flags.emplace_back("off");
+  }
+  c.reply.map(3);
+  c.reply.bulk("flags");
+  c.reply.set(flags.size());
+  for (const auto each : flags)
+    c.reply.bulk(each);
+  c.reply.bulk("redirect");
+  c.reply.integer(c.client.redirect());
+  c.reply.bulk("prefixes");
+  c.reply.array(caching != nullptr ? caching->mode().prefixes.size() : 0);
+  if (caching != nullptr)
+    for (const auto& each : caching->mode().prefixes)
+      c.reply.bulk(each);
+}
+
+void client_cache(node_call& c) {
+  auto& caching = c.client.caching;
+  if (!caching)
+    return c.reply.error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
+                         "OPTOUT mode enabled");
+  if (const auto wrong = caching->mark_next(c[2]); !wrong.empty())
+    return c.reply.error(wrong);
+  c.reply.ok();
+}
+
+void get_redirect(node_call& c) {
+  c.reply.integer(c.client.redirect());
+}
+
+void client_id(node_call& c) {
+  c.reply.integer(c.client.who.id);
+}
+
+void client_help(node_call& c) {
+  commands::reply_help(c.reply, "CLIENT", client_help_lines);
+}
+
+// clang-format off
+constexpr commands::command client_rows[] = {
+    {.name = "client", .arity = -2, .summary = "Tell about client connections"},
+    {.name = "client|caching", .arity = 3, .flags = noscript | loading | stale, .run = client_cache},
+    {.name = "client|getname", .arity = 2, .flags = noscript | loading | stale | harmless, .run = get_name},
+    {.name = "client|getredir", .arity = 2, .flags = noscript | loading | stale, .run = get_redirect},
+    {.name = "client|help", .arity = 2, .flags = loading | stale, .run = client_help},
+    {.name = "client|id", .arity = 2, .flags = noscript | loading | stale | harmless, .run = client_id},
+    {.name = "client|info", .arity = 2, .flags = noscript | loading | stale | harmless, .run = client_info},
+    {.name = "client|kill", .arity = -3, .flags = admin | noscript | loading | stale, .run = client_kill},
+    {.name = "client|list", .arity = -2, .flags = admin | noscript | loading | stale | harmless, .run = client_list},
+    {.name = "client|no-evict", .arity = 3, .flags = admin | noscript | loading | stale, .run = no_evict},
+    {.name = "client|no-touch", .arity = 3, .flags = noscript | loading | stale, .run = no_touch},
+    {.name = "client|pause", .arity = -3, .flags = admin | noscript | loading | stale, .run = begin_pause},
+    {.name = "client|reply", .arity = 3, .flags = noscript | loading | stale, .run = set_reply},
+    {.name = "client|setinfo", .arity = 4, .flags = noscript | loading | stale | harmless, .run = set_info},
+    {.name = "client|setname", .arity = 3, .flags = noscript | loading | stale | harmless, .run = set_name},
+    {.name = "client|tracking", .arity = -3, .flags = noscript | loading | stale, .run = client_track},
+    {.name = "client|trackinginfo", .arity = 2, .flags = noscript | loading | stale, .run = tracking_info},
+    {.name = "client|unblock", .arity = -3, .flags = admin | noscript | loading | stale, .run = client_unblock},
+    {.name = "client|unpause", .arity = 2, .flags = admin | noscript | loading | stale, .run = end_pause},
+};
+// clang-format on
+
+} // namespace
+
+const command_group client_commands{"connection", client_rows};
+
+} // namespace troupe::resp

@@ -1,0 +1,69 @@
+// CONFIG: shows and changes the settings of app/node/server_settings.hpp.
+#include "app/admin/node_call.hpp"
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr std::string_view config_help_lines[] = {
+    "GET <pattern> [<pattern> ...]",
+    "    Return parameters matching the glob-like <pattern> and their values.",
+    "SET <directive> <value> [<directive> <value> ...]",
+    "    Set configuration <directive> to <value>, until the node ends.",
+    "RESETSTAT",
+    "    Reset statistics reported by the INFO command.",
+    "REWRITE",
+    "    Not supported: a node's own configuration file is never written to.",
+};
+
+void config_get(node_call& c) {
+  const auto shown = c.node.settings.matching(c.arguments.subspan(2));
+  c.reply.map(shown.size());
+  for (const auto& [name, value] : shown) {
+    c.reply.bulk(name);
+    c.reply.bulk(value);
+  }
+}
+
+void config_set(node_call& c) {
+  if (c.size() % 2 != 0)
+    return c.reply.error(syntax_error);
+  if (const auto wrong = c.node.settings.set(c.arguments.subspan(2)); !wrong.empty())
+    return c.reply.error(wrong);
+  if (const auto& replica = c.node.replica)
+    replica->use_limits(c.node.settings.now().encodings);
+  c.actions.emplace_back(client_action::apply_settings{});
+  c.reply.ok();
+}
+
+void reset_statistics(node_call& c) {
+  c.node.reset_statistics();
+  c.reply.ok();
+}
+
+void rewrite(node_call& c) {
+  c.reply.error(
+      "ERR CONFIG REWRITE is not supported: what CONFIG SET changes lasts until the node ends; write what is to "
+      "last into the file that the node was started with");
+}
+
+void config_help(node_call& c) {
+  commands::reply_help(c.reply, "CONFIG", config_help_lines);
+}
+
+// clang-format off
+constexpr commands::command config_rows[] = {
+    {.name = "config", .arity = -2, .summary = "Show and change settings"},
+    {.name = "config|get", .arity = -3, .flags = admin | noscript | loading | stale | harmless, .run = config_get},
+    {.name = "config|help", .arity = 2, .flags = loading | stale, .run = config_help},
+    {.name = "config|resetstat", .arity = 2, .flags = admin | noscript | loading | stale, .run = reset_statistics},
+    {.name = "config|rewrite", .arity = 2, .flags = admin | noscript | loading | stale, .run = rewrite},
+    {.name = "config|set", .arity = -4, .flags = admin | noscript | loading | stale | audited, .run = config_set},
+};
+// clang-format on
+
+} // namespace
+
+const command_group config_commands{"server", config_rows};
+
+} // namespace troupe::resp

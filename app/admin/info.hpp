@@ -1,0 +1,20 @@
+/// \file
+/// The text of INFO.
+#pragma once
+
+#include "app/node/node_state.hpp"
+#include "app/node/status.hpp"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace troupe::resp {
+
+/// Returns the text of INFO. `sections` are lower-case names, each followed by a blank; unknown names are ignored.
+/// Empty means `default`: all sections but the per-command statistics. `all` and `everything` select every section.
+/// `now` is in milliseconds since 1970.
+[[nodiscard]] std::string info_text(const node_status& status, const node_state& node, std::string_view sections,
+                                    std::int64_t now);
+
+} // namespace troupe::resp

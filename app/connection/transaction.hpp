@@ -1,0 +1,85 @@
+/// \file
+/// What a connection keeps between MULTI and EXEC. app/store/transaction.hpp has the entry that it becomes.
+#pragma once
+
+#include "app/commands/row.hpp"
+#include "app/store/transaction.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe::resp {
+
+/// A queued command that the node executes, after the log has executed the others.
+struct queued_node_command {
+  std::size_t position = 0; ///< Of its reply in the reply to EXEC.
+  const commands::command* row = nullptr;
+  std::vector<std::string> arguments;
+  std::string reply = {}; ///< If it has run already.
+};
+
+/// What a client has queued since MULTI, and the keys that it watches.
+class transaction {
+public:
+  [[nodiscard]] bool is_open() const { return is_open_; }
+  /// Returns whether a command was refused since MULTI. EXEC executes nothing then.
+  [[nodiscard]] bool is_aborted() const { return is_aborted_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] bool has_writes() const { return has_writes_; }
+  /// Returns whether a queued command reads the node's status.
+  [[nodiscard]] bool needs_status() const { return needs_status_; }
+
+  void open(std::uint8_t database) {
+    is_open_ = true;
+    database_ = database;
+  }
+  /// Does nothing outside MULTI.
+  void abort() { is_aborted_ = is_open_; }
+  /// Ends the transaction, and forgets the watched keys.
+  void close() { *this = {}; }
+
+  /// Queues a command of the store, as `entry_encoder::embedded_call` returns it.
+  void queue_for_store(const commands::command& row, std::string call) {
+    bytes_ += call.size();
+    queued_.push_back({false, std::move(call)});
+    store_commands_.push_back(row.number);
+    has_writes_ = has_writes_ || row.is_write();
+  }
+  /// Queues a command of the node. The entry gets a placeholder for its reply.
+  void queue_for_node(const commands::command& row, command_words arguments) {
+    node_commands_.push_back({queued_.size(), &row, {arguments.begin(), arguments.end()}});
+    for (const auto each : arguments)
+      bytes_ += each.size();
+    queued_.push_back({true, "+\r\n"});
+    needs_status_ = needs_status_ || row.has(commands::needs_status);
+  }
+  /// Returns the database of the next queued command. A queued SELECT changes it.
+  [[nodiscard]] std::uint8_t database() const { return database_; }
+  void select(std::uint8_t database) { database_ = database; }
+
+  void watch(commands::watched_key key) { watched_.push_back(std::move(key)); }
+  void unwatch() { watched_.clear(); }
+
+  [[nodiscard]] const std::vector<commands::queued_command>& queued() const { return queued_; }
+  [[nodiscard]] const std::vector<commands::watched_key>& watched() const { return watched_; }
+  /// Returns the row numbers of the queued commands of the store.
+  [[nodiscard]] const std::vector<std::uint16_t>& store_commands() const { return store_commands_; }
+  [[nodiscard]] std::vector<queued_node_command> take_node_commands() { return std::exchange(node_commands_, {}); }
+
+private:
+  std::vector<commands::queued_command> queued_;
+  std::vector<std::uint16_t> store_commands_;
+  std::vector<queued_node_command> node_commands_;
+  std::vector<commands::watched_key> watched_;
+  std::size_t bytes_ = 0;
+  std::uint8_t database_ = 0;
+  bool is_open_ = false;
+  bool is_aborted_ = false;
+  bool has_writes_ = false;
+  bool needs_status_ = false;
+};
+
+} // namespace troupe::resp

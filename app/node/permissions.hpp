@@ -1,0 +1,64 @@
+/// \file
+/// What a user's rules allow, among the commands of this release.
+#pragma once
+
+#include "app/commands/table.hpp"
+#include "app/users/user.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace troupe::resp {
+
+struct denial {
+  std::string_view reason; ///< As ACL LOG shows it: `command`, `key` or `auth`.
+  std::string object;      ///< The command's name, or the key.
+  std::string error;       ///< For the client.
+};
+
+class permissions {
+public:
+  permissions(const commands::command_table& table, const users::user& of);
+
+  /// Returns nothing if the user may run the command.
+  [[nodiscard]] std::optional<denial> check(const commands::command& row, command_words arguments) const {
+    const auto& first = grants_.front(); // Most users have one selector, with all keys.
+    return first.has_all_keys && first.allowed[row.number] ? std::nullopt : check_selectors(row, arguments);
+  }
+
+  /// The same for users who differ in nothing but their passwords and flags.
+  [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
+
+private:
+  struct grant {
+    std::vector<bool> allowed;                                        ///< By the number of the row.
+    std::vector<std::pair<std::size_t, std::string>> first_arguments; ///< `+select|1`
+    std::vector<users::key_pattern> keys;
+    bool has_all_keys = false;
+
+    void add(const commands::command_table& table, std::string_view rule);
+    [[nodiscard]] bool allows(const commands::command& row, command_words arguments) const;
+    [[nodiscard]] std::optional<denial> check_keys(const commands::command& row, command_words arguments) const;
+  };
+
+  [[nodiscard]] std::optional<denial> check_selectors(const commands::command& row, command_words arguments) const;
+
+  std::vector<grant> grants_; ///< One for each selector.
+  std::vector<std::string> rules_;
+};
+
+/// Returns the check for rules such as `+get`. It also accepts the commands that only Redis has, so that rules move
+/// over.
+[[nodiscard]] users::command_check command_rule_check(const commands::command_table& table);
+
+/// Returns the rows that a rule names: `@read`, `get`, `config` with its subcommands, `config|get`. `name` is in lower
+/// case. Returns nothing if it names no category or command.
+[[nodiscard]] std::optional<std::vector<const commands::command*>> commands_named(const commands::command_table& table,
+                                                                                  std::string_view name);
+
+} // namespace troupe::resp

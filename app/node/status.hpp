@@ -1,0 +1,42 @@
+/// \file
+/// What a node tells about itself.
+#pragma once
+
+#include "troupe/client_messages.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::resp {
+
+struct tls_status {
+  std::string_view nodes = "off"; ///< The modes for both kinds of connection.
+  std::string_view clients = "off";
+  std::optional<std::int64_t> expires_at; ///< Of the certificate, if there is one, in seconds since 1970.
+  std::string warning;                    ///< From 14 days before that on.
+  std::size_t plain_clients = 0;          ///< Connected now, and known not to use TLS.
+};
+
+/// Everything INFO and TROUPE STATUS tell.
+struct node_status {
+  peer_state peer;
+  std::size_t clients = 0;
+  std::size_t max_clients = 0;
+  std::uint16_t port = 0;
+  std::chrono::seconds uptime{};
+  std::int64_t process = 0; ///< Its id in the operating system.
+  std::size_t blocked_clients = 0;
+  tls_status tls = {};
+};
+
+/// Appends the lines of INFO's section about Raft. Each `can_vote` also appears under its released name, `has_say`.
+void append_raft_lines(std::string& out, const peer_state& peer);
+
+/// Returns the reply to TROUPE STATUS, in one line. docs/operations.md lists its fields.
+/// `can_vote` and `age_ms` also appear under their released names, `has_say` and `leader_heard_ago_ms`.
+[[nodiscard]] std::string status_json(const peer_state& peer, const tls_status& tls = {});
+
+} // namespace troupe::resp

@@ -1,0 +1,370 @@
+#include "app/server/server.hpp"
+
+#include "app/node/process_memory.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+/// How often idle clients are looked for, if the setting `timeout` is on.
+constexpr auto between_idle_checks = std::chrono::seconds{1};
+
+} // namespace
+
+// -- steps -----------------------------------------------------------------------------------------------------------
+
+void server::begin_step(instant now) {
+  out_.actions.clear();
+  out_.bytes.clear();
+  if (out_.bytes.capacity() > 128 * outbox::piece_bytes)
+    out_.bytes.shrink_to_fit();
+  node_.now = now;
+  node_.unix_microseconds = gauges_.unix_microseconds();
+  if (now - rate_counted_at_ < std::chrono::seconds{1})
+    return;
+  rate_counted_at_ = now;
+  node_.statistics.look(static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::microseconds{1}));
+}
+
+void server::end_step() {
+  while (clients_.has_departures()) {
+    for (auto& [who, actions, entry] : clients_.take_departures()) {
+      execute_all(actions, who);
+      if (!entry.empty())
+        group_.submit_departure(who.id, std::move(entry));
+    }
+    if (group_.batcher().holds_any())
+      submit_soon();
+  }
+  if (clients_.has_touched() || node_.tracked->is_over_limit())
+    submit_soon();
+  if (const auto wake_up = timers_.next_wake_up(node_.now))
+    out_.add(*wake_up);
+}
+
+/// Executes the connection's actions, and writes its output. The connection may be gone afterwards.
+void server::flush(client_connection& one) {
+  while (one.core.has_actions()) {
+    execute_all(one.core.take_actions(), one.core.client().who);
+    one.core.resume();
+  }
+  clients_.flush(one);
+}
+
+void server::flush_touched() {
+  while (clients_.has_touched())
+    for (const auto id : clients_.take_touched())
+      if (auto* one = clients_.find(id))
+        flush(*one);
+}
+
+/// Flushes all touched connections, and submits what they have gathered.
+void server::submit() {
+  flush_touched();
+  if (node_.has_peer)
+    return group_.submit_batches();
+  // The commands behind refused ones are refused as well, until nothing is left.
+  while (group_.batcher().holds_any()) {
+    group_.batcher().abandon([this](const operation_run& run, bool was_submitted) {
+      refuse(run, was_submitted ? refusal::uncertain : refusal::stopped);
+    });
+    flush_touched();
+  }
+}
+
+/// Submits behind all input that has arrived by now, so that it goes as one batch.
+void server::submit_soon() {
+  if (!std::exchange(is_submit_due_, true))
+    out_.add(action::set_timer{{server_due::submit}, {}});
+}
+
+/// Returns a copy, since clients may leave during a walk.
+std::vector<std::uint64_t> server::client_ids() const {
+  std::vector<std::uint64_t> ids;
+  ids.reserve(node_.clients.size());
+  for (const auto& [id, client] : node_.clients)
+    ids.push_back(id);
+  return ids;
+}
+
+void server::notify(std::uint64_t client, const pending_command::event& what) {
+  if (auto* one = clients_.touch(client))
+    one->core.notify(what);
+}
+
+// -- sockets ---------------------------------------------------------------------------------------------------------
+
+void server::handle(const event::received& input, client_connection& from) {
+  if (from.has_last_reply)
+    return;
+  clients_.receive(from, input);
+  flush(from);
+  // The client that holds most makes room: commands that never end cannot keep out those that do.
+  while (auto* holder = clients_.excess_input_holder())
+    handle(event::dismiss{holder->id(), "BUSY too much input of all clients is waiting; what follows was not carried out, try again later"},
+           *holder);
+  if (group_.batcher().holds_any())
+    submit_soon();
+}
+
+void server::handle(event::written report, client_connection& to) {
+  clients_.written(to, report.bytes);
+  flush(to);
+  submit();
+}
+
+void server::handle(event::input_ended, client_connection& from) {
+  from.has_input_ended = true;
+  from.core.end_input();
+  flush(from);
+}
+
+void server::handle(const event::dismiss& order, client_connection& one) {
+  one.core.dismiss(order.error);
+  flush(one);
+}
+
+// -- the node and its timers -----------------------------------------------------------------------------------------
+
+void server::handle(event::poll_users) {
+  group_.poll_users();
+  submit_soon();
+}
+
+void server::handle(event::stop) {
+  for (const auto id : client_ids())
+    clients_.touch(id)->core.end_input();
+  flush_touched();
+}
+
+void server::handle(server_due due) {
+  if (due.what == server_due::submit) {
+    is_submit_due_ = false;
+    if (node_.tracked->is_over_limit())
+      node_.tracked->shrink([this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
+  } else if (due.what == server_due::slow_readers) {
+    clients_.check_slow_readers();
+  } else {
+    while (const auto timer = timers_.pop_due(node_.now))
+      fire(*timer);
+  }
+  submit();
+}
+
+void server::fire(const timers::timer& due) {
+  switch (due.kind) {
+  case timer_kind::clock: return group_.check_clock();
+  case timer_kind::departure: return group_.repeat_departure(due.client);
+  case timer_kind::users: return group_.poll_users();
+  case timer_kind::memory: return group_.check_memory(clients_.input_bytes());
+  case timer_kind::idle: return close_idle();
+  case timer_kind::pause: return resume_paused();
+  case timer_kind::queries:
+  case timer_kind::commands: return; // The step ends by submitting.
+  case timer_kind::release:
+    give_back_pages(node_.dropped.step(node_.now));
+    if (const auto next = node_.dropped.due())
+      timers_.set(timer_kind::release, *next);
+    return;
+  case timer_kind::client:
+    auto& one = *clients_.touch(due.client);
+    one.timer.reset();
+    if (one.core.wakes_at().value_or(instant::max()) <= node_.now) // Otherwise only a pause in a large value has ended.
+      one.core.notify(pending_command::woken{});
+  }
+}
+
+void server::resume_paused() {
+  for (const auto id : client_ids())
+    clients_.touch(id)->core.resume();
+  const auto [first, last] = std::minmax(node_.paused.all_until, node_.paused.writes_until);
+  if (last > node_.now)
+    timers_.set(timer_kind::pause, first > node_.now ? first : last);
+}
+
+void server::close_idle() {
+  const auto timeout = node_.settings.now().idle_time;
+  if (timeout.count() == 0)
+    return;
+  for (const auto id : client_ids()) {
+    auto& one = *clients_.find(id);
+    const auto& client = one.core.client();
+    if (!one.has_last_reply && !client.usage.waits_for_elements && !node_.monitors.contains(id)
+        && node_.now - client.last_active > timeout)
+      clients_.close(one, "it said nothing for longer than the setting timeout allows");
+  }
+  timers_.set(timer_kind::idle, node_.now + between_idle_checks);
+}
+
+// -- the peer --------------------------------------------------------------------------------------------------------
+
+void server::handle(const submission_accepted& m) {
+  group_.batcher().accepted(m.number);
+  submit();
+}
+
+void server::handle(const submission_answered& m) {
+  group_.batcher().answered(m, [this](const request_batcher::delivery& part) {
+    if (group_client::is_own(part.run))
+      group_.receive_own_answers(part);
+    else if (auto* one = clients_.touch(part.run.client))
+      one->core.receive_answers(part);
+  });
+  update_logins();
+  submit();
+}
+
+void server::handle(const submission_refused& m) {
+  group_.batcher().refused(m, [this, &m](const operation_run& run) { refuse(run, m.why); });
+  submit();
+}
+
+void server::refuse(const operation_run& run, refusal why) {
+  if (group_client::is_own(run))
+    group_.receive_own_refusal(run);
+  else if (auto* one = clients_.touch(run.client))
+    one->core.receive_refusal(run, why);
+}
+
+void server::deliver_status(const node_status* status) {
+  for (const auto id : group_.receive_status(status != nullptr ? &status->peer : nullptr, clients_.input_bytes()))
+    notify(id, pending_command::status_received{status});
+  submit();
+}
+
+void server::handle(const event::members_changed& end, client_connection& one) {
+  notify(one.id(), pending_command::members_changed{end.result});
+  submit();
+}
+
+void server::handle(event::peer_lost) {
+  for (const auto id : group_.lose_peer())
+    notify(id, pending_command::status_received{nullptr});
+  submit();
+}
+
+/// Applies a change of the users to all connections.
+void server::update_logins() {
+  if (node_.access.table().version() > 0 && !group_.polls_users())
+    group_.poll_users();
+  if (std::exchange(logins_generation_, node_.access.generation()) != node_.access.generation())
+    for (const auto id : client_ids())
+      clients_.touch(id)->core.update_login();
+}
+
+// -- the replica -----------------------------------------------------------------------------------------------------
+
+void server::handle(const commands::replica_events& events) {
+  for (const auto& each : events)
+    std::visit([this](const auto& what) { handle(what); }, each);
+  submit();
+}
+
+void server::handle(const commands::users_changed& change) {
+  node_.access.update(change.table, false);
+  update_logins();
+}
+
+void server::handle(commands::state_replaced) {
+  node_.tracked->invalidate_all([this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
+  for (const auto& [id, client] : node_.clients)
+    if (client->usage.waits_for_elements)
+      notify(id, pending_command::waiter_changed{nullptr});
+}
+
+void server::handle(const commands::keys_changed& change) {
+  node_.tracked->invalidate(*change.changes, node_.home,
+                            [this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
+}
+
+void server::invalidate(std::uint64_t client, const invalidation& what) {
+  if (auto* one = clients_.touch(client))
+    one->core.invalidate(what);
+}
+
+void server::handle(const commands::waiters_changed& change) {
+  for (const auto& each : change.waiters)
+    if (each.home.node == node_.home.node)
+      notify(each.client, pending_command::waiter_changed{&each});
+}
+
+void server::handle(const commands::strings_dropped& dropped) {
+  for (const auto& each : dropped.strings)
+    node_.dropped.add(each, node_.now);
+  if (const auto due = node_.dropped.due())
+    timers_.set(timer_kind::release, *due);
+}
+
+// -- actions of connections ------------------------------------------------------------------------------------------
+
+void server::execute_all(const client_actions& actions, const client_identity& by) {
+  for (const auto& each : actions)
+    std::visit([&](const auto& wanted) { execute(wanted, by); }, each);
+}
+
+void server::execute(client_action::fetch_status, const client_identity& by) {
+  if (node_.has_peer)
+    group_.fetch_status(by.id);
+  else
+    notify(by.id, pending_command::status_received{nullptr});
+}
+
+void server::execute(const client_action::change_members& order, const client_identity& by) {
+  out_.add(action::change_members{by.id, order.change});
+}
+
+void server::execute(client_action::hand_over order, const client_identity&) {
+  out_.add(action::hand_over{order.to});
+}
+
+void server::execute(client_action::apply_settings, const client_identity&) {
+  const auto& settings = node_.settings;
+  out_.add(action::apply_settings{});
+  if (settings.now().max_memory != node_.memory.most())
+    group_.check_memory(clients_.input_bytes());
+  node_.tracked->limit_keys(static_cast<std::uint64_t>(strict_integer(settings.value_of("tracking-table-max-keys")).value_or(0)));
+  if (settings.now().idle_time.count() != 0)
+    timers_.set(timer_kind::idle, node_.now + between_idle_checks);
+}
+
+void server::execute(client_action::apply_pause, const client_identity&) {
+  timers_.set(timer_kind::pause, node_.now);
+}
+
+void server::execute(client_action::kill order, const client_identity&) {
+  if (auto* one = clients_.find(order.client))
+    clients_.close(*one, "");
+}
+
+void server::execute(client_action::unblock order, const client_identity&) {
+  notify(order.client, pending_command::unblocked{order.with_error});
+}
+
+void server::execute(const client_action::push& order, const client_identity&) {
+  if (auto* one = clients_.touch(order.client))
+    one->core.push(order.message);
+}
+
+void server::execute(const client_action::feed_monitors& order, const client_identity&) {
+  for (const auto id : node_.monitors)
+    if (auto* one = clients_.touch(id); !one->has_last_reply)
+      one->core.push(order.line);
+}
+
+void server::execute(const client_action::log_message& order, const client_identity&) {
+  log_.debug_message(order.text);
+}
+
+void server::execute(client_action::log_failed_login, const client_identity& by) {
+  log_.failed_login(by);
+}
+
+void server::execute(const client_action::audit& entry, const client_identity& by) {
+  log_.audit(by, entry);
+}
+
+} // namespace troupe::resp

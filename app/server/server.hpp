@@ -1,0 +1,126 @@
+/// \file
+/// All that lies between the bytes of a node's clients and the batches for its peer. No CAF, no sockets, no clock.
+#pragma once
+
+#include "app/connection/dispatch.hpp"
+#include "app/server/client_log.hpp"
+#include "app/server/client_registry.hpp"
+#include "app/server/group_client.hpp"
+#include "app/server/server_events.hpp"
+#include "app/server/timers.hpp"
+#include "app/store/replica_events.hpp"
+
+#include <cstdint>
+#include <vector>
+
+namespace troupe::resp {
+
+/// The core of a gateway. It routes each event to its part, and executes what connections want done beyond themselves.
+/// Production runs it over sockets, the simulator over its own connections.
+///
+/// If the peer is lost, the operations that it had are uncertain, and all others are refused.
+class server {
+public:
+  /// `measures` must outlive the server.
+  server(const server_limits& limits, const gauges& measures) : limits_{limits}, gauges_{measures} {}
+  server(const server&) = delete;
+  server& operator=(const server&) = delete;
+
+  /// `what` is anything that has a `handle` below. The next step reuses the output's memory.
+  [[nodiscard]] server_output& step(const auto& what, instant now) {
+    begin_step(now);
+    if constexpr (!requires { what.client; })
+      handle(what);
+    else if (auto* one = clients_.find(what.client))
+      handle(what, *one);
+    end_step();
+    return out_;
+  }
+
+  [[nodiscard]] node_state& node() { return node_; }
+  /// Returns null if the client is gone.
+  [[nodiscard]] client_connection* find(std::uint64_t id) { return clients_.find(id); }
+  /// Returns how many clients are connected.
+  [[nodiscard]] std::size_t size() const { return clients_.size(); }
+  /// Returns how many clients wait for elements.
+  [[nodiscard]] std::size_t blocked() const { return clients_.blocked(); }
+  /// Returns how many batches the peer has and has not wholly answered.
+  [[nodiscard]] std::size_t open_batches() const { return group_.batcher().open_batches(); }
+
+private:
+  void begin_step(instant now);
+  void end_step();
+
+  // From the sockets.
+  void handle(const event::connected& client) { clients_.add(client, group_.batcher()); }
+  void handle(const event::received& input, client_connection& from);
+  void handle(event::written report, client_connection& to);
+  void handle(event::input_ended, client_connection& from);
+  void handle(const event::hung_up& end, client_connection& one) { clients_.hung_up(one, end.trouble); }
+  void handle(const event::dismiss& order, client_connection& one);
+
+  // From the node.
+  void handle(event::watch_memory) { group_.check_memory(clients_.input_bytes()); }
+  void handle(event::poll_users);
+  void handle(event::stop);
+  void handle(server_due due);
+
+  // From the peer and the replica.
+  void handle(const submission_accepted& m);
+  void handle(const submission_answered& m);
+  void handle(const submission_refused& m);
+  void handle(const node_status& status) { deliver_status(&status); }
+  void handle(event::no_status) { deliver_status(nullptr); }
+  void handle(const event::members_changed& end, client_connection& one);
+  void handle(event::peer_lost);
+  void handle(const commands::replica_events& events);
+  void handle(const commands::users_changed& change);
+  void handle(commands::state_replaced);
+  void handle(const commands::keys_changed& change);
+  void handle(const commands::waiters_changed& change);
+  void handle(const commands::strings_dropped& dropped);
+  void handle(commands::entry_due due) { group_.set_entry_due(due.unix_time); }
+
+  // What connections want done.
+  void execute(client_action::fetch_status, const client_identity& by);
+  void execute(const client_action::change_members& order, const client_identity& by);
+  void execute(client_action::hand_over order, const client_identity& by);
+  void execute(client_action::apply_settings, const client_identity& by);
+  void execute(client_action::apply_pause, const client_identity& by);
+  void execute(client_action::kill order, const client_identity& by);
+  void execute(client_action::unblock order, const client_identity& by);
+  void execute(const client_action::push& order, const client_identity& by);
+  void execute(const client_action::feed_monitors& order, const client_identity& by);
+  void execute(const client_action::log_message& order, const client_identity& by);
+  void execute(client_action::log_failed_login, const client_identity& by);
+  void execute(const client_action::audit& entry, const client_identity& by);
+
+  void execute_all(const client_actions& actions, const client_identity& by);
+  void flush(client_connection& one);
+  void flush_touched();
+  void submit();
+  void submit_soon();
+  void refuse(const operation_run& run, refusal why);
+  void notify(std::uint64_t client, const pending_command::event& what);
+  void deliver_status(const node_status* status);
+  void invalidate(std::uint64_t client, const invalidation& what);
+  void update_logins();
+  void fire(const timers::timer& due);
+  void resume_paused();
+  void close_idle();
+  [[nodiscard]] std::vector<std::uint64_t> client_ids() const;
+
+  server_limits limits_;
+  const gauges& gauges_;
+  server_output out_;
+  node_state node_{all_commands()};
+  timers timers_;
+  client_log log_{node_, out_};
+  group_client group_{limits_, gauges_, node_, timers_, out_};
+  client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
+  instant rate_counted_at_;             ///< When calls per second were last counted.
+  std::uint64_t logins_generation_ = 0; ///< The generation of users that all connections have applied.
+  bool is_submit_due_ = false;          ///< `server_due::submit` is on its way.
+};
+
+} // namespace troupe::resp

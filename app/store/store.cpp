@@ -1,0 +1,255 @@
+#include "app/store/short_entries.hpp"
+#include "app/store/store.hpp"
+
+#include "app/store/execute.hpp"
+#include "app/store/prefetch.hpp"
+#include "app/store/transaction.hpp"
+#include "app/protocol/reply.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+namespace troupe::kv {
+
+namespace {
+
+constexpr std::string_view undecodable = "ERR command could not be decoded; nothing was done";
+
+/// One that has nothing else to do may remove more keys than other entries, in about a millisecond.
+constexpr std::uint64_t most_expired_by_tick = 2000;
+
+/// Returns whether release 0.1 cannot read entries with this code.
+bool is_new_form(opcode code) {
+  return code == opcode::ask || (code >= opcode::call && code <= opcode::uploaded_call);
+}
+
+} // namespace
+
+std::size_t store::apply(std::span<const command> commands, answer_list& answers) {
+  std::size_t applied = 0;
+  if (listeners_.statistics)
+    all_.context().limits = listeners_.statistics->limits();
+  const auto notes_changes = listeners_.notify && listeners_.statistics && listeners_.statistics->are_changes_wanted();
+  all_.shared().notes_changes = notes_changes;
+  all_.shared().has_changed_whole = false;
+  all_.context().dropped = listeners_.notify ? &dropped_ : nullptr;
+  while (applied < commands.size() && !answers.is_full()) {
+    if (applied % trie_prefetch::most_keys == 0)
+      prefetch(commands.subspan(applied));
+    const auto& next = commands[applied++];
+    all_.begin_entry(next.index.value(), next.leader_time / 1000);
+    state_.waiting.begin_entry(all_);
+    state_.uploads.begin_entry(all_.clock().now);
+    if (notes_changes)
+      note_changes({});
+    auto content = std::string_view{next.content};
+    const auto by = commands::take_author(content);
+    if (by)
+      forget_old_changes();
+    execute(content, true, answers.bytes);
+    if (by)
+      note_new_form();
+    state_.waiting.serve(all_);
+    if (notes_changes)
+      note_changes(by);
+    answers.end_answer();
+  }
+  all_.context().dropped = nullptr;
+  if (listeners_.statistics)
+    listeners_.statistics->note(all_, state_.uploads.bytes());
+  if (!backups_.is_empty())
+    backups_.drop_idle(all_.clock().now);
+  report_events(false);
+  return applied;
+}
+
+void store::prefetch(std::span<const command> next) const {
+  trie_prefetch keys;
+  for (const auto& each : next.first(std::min(next.size(), trie_prefetch::most_keys)))
+    commands::add_likely_key(keys, all_, each.content);
+  keys.run();
+}
+
+void store::prefetch_queries(std::span<const std::string_view> contents) const {
+  trie_prefetch keys;
+  for (const auto each : contents)
+    commands::add_likely_key(keys, all_, each);
+  keys.run();
+}
+
+void store::note_changes(const std::optional<commands::author>& by) {
+  auto& shared = all_.shared();
+  const auto is_whole = std::exchange(shared.has_changed_whole, false);
+  if (shared.changed_keys.empty() && !is_whole)
+    return;
+  changes_.steps.push_back({shared.clock.index, by, shared.changed_keys.size(), is_whole});
+  std::move(shared.changed_keys.begin(), shared.changed_keys.end(), std::back_inserter(changes_.keys));
+  shared.changed_keys.clear();
+}
+
+void store::report_new_state() {
+  if (listeners_.statistics)
+    listeners_.statistics->note(all_, state_.uploads.bytes());
+  if (listeners_.releases && all_.has_new_forms())
+    listeners_.releases->note_all_new();
+  report_events(true);
+}
+
+void store::report_events(bool is_new_state) {
+  if (!listeners_.notify)
+    return;
+  commands::replica_events events;
+  if (std::exchange(reported_users_, state_.users->version()) != state_.users->version())
+    events.emplace_back(commands::users_changed{state_.users});
+  if (is_new_state)
+    events.emplace_back(commands::state_replaced{});
+  if (!changes_.steps.empty())
+    events.emplace_back(commands::keys_changed{std::make_shared<const commands::key_changes>(std::exchange(changes_, {}))});
+  if (auto waiters = state_.waiting.take_changed(); !waiters.empty())
+    events.emplace_back(commands::waiters_changed{std::move(waiters)});
+  if (auto strings = dropped_.take(); !strings.empty())
+    events.emplace_back(commands::strings_dropped{std::move(strings)});
+  const auto due = state_.next_due();
+  if (due != reported_due_ && (reported_due_ <= all_.clock().now || (due != 0 && due < reported_due_)))
+    events.emplace_back(commands::entry_due{reported_due_ = due});
+  if (!events.empty())
+    listeners_.notify(events);
+}
+
+std::int64_t store_state::next_due() const {
+  std::int64_t next = 0;
+  for (const auto due : {all.next_deadline(), waiting.next_due(), uploads.next_due()})
+    if (due != 0 && (next == 0 || due < next))
+      next = due;
+  return next;
+}
+
+void store::query(std::string_view content, answer_list& answers) {
+  const auto before = answers.bytes.size();
+  const auto shared_before = answers.shared.size();
+  all_.context().sharing = listeners_.shares_values ? &answers : nullptr;
+  execute(content, false, answers.bytes);
+  all_.context().sharing = nullptr;
+  if (answers.bytes[before] == '-' || answers.bytes[before] == '?') // It has taken the place of a reply that was begun.
+    answers.shared.resize(shared_before);
+  answers.end_answer();
+}
+
+void store::execute(std::string_view content, bool is_entry, std::string& out) try {
+  auto arguments = command_reader{content};
+  const auto code = arguments.code();
+  if (!code && !content.empty() && content.front() != commands::code_of_signed)
+    throw commands::unknown_entry{"the code " + std::to_string(static_cast<unsigned char>(content.front()))};
+  const auto before = out.size();
+  const bool is_new = is_entry && code && is_new_form(*code);
+  if (is_new)
+    forget_old_changes();
+  if (!code || !execute(*code, arguments, is_entry, out))
+    return reply::append_error(out, undecodable);
+  if (is_new)
+    note_new_form();
+  if (!is_entry && out[before] == '?' && std::string_view{out}.substr(before) == commands::ask_through_log)
+    out += content;
+} catch (const commands::unknown_entry& unknown) {
+  if (is_entry)
+    throw commands::unknown_entry{"entry " + std::to_string(all_.clock().index) + " has " + unknown.what()
+                                  + ", which this release does not know; start the node with a newer release"};
+  reply::append_error(out, std::string{"ERR this node does not know "} + unknown.what() + "; nothing was done");
+}
+
+/// Returns false, and changes nothing, if the arguments are malformed.
+bool store::execute(opcode code, command_reader& arguments, bool is_entry, std::string& out) {
+  switch (code) {
+  case opcode::call:
+  case opcode::ask: return commands::execute(all_, arguments.rest(), is_entry, out);
+  case opcode::watch: return watch(arguments, is_entry, out);
+  case opcode::reload: return reload(arguments, is_entry, out);
+  case opcode::users: return users::carry_out(state_.users, code, arguments.rest(), out);
+  case opcode::backup:
+    if (is_entry)
+      return false;
+    all_.begin_query(0);
+    return backups_.answer(arguments.rest(), all_, *state_.users, out);
+  default:
+    return is_new_form(code) ? is_entry && change(code, arguments, out)
+                             : commands::execute_short_entry(all_, code, arguments, is_entry, out);
+  }
+}
+
+/// What only entries do, beside single commands.
+bool store::change(opcode code, command_reader& arguments, std::string& out) {
+  switch (code) {
+  case opcode::exec: return commands::execute_transaction(all_, arguments.rest(), out);
+  case opcode::wait: return state_.waiting.wait(all_, arguments.rest(), out);
+  case opcode::end_wait: return state_.waiting.end(all_, arguments.rest(), out);
+  case opcode::piece: return state_.uploads.take_piece(all_, arguments.rest(), out);
+  case opcode::uploaded_call: return state_.uploads.execute_call(all_, arguments.rest(), out);
+  case opcode::set_user:
+  case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), out);
+  case opcode::tick:
+    if (!arguments.ended())
+      return false;
+    all_.expire(most_expired_by_tick);
+    out += reply::ok;
+    return true;
+  case opcode::memory: {
+    const auto state = arguments.next();
+    if (!state || state->size() != 1 || !arguments.ended())
+      return false;
+    all_.shared().is_full = state->front() != 0;
+    out += reply::ok;
+    return true;
+  }
+  default: return false;
+  }
+}
+
+void store::forget_old_changes() {
+  if (!all_.has_new_forms())
+    all_.forget_changes();
+}
+
+void store::note_new_form() {
+  all_.use_new_forms();
+  if (listeners_.releases)
+    listeners_.releases->note_all_new();
+}
+
+/// What is changed from now on must be known to all replicas, those that begin with a snapshot, too. Old ones do not
+/// tell it, so an entry has to see to it that there will be no more of them.
+bool store::watch(command_reader& arguments, bool is_entry, std::string& out) {
+  if (!arguments.ended())
+    return false;
+  if (is_entry) {
+    forget_old_changes();
+    note_new_form();
+  }
+  if (all_.has_new_forms())
+    reply::append_integer(out, static_cast<std::int64_t>(all_.clock().index));
+  else
+    out += commands::ask_through_log;
+  return true;
+}
+
+/// DEBUG RELOAD. Old snapshots tell less than the state knows: they must be over, as for `watch`.
+bool store::reload(command_reader& arguments, bool is_entry, std::string& out) {
+  if (!arguments.ended())
+    return false;
+  if (is_entry) {
+    forget_old_changes();
+    note_new_form();
+  }
+  if (!all_.has_new_forms()) {
+    out += commands::ask_through_log;
+    return true;
+  }
+  const auto notes_changes = all_.shared().notes_changes;
+  load(*save());
+  all_.shared().notes_changes = notes_changes;
+  out += reply::ok;
+  return true;
+}
+
+} // namespace troupe::kv
