@@ -29,16 +29,12 @@ using keeper_actor =
 /// because it writes to disk once per start of a peer.
 class identity_keeper : public keeper_actor::base {
 public:
-  identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end,
-                  std::set<peer_id> others, std::shared_ptr<known_releases> releases)
-      : keeper_actor::base{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)},
-        unheard_{std::move(others)}, releases_{std::move(releases)} {
-    note_release(nobody, 0);
-  }
+  identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end)
+      : keeper_actor::base{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)} {}
 
   behavior_type make_behavior() override {
     return {
-        [this](const link_up& m) { note_release(m.peer, m.version); },
+        [](const link_up&) {},
         [](const link_down&) {},
         [this](const link_refused& m) {
           if (ends_node(m.reason))
@@ -65,16 +61,6 @@ public:
   }
 
 private:
-  /// Version 1 of the protocol is that of release 0.1.
-  void note_release(peer_id of, std::uint16_t version) {
-    if (version > 1)
-      unheard_.erase(of);
-    else if (of != nobody)
-      unheard_.insert(of); // An older program has come back.
-    if (unheard_.empty() && releases_)
-      releases_->note_all_new();
-  }
-
   void end_refused(const std::string& words) {
     try {
       directory_->remember_refusal();
@@ -160,8 +146,6 @@ private:
   std::optional<membership> unnoted_members_;
   std::optional<store_promise> unnoted_promise_;
   bool is_waiting_ = false; ///< For room.
-  std::set<peer_id> unheard_; ///< Members of whom it is not known that they run a newer release than 0.1.
-  std::shared_ptr<known_releases> releases_;
   log_throttle said_;
 };
 
@@ -316,11 +300,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
 
   auto remotes = options.peers;
   remotes.erase(options.self);
-  std::set<peer_id> others;
-  if (directory_->cluster_id() == 0 && members.version == 0) // Only newer releases found a cluster with an id.
-    for (const auto& [id, address] : remotes)
-      others.insert(id);
-  keeper_ = system_.spawn<identity_keeper, caf::detached>(directory_, on_end, std::move(others), options.releases);
+  keeper_ = system_.spawn<identity_keeper, caf::detached>(directory_, on_end);
 
   link_options link;
   link.me = {options.cluster,    options.self,         directory_->uuid(), directory_->boot(),

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "actors/founding/founder.hpp"
-#include "actors/known_releases.hpp"
 #include "actors/link/acceptor.hpp"
 #include "actors/node.hpp"
 #include "persistence/data_directory.hpp"
@@ -45,8 +44,6 @@ struct node_options {
   /// Gives the start id, and on first use the data directory's identity. The caller draws it anew for each start:
   /// nothing here draws random numbers.
   uuid fresh_uuid;
-  /// Is told when all members are known to run newer releases than 0.1. May be null.
-  std::shared_ptr<known_releases> releases;
   /// The highest feature level that the node supports: from 1 to `highest_feature_level`.
   feature_level max_feature_level = 1;
   /// The node wants that level at once. Otherwise it does so only if it founds its cluster in this start.

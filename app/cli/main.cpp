@@ -11,6 +11,7 @@
 #include "app/cli/sim/sim_command.hpp"
 #include "app/cli/status_command.hpp"
 #include "app/cli/transfer_command.hpp"
+#include "app/cli/upgrade_command.hpp"
 
 #include <csignal>
 #include <iostream>
@@ -54,6 +55,8 @@ int main(int argc, char** argv) {
     code = run_cert(*cert);
   else if (auto member = std::get_if<member_settings>(&options))
     code = run_member(*member);
+  else if (auto upgrade = std::get_if<upgrade_settings>(&options))
+    code = run_upgrade(*upgrade);
   else
     code = run_status(std::get<status_settings>(options));
   return static_cast<int>(code);

@@ -207,7 +207,7 @@ node_options options_of(const node_settings& settings) {
   options.peer = settings.peer;
   options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
-  options.releases = std::make_shared<known_releases>();
+  options.max_feature_level = static_cast<feature_level>(settings.max_feature_level);
   options.peer.wall_clock = [] {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
@@ -295,10 +295,9 @@ void reload_certificates(const node_settings& settings, const running_node& node
   const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(relay)};
   const auto statistics = std::make_shared<commands::store_statistics>();
   const auto store = std::make_shared<kv::store>(kv::store_listeners{
-      .releases = options.releases, .statistics = statistics, .notify = resp::notifier_of(relay), .shares_values = true});
+      .statistics = statistics, .notify = resp::notifier_of(relay), .shares_values = true});
   running_node node{system, *files, options, store, end_node};
   auto for_clients = gateway_options_of(settings, max_clients);
-  for_clients.releases = options.releases;
   for_clients.credentials = options.credentials;
   for_clients.replica = statistics;
   for_clients.home = {settings.id.value(), options.peer.seed};

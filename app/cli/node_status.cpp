@@ -39,6 +39,9 @@ std::optional<node_status> read_status(const std::string& json) try {
         + (each.at("role") == "voter" ? "" : " (" + each.at("role").get<std::string>() + ")");
   if (read.contains("leader_heard_ago_ms"))
     status.leader_heard_ago_ms = read.at("leader_heard_ago_ms").get<std::uint64_t>();
+  if (read.contains("feature_level"))
+    status.level = read.at("feature_level").get<feature_level>();
+  status.may_go_back = read.value("promised_level", 1u) < read.value("supported_level", 1u);
   status.json = json;
   return status;
 } catch (const nlohmann::json::exception&) {
@@ -63,6 +66,9 @@ std::string status_table_text(const node_status& status) {
       << '\n';
   if (!status.members.empty())
     out << "members   " << status.members << '\n';
+  if (status.level)
+    out << "level     " << *status.level
+        << (status.may_go_back ? ": the upgrade is not finished; see troupe upgrade finish --help\n" : "\n");
   if (status.leader_heard_ago_ms)
     out << "age       " << *status.leader_heard_ago_ms << " ms\n";
   if (!status.tls.empty())

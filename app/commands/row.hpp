@@ -4,6 +4,7 @@
 
 #include "app/commands/key_specs.hpp"
 #include "app/kv/command.hpp"
+#include "troupe/types.hpp"
 
 #include <array>
 #include <cstddef>
@@ -101,7 +102,7 @@ struct command {
   kv::opcode short_form = {};        ///< The code of its short entry, if it has one: see store/short_entries.hpp.
   std::string_view read_form = {};   ///< The read that runs in its place if it has no STORE option.
   /// The feature level that it needs. The table raises it to 1 for a store handler without a short form.
-  unsigned since = 0;
+  feature_level since = 0;
   category_set acl_add = 0; ///< Categories beyond those that its flags and group imply.
   category_set acl_remove = 0;
   std::string_view summary = {};

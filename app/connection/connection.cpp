@@ -118,6 +118,7 @@ const commands::command* connection::find(std::string_view name) {
 void connection::finish_command(command_words arguments) {
   auto& client = state_.client;
   state_.prepared.has_asked_for_users = false;
+  state_.prepared.level_refused.reset();
   if (state_.prepared.large_value)
     abandon_upload(state_);
   if (client.skip_countdown > 0)

@@ -18,7 +18,8 @@ namespace troupe::resp {
 /// What preparations have done for the command that waits in the parser.
 struct prepared_state {
   bool has_asked_for_users = false;
-  std::optional<refusal> users_refused; ///< Why the leader did not answer that query.
+  std::optional<refusal> users_refused;     ///< Why the leader did not answer that query.
+  std::optional<std::string> level_refused; ///< Why the feature level did not rise.
   std::unique_ptr<upload> large_value;
 };
 
@@ -97,6 +98,7 @@ struct connection_call : client_request {
   }
 };
 
+extern const command_group level_commands;
 extern const command_group maintenance_commands;
 extern const command_group member_commands;
 extern const command_group reset_commands;

@@ -1,6 +1,7 @@
 #include "app/connection/dispatch.hpp"
 
 #include "app/connection/authorization.hpp"
+#include "app/connection/level_commands.hpp"
 #include "app/connection/node_execution.hpp"
 #include "app/connection/store_submission.hpp"
 #include "app/connection/transaction_commands.hpp"
@@ -26,7 +27,7 @@ dispatch_result run(connection_call& c) {
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
   if (c.connection.node.level < c.row.since)
-    return c.error(level_error(c.row));
+    return require_level(c);
   if (c.row.runs_in_store())
     return submit_to_store(c);
   if (const auto* handler = std::get_if<commands::connection_handler>(&c.row.run))
@@ -49,10 +50,10 @@ void report(const connection_call& c) {
 
 const commands::command_table& all_commands() {
   static const commands::command_table table{[] {
-    std::vector groups{&acl_commands,         &basic_commands,       &client_commands, &command_commands,
-                       &config_commands,      &debug_commands,       &node_commands,   &script_commands,
-                       &statistics_commands,  &maintenance_commands, &member_commands, &reset_commands,
-                       &transaction_commands, &user_commands,        &wait_commands};
+    std::vector groups{&acl_commands,        &basic_commands,       &client_commands,      &command_commands,
+                       &config_commands,     &debug_commands,       &node_commands,        &script_commands,
+                       &statistics_commands, &level_commands,       &maintenance_commands, &member_commands,
+                       &reset_commands,      &transaction_commands, &user_commands,        &wait_commands};
     groups.insert(groups.end(), commands::store_groups().begin(), commands::store_groups().end());
     return groups;
   }()};

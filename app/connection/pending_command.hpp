@@ -5,6 +5,7 @@
 #include "actors/members/tickets.hpp"
 #include "app/node/status.hpp"
 #include "app/store/waiting_calls.hpp"
+#include "messages/feature_level.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <cstdint>
@@ -35,6 +36,10 @@ public:
   struct members_changed {
     const change_result& result;
   };
+  /// Follows `client_action::raise_level`.
+  struct level_decided {
+    const level_outcome& outcome;
+  };
   /// The node's replica has served or dropped this blocked client; or any, if it is null.
   struct waiter_changed {
     const commands::waiter_id* waiter;
@@ -44,7 +49,8 @@ public:
   };
   struct woken {};     ///< `wakes_at` has come.
   struct dismissed {}; ///< The connection ends behind its open replies.
-  using event = std::variant<answered, status_received, members_changed, waiter_changed, unblocked, woken, dismissed>;
+  using event = std::variant<answered, status_received, members_changed, level_decided, waiter_changed, unblocked,
+                             woken, dismissed>;
 
   struct output {
     bool is_done = false;

@@ -1,4 +1,5 @@
 #include "app/connection/transaction_commands.hpp"
+#include "app/connection/level_commands.hpp"
 
 #include "app/connection/authorization.hpp"
 #include "app/connection/node_execution.hpp"
@@ -219,6 +220,8 @@ dispatch_result queue_command(const connection_call& c) {
   auto& queued = connection.multi;
   if (const auto error = why_not_queued(c); !error.empty())
     return c.abort(error);
+  if (c.row.since > std::max(connection.node.level, 1U)) // At level 0, MULTI itself has aborted the transaction.
+    return require_level(c);
   if (c.row.takes_memory() && connection.node.is_memory_full())
     return c.reject(commands::out_of_memory);
   if (c.row.runs_in_store())

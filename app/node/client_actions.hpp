@@ -21,6 +21,10 @@ struct fetch_status {};
 struct change_members {
   std::shared_ptr<const prepared_change> change;
 };
+/// The outcome is to be passed to the connection.
+struct raise_level {
+  feature_level level;
+};
 /// The node leads, and is to hand over to this member, or to any if it is `nobody`.
 struct hand_over {
   peer_id to;
@@ -58,10 +62,10 @@ struct audit {
 } // namespace client_action
 
 /// The server executes them in order, before the connection's next command.
-using client_actions =
-    std::vector<std::variant<client_action::fetch_status, client_action::change_members, client_action::hand_over,
-                             client_action::apply_settings, client_action::apply_pause, client_action::kill,
-                             client_action::unblock, client_action::push, client_action::feed_monitors,
-                             client_action::log_message, client_action::log_failed_login, client_action::audit>>;
+using client_actions = std::vector<
+    std::variant<client_action::fetch_status, client_action::change_members, client_action::raise_level,
+                 client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
+                 client_action::kill, client_action::unblock, client_action::push, client_action::feed_monitors,
+                 client_action::log_message, client_action::log_failed_login, client_action::audit>>;
 
 } // namespace troupe::resp

@@ -81,7 +81,7 @@ struct node_state {
   commands::node_start home;     ///< The log names this node's clients by it.
   std::string run_id;            ///< 40 hexadecimal digits, new at each start.
   std::string_view io = "epoll"; ///< How the event loop reads and writes sockets.
-  unsigned level = 1;            ///< The feature level in force.
+  feature_level level = 1;       ///< The feature level in force.
   bool has_peer = true;          ///< False once the peer has stopped.
   std::string waits_for;         ///< Why the cluster is not founded yet; empty once it is.
   membership members;            ///< As committed.

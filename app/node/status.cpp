@@ -47,6 +47,9 @@ void append_raft_lines(std::string& out, const peer_state& peer) {
   line(out, "raft_stale_replies_dropped", peer.stale_replies_dropped);
   line(out, "raft_members", peer.members.size());
   line(out, "raft_members_version", peer.members_version);
+  line(out, "raft_feature_level", peer.level);
+  line(out, "raft_promised_level", peer.promised_level);
+  line(out, "raft_supported_level", peer.supported_level);
   std::size_t n = 0;
   for (const auto& follower : peer.followers)
     line(out, "raft_follower" + std::to_string(n++),
@@ -84,6 +87,9 @@ std::string status_json(const peer_state& peer, const tls_status& tls) {
   json["waits_for"] = nullptr;
   if (!peer.waits_for.empty())
     json["waits_for"] = peer.waits_for;
+  json["feature_level"] = peer.level;
+  json["promised_level"] = peer.promised_level;
+  json["supported_level"] = peer.supported_level;
   for (const auto& each : peer.members)
     json["members"].push_back({{"id", each.id.value()}, {"role", name_of(each.role)}, {"address", each.address}});
   if (peer.leader_heard_ago) {

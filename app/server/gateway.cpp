@@ -50,6 +50,7 @@ public:
     node.access.start(!options_.insecure);
     node.replica = options_.replica;
     node.home = options_.home;
+    node.level = 0;
     node.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
     node.run_id = options_.run_id;
   }
@@ -57,8 +58,7 @@ public:
 private:
   behavior_type make_behavior() override {
     started_ = clock().now();
-    for (const int socket : sockets_)
-      listen_at(socket);
+    send(caf::actor_cast<level_actor>(peer_), watch_level{caf::actor_cast<level_listener>(this)});
     monitor(peer_);
     send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
     send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
@@ -77,6 +77,7 @@ private:
         [this](handshake_due m) { end_handshake(m.line); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
         [this](const members_committed& m) { note_members(m.members); },
+        [this](const level_state& m) { note_level(m.in_force); },
         [this](status_due) { look_at_question(); },
         [this](parted_due) { look_who_is_left(); },
         [this](part_from_clients) { return begin_parting(); },
@@ -85,6 +86,8 @@ private:
 
   void on_exit() override {
     lines_.clear(); // Their sockets are closed with this actor.
+    for (const int socket : sockets_)
+      ::close(socket);
     peer_ = nullptr;
   }
 
@@ -235,7 +238,6 @@ private:
 
   template <class Event>
   void run(const Event& what) {
-    server_.node().level = !options_.releases || options_.releases->are_all_new() ? 1 : 0;
     execute_all(server_.step(what, now()));
   }
 
@@ -345,12 +347,28 @@ private:
             [end](const caf::error&) { end({change_result::kind::unknown, "the node has stopped"}); });
   }
 
+  void execute(action::raise_level order) {
+    const auto end = [this, client = order.client](const level_outcome& outcome) {
+      run(event::level_decided{client, outcome});
+    };
+    request(caf::actor_cast<level_actor>(peer_), caf::infinite, want_level{order.level})
+        .then(end, [end](const caf::error&) { end({false, nobody, "the node has stopped"}); });
+  }
+
+  /// Clients are accepted once the level is known. Before that, most of their commands would be refused.
+  void note_level(feature_level level) {
+    server_.node().level = std::max(server_.node().level, level);
+    for (const int socket : std::exchange(sockets_, {}))
+      listen_at(socket);
+  }
+
   void note_members(const membership& members) {
     if (auto& known = server_.node().members; !members.members.empty() && members.version >= known.version)
       known = members;
   }
 
-  void tell_status(const peer_state& state) {
+  void tell_status(peer_state state) {
+    state.level = std::max(state.level, server_.node().level);
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
     server_.node().io = to_string(loop().its_sockets().interface());
     run(node_status{state, server_.size(), most_clients(), port_, uptime,
@@ -372,12 +390,13 @@ private:
     if (why != caf::exit_reason::user_shutdown)
       logs().error("event=gateway_lost_peer clients={} lots={}", server_.size(), server_.open_batches());
     peer_ = nullptr;
+    note_level(0);
     run(event::peer_lost{});
   }
 
   peer_actor peer_;
   gateway_options options_;
-  std::vector<int> sockets_;
+  std::vector<int> sockets_; ///< Bound, until the actor listens at them.
   std::string local_address_;
   std::uint16_t port_;
   server server_;

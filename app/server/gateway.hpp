@@ -2,7 +2,6 @@
 /// The RESP gateway: the actor that Redis clients connect to.
 #pragma once
 
-#include "actors/known_releases.hpp"
 #include "actors/link/dialer.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "actors/tls/names.hpp"
@@ -51,8 +50,6 @@ struct gateway_options {
   commands::node_start home;
   /// What the node's replica holds, for INFO.
   std::shared_ptr<const commands::store_statistics> replica;
-  /// Says whether the cluster takes commands that release 0.1 does not know.
-  std::shared_ptr<const known_releases> releases;
 };
 
 /// A connection that was told its last word has had its time to read it.
@@ -81,7 +78,8 @@ using gateway_actor =
     client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<server_due>,
                          caf::reacts_to<replica_report>, caf::reacts_to<founding_news>,
                          caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
-                         caf::reacts_to<members_committed>, caf::reacts_to<parted_due>, caf::reacts_to<status_due>,
+                         caf::reacts_to<members_committed>, caf::reacts_to<level_state>,
+                         caf::reacts_to<parted_due>, caf::reacts_to<status_due>,
                          caf::replies_to<part_from_clients>::with<bool>>;
 
 /// An open gateway.

@@ -24,6 +24,9 @@ void server::begin_step(instant now) {
     out_.bytes.shrink_to_fit();
   node_.now = now;
   node_.unix_microseconds = gauges_.unix_microseconds();
+  // An applied entry of level 1 proves that level, also while a member is down and cannot report its release.
+  if (node_.level == 0 && node_.replica && node_.replica->has_new_forms())
+    node_.level = 1;
   if (now - rate_counted_at_ < std::chrono::seconds{1})
     return;
   rate_counted_at_ = now;
@@ -241,6 +244,11 @@ void server::handle(const event::members_changed& end, client_connection& one) {
   submit();
 }
 
+void server::handle(const event::level_decided& end, client_connection& one) {
+  notify(one.id(), pending_command::level_decided{end.outcome});
+  submit();
+}
+
 void server::handle(event::peer_lost) {
   for (const auto id : group_.lose_peer())
     notify(id, pending_command::status_received{nullptr});
@@ -315,6 +323,10 @@ void server::execute(client_action::fetch_status, const client_identity& by) {
 
 void server::execute(const client_action::change_members& order, const client_identity& by) {
   out_.add(action::change_members{by.id, order.change});
+}
+
+void server::execute(client_action::raise_level order, const client_identity& by) {
+  out_.add(action::raise_level{by.id, order.level});
 }
 
 void server::execute(client_action::hand_over order, const client_identity&) {

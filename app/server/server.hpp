@@ -72,6 +72,7 @@ private:
   void handle(const node_status& status) { deliver_status(&status); }
   void handle(event::no_status) { deliver_status(nullptr); }
   void handle(const event::members_changed& end, client_connection& one);
+  void handle(const event::level_decided& end, client_connection& one);
   void handle(event::peer_lost);
   void handle(const commands::replica_events& events);
   void handle(const commands::users_changed& change);
@@ -84,6 +85,7 @@ private:
   // What connections want done.
   void execute(client_action::fetch_status, const client_identity& by);
   void execute(const client_action::change_members& order, const client_identity& by);
+  void execute(client_action::raise_level order, const client_identity& by);
   void execute(client_action::hand_over order, const client_identity& by);
   void execute(client_action::apply_settings, const client_identity& by);
   void execute(client_action::apply_pause, const client_identity& by);

@@ -6,6 +6,7 @@
 #include "actors/port/request_batcher.hpp"
 #include "app/node/client_state.hpp"
 #include "app/protocol/limits.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/timer_slack.hpp"
 
 #include <variant>
@@ -71,6 +72,10 @@ struct members_changed {
   std::uint64_t client;
   change_result result;
 };
+struct level_decided {
+  std::uint64_t client;
+  level_outcome outcome;
+};
 struct watch_memory {}; ///< From now on the leader writes to the log whether memory is full.
 struct poll_users {};   ///< The node asks for the users before any client needs them.
 struct no_status {};    ///< The peer did not report its status in time.
@@ -119,6 +124,11 @@ struct change_members {
   std::uint64_t client;
   std::shared_ptr<const prepared_change> change;
 };
+/// `event::level_decided` is to follow.
+struct raise_level {
+  std::uint64_t client;
+  feature_level level;
+};
 struct apply_settings {}; ///< CONFIG SET has changed something.
 struct log {
   /// `audit` is written at every level that CONFIG SET can choose.
@@ -132,7 +142,7 @@ struct server_output {
   /// To be executed in this order. A submission goes to the peer.
   std::vector<std::variant<action::write, request_batcher::submission, action::set_timer, action::read,
                            action::last_reply, action::end_output, action::close, action::ask_state, action::hand_over,
-                           action::change_members, action::apply_settings, action::log>>
+                           action::change_members, action::raise_level, action::apply_settings, action::log>>
       actions;
   std::vector<char> bytes;
 

@@ -50,7 +50,7 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
       forget_old_changes();
     execute(content, true, answers.bytes);
     if (by)
-      note_new_form();
+      all_.use_new_forms();
     state_.waiting.serve(all_);
     if (notes_changes)
       note_changes(by);
@@ -92,8 +92,6 @@ void store::note_changes(const std::optional<commands::author>& by) {
 void store::report_new_state() {
   if (listeners_.statistics)
     listeners_.statistics->note(all_, state_.uploads.bytes());
-  if (listeners_.releases && all_.has_new_forms())
-    listeners_.releases->note_all_new();
   report_events(true);
 }
 
@@ -149,7 +147,7 @@ void store::execute(std::string_view content, bool is_entry, std::string& out) t
   if (!code || !execute(*code, arguments, is_entry, out))
     return reply::append_error(out, undecodable);
   if (is_new)
-    note_new_form();
+    all_.use_new_forms();
   if (!is_entry && out[before] == '?' && std::string_view{out}.substr(before) == commands::ask_through_log)
     out += content;
 } catch (const commands::unknown_entry& unknown) {
@@ -211,12 +209,6 @@ void store::forget_old_changes() {
     all_.forget_changes();
 }
 
-void store::note_new_form() {
-  all_.use_new_forms();
-  if (listeners_.releases)
-    listeners_.releases->note_all_new();
-}
-
 /// What is changed from now on must be known to all replicas, those that begin with a snapshot, too. Old ones do not
 /// tell it, so an entry has to see to it that there will be no more of them.
 bool store::watch(command_reader& arguments, bool is_entry, std::string& out) {
@@ -224,7 +216,7 @@ bool store::watch(command_reader& arguments, bool is_entry, std::string& out) {
     return false;
   if (is_entry) {
     forget_old_changes();
-    note_new_form();
+    all_.use_new_forms();
   }
   if (all_.has_new_forms())
     reply::append_integer(out, static_cast<std::int64_t>(all_.clock().index));
@@ -239,7 +231,7 @@ bool store::reload(command_reader& arguments, bool is_entry, std::string& out) {
     return false;
   if (is_entry) {
     forget_old_changes();
-    note_new_form();
+    all_.use_new_forms();
   }
   if (!all_.has_new_forms()) {
     out += commands::ask_through_log;

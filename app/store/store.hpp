@@ -2,7 +2,6 @@
 /// The state machine of the `troupe` program.
 #pragma once
 
-#include "actors/known_releases.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/open_backups.hpp"
 #include "app/store/replica_events.hpp"
@@ -39,8 +38,6 @@ struct store_state {
 
 /// What a store reports to its own node, beside its answers. All of it may be left out.
 struct store_listeners {
-  /// Told once an entry is met that only newer releases write: then all members know it.
-  std::shared_ptr<known_releases> releases;
   std::shared_ptr<commands::store_statistics> statistics;
   /// Called by whoever applies entries, at most once for those that came together.
   std::function<void(const commands::replica_events&)> notify;
@@ -92,9 +89,7 @@ private:
   bool watch(command_reader& arguments, bool is_entry, std::string& out);
   bool reload(command_reader& arguments, bool is_entry, std::string& out);
 
-  /// An entry is applied that release 0.1 does not know.
-  void note_new_form();
-  /// Before the first such entry: old snapshots do not tell what was changed when, so no replica may know it then.
+  /// Before the first entry that release 0.1 does not know: old snapshots do not tell what was changed when, so no replica may know it then.
   void forget_old_changes();
 
   void report_events(bool is_new_state);

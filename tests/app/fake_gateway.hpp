@@ -129,6 +129,7 @@ public:
   void note(action::end_output of) { connections.at(of.line).is_shut = true; }
   void note(action::close order) { connections.at(order.line).ended = order.why; }
   void note(const request_batcher::submission& batch) { batches.emplace(batch.number, batch); }
+  void note(action::raise_level order) { wanted_levels.push_back(order.level); }
   void note(action::ask_state) { ++questions; }
   virtual void note(const action::log&) {}
   void note(action::set_timer timer) {
@@ -143,10 +144,11 @@ public:
   std::multiset<instant> wake_ups; ///< All that were asked for.
   std::shared_ptr<commands::store_statistics> figures = std::make_shared<commands::store_statistics>();
   std::vector<commands::replica_events> news; ///< Of the store, and not heard yet.
-  kv::store store{kv::store_listeners{{}, figures, [this](const auto& each) { news.push_back(each); }, true}};
+  kv::store store{kv::store_listeners{figures, [this](const auto& each) { news.push_back(each); }, true}};
   std::map<std::uint64_t, connection> connections; ///< Those that have ended included.
   std::map<std::uint64_t, request_batcher::submission> batches;
   std::uint64_t answered = 0; ///< By `asks`, the last batch.
+  std::vector<feature_level> wanted_levels;
   std::uint64_t last_client = 0;
   std::uint64_t memory = 0;        ///< That the process takes up, in bytes.
   int questions = 0;               ///< How often the peer was asked for its state.

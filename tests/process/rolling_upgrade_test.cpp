@@ -131,9 +131,30 @@ TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes b
   roll_to(troupe_program);
   roll_to(old_release);
 
+  // Once the feature level has risen, there is no way back.
+  const auto finish = [&] {
+    return run_to_end({"upgrade", "finish", "--at", to_string(three.nodes.cluster.at(peer_id{1}).client)});
+  };
+  CHECK(finish().err.find("runs an older release") != std::string::npos);
+  three.restart_with(peer_id{1}, troupe_program);
+  CHECK(finish().err.find("supports only feature level 1") != std::string::npos);
+  three.restart_with(peer_id{2}, troupe_program);
+  three.restart_with(peer_id{3}, troupe_program);
+  CHECK(three.nodes.await_status(peer_id{1}).may_go_back);
+  REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at feature level 2\n"; }));
+  CHECK_FALSE(three.nodes.await_status(peer_id{1}).may_go_back);
+  three.lead_and_write(peer_id{2});
+  three.check_data();
+
   const auto wrong = three.load->judge();
   CHECK_MESSAGE(wrong.empty(), wrong, three.load->tally());
   CHECK(three.nodes.cluster.unexpected_end().value_or("") == "");
+
+  three.load.reset();
+  three.nodes.cluster.kill_hard(peer_id{3});
+  three.nodes.cluster.change_program(old_release);
+  CHECK(three.nodes.cluster.start(peer_id{3}, fault_patience));
+  CHECK(three.nodes.log_tails().find("written by a newer program") != std::string::npos);
 }
 
 } // namespace troupe

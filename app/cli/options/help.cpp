@@ -21,6 +21,7 @@ verbs
   status    ask a node who leads and how far everybody is
   member    list, add, remove, promote, replace or move members
   transfer  have another node lead
+  upgrade   finish an upgrade: turn on what is new, once every member runs the new release
   cert      make and revoke certificates for TLS
   log       look at a node's data directory: verify it, or dump what lies there
   sim       play whole clusters on a virtual clock, with everything going wrong, and judge them
@@ -119,6 +120,17 @@ Exit code 1 if it was refused or nobody took over, 3 if there is no leader, 4 if
 examples
   troupe transfer --at 127.0.0.1:7001
   troupe transfer --at 127.0.0.1:7001 --to 3
+)";
+
+constexpr std::string_view upgrade_about = R"(troupe upgrade - finish an upgrade
+
+An upgraded cluster writes only the old formats, so that its nodes can go back. This raises its feature level, and so turns
+on what is new. Older releases then refuse the data directories, for good. Every member must be upgraded and connected.
+
+Exit code 1 if a member prevents it, 4 if nothing answers. It is safe to give the command again.
+
+example
+  troupe upgrade finish --at 127.0.0.1:7001
 )";
 
 constexpr std::string_view member_about = R"(troupe member - change who belongs to a cluster, while it serves
@@ -250,6 +262,7 @@ std::string_view about_verb(verb which) {
   case verb::transfer: return transfer_about;
   case verb::cert: return cert_about;
   case verb::member: return member_about;
+  case verb::upgrade: return upgrade_about;
   }
   return "";
 }

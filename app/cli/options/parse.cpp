@@ -164,12 +164,12 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
   if (first == "sim")
     return parse_sim({arguments.begin() + 1, arguments.end()}, world);
   const std::vector<std::string> known{"node",    "demo",     "status",  "log",    "sim",       "bench",
-                                       "backup",  "restore",  "transfer", "recover", "cert", "member", "--help",   "--version"};
+                                       "backup",  "restore",  "transfer", "recover", "cert", "member", "upgrade", "--help",   "--version"};
   const auto near = nearest(first, known);
   return usage_error("troupe",
                      {shown(first) + " is neither a verb nor a flag known here"
                       + (near->is_close ? "; did you mean " + near->name + "?" : "")
-                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, --help, --version"});
+                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, upgrade, --help, --version"});
 }
 
 } // namespace troupe

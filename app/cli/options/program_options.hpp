@@ -42,6 +42,7 @@ struct node_settings {
   std::string log_level;
   std::string io;                  ///< `io_uring` or `epoll`.
   bool has_applier_thread = false; ///< The state machine runs beside the event loop, not on it.
+  std::uint64_t max_feature_level = highest_feature_level;
   peer_options peer;
   std::uint64_t max_clients = 0; ///< Redis connections at a time.
   duration client_vanished_after{};
@@ -154,6 +155,13 @@ struct transfer_settings {
   server_access access;
 };
 
+/// `troupe upgrade finish`.
+struct upgrade_settings {
+  endpoint at;
+  duration timeout{};
+  server_access access;
+};
+
 /// `troupe backup`.
 struct backup_settings {
   endpoint at;
@@ -189,6 +197,7 @@ struct cert_settings {
 /// What to run: one alternative per verb.
 using program_options =
     std::variant<node_settings, demo_settings, status_settings, log_settings, recover_settings, sim_settings,
-                 bench_settings, backup_settings, restore_settings, transfer_settings, cert_settings, member_settings>;
+                 bench_settings, backup_settings, restore_settings, transfer_settings, cert_settings, member_settings,
+                 upgrade_settings>;
 
 } // namespace troupe

@@ -17,6 +17,7 @@ std::string_view name_of(verb which) {
   case verb::transfer: return "transfer";
   case verb::cert: return "cert";
   case verb::member: return "member";
+  case verb::upgrade: return "upgrade";
   }
   return "";
 }
@@ -38,6 +39,7 @@ std::span<const setting> settings_of(verb which) {
   static const auto transfer = transfer_table();
   static const auto cert = cert_table();
   static const auto member = member_table();
+  static const auto upgrade = upgrade_table();
   switch (which) {
   case verb::node: return node;
   case verb::demo: return demo;
@@ -48,6 +50,7 @@ std::span<const setting> settings_of(verb which) {
   case verb::transfer: return transfer;
   case verb::cert: return cert;
   case verb::member: return member;
+  case verb::upgrade: return upgrade;
   }
   return {};
 }
@@ -88,6 +91,7 @@ program_options blank_options(verb which) {
   case verb::transfer: return transfer_settings{};
   case verb::cert: return cert_settings{};
   case verb::member: return member_settings{};
+  case verb::upgrade: return upgrade_settings{};
   }
   return node_settings{};
 }

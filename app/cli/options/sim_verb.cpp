@@ -29,7 +29,8 @@ what to play
   --peers N         nodes, 1 to 9 (default: 3 or 5, by the seed)
   --faults KINDS    what may go wrong, separated by commas (default all): all, none, network, processes, disks, or
                     crash, kill, pause, cut, isolate, split, reset, network, way, stall, slow-disk, fail-sync, lie,
-                    fill, rot, wipe, back-up, put-back, slow-apply, clock; members: remove, replace, transfer, restore
+                    fill, rot, wipe, back-up, put-back, slow-apply, clock; members: remove, replace, transfer, restore;
+                    levels: raise, downgrade
   --rate R          faults per second (default 1.5)
   --knobs WORD      drawn: every bound and timeout by chance, small ones included; plain: the defaults of `troupe node`
                     (default drawn)

@@ -1,4 +1,4 @@
-// The settings of `troupe demo`, `troupe status` and `troupe transfer`.
+// The settings of `troupe demo`, `troupe status`, `troupe transfer` and `troupe upgrade`.
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/settings.hpp"
 #include "app/cli/options/value_kinds.hpp"
@@ -80,6 +80,20 @@ std::vector<setting> transfer_table() {
   table.push_back(std::move(to));
   table.push_back(a_duration(named("timeout", section, "How long to wait until another leads."), 10s, 1ms, 600s,
                              [](program_options& options) -> duration& { return transfer_of(options).timeout; }));
+  add_server_access(table);
+  return table;
+}
+
+std::vector<setting> upgrade_table() {
+  const std::string section = "Settings (the first may stand without its flag)";
+  std::vector<setting> table;
+  table.push_back(a_choice(named("action", section, "What to do."), {"finish"}, "", [](program_options&, std::string_view) {}));
+  table.back().is_operand = table.back().required = true;
+  table.push_back(an_endpoint(named("at", section, "The client address of any member."), 1,
+                              [](program_options& options) -> endpoint& { return std::get<upgrade_settings>(options).at; }));
+  table.back().required = true;
+  table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 30s, 1ms, 600s,
+                             [](program_options& options) -> duration& { return std::get<upgrade_settings>(options).timeout; }));
   add_server_access(table);
   return table;
 }

@@ -23,6 +23,7 @@ struct disk_copy {
   std::uint64_t cluster_id = 0;
   std::vector<peer_id> members; ///< Of the cluster, in order.
   membership changed_members;   ///< The newest committed configuration that it has noted; version 0: none.
+  feature_level promised_level = 1;
   std::uint64_t boot = 0;
   recent_start_ids start_ids;
   std::map<peer_id, data_directory::known_disk> peers; ///< Whom the node has met.

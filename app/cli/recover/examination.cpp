@@ -54,6 +54,7 @@ void take(disk_copy& copy, const data_directory::content& identity) {
   copy.cluster_id = cluster_id_in(identity);
   copy.members = identity.members;
   copy.changed_members = identity.changed_members;
+  copy.promised_level = identity.promised_level;
   copy.boot = identity.boot;
   copy.start_ids = identity.start_ids;
   copy.peers = identity.peers;

@@ -77,6 +77,7 @@ void write_draft(file_system& files, const std::string& directory, const new_clu
   data_directory draft{files, draft_in(directory), what.name, node, std::move(members), disks.at(node)};
   before_given_up source{files};
   copy_data(source, what.best, files, directory, draft.identity());
+  draft.remember_promise(what.best.promised_level); // Older releases could not read these data.
   draft.remember_log();
   draft.remember_standing({founding_step::agreed, disks});
   draft.remember_standing({founding_step::founded, disks});

@@ -75,11 +75,10 @@ TEST_CASE("a node learns from a snapshot what it holds, and that all members kno
   auto before = debugged{};
   before.asks("RPUSH list a b");
   const auto figures = std::make_shared<troupe::commands::store_statistics>();
-  const auto releases = std::make_shared<troupe::known_releases>();
-  auto loaded = troupe::kv::store{{releases, figures, {}}};
-  CHECK_FALSE(releases->are_all_new());
+  auto loaded = troupe::kv::store{{figures, {}}};
+  CHECK_FALSE(figures->has_new_forms());
   loaded.load(*before.house.store.save());
-  CHECK(releases->are_all_new());
+  CHECK(figures->has_new_forms());
   CHECK(figures->keys(0) == 1);
 }
 

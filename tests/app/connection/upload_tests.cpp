@@ -341,7 +341,7 @@ TEST_CASE("A piece that is late, doubled or out of place changes no upload") {
 
 TEST_CASE("The upload of a node that died asks for an entry in time, which drops it") {
   std::int64_t due = 0;
-  kv::store store{{{}, {}, [&](const commands::replica_events& events) {
+  kv::store store{{{}, [&](const commands::replica_events& events) {
                      due = std::get<commands::entry_due>(events.back()).unix_time;
                    }}};
   applied(store, piece(1, "abcdef", 0, 2), 5000);

@@ -188,7 +188,7 @@ TEST_CASE("A client is told at once, or behind the reply that may still bring th
 TEST_CASE("An entry that says who wrote it is carried out as without that, and a damaged one is not") {
   const auto figures = std::make_shared<commands::store_statistics>();
   auto news = std::vector<commands::replica_events>{};
-  kv::store store{{{}, figures, [&](const auto& each) { news.push_back(each); }}};
+  kv::store store{{figures, [&](const auto& each) { news.push_back(each); }}};
   const auto applied = [&store](std::uint64_t index, std::string_view content) {
     auto answers = answer_list{};
     const auto one = command{log_index{index}, term_number{1}, 0, 0, content};

@@ -1,0 +1,44 @@
+// A command that needs a higher feature level.
+#include "tests/app/fake_gateway.hpp"
+
+#include <doctest/doctest.h>
+
+using namespace troupe;
+using namespace troupe::resp;
+
+SCENARIO("a command that needs a higher feature level waits for it") {
+  auto house = fake_gateway{};
+  const auto client = house.client_comes();
+  CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\nPING\r\n").empty());
+  REQUIRE(house.wanted_levels == std::vector{highest_feature_level});
+  WHEN("the level comes into force") {
+    house.step(event::level_decided{client, {true}});
+    CHECK(house.hears(client) == ":2\r\n+PONG\r\n");
+    CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n") == ":2\r\n");
+    CHECK(house.wanted_levels.size() == 1);
+  }
+  WHEN("a member prevents that") {
+    house.step(event::level_decided{client, {false, peer_id{3}, "node 3 is not connected"}});
+    CHECK(house.hears(client) == "-ERR not done: node 3 is not connected\r\n+PONG\r\n");
+    THEN("the next such command asks again") {
+      CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n").empty());
+      CHECK(house.wanted_levels.size() == 2);
+    }
+  }
+}
+
+TEST_CASE("a command that is refused anyway raises no feature level") {
+  auto house = fake_gateway{};
+  const auto client = house.client_comes();
+  CHECK(house.asks(client, "TROUPE FINISH-UPGRADE now\r\n").starts_with("-ERR wrong number"));
+  CHECK(house.asks(client, "MULTI\r\nTROUPE FINISH-UPGRADE\r\n").starts_with("+OK\r\n-ERR "));
+  CHECK(house.wanted_levels.empty());
+}
+
+TEST_CASE("an entry of level 1 in the node's replica proves that level, while a member is down") {
+  auto house = fake_gateway{};
+  const auto client = house.client_comes();
+  CHECK(house.asks(client, "RPUSH list a\r\n") == ":1\r\n");
+  house.core.node().level = 0;
+  CHECK(house.asks(client, "RPUSH list b\r\n") == ":2\r\n");
+}
