@@ -278,7 +278,7 @@ void client_help(node_call& c) {
 
 // clang-format off
 constexpr commands::command client_rows[] = {
-    {.name = "client", .arity = -2, .summary = "Tell about client connections"},
+    {.name = "client", .arity = -2, .summary = "Show and control client connections"},
     {.name = "client|caching", .arity = 3, .flags = noscript | loading | stale, .run = client_cache},
     {.name = "client|getname", .arity = 2, .flags = noscript | loading | stale | harmless, .run = get_name},
     {.name = "client|getredir", .arity = 2, .flags = noscript | loading | stale, .run = get_redirect},

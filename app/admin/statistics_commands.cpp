@@ -236,7 +236,7 @@ void memory_help(node_call& c) {
 
 // clang-format off
 constexpr commands::command statistics_rows[] = {
-    {.name = "latency", .arity = -2, .summary = "Tell how long commands take"},
+    {.name = "latency", .arity = -2, .summary = "Show how long commands take"},
     {.name = "latency|doctor", .arity = 2, .flags = admin | noscript | loading | stale, .run = latency_doctor},
     {.name = "latency|graph", .arity = 3, .flags = admin | noscript | loading | stale, .run = graph},
     {.name = "latency|help", .arity = 2, .flags = loading | stale, .run = latency_help},
@@ -244,13 +244,13 @@ constexpr commands::command statistics_rows[] = {
     {.name = "latency|history", .arity = 3, .flags = admin | noscript | loading | stale, .run = history},
     {.name = "latency|latest", .arity = 2, .flags = admin | noscript | loading | stale, .run = latest},
     {.name = "latency|reset", .arity = -2, .flags = admin | noscript | loading | stale, .run = reset_latency},
-    {.name = "memory", .arity = -2, .summary = "Tell what keys and the process take up"},
+    {.name = "memory", .arity = -2, .summary = "Show what keys and the process take up"},
     {.name = "memory|doctor", .arity = 2, .run = memory_doctor},
     {.name = "memory|help", .arity = 2, .flags = loading | stale, .run = memory_help},
     {.name = "memory|malloc-stats", .arity = 2, .run = malloc_stats},
     {.name = "memory|purge", .arity = 2, .run = memory_purge},
     {.name = "memory|stats", .arity = 2, .run = memory_stats},
-    {.name = "slowlog", .arity = -2, .summary = "Tell which commands took long"},
+    {.name = "slowlog", .arity = -2, .summary = "Show which commands took long"},
     {.name = "slowlog|get", .arity = -2, .flags = admin | loading | stale, .run = get_slow},
     {.name = "slowlog|help", .arity = 2, .flags = loading | stale, .run = slowlog_help},
     {.name = "slowlog|len", .arity = 2, .flags = admin | loading | stale, .run = count_slow},

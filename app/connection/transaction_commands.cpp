@@ -195,7 +195,7 @@ constexpr commands::command transaction_rows[] = {
     {.name = "discard", .arity = 1, .flags = noscript | loading | stale | fast | allow_busy | not_queued,
      .run = discard, .summary = "Drop a transaction"},
     {.name = "exec", .arity = 1, .flags = noscript | loading | stale | skip_slowlog | not_queued, .run = exec,
-     .summary = "Carry out a transaction"},
+     .summary = "Execute a transaction"},
     {.name = "multi", .arity = 1, .flags = noscript | loading | stale | fast | allow_busy | not_queued, .run = multi,
      .summary = "Begin a transaction"},
     {.name = "unwatch", .arity = 1, .flags = noscript | loading | stale | fast | allow_busy, .run = unwatch,

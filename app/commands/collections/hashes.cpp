@@ -165,7 +165,7 @@ constexpr command hashes_table[] = {
     {.name = "hdel", .arity = -3, .flags = write | fast, .keys = {key_at(1, deletes)}, .run = hdel,
      .summary = "Delete fields of a hash"},
     {.name = "hexists", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = hexists,
-     .summary = "Say whether a hash has a field"},
+     .summary = "Return whether a hash has a field"},
     {.name = "hget", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = hget,
      .summary = "Get the value of a field"},
     {.name = "hgetall", .arity = 2, .flags = readonly, .keys = {key_at(1, reads)}, .run = hgetall,

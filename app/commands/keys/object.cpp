@@ -84,7 +84,7 @@ void object_help(call& c) {
 
 // clang-format off
 constexpr command object_table[] = {
-    {.name = "object", .arity = -2, .summary = "Say how Redis would keep a value"},
+    {.name = "object", .arity = -2, .summary = "Show how Redis would keep a value"},
     {.name = "object|encoding", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = encoding},
     {.name = "object|freq", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = freq},
     {.name = "object|help", .arity = 2, .flags = loading | stale, .run = object_help},

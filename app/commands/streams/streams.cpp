@@ -232,7 +232,7 @@ void xsetid(call& c) {
 // clang-format off
 constexpr command streams_table[] = {
     {.name = "xack", .arity = -4, .flags = write | fast, .keys = {key_at(1, updates)}, .run = quietly<xack>,
-     .summary = "Say that entries were dealt with"},
+     .summary = "Acknowledge entries"},
     {.name = "xadd", .arity = -5, .flags = write | denyoom | fast, .keys = {key_at(1, updates)}, .run = xadd,
      .summary = "Add an entry to a stream"},
     {.name = "xautoclaim", .arity = -6, .flags = write | fast, .keys = {key_at(1, deletes)},
