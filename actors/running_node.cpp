@@ -106,8 +106,6 @@ private:
                 listed(ids.outgoing), listed(ids.learners));
     if (members.has_removed(directory_->uuid()))
       delayed_send(this, end_after_removal, link_due{});
-    unheard_.clear(); // No older program is linked any more.
-    note_release(nobody, 0);
   }
 
   static std::string listed(const std::vector<peer_id>& ids) {
