@@ -1,20 +1,36 @@
 # `cpack` makes two Debian packages of a build: `troupe`, the program as a service of systemd, and `libtroupe-dev`, the
 # library and the stage.
+set(packaging ${PROJECT_SOURCE_DIR}/packaging)
+set(CPACK_PACKAGE_CONTACT "The Troupe maintainers" CACHE STRING "Maintainer that packages name: Name <address>")
+set(CPACK_DEBIAN_PACKAGE_MAINTAINER "${CPACK_PACKAGE_CONTACT}")
+if(NOT CPACK_PACKAGE_CONTACT MATCHES "@")
+  string(APPEND CPACK_DEBIAN_PACKAGE_MAINTAINER " <maintainers@troupe.invalid>") # Debian's policy demands an address.
+endif()
+
+# Installs the two documents that Debian's policy demands of every package.
+function(install_package_documents package component)
+  set(documents /usr/share/doc/${package})
+  string(TIMESTAMP package_date "%a, %d %b %Y %H:%M:%S +0000" UTC)
+  configure_file(${packaging}/changelog.in ${PROJECT_BINARY_DIR}/package/${package}/changelog @ONLY)
+  install(FILES ${packaging}/copyright ${PROJECT_BINARY_DIR}/package/${package}/changelog DESTINATION ${documents}
+          COMPONENT ${component} EXCLUDE_FROM_ALL)
+  install(CODE "execute_process(COMMAND gzip -9nf \"\$ENV{DESTDIR}${documents}/changelog\" COMMAND_ERROR_IS_FATAL ANY)"
+          COMPONENT ${component} EXCLUDE_FROM_ALL)
+endfunction()
+
 if(TROUPE_PROGRAM)
   # These have their places on a Debian machine. Only the package brings them, not `cmake --install`.
-  set(packaging ${PROJECT_SOURCE_DIR}/packaging)
   install(FILES ${packaging}/troupe.service DESTINATION /lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
-  install(FILES ${packaging}/node.toml DESTINATION /etc/troupe COMPONENT service EXCLUDE_FROM_ALL)
+  install(FILES ${packaging}/node.toml DESTINATION /etc/troupe PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ
+          COMPONENT service EXCLUDE_FROM_ALL)
   install(FILES ${packaging}/sysusers.conf DESTINATION /usr/lib/sysusers.d RENAME troupe.conf COMPONENT service
           EXCLUDE_FROM_ALL)
-  install(FILES ${PROJECT_SOURCE_DIR}/docs/operations.md
+  install(FILES ${PROJECT_SOURCE_DIR}/docs/operations.md ${PROJECT_SOURCE_DIR}/docs/members.md
           DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
-  install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION /usr/share/doc/troupe RENAME copyright COMPONENT service
-          EXCLUDE_FROM_ALL)
+  install_package_documents(troupe service)
   set(CPACK_COMPONENTS_ALL program service)
 endif()
-install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION /usr/share/doc/libtroupe-dev RENAME copyright
-        COMPONENT development_files EXCLUDE_FROM_ALL)
+install_package_documents(libtroupe-dev development_files)
 list(APPEND CPACK_COMPONENTS_ALL library stage development_files)
 
 set(CPACK_COMPONENT_PROGRAM_GROUP program)
@@ -31,7 +47,6 @@ set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ
     WORLD_EXECUTE)
 set(CPACK_INSTALL_PREFIX /usr)
-set(CPACK_PACKAGE_CONTACT "The Troupe maintainers" CACHE STRING "Maintainer that packages name")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
@@ -41,8 +56,10 @@ set(CPACK_DEBIAN_PROGRAM_DESCRIPTION "Replicated, durable key-value server for R
 A cluster of nodes that any Redis client can use. What was acknowledged is on
 the disks of a majority; reads are linearizable from any node.")
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "systemd | systemd-standalone-sysusers")
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${packaging}/conffiles ${packaging}/postinst ${packaging}/prerm)
+# procps has the /bin/kill of the unit's ExecReload.
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "procps, systemd | systemd-standalone-sysusers")
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${packaging}/conffiles ${packaging}/postinst ${packaging}/prerm
+    ${packaging}/postrm)
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtroupe-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)

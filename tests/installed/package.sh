@@ -22,12 +22,18 @@ touch "$machine/var/lib/dpkg/status"
 cpack --config "$build/CPackConfig.cmake" -B "$scratch/packages" >"$scratch/cpack.out" || fail "$(cat "$scratch/cpack.out")"
 program=$(ls "$scratch"/packages/troupe_*.deb) development=$(ls "$scratch"/packages/libtroupe-dev_*.deb)
 [[ $(dpkg-deb --field "$program" Depends) == *libcaf-core0.17* ]] || fail "the program's libraries are not among what it depends on"
+[[ $(dpkg-deb --field "$program" Depends) == *procps* ]] || fail "nothing provides the /bin/kill of ExecReload"
+said=$(lintian --allow-root --fail-on error "$program" "$development" 2>&1) || fail "lintian: $said"
+[[ $said != *maintainer-script-calls-systemctl* ]] || fail "a script bypasses deb-systemd-invoke: $said"
 
+dpkg_there() {
+  dpkg --root="$machine" --log="$scratch/dpkg.log" --force-script-chrootless --force-depends --force-confold "$@" \
+    >"$scratch/dpkg.out" 2>&1 || fail "$(cat "$scratch/dpkg.out")"
+}
 # Only root installs; others unpack, which leaves out the user and the protection of changed settings.
 install_packages() {
   if [ "$(id -u)" = 0 ]; then
-    dpkg --root="$machine" --log="$scratch/dpkg.log" --force-script-chrootless --force-depends --force-confold \
-      --install "$program" "$development" >"$scratch/dpkg.out" 2>&1 || fail "$(cat "$scratch/dpkg.out")"
+    dpkg_there --install "$program" "$development"
   elif [ ! -e "$machine/usr" ]; then
     dpkg -x "$program" "$machine"
     dpkg -x "$development" "$machine"
@@ -40,7 +46,16 @@ for package in "$program" "$development"; do
 done
 if [ "$(id -u)" = 0 ]; then
   grep -q '^troupe:.*:/var/lib/troupe:' "$machine/etc/passwd" || fail "the service has no user of its own"
+  group=$(grep '^troupe:' "$machine/etc/group" | cut -d: -f3)
+  [ "$(stat -c %u:%g "$settings")" = "0:$group" ] || fail "the service cannot read its settings, or can change them"
+  # An upgrade from an older package, which let everybody read the settings.
+  chown 0:0 "$settings"
+  chmod 644 "$settings"
+  sed -i '/^Package: troupe$/,/^$/s/^Version: .*/Version: 0.1.0/' "$machine/var/lib/dpkg/status"
+  install_packages
+  [ "$(stat -c %u:%g "$settings")" = "0:$group" ] || fail "after an upgrade the service cannot read its settings"
 fi
+[ "$(stat -c %a "$settings")" = 640 ] || fail "other users can read a password in the settings"
 [ -z "$(find "$machine/etc/systemd" -name 'troupe*' 2>/dev/null)" ] || fail "a node would start that nobody has set up"
 
 # As it comes, a node does not start, says what is missing, and the unit does not try again.
@@ -86,6 +101,16 @@ node=
 install_packages
 grep -q "^client = \"127.0.0.1:$port\"" "$settings" || fail "an upgrade takes the settings away"
 [ -n "$(ls "$machine/var/lib/troupe")" ] || fail "an upgrade takes the data away"
+
+# A purge removes the settings and the link of `systemctl enable`, and keeps the data.
+if [ "$(id -u)" = 0 ]; then
+  link=$machine/etc/systemd/system/multi-user.target.wants/troupe.service
+  mkdir -p "$(dirname "$link")"
+  ln -s /lib/systemd/system/troupe.service "$link"
+  dpkg_there --purge troupe
+  [[ ! -L $link && ! -e $settings ]] || fail "a purge leaves the unit's link or the settings"
+  [ -e "$machine/var/lib/troupe/identity" ] || fail "a purge takes the data away"
+fi
 
 bash "$here/build_with_pkg_config.sh" "$compiler" "$machine/usr" troupe "$scratch/counter" "$flags" "$examples/counter/counter.cpp"
 bash "$here/counter_survives.sh" "$scratch/counter"
