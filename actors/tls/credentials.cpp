@@ -7,6 +7,7 @@
 #include <array>
 #include <ctime>
 #include <limits>
+#include <set>
 
 namespace troupe::tls {
 
@@ -36,6 +37,17 @@ bool is_signed_by_one_of(X509_CRL& list, const std::vector<owned<X509>>& signers
   return is_signed;
 }
 
+/// Returns the intermediate certificate among `candidates` that has signed `certificate` and is valid now, or null.
+X509* intermediate_above(X509& certificate, const std::vector<owned<X509>>& candidates) {
+  const auto found = std::ranges::find_if(candidates, [&](const auto& each) {
+    return X509_self_signed(each.get(), 0) == 0 && X509_check_issued(each.get(), &certificate) == X509_V_OK
+        && X509_cmp_timeframe(nullptr, X509_get0_notBefore(each.get()), X509_get0_notAfter(each.get())) == 0
+        && X509_verify(&certificate, X509_get0_pubkey(each.get())) == 1;
+  });
+  ERR_clear_error();
+  return found == candidates.end() ? nullptr : found->get();
+}
+
 } // namespace
 
 struct credentials::parts {
@@ -57,6 +69,7 @@ struct credentials::parts {
                      : SSL_CTX_add1_chain_cert(context.get(), each.get())))
         throw tls_error{certificate.path + " cannot be used (" + take_error() + "); make another certificate"};
     }
+    complete_chain();
     if (SSL_CTX_use_PrivateKey(context.get(), key_in(key).get()) != 1 || SSL_CTX_check_private_key(context.get()) != 1)
       throw tls_error{key.path + " is not the key of " + certificate.path + " (" + take_error()
                       + "); give the two files that were made together"};
@@ -66,6 +79,19 @@ struct credentials::parts {
     for (int i = 0; i < sk_X509_num(all); ++i)
       expires_at = std::min(expires_at, expiry_of(*sk_X509_value(all, i)));
     ca_expires_first = expires_at < expiry_of(*chain.front());
+  }
+
+  /// Also sends the intermediates that only the CA file has, since the other end may trust just the root.
+  /// OpenSSL's automatic chain would end at the first of them, and would be built for each handshake.
+  void complete_chain() const {
+    std::set<const X509*> visited; // Two CAs may have signed each other.
+    for (auto* last = chain.front().get(); last != nullptr && visited.insert(last).second;) {
+      auto* sent_already = intermediate_above(*last, chain);
+      last = sent_already != nullptr ? sent_already : intermediate_above(*last, authorities);
+      if (sent_already == nullptr && last != nullptr && !visited.contains(last)
+          && SSL_CTX_add1_chain_cert(context.get(), last) != 1)
+        throw tls_error{ca_path + " cannot be used: " + take_error()};
+    }
   }
 
   /// Checks the own certificate as another end would.
@@ -121,14 +147,14 @@ void credentials::require_valid_for(const std::string& uri) const {
   if (parts_->authorities.size() == 1 && X509_check_ca(parts_->authorities.front().get()) == 0)
     throw tls_error{parts_->ca_path + " is no CA's certificate; give the ca.crt that troupe cert init has made"};
   if (is_revoked(*parts_->chain.front()))
-    throw tls_error{path + " is revoked; make a new one with troupe cert node"};
+    throw tls_error{path + " is revoked; make a new one with troupe cert node and a new --name"};
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     const int fault = X509_STORE_CTX_get_error(parts_->verify(purpose).get());
     if (fault == X509_V_OK)
       continue;
     const bool is_about_time = fault == X509_V_ERR_CERT_HAS_EXPIRED || fault == X509_V_ERR_CERT_NOT_YET_VALID;
     throw tls_error{path + " would be refused by other nodes: " + X509_verify_cert_error_string(fault) + "; "
-                    + (is_about_time ? "check the clock, or make a new one with troupe cert node"
+                    + (is_about_time ? "check the clock, or make a new one with troupe cert node and a new --name"
                            : fault == X509_V_ERR_INVALID_PURPOSE
                            ? "it must allow both serverAuth and clientAuth"
                            : "the CA that signed it must be in " + parts_->ca_path)};

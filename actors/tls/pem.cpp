@@ -1,5 +1,7 @@
 #include "actors/tls/pem.hpp"
 
+#include "actors/shell_word.hpp"
+
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -86,7 +88,16 @@ pem_file read_key_file(const std::string& path) {
   if (!is_open_to_others(path))
     return file;
   static_cast<void>(key_in(file)); // If it is the wrong file, that is the thing to say.
-  throw tls_error{path + " is given as a private key, and others can read or write it; run: chmod 600 " + path};
+  throw tls_error{path + " is given as a private key, and others can read or write it; run: " + command_to_hide(path)};
+}
+
+// After chmod alone, a service could no longer read a file that another user owns.
+std::string command_to_hide(const std::string& path) {
+  struct stat found {};
+  const auto user = ::geteuid();
+  const bool needs_chown = user != 0 && ::stat(path.c_str(), &found) == 0 && found.st_uid != user;
+  return (needs_chown ? "chown " + std::to_string(user) + ' ' + shell_word(path) + " && " : "") + "chmod 600 "
+      + shell_word(path);
 }
 
 std::vector<owned<X509>> certificates_in(const pem_file& file) {
@@ -103,7 +114,8 @@ owned<EVP_PKEY> key_in(const pem_file& file) {
   if (key)
     return key;
   if (file.text.find("ENCRYPTED") != std::string::npos)
-    throw tls_error{file.path + " has a passphrase; make a copy without: openssl pkey -in " + file.path + " -out NEW"};
+    throw tls_error{file.path + " has a passphrase; make a copy without: openssl pkey -in " + shell_word(file.path)
+                    + " -out NEW"};
   throw tls_error{file.path + " holds no private key; give a PEM file, which has a line -----BEGIN PRIVATE KEY-----"};
 }
 

@@ -11,6 +11,9 @@
 
 namespace troupe::tls {
 
+/// Returns the shell command after which only this process's user can read the file.
+[[nodiscard]] std::string command_to_hide(const std::string& path);
+
 /// All that the file holds of a kind: at least one.
 [[nodiscard]] std::vector<owned<X509>> certificates_in(const pem_file& file);
 [[nodiscard]] std::vector<owned<X509_CRL>> revocation_lists_in(const pem_file& file);

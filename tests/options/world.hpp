@@ -41,7 +41,8 @@ struct made_up_world {
             [this](const std::string& user) {
               auto found = homes.find(user);
               return found == homes.end() ? std::nullopt : std::optional{found->second};
-            }};
+            },
+            [](const std::string&) { return std::optional<std::string>{}; }};
   }
 
   [[nodiscard]] std::variant<program_options, early_end> run(const std::vector<std::string>& arguments) const {

@@ -105,6 +105,60 @@ TEST_CASE("TLS files from elsewhere work: RSA, an intermediate CA, and whatever 
     }
 }
 
+TEST_CASE("intermediate certificates in the CA file reach a client that trusts only the root") {
+  const scratch_directory in;
+  const auto make = [&](const std::string& name, const std::string& issuer, const std::string& more = {}) {
+    REQUIRE(shell_succeeds(in,
+                           "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=" + name
+                               + " -keyout " + name + ".key -out " + name + ".crt " + more
+                               + (issuer.empty() ? "" : " -CA " + issuer + ".crt -CAkey " + issuer + ".key")));
+  };
+  make("root", "");
+  make("upper", "root");
+  make("lower", "upper");
+  REQUIRE(shell_succeeds(in, "mv lower.crt namesake.crt")); // The same name, with another key.
+  make("lower", "upper");
+  make("node", "lower", "-addext subjectAltName=URI:troupe://troupe/node/1,IP:127.0.0.1");
+  const auto of_client = std::make_shared<const tls::credentials>(tls_files{"", "", in / "root.crt"});
+  const auto trouble_with = [&](const std::string& own, const std::string& trusted) {
+    REQUIRE(shell_succeeds(in, "cat " + own + " >own && cat " + trusted + " >trusted"));
+    tls_end client{of_client, tls::to_host("127.0.0.1")};
+    tls_end node{std::make_shared<const tls::credentials>(tls_files{in / "own", in / "node.key", in / "trusted"}),
+                 tls::from_client("troupe", false)};
+    exchange_all(client, node);
+    return client.session.can_send() ? "none" : client.session.trouble();
+  };
+  CHECK(trouble_with("node.crt", "lower.crt upper.crt root.crt") == "none");
+  CHECK(trouble_with("node.crt", "root.crt upper.crt namesake.crt lower.crt") == "none");
+  CHECK(trouble_with("node.crt", "upper.crt lower.crt") == "none");
+  CHECK(trouble_with("node.crt lower.crt", "upper.crt root.crt") == "none");
+  CHECK(trouble_with("node.crt upper.crt", "lower.crt") == "none");
+  check_says(trouble_with("node.crt", "lower.crt root.crt"), "a CA that is not in --tls-ca");
+}
+
+TEST_CASE("a password in a file that others can read gets a warning, whose remedy works as printed") {
+  const scratch_directory in;
+  const auto warning_for = [](const word_list& more) {
+    const auto run = run_to_end(good_node + more + word_list{"--print-config"});
+    CHECK(run.end.code == 0);
+    return run.err;
+  };
+  const auto path = in / "Ann's $secret";
+  for (const auto& [flag, text] : {std::pair{"--password-file", "hush\n"}, {"--config", "requirepass = 'hush'\n"}}) {
+    std::ofstream{path} << text;
+    std::filesystem::permissions(path, std::filesystem::perms{0640});
+    CHECK(warning_for({flag, path}).empty() == (::geteuid() == 0)); // Root may share it with a service's group.
+    std::filesystem::permissions(path, std::filesystem::perms{0644});
+    const auto warning = warning_for({flag, path});
+    REQUIRE(contains(warning, path + " holds a password, and its mode lets other users read it; run: "));
+    CHECK(shell_succeeds(in, warning.substr(warning.find("run: ") + 5)));
+    CHECK(warning_for({flag, path}).empty());
+  }
+  std::ofstream{path} << "log-level = 'warn'\n";
+  std::filesystem::permissions(path, std::filesystem::perms{0644});
+  CHECK(warning_for({"--config", path}).empty());
+}
+
 TEST_CASE("a password comes from a file or the environment, to the letter, and is never shown") {
   made_up_world world;
   world.files = {{"/pw", "\xef\xbb\xbf\"hush, a\"\r\n \r\n"}, {"/empty", "\n"}, {"/two", "hush\nhush\n"}};

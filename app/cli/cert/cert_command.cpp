@@ -1,5 +1,6 @@
 #include "app/cli/cert/cert_command.hpp"
 
+#include "actors/shell_word.hpp"
 #include "actors/tls/names.hpp"
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/cert/authority.hpp"
@@ -108,8 +109,8 @@ void make_certificate(const cert_settings& settings) {
   const auto made = cert::issue(authority, whom, valid);
   in.add({made.key, made.certificate}, "--name");
   std::cout << "made " << whom.uri << ", valid until " << tls::date_of(valid.until) << "\n  --tls-cert "
-            << in / made.certificate.path << " --tls-key " << in / made.key.path << " --tls-ca " << in / "ca.crt"
-            << (in.has("ca.crl") ? " --tls-crl " + in / "ca.crl" : "") << '\n';
+            << shell_word(in / made.certificate.path) << " --tls-key " << shell_word(in / made.key.path) << " --tls-ca "
+            << shell_word(in / "ca.crt") << (in.has("ca.crl") ? " --tls-crl " + shell_word(in / "ca.crl") : "") << '\n';
 }
 
 void revoke_certificate(const cert_settings& settings) {

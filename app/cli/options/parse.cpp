@@ -57,6 +57,20 @@ std::vector<std::string> take_all(program_options& options, std::vector<resolved
   return wrong;
 }
 
+/// `config` is the TOML file's path if it has a password, even one that another source overrides. Otherwise it is empty.
+void warn_of_exposed_passwords(const std::string& program, const std::string& config,
+                               const std::vector<resolved_value>& values, const surroundings& world) {
+  const auto check = [&](const std::string& path) {
+    if (const auto remedy = path.empty() ? std::nullopt : world.remedy_if_exposed(path))
+      world.warn(program + ": warning: " + in_plain(path, 400)
+                 + " holds a password, and its mode lets other users read it; run: " + *remedy);
+  };
+  check(config);
+  for (const auto& each : values)
+    if (each.of->name == "password-file")
+      check(each.text);
+}
+
 std::vector<std::string> missing(const std::vector<resolved_value>& values) {
   std::vector<std::string> wrong;
   for (const auto& each : values)
@@ -118,6 +132,7 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   auto wrong = take_all(options, values, world, doubts);
   for (const auto& each : doubts)
     world.warn(program + ": " + each);
+  warn_of_exposed_passwords(program, file.values.contains("requirepass") ? path : "", values, world);
   if (wrong.empty())
     for (const auto& each : complete_security(options, values, world)) // Who only looks need not be able to read secrets.
       flags.print_config ? world.warn(program + ": " + each) : wrong.push_back(each);

@@ -1,11 +1,13 @@
 #include "app/cli/options/sources.hpp"
 
+#include "actors/tls/pem.hpp"
 #include "app/cli/options/as_meant.hpp"
 #include "app/cli/options/nearest.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/unknown_name.hpp"
 
 #include <pwd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -48,6 +50,15 @@ std::optional<std::string> real_home_of(const std::string& user) {
     return own;
   const auto* entry = user.empty() ? ::getpwuid(::getuid()) : ::getpwnam(user.c_str());
   return entry != nullptr && entry->pw_dir != nullptr ? std::optional<std::string>{entry->pw_dir} : std::nullopt;
+}
+
+/// Root may give a secret to a service through a group, as the package does with `node.toml`.
+std::optional<std::string> real_remedy_if_exposed(const std::string& path) {
+  struct stat found {};
+  if (::stat(path.c_str(), &found) != 0 || !S_ISREG(found.st_mode))
+    return std::nullopt;
+  const bool is_exposed = (found.st_mode & (found.st_uid == 0 ? S_IROTH : S_IROTH | S_IRGRP)) != 0;
+  return is_exposed ? std::optional{tls::command_to_hide(path)} : std::nullopt;
 }
 
 /// Orchestrators tell every process where the services are; one may be called troupe, or troupe-client. Then there is
@@ -97,7 +108,8 @@ surroundings real_surroundings() {
           read_file_bytes,
           [](const std::string& line) { std::cerr << line << '\n'; },
           look_at_real,
-          real_home_of};
+          real_home_of,
+          real_remedy_if_exposed};
 }
 
 collected_variables collect_variables(verb which, const surroundings& world) {

@@ -35,6 +35,8 @@ struct surroundings {
   std::function<path_state(const std::string&)> look_at;
   /// The home directory of a user, or one's own if the name is empty. Nothing if there is none.
   std::function<std::optional<std::string>(const std::string&)> home_of;
+  /// If a file's mode lets other users read it, the shell command that stops this. Otherwise nothing.
+  std::function<std::optional<std::string>(const std::string&)> remedy_if_exposed;
 };
 
 /// The process's own environment and file system.
