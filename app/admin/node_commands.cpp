@@ -112,8 +112,8 @@ void troupe_help(node_call& c) {
   const auto lines = {"BACKUP BEGIN | READ NAME NUMBER | END NAME",
                       "FINISH-UPGRADE",
                       "JOIN ID SECRET",
-                      ("MEMBER LIST | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID [HOST:PORT] "
-                       "[LEARNER] | MOVE ID HOST:PORT"),
+                      ("MEMBER LIST | PEERS | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID "
+                       "[HOST:PORT] [LEARNER] | MOVE ID HOST:PORT"),
                       "READS LINEARIZABLE | STALE MILLISECONDS",
                       "STATUS",
                       "TRANSFER [ID]",

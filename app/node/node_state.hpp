@@ -86,6 +86,7 @@ struct node_state {
   std::string waits_for;         ///< Why the cluster is not founded yet; empty once it is.
   membership members;            ///< As committed.
   bool may_have_remote_members = false;
+  std::vector<peer_id> listed_peers;                         ///< The ids in its `--peers`; none if it has a ticket.
   std::shared_ptr<const commands::store_statistics> replica; ///< Of the node's own replica. May be null.
 
   // Clients.

@@ -52,6 +52,7 @@ public:
     node.home = options_.home;
     node.level = 0;
     node.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
+    node.listed_peers = options_.listed_peers;
     node.run_id = options_.run_id;
   }
 

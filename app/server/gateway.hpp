@@ -40,6 +40,8 @@ struct gateway_options {
   /// Has the system make room for so many; may be empty.
   std::function<void(std::size_t)> make_room;
   std::string cluster; ///< Its name, for tickets.
+  /// See `node_state::listed_peers`.
+  std::vector<peer_id> listed_peers;
   /// Redis's settings that differ from its defaults: `requirepass`, `dir`, `enable-debug-command`.
   server_settings::pairs settings;
   /// 40 hexadecimal digits, others each time the node starts.
