@@ -79,10 +79,15 @@ std::string why_no_handover(const peer_state& of, peer_id to) {
   const auto is_meant = [&](const follower_state& each) { return to == nobody ? !is_learner(each.id) : each.id == to; };
   if (std::none_of(of.followers.begin(), of.followers.end(), is_meant))
     return to == nobody ? "ERR there is no other node that votes" : "ERR " + name(to) + " is no member";
-  if (std::none_of(of.followers.begin(), of.followers.end(),
-                   [&](const follower_state& each) { return is_meant(each) && each.connected && each.has_say; }))
-    return "ERR " + (to == nobody ? "no other node" : name(to)) + " answers and may lead; nothing was done";
-  return {};
+  std::string causes;
+  for (const auto& each : of.followers) {
+    if (!is_meant(each))
+      continue;
+    if (each.connected && each.has_say)
+      return {};
+    causes += name(each.id) + (each.connected ? " cannot lead until its log is repaired; " : " is not connected; ");
+  }
+  return "ERR " + causes + "nothing was done";
 }
 
 void troupe_transfer(node_call& c) {
