@@ -191,13 +191,17 @@ std::string founding::trouble_with(peer_id member) const {
   if (words.from != member)
     return "at " + members_.at(member) + " answers " + node_in_words(words.from) + ", where " + node_in_words(member)
         + " is expected: give each node an id of its own, and the same list of peers everywhere";
-  if (words.version >= 2 && !same_ids(words.standing.disks, members_))
-    return name + (words.standing.step == founding_step::founded ? " has founded a cluster" : " was started")
-        + " with the nodes " + ids_of(words.standing.disks) + ", this node with " + ids_of(members_)
-        + ": give the same list of peers everywhere"
-        + (words.standing.step == founding_step::founded
-               ? ", and an empty data directory to whoever founded a cluster by mistake"
-               : "");
+  if (words.version >= 2 && !same_ids(words.standing.disks, members_)) {
+    const bool is_founded = words.standing.step == founding_step::founded;
+    const auto lists = name + (is_founded ? " has founded a cluster" : " was started") + " with the nodes "
+        + ids_of(words.standing.disks) + ", this node with " + ids_of(members_);
+    if (!is_founded)
+      return lists + ": give the same list of peers everywhere";
+    if (words.standing.disks.contains(me_.self))
+      return lists + ": give this node that cluster's list of peers";
+    return lists + ": keep that cluster's data. To join it, stop this node, run troupe member add "
+        + std::to_string(me_.self.value()) + ' ' + members_.at(me_.self) + ", and start this node with the ticket";
+  }
   if (!refusal.empty())
     return name + " refuses this node: " + refusal;
   if (words.disk == me_.disk)

@@ -79,7 +79,7 @@ TEST_CASE("A node whose list names only itself serves alone, and the others say 
     REQUIRE(reply.is_error("CLUSTERDOWN"));
     return has(reply.text, "node 1 (" + address + ") has founded a cluster with the nodes 1, this node with 1,2,3");
   }));
-  // As the text says.
+  // An operator who does not need that data can still begin anew.
   stop(three, peer_id{1});
   std::filesystem::remove_all(three.cluster.at(peer_id{1}).data_directory);
   three.start(peer_id{1});
