@@ -381,9 +381,9 @@ void data_directory::require_ours(const std::string& cluster, peer_id node, cons
                             + list_of(members)
                             + (content_.founding == founding_step::agreed
                                    ? ". They have agreed to found it together: name the same nodes in --peers; or, if "
-                                     "the cluster has never served, stop all nodes and empty all their data directories"
+                                     "the cluster has never served, start all nodes on new data directories"
                                    : ". Members change by troupe member, and another list would elect leaders that lack "
-                                     "what was acknowledged: name the same nodes in --peers, or use another directory"),
+                                     "what was acknowledged: name the same nodes in --peers, and then use troupe member add or remove"),
                         damage::none};
 }
 

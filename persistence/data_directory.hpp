@@ -50,8 +50,8 @@
 namespace troupe {
 
 inline const std::string removed_from_cluster =
-    "this node was removed from its cluster, and its disk never returns. To use the machine again, empty the data "
-    "directory, and join with a ticket of troupe member add";
+    "this node was removed from its cluster, and its disk never returns. To use the machine again, get a ticket with "
+    "troupe member add, and name a new data directory";
 
 /// A data directory in use. Locked until destroyed.
 class data_directory {

@@ -28,7 +28,8 @@ std::string made(file_system& files, std::string directory, bool must_exist) {
   if (must_exist && (!files.exists(directory) || !has_segments(files, directory)))
     throw storage_error{directory,
                         "missing, though this node has had a log: its votes and what it has acknowledged are gone. "
-                        "Restore the directory; if it is lost, this member cannot come back"};
+                        "Put back the directory itself, never an older copy. If it is lost, `troupe member replace` "
+                        "gives this member a new disk"};
   files.make_directories(directory);
   return directory;
 }
