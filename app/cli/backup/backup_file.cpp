@@ -21,7 +21,7 @@ constexpr int taken = -1; ///< In the place of an `errno`: there is a file of th
 
 std::string remedy_for(int fault) {
   switch (fault) {
-  case taken: return "is there already and is not overwritten; remove it, or name another file";
+  case taken: return "is there already and is not overwritten; name another file";
   case ENOENT: return "its folder is not there; make that first, or name another file";
   case ENOSPC:
   case EDQUOT: return "there is no room left; name a file on another disk";

@@ -26,7 +26,7 @@ constexpr std::array remedies{
     remedy{"WRONGPASS", "; give the server's password as TROUPE_REQUIREPASS or with --password-file"},
     remedy{"without any password configured", "; the server has no password: give none"},
     remedy{"invalid bulk length", "; the server takes no value of this size: give a smaller --value-size"},
-    remedy{"WRONGTYPE", "; a key that begins with troupe-bench: holds something else: delete it"},
+    remedy{"WRONGTYPE", "; a key that begins with troupe-bench: holds something else: rename it"},
     remedy{"READONLY", "; this server is a replica: name its master with --at, or only read with --workload get"},
     remedy{"MOVED", of_redis_cluster},
     remedy{"Hash slot not served", of_redis_cluster},

@@ -21,7 +21,7 @@ int make(const std::string& path) {
 std::string why(const std::string& path, int fault) {
   std::error_code ignored;
   const auto words = std::filesystem::is_directory(path, ignored) ? std::string{"is a folder; name a file in it"}
-      : fault == EEXIST ? std::string{"is there already and is not overwritten; remove it, or name another file"}
+      : fault == EEXIST ? std::string{"is there already and is not overwritten; name another file"}
       : fault == ENOENT ? "its folder is not there; make that first, or name another file"
                         : std::string{std::strerror(fault)} + "; name another file";
   return in_plain(path) + ": " + words;
