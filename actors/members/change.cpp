@@ -117,14 +117,16 @@ change_step plan_change(const membership& present, const change_request& request
         : one->is_invited() ? refused_step(node_name(request.id) + " has not joined yet; start it with its ticket")
                             : change_vote(present, request.id, true);
   const auto& address = request.address.empty() && before ? before->address : request.address;
+  // Two members that swap their addresses share one between the two moves.
+  if (request.what == goal::move) {
+    auto moved = present;
+    moved.members.at(request.id).address = address;
+    return moved == present ? done_step(present) : next_step(std::move(moved));
+  }
   for (const auto& [id, other] : present.members)
     if (id != request.id && other.address == address)
       return refused_step(address + " is the address of " + node_name(id));
-  if (request.what != goal::move)
-    return plan_invitation(present, request, address);
-  auto moved = present;
-  moved.members.at(request.id).address = address;
-  return moved == present ? done_step(present) : next_step(std::move(moved));
+  return plan_invitation(present, request, address);
 }
 
 membership leave_joint(membership joint) {

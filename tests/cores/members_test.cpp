@@ -45,6 +45,22 @@ TEST_CASE("members: replace removes the old disk first, and keeps the address an
   }
 }
 
+TEST_CASE("members: one move for each member reaches any assignment of addresses") {
+  for (unsigned assignment = 0; assignment < 4 * 4 * 4; ++assignment) {
+    const auto address_of = [&](std::uint64_t id) {
+      return "a:" + std::to_string(1 + (assignment >> (2 * id - 2)) % 4);
+    };
+    auto present = three_founders();
+    for (const std::uint64_t id : {1, 2, 3}) {
+      change_request request{goal::move, peer_id{id}, address_of(id)};
+      take_step(present, request);
+      CHECK(take_step(present, request) == change_step::kind::done);
+    }
+    for (const auto& [id, member] : present.members)
+      CHECK(member.address == address_of(id.value()));
+  }
+}
+
 TEST_CASE("members: two requests for one id do not undo each other for ever") {
   for (const auto rival : {goal::add, goal::remove, goal::replace}) {
     auto present = three_founders();
