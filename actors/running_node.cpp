@@ -99,7 +99,7 @@ private:
   void note(const membership& members) {
     const auto* before = directory_->changed_members().find(directory_->identity().node);
     if (const auto* own = members.find(directory_->identity().node); own && before && own->address != before->address)
-      logs().warn("event=moved address={} remedy=\"restart this node, unless it listens there already\"", own->address);
+      logs().warn("event=moved address={0} remedy=\"restart this node with --listen {0}\"", own->address);
     directory_->remember_members(members);
     const auto ids = members.ids();
     logs().info("event=members version={} voters={} old_voters={} learners={}", members.version, listed(ids.incoming),
@@ -177,7 +177,8 @@ void take_ticket(data_directory& directory, const join_ticket& ticket) {
     return; // It has been started with it before.
   if (directory.standing().step != founding_step::fresh && (has_joined || directory.cluster_id() != ticket.members.cluster_id))
     throw storage_error{directory.path(),
-                        "belongs to a cluster already, and a ticket is for a new disk: give an empty data directory",
+                        "belongs to a cluster already, and a ticket is for a new disk. Keep this directory, and name a "
+                        "new one; or start its own node, without this ticket",
                         damage::none};
   directory.remember_members(ticket.members, ticket.secret);
 }
@@ -273,7 +274,9 @@ membership running_node::open_directory(file_system& files, node_options& option
     options.listen = options.peers.at(options.self);
   for (const auto& [id, address] : options.peers)
     if (members.find(id) == nullptr)
-      logs().warn("event=not_a_member peer={} why=\"it is among the peers, and only troupe member add makes members\"", id.value());
+      logs().warn("event=not_a_member peer={} why=\"listing a node in --peers does not add it\" "
+                  "remedy=\"if it is to join, run troupe member add {} {}\"",
+                  id.value(), id.value(), to_string(address));
   if (is_named_alone && members.members.size() > 1)
     logs().warn("event=peers_outdated remedy=\"name the other members, too: with these peers an empty disk founds a second cluster\"");
   std::erase_if(options.peers, [ids = members.ids()](const auto& each) { return !ids.is_member(each.first); });

@@ -1,5 +1,6 @@
 #include "actors/link/hello.hpp"
 
+#include "actors/members/remedies.hpp"
 #include "actors/tls/secrets.hpp"
 #include "messages/mutant.hpp"
 #include "messages/wire.hpp"
@@ -25,9 +26,8 @@ refusal_notice changed_disk(const link_identity& me, const hello& theirs, const 
       node(theirs.from) + " has disk uuid " + to_string(theirs.disk) + ", but " + node(me.self) + " knows it by "
           + to_string(remembered)
           + ": its data directory was wiped or replaced, so it has forgotten its votes and its log and could vote"
-            " twice in one term; restore the old data directory. If that is lost, run troupe member replace, and start"
-            " it with the ticket on an empty directory. (If it was meant to be another node, give it an id of"
-            " its own.)"};
+            " twice in one term; restore the old data directory itself, never a backup of it. "
+          + lost_disk_remedy(theirs.from) + ". (If it was meant to be another node, give it a new id with troupe member add.)"};
 }
 
 refusal_notice old_disk(const link_identity& me, const hello& theirs, std::uint64_t seen) {
@@ -35,9 +35,9 @@ refusal_notice old_disk(const link_identity& me, const hello& theirs, std::uint6
           node(theirs.from) + " starts its disk for the " + std::to_string(theirs.boot) + ". time, but " + node(me.self)
               + " has seen it in its " + std::to_string(seen)
               + ". already: its data directory is an older copy, so it has forgotten votes and entries it has promised"
-                " and could vote twice in one term; put back the newest one. If that is lost, run troupe member"
-                " replace. (If it said this before its last"
-                " start, and is heard late, nothing is wrong.)"};
+                " and could vote twice in one term; put back the newest one. "
+              + lost_disk_remedy(theirs.from)
+              + ". (If it said this before its last start, and is heard late, nothing is wrong.)"};
 }
 
 /// This node cannot tell which of the two disks is the copy.
@@ -45,8 +45,8 @@ refusal_notice another_copy(const link_identity& me, const hello& theirs) {
   return {link_refusal::old_disk,
           node(theirs.from) + " was started on another copy of its data directory, which " + node(me.self)
               + " has met: this one lacks what the other has promised since they were one, and could vote twice in one"
-                " term. Only the one that its peers know may go on: put it back, and do not start any other. If it is"
-                " lost, run troupe member replace"};
+                " term. Only the one that its peers know may go on: put it back, and do not start any other. "
+              + lost_disk_remedy(theirs.from)};
 }
 
 refusal_notice copied_disk(const hello& theirs, peer_id owner) {
@@ -114,8 +114,10 @@ std::optional<refusal_notice> judge_membership(const link_identity& me, const he
         ? level_too_low(me, theirs)
         : refusal_notice{link_refusal::joining, "the ticket is good; the leader is adding the disk"};
   if (!theirs.ticket.empty() && !me.members.has(theirs.from, theirs.disk))
-    return refusal_notice{link_refusal::changed_disk, "the ticket of " + node(theirs.from)
-                                                          + " is used or withdrawn; get a new one with troupe member add or replace"};
+    return refusal_notice{link_refusal::changed_disk,
+                          "the ticket of " + node(theirs.from) + " is used or withdrawn; "
+                              + (record != nullptr && !is_invited ? used_ticket_remedy(theirs.from)
+                                                                  : "get a new one with troupe member add")};
   if (is_invited)
     return refusal_notice{link_refusal::unknown_node, node(theirs.from) + " joins only with its ticket: give --ticket"};
   return std::nullopt;
@@ -351,7 +353,8 @@ std::optional<refusal_notice> judge(const link_identity& me, const acquaintances
     return notice;
   if (!known.contains(theirs.from))
     return refusal_notice{link_refusal::unknown_node,
-                          node(theirs.from) + " is not a member of the cluster that " + node(me.self) + " knows"};
+                          node(theirs.from) + " is not a member of the cluster that " + node(me.self)
+                              + " knows; a new node joins with a ticket of troupe member add"};
   return judge_disk(me, known, theirs);
 }
 

@@ -51,8 +51,8 @@ change_step leader::change_members(const change_request& request) {
     step.members = leave_joint(step.members);
   } else if (!is_quorum(step.members.ids(), [this](peer_id id) { return is_caught_up(id); })) {
     return {kind::later,
-            "the voters would have no majority that is connected and has caught up; bring back or remove those that "
-            "are away first"};
+            "the voters would have no majority that is connected and has caught up; first bring back those that "
+            "are away, or remove those that are lost for good"};
   }
   // The first entry only names the founders. Once it is committed, no older program is heard.
   if (present.version == 0)

@@ -196,7 +196,7 @@ node_options options_of(const node_settings& settings) {
   options.credentials = credentials_of(settings);
   options.ticket = settings.ticket;
   if (!settings.join.host.empty())
-    options.ticket = check_ticket(settings, settings.tls_clients == tls_mode::require ? options.credentials : nullptr);
+    options.ticket = check_ticket(settings, options.credentials);
   // Whole, for the log: a relative path leads elsewhere when the node is started from elsewhere.
   std::error_code gone;
   const auto directory = std::filesystem::absolute(settings.data_directory, gone);
@@ -232,6 +232,9 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.most_clients = std::max(max_clients, raise_descriptor_limit(max_clients).rlim_max - other_descriptors);
   options.make_room = [](std::size_t clients) { raise_descriptor_limit(clients); };
   options.cluster = settings.cluster;
+  if (!settings.ticket)
+    for (const auto& each : settings.peers)
+      options.listed_peers.push_back(each.id);
   options.settings = {{"requirepass", settings.client_password},
                       {"enable-debug-command", settings.debug_command},
                       {"maxmemory", std::to_string(settings.max_memory)},

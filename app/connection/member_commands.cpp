@@ -85,7 +85,18 @@ std::string member_list(const membership& present, bool resp3) {
   return text;
 }
 
+std::string id_list(const std::vector<peer_id>& ids, bool resp3) {
+  std::string text;
+  commands::reply_writer reply{text, resp3};
+  reply.array(ids.size());
+  for (const auto id : ids)
+    reply.bulk(std::to_string(id.value()));
+  return text;
+}
+
 dispatch_result troupe_member(connection_call& c) {
+  if (c.size() == 3 && c.is(2, "peers"))
+    return reply_at_once(c, id_list(c.connection.node.listed_peers, c.connection.client.resp3));
   if (c.size() == 3 && c.is(2, "list"))
     return reply_at_once(c, member_list(c.connection.node.members, c.connection.client.resp3));
   return change_member(c, c.arguments.subspan(2));
@@ -114,7 +125,7 @@ void raft_cluster_init(node_call& c) {
 void raft_cluster_join(node_call& c) {
   c.reply.raw(
       not_done("this node has a cluster; get a ticket with RAFT.NODE ADD at the other one, and start a node with "
-               "--ticket on an empty directory"));
+               "--ticket on a new directory"));
 }
 
 void raft_help(node_call& c) {

@@ -135,7 +135,7 @@ TEST_CASE("members: only the newest ticket lets a disk in, once, and only into i
   require_end(run_to_end(all.with_ticket(2, {"--join", to_string(other.node(1).client)})), 1, "no such ticket");
   require_end(run_to_end(all.with_ticket(2, {"--join", to_string(all.node(6).client)})), 4, "leave --join out");
   require_end(run_to_end(all.with_ticket(2, {"--id", "3"})), 2, "is for node 2");
-  require_end(run_to_end(withdrawn), 5, "used or withdrawn");
+  require_end(run_to_end(withdrawn), 5, "used or withdrawn; get a new one with troupe member add\n");
   CHECK(std::system(("grep -rq secret " + all.node(2).data_directory).c_str()) != 0);
   all.run(2, all.with_ticket(2));
   all.await_all(1);
@@ -143,11 +143,15 @@ TEST_CASE("members: only the newest ticket lets a disk in, once, and only into i
 
   all.node(2).process.reset();
   all.node(2).data_directory += "-second";
-  require_end(run_to_end(all.with_ticket(2, {"--join", to_string(all.node(1).client)})), 1, "the ticket is used");
-  require_end(run_to_end(all.with_ticket(2)), 5, "used or withdrawn");
+  require_end(
+      run_to_end(all.with_ticket(2, {"--join", to_string(all.node(1).client)})), 1,
+      "the ticket is used: it lets one disk join, once; start node 2 only on the data directory that has joined");
+  require_end(run_to_end(all.with_ticket(2)), 5,
+              "used or withdrawn; start node 2 only on the data directory that has joined");
   other.invite(2, 1);
   other.node(2).data_directory = all.scratch / "node-2";
-  require_end(run_to_end(other.with_ticket(2)), 5, "belongs to a cluster already");
+  require_end(run_to_end(other.with_ticket(2)), 5,
+              "belongs to a cluster already, and a ticket is for a new disk. Keep this");
   std::filesystem::resize_file(other.tickets[2], 100);
   require_end(run_to_end(other.with_ticket(2)), 2, "is damaged");
 }
@@ -161,7 +165,7 @@ TEST_CASE("members: a change that cannot be made is not done, and says why") {
     require_end(all.tool(1, {"member", action}), 2, "id: not set");
   }
   require_end(all.tool(1, {"member", "add", "2", free_address}), 1, "is a member already");
-  require_end(all.tool(1, {"member", "move", "1", to_string(all.node(2).peer)}), 1, "is the address of node 2");
+  require_end(all.tool(1, {"member", "add", "4", to_string(all.node(2).peer)}), 1, "is the address of node 2");
   require_end(all.tool(1, {"member", "add", "4", "192.0.2.1:7101"}), 1, "is not loopback");
   for (const auto& words : std::vector<growing_cluster::words>{{"RAFT.NODE", "ADD", "x", free_address},
                                                                {"RAFT.NODE", "ADD", "4", "nowhere"},

@@ -235,3 +235,41 @@ TEST_CASE("users count on all nodes, outlast a restart and a backup, and every t
             == three.ask(client, {"ACL", "GETUSER", name}).elements.at(part));
   CHECK(one.connect(1).call({"PING"}, 10s).is_error("NOAUTH"));
 }
+
+TEST_CASE("a node joins a cluster that wants client certificates, as member add prints it or with --join") {
+  secured_cluster all{1};
+  all.run_with_tls(1, {"--tls-auth-clients"});
+  all.require_served(1);
+  const auto ports = free_ports(6);
+  std::vector<child_process> joined;
+  for (const std::uint64_t id : {2, 3, 4}) {
+    const auto name = std::to_string(id);
+    const endpoint client{"127.0.0.1", ports[2 * id - 4]};
+    const auto added = all.tool(1,
+                                {"member", "add", name, "127.0.0.1:" + std::to_string(ports[2 * id - 3]), "--learner",
+                                 "--ticket", all.scratch / ("ticket-" + name)});
+    REQUIRE_MESSAGE(added.end.code == 0, added.err);
+    const auto files = all.ca.write(all.stem(id), all.ca.node(id));
+    const std::map<std::string, std::string> filled{{"HOST:PORT", to_string(client)},
+                                                    {"DIR", all.scratch / ("joined-" + name)},
+                                                    {"CERT", files.certificate},
+                                                    {"KEY", files.key},
+                                                    {"CA", files.ca}};
+    flag_list words;
+    std::istringstream printed{added.out.substr(added.out.find("troupe node") + 7)};
+    for (std::string word; printed >> word;)
+      words.push_back(filled.contains(word) ? filled.at(word) : word);
+    words.insert(words.end(), {"--segment-size", "1MiB"});
+    if (id > 2)
+      words.insert(words.end(),
+                   {"--join", to_string(all.node(1).client), "--tls-clients", id == 3 ? "require" : "allow"});
+    std::string why;
+    const auto log = all.scratch / ("joined-" + name + ".log");
+    auto process = child_process::start(troupe_program, patient(words), log, {}, why);
+    REQUIRE_MESSAGE((process && process->read_line(60s)), why, contents(log));
+    joined.push_back(std::move(*process));
+    auto connection = resp_client::connect(client, 10s, all.of_clients);
+    CHECK(all.ask(connection, {"GET", "k"}).text == "v");
+    CHECK(resp_client::connect(client, 10s, all.ca.trusted_by({})).call({"PING"}, 10s).is_lost());
+  }
+}

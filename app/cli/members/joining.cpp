@@ -1,5 +1,6 @@
 #include "app/cli/members/joining.hpp"
 
+#include "actors/members/remedies.hpp"
 #include "app/cli/resp_client.hpp"
 #include "persistence/data_directory.hpp"
 
@@ -8,20 +9,41 @@
 
 namespace troupe {
 
-join_ticket check_ticket(const node_settings& node, const tls::shared_credentials& credentials) {
-  using namespace std::chrono_literals;
-  const auto& ticket = *node.ticket;
-  const auto& at = node.join;
-  const auto noted = data_directory::read_identity(*real_file_system(), node.data_directory);
-  if (noted && noted->ticket.empty())
-    return ticket;
-  auto client = resp_client::connect(at, 10s, credentials);
+namespace {
+
+using namespace std::chrono_literals;
+
+resp_reply show_ticket(resp_client& client, const join_ticket& ticket) {
   resp_reply answer;
   for (int tries = 0; tries < 20; ++tries) { // A follower learns of a ticket a moment after the operator has it.
     answer = client.call({"TROUPE", "JOIN", std::to_string(ticket.id.value()), ticket.secret}, 10s);
     if (answer.text.find("no such ticket") == std::string::npos)
       break;
     std::this_thread::sleep_for(100ms);
+  }
+  return answer;
+}
+
+} // namespace
+
+join_ticket check_ticket(const node_settings& node, const tls::shared_credentials& credentials) {
+  const auto& ticket = *node.ticket;
+  const auto& at = node.join;
+  const auto noted = data_directory::read_identity(*real_file_system(), node.data_directory);
+  if (noted && noted->ticket.empty())
+    return ticket;
+  const bool begins_with_tls = node.tls_clients == tls_mode::require && !node.certificates.ca.empty();
+  auto client = resp_client::connect(at, 10s, begins_with_tls ? credentials : nullptr);
+  auto answer = show_ticket(client, ticket);
+  if (answer.is_error("DENIED") && !node.certificates.ca.empty() && credentials && !begins_with_tls) {
+    client = resp_client::connect(at, 10s, credentials);
+    answer = show_ticket(client, ticket);
+  }
+  // A node's certificate is no client's. The members still check it, and the ticket, on their own ports.
+  if (client.trouble().starts_with("TLS: the other end refuses")) {
+    std::cerr << "troupe node: --join " << to_string(at)
+              << " does not accept this node's certificate from a client; calling the members that the ticket names\n";
+    return ticket;
   }
   if (node.client_password.empty() && client.call({"PING"}, 1s).is_error("NOAUTH"))
     std::cerr << "troupe node: warning: " << to_string(at)
@@ -39,8 +61,11 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
   if (answer.is_lost())
     throw join_error{exit_code::unreachable,
                      words + "; give a member's client address, or leave --join out: the ticket names the members"};
+  const bool is_used = answer.text.find("the ticket is used") != std::string::npos;
   throw join_error{exit_code::failed,
-                   words + "; check the address, or get a new ticket with troupe member add or replace"};
+                   words + "; "
+                       + (is_used ? used_ticket_remedy(ticket.id)
+                                  : "check the address, or get a new ticket with troupe member add")};
 }
 
 } // namespace troupe

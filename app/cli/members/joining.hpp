@@ -13,6 +13,7 @@ struct join_error {
 };
 
 /// Shows the ticket at a member's client address, unless the node has joined, and returns it with today's members.
+/// Returns it unchanged if that address takes only clients' certificates.
 /// `credentials` is null without TLS. Throws `join_error`, and `storage_error` if the directory is damaged.
 [[nodiscard]] join_ticket check_ticket(const node_settings& node, const tls::shared_credentials& credentials);
 

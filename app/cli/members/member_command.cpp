@@ -1,10 +1,16 @@
 #include "app/cli/members/member_command.hpp"
 
+#include "actors/members/change.hpp"
+#include "actors/shell_word.hpp"
 #include "app/cli/backup/backup_file.hpp"
+#include "app/cli/members/next_steps.hpp"
 #include "app/cli/node_status.hpp"
 
 #include <nlohmann/json.hpp>
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <iomanip>
 #include <iostream>
 
@@ -68,6 +74,76 @@ exit_code tell_failure(const member_settings& settings, const resp_reply& answer
                       + (answer.is_error("ERR") ? "; the server is too old to change members, or no troupe node" : ""));
 }
 
+/// Returns the members as rows of id, role, address and disk. None if the node does not list them.
+std::vector<resp_reply> member_rows(resp_client& client, duration timeout) {
+  auto rows = client.call({"TROUPE", "MEMBER", "LIST"}, timeout).elements;
+  std::erase_if(rows, [](const auto& each) { return each.elements.size() < 4; });
+  return rows;
+}
+
+/// At a terminal, asks before `replace` ends a voter that is not known to be down. Scripts are not asked.
+bool may_replace(resp_client& client, const member_settings& settings) {
+  if (::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0)
+    return true;
+  const auto is_this_voter = [&](const resp_reply& row) {
+    return row.elements[0].text == std::to_string(settings.id) && row.elements[1].text == "voter";
+  };
+  if (std::ranges::none_of(member_rows(client, settings.timeout), is_this_voter))
+    return true;
+  const auto name = node_name(peer_id{settings.id});
+  const auto caught_up = client.call({"TROUPE", "WAIT"}, settings.timeout); // The leader names a member that lags.
+  if (caught_up.text.starts_with("ERR not done: " + name + " is not connected"))
+    return true;
+  std::cerr << name << (caught_up.is_ok() ? " is a healthy voter" : " is a voter, and may be healthy")
+            << ". Replacing it ends its process, and its disk never returns. Replace it? [y/N] ";
+  std::string answer;
+  std::getline(std::cin, answer);
+  return answer == "y" || answer == "Y" || answer == "yes";
+}
+
+/// `status` is null if the user may not ask for it. What the node does not report follows from how the tool got in.
+member_setup setup_of(resp_client& client, const member_settings& settings, const node_status* status) {
+  member_setup setup;
+  if (status != nullptr) {
+    setup.id = status->id;
+    const auto tls = nlohmann::json::parse(status->json).value("tls", nlohmann::json::object());
+    setup.tls = in_plain(tls.value("nodes", "off"));
+    setup.tls_clients = in_plain(tls.value("clients", "off"));
+  } else if (settings.access.credentials) {
+    setup.tls = setup.tls_clients = "require";
+  }
+  if (setup.tls_clients != "off") {
+    const auto setting = client.call({"CONFIG", "GET", "tls-auth-clients"}, settings.timeout).elements;
+    setup.wants_client_certificates =
+        setting.size() == 2 ? setting[1].text == "yes" : !settings.access.files.certificate.empty();
+  }
+  if (const auto peers = client.call({"TROUPE", "MEMBER", "PEERS"}, settings.timeout);
+      peers.what == resp_reply::kind::array) {
+    setup.peers.emplace();
+    for (const auto& each : peers.elements)
+      setup.peers->emplace(std::strtoull(each.text.c_str(), nullptr, 10));
+  }
+  return setup;
+}
+
+void print_invitation(std::ostream& out, const member_settings& settings, const member_setup& asked,
+                      const membership& members) {
+  out << "done: node " << settings.id << (settings.action == "replace" ? " has lost its old disk, and" : "")
+      << " is invited. Start it on a new directory, and add the other members' remaining settings:\n  "
+      << start_command(settings, asked, members) << std::endl;
+  std::cerr << lone_founder_warning(asked, members);
+}
+
+void print_move(resp_client& client, const member_settings& settings) {
+  const auto address = to_string(settings.address);
+  std::cout << "done: node " << settings.id << " is at " << address << "; restart it with --listen "
+            << shell_word(address) << std::endl;
+  for (const auto& row : member_rows(client, settings.timeout))
+    if (row.elements[2].text == address && row.elements[0].text != std::to_string(settings.id))
+      std::cerr << "warning: node " << in_plain(row.elements[0].text)
+                << " has that address, too; move one of the two before you restart any node\n";
+}
+
 } // namespace
 
 exit_code run_member(const member_settings& settings) {
@@ -87,34 +163,25 @@ exit_code run_member(const member_settings& settings) {
     return end_with(none->reached ? exit_code::failed : exit_code::unreachable,
                     "not done: " + to_string(settings.at) + ": " + server_error(none->why)
                         + (none->reached ? "" : "; --at takes a member's client address"));
+  const auto* known = std::get_if<node_status>(&status);
+  if (settings.action == "replace" && !may_replace(client, settings))
+    return end_with(exit_code::failed, "not done: the replacement was not confirmed");
   const auto answer = client.call(command_of(settings), settings.timeout);
   if (answer.is_lost() || answer.what == resp_reply::kind::error)
     return tell_failure(settings, answer);
-  const auto node = "done: node " + std::to_string(settings.id);
   if (settings.action == "list") {
-    const auto* known = std::get_if<node_status>(&status);
     print_members(answer, known != nullptr ? known->leader : nobody, settings.output);
+  } else if (settings.action == "move") {
+    print_move(client, settings);
   } else if (!invites(settings)) {
-    std::cout << node
-              << (settings.action == "remove"        ? " is removed"
-                      : settings.action == "promote" ? " is a voter"
-                                                     : " is at " + to_string(settings.address)
-                          + "; restart it there, with --listen if it is stopped now")
-              << '\n';
+    std::cout << "done: node " << settings.id << (settings.action == "remove" ? " is removed\n" : " is a voter\n");
   } else if (file ? !file->write(answer.text + '\n') || !file->finish() : !(std::cout << answer.text << std::endl)) {
     return end_with(exit_code::failed,
                     "the node is invited, but its ticket cannot be written" + (file ? ": " + file->trouble() : "")
                         + "; give the command again");
   } else {
-    (file ? std::cout : std::cerr) << node << (settings.action == "replace" ? " has lost its old disk, and" : "")
-                                   << " is invited. Start it on an empty directory, with TLS and a password if the "
-                                      "others have them:\n  troupe node --join "
-                                   << to_string(settings.at) << " --ticket "
-                                   << (file ? in_plain(settings.ticket_file, 400) : "FILE")
-                                   << " --client HOST:PORT --data DIR\n";
-    if (const auto ticket = parse_ticket(answer.text); ticket && ticket->members.members.size() == 2)
-      std::cerr << "Add it to the first node's --peers, too, or that one founds a second cluster if it ever loses its "
-                   "disk.\n";
+    print_invitation(file ? std::cout : std::cerr, settings, setup_of(client, settings, known),
+                     parse_ticket(answer.text).value_or(join_ticket{}).members);
   }
   return exit_code::ok;
 }

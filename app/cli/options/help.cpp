@@ -143,7 +143,8 @@ usage: troupe member list
        troupe member move ID HOST:PORT              notes its new address
 
 Each needs --at. HOST:PORT is where the other nodes reach the member. A change needs a majority of the voters; without
-one, see troupe recover. A new node catches up first, and then becomes a voter by itself.
+one, see troupe recover. A new node catches up first, and then becomes a voter by itself. Listing it in --peers does not
+add it. At a terminal, replace asks before it ends a healthy voter.
 
 The answer is done (exit code 0), not done (1; 4 if nothing listens), or unknown (6). After unknown, give the same command
 again. A new ticket for an id replaces an unused one.

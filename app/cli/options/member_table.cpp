@@ -103,7 +103,9 @@ problem complete_by_ticket(node_settings& node, std::vector<resolved_value>& val
         + "; a node that has joined can do with --id, --cluster and --peers of all members instead";
   node.ticket = parse_ticket(contents.text);
   if (!node.ticket)
-    return place + "is no ticket, or is damaged; copy it again, or get a new one with troupe member add";
+    return place
+        + "is no ticket, or is damaged; copy it again, or get a new one with troupe member add. A node that "
+          "has joined can do with --id, --cluster and --peers of all members instead";
   const auto& ticket = *node.ticket;
   const auto fill = [&](std::string_view name, const std::string& text) {
     auto& value = value_of(values, name);
