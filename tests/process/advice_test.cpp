@@ -50,7 +50,8 @@ TEST_CASE("advice: a node that a longer --peers was to add names member add, and
   REQUIRE(comes_true([&] { return has(advice = all.ask(2, {"GET", "precious"}).text, "has founded"); }));
   CHECK_FALSE(has(advice, "empty"));
   auto command = words_after(advice, "run troupe ", ",");
-  CHECK(comes_true([&] { return words_after(contents(all.node(1).log), "run troupe ", "\"") == command; }));
+  REQUIRE(comes_true([&] { return has(contents(all.node(1).log), "event=not_a_member"); }));
+  CHECK(words_after(contents(all.node(1).log), "run troupe ", "\"") == command);
 
   all.node(2).process.reset();
   command.insert(command.end(), {"--ticket", all.tickets[2] = all.scratch / "ticket"});
@@ -90,6 +91,8 @@ TEST_CASE("advice: two members swap their addresses with member move") {
   const auto second = all.tool(1, {"member", "move", "2", to_string(all.node(1).peer)});
   require_end(second, 0);
   CHECK(second.err == "");
+  for (const std::uint64_t id : {1, 2}) // Each has recorded the second move.
+    REQUIRE(comes_true([&] { return has(contents(all.node(id).log), "event=members version=7"); }));
   all.node(2).process.reset();
   auto founder = all.cluster.flags(all.node(1));
   std::ranges::copy(words_after(first.out, "restart it with "), std::back_inserter(founder));

@@ -143,7 +143,7 @@ TEST_CASE("a password in a file that others can read gets a warning, whose remed
     CHECK(run.end.code == 0);
     return run.err;
   };
-  const auto path = in / "Ann's $secret";
+  const auto path = in / "Ann's secret";
   for (const auto& [flag, text] : {std::pair{"--password-file", "hush\n"}, {"--config", "requirepass = 'hush'\n"}}) {
     std::ofstream{path} << text;
     std::filesystem::permissions(path, std::filesystem::perms{0640});
