@@ -184,7 +184,8 @@ void take_ticket(data_directory& directory, const join_ticket& ticket) {
 
 /// Only releases after the first give a cluster an id, or change its members.
 level_options levels_at_start(const data_directory& directory, const node_options& options) {
-  const bool may_have_first_release = directory.cluster_id() == 0 && directory.changed_members().version == 0;
+  const bool may_have_first_release =
+      directory.cluster_id() == 0 && directory.changed_members().version == 0 && options.peers.size() != 1;
   const bool wants_max = options.wants_max_feature_level || !directory.is_founded();
   return {{options.max_feature_level, directory.promised_level()},
           may_have_first_release ? 0u : 1u,

@@ -25,7 +25,7 @@ constexpr std::size_t most_at_once = 256;
 
 /// Whether the applier has nothing to do at an entry of this kind. A kind of a later release is never skipped.
 [[nodiscard]] constexpr bool is_skipped(entry_kind kind) {
-  return kind == entry_kind::no_op || kind == entry_kind::configuration || kind == entry_kind::session;
+  return kind == entry_kind::no_op || kind == entry_kind::configuration;
 }
 
 /// Answers for one who awaits them.

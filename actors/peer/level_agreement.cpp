@@ -58,10 +58,12 @@ void level_agreement::handle(level_event::applied event, const context&) {
 level_agreement::output level_agreement::decide(const level_state& before, const context& peer, instant now) {
   output out;
   // The first release can neither change members nor promise.
-  if (state_.in_force == 0 && (peer.members.version > 0 || promising_ > 1 || lowest(peer.members, supported_in) > 0))
+  if (state_.in_force == 0 && (peer.has_changed_members || promising_ > 1 || lowest(peer.members, supported_in) > 0))
     state_.in_force = 1;
   std::erase_if(requests_, [&](const auto& each) {
     auto outcome = outcome_of(each, peer, now);
+    if (outcome && !outcome->is_in_force && promising_ >= each.level)
+      outcome->why_not += "; the way back is closed, and the level rises by itself once that is mended";
     if (outcome)
       out.replies.push_back({each.asker, *outcome});
     return outcome.has_value();

@@ -233,7 +233,7 @@ level_agreement::context peer_core::level_context() const {
       raft_.is_leader() && (!state_.options.term_start_no_op || state_.log.has({state_.term(), feed_.applied_index()}));
   const auto running = raft_.has_begun() ? phase::running : phase::waiting;
   return {state_.history.latest(), raft_.is_stopped() ? phase::stopped : running, state_.leader,
-          is_ready ? state_.term() : term_number{}};
+          is_ready ? state_.term() : term_number{}, state_.history.committed().version > 0};
 }
 
 // Listeners receive the new level before any request for it gets its reply.

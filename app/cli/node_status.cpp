@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include <iomanip>
+#include <algorithm>
 #include <sstream>
 
 namespace troupe {
@@ -41,7 +42,8 @@ std::optional<node_status> read_status(const std::string& json) try {
     status.leader_heard_ago_ms = read.at("leader_heard_ago_ms").get<std::uint64_t>();
   if (read.contains("feature_level"))
     status.level = read.at("feature_level").get<feature_level>();
-  status.may_go_back = read.value("promised_level", 1u) < read.value("supported_level", 1u);
+  status.promised_level = read.value("promised_level", 1u);
+  status.supported_level = read.value("supported_level", 1u);
   status.json = json;
   return status;
 } catch (const nlohmann::json::exception&) {
@@ -66,9 +68,14 @@ std::string status_table_text(const node_status& status) {
       << '\n';
   if (!status.members.empty())
     out << "members   " << status.members << '\n';
-  if (status.level)
-    out << "level     " << *status.level
-        << (status.may_go_back ? ": the upgrade is not finished; see troupe upgrade finish --help\n" : "\n");
+  if (status.level && status.waits_for.empty()) {
+    out << "level     " << *status.level;
+    if (status.promised_level > std::max<feature_level>(*status.level, 1))
+      out << "; " << status.promised_level << " is promised, so there is no way back";
+    else if (status.promised_level < status.supported_level)
+      out << "; " << status.supported_level << " is available: see troupe upgrade finish --help";
+    out << '\n';
+  }
   if (status.leader_heard_ago_ms)
     out << "age       " << *status.leader_heard_ago_ms << " ms\n";
   if (!status.tls.empty())

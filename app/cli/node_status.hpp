@@ -40,7 +40,8 @@ struct node_status {
   std::string tls_warning;                ///< Empty unless that is soon.
   std::string members;                    ///< Their ids, with the roles of those that are no voters.
   std::optional<feature_level> level;     ///< In force. Releases before 0.3 do not report it.
-  bool may_go_back = false;               ///< It supports a higher level than it has promised.
+  feature_level promised_level = 1;
+  feature_level supported_level = 1;
   std::optional<std::uint64_t> leader_heard_ago_ms;
   std::string json;                       ///< As the node said it.
 };

@@ -17,7 +17,8 @@ exit_code run_upgrade(const upgrade_settings& settings) {
     return fail(refused->reached ? exit_code::failed : exit_code::unreachable, server_error(refused->why));
   const auto reply = client.call({"TROUPE", "FINISH-UPGRADE"}, settings.timeout);
   if (reply.is_lost())
-    return fail(exit_code::unreachable, server_error(reply.text) + "; it is safe to give the command again");
+    return fail(exit_code::unknown,
+                server_error(reply.text) + "; the level may rise, and it is safe to give the command again");
   if (reply.text.starts_with("ERR unknown"))
     return fail(exit_code::failed, "this node runs an older release; upgrade every member first");
   if (reply.what != resp_reply::kind::integer)

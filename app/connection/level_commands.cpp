@@ -25,7 +25,7 @@ private:
   feature_level level_;
 };
 
-/// The row's `since` has raised the level before this runs.
+/// `dispatch` has raised the level to the row's `since` before this runs.
 void finish_upgrade(node_call& c) {
   c.reply.integer(std::int64_t{c.node.level});
 }

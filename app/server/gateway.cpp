@@ -358,6 +358,10 @@ private:
   /// Clients are accepted once the level is known. Before that, most of their commands would be refused.
   void note_level(feature_level level) {
     server_.node().level = std::max(server_.node().level, level);
+    accept_clients();
+  }
+
+  void accept_clients() {
     for (const int socket : std::exchange(sockets_, {}))
       listen_at(socket);
   }
@@ -390,7 +394,7 @@ private:
     if (why != caf::exit_reason::user_shutdown)
       logs().error("event=gateway_lost_peer clients={} lots={}", server_.size(), server_.open_batches());
     peer_ = nullptr;
-    note_level(0);
+    accept_clients();
     run(event::peer_lost{});
   }
 

@@ -96,6 +96,7 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
       {"max-waiting-reads", "20", in(&bounds::waiting_reads), 20},
       {"max-waiting-read-bytes", "3MiB", in(&bounds::waiting_read_bytes), 3u << 20},
       {"max-forwarded", "34MiB", in(&bounds::forwarded_bytes), 34u << 20},
+      {"max-feature-level", "1", [](const node_settings& n) { return n.max_feature_level; }, 1},
       {"max-memory", "33MiB", [](const node_settings& n) { return n.max_memory; }, 33u << 20},
       {"max-clients", "21", [](const node_settings& n) { return n.max_clients; }, 21},
       {"max-args", "22", client(&resp::client_limits::arguments), 22},

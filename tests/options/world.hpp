@@ -64,12 +64,15 @@ struct made_up_world {
       {"requirepass", {"red", "green", "blue"}},
       {"io", {"epoll", "io_uring", "epoll"}},
       {"applier", {"thread", "loop", "thread"}},
+      {"max-feature-level", {"1", "2", "1"}},
       {"enable-debug-command", {"yes", "local", "yes"}},
   };
   if (of.name == "peers" && of.form == setting::shape::count) // The demo's.
     return {"4", "5", "6"};
   if (of.name == "action" && of.value_name.starts_with("list")) // Of `troupe member`.
     return {"list", "add", "remove"};
+  if (of.name == "action" && of.value_name == "finish") // Of `troupe upgrade`.
+    return {"finish", "finish", "finish"};
   if (auto found = special.find(of.name); found != special.end())
     return found->second;
   if (of.is_path)

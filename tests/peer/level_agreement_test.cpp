@@ -18,7 +18,7 @@ struct member {
   }
 
   level_agreement::output step(const auto& event) {
-    return core.step(event, {members, raft, peer_id{2}, leading_term}, now);
+    return core.step(event, {members, raft, peer_id{2}, leading_term, has_changed_members}, now);
   }
   level_agreement::output report(std::uint8_t id, node_levels levels, bool is_connected = true) {
     return step(level_report{peer_id{id}, uuid{{id}}, levels, is_connected});
@@ -35,6 +35,7 @@ struct member {
   membership members;
   phase raft = phase::running;
   term_number leading_term;
+  bool has_changed_members = false;
   instant now;
 };
 
@@ -153,7 +154,9 @@ TEST_CASE("A request that runs out of time names the cause") {
   CHECK(one.outcome_at_deadline().prevented_by == nobody);
   one.request();
   one.raft = phase::stopped;
-  CHECK(one.step(level_event::tick{}).replies.at(0).outcome.why_not == "the node has stopped");
+  CHECK(one.step(level_event::tick{})
+            .replies.at(0)
+            .outcome.why_not.starts_with("the node has stopped; the way back is closed"));
 }
 
 TEST_CASE("Level 1 is in force once no member runs the first release, or once members have changed") {
@@ -167,6 +170,8 @@ TEST_CASE("Level 1 is in force once no member runs the first release, or once me
 
   member changed{{{1, 1}, 0}};
   changed.members.version = 1;
+  CHECK_FALSE(changed.step(level_event::tick{}).changed); // The next leader may cut that entry off.
+  changed.has_changed_members = true;
   CHECK(changed.step(level_event::tick{}).changed == level_state{1, {1, 1}});
 }
 

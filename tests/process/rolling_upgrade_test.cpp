@@ -140,9 +140,9 @@ TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes b
   CHECK(finish().err.find("supports only feature level 1") != std::string::npos);
   three.restart_with(peer_id{2}, troupe_program);
   three.restart_with(peer_id{3}, troupe_program);
-  CHECK(three.nodes.await_status(peer_id{1}).may_go_back);
+  CHECK(three.nodes.await_status(peer_id{1}).promised_level == 1);
   REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at feature level 2\n"; }));
-  CHECK_FALSE(three.nodes.await_status(peer_id{1}).may_go_back);
+  CHECK(three.nodes.await_status(peer_id{1}).promised_level == 2);
   three.lead_and_write(peer_id{2});
   three.check_data();
 

@@ -167,6 +167,11 @@ void add_identity(std::vector<setting>& table) {
                      "Allow addresses other than loopback without TLS, and serve clients there without a password. "
                      "Only for a network that keeps strangers out."),
                [](program_options& options) -> bool& { return node_of(options).insecure; }));
+  table.push_back(a_count(named("max-feature-level", section,
+                                "The highest feature level that this node supports. 1 keeps the way back to release 0.2 "
+                                "open, also in a new cluster."),
+                          highest_feature_level, 1, highest_feature_level,
+                          [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
 
 /// The default is no bound, which no size could say.
@@ -251,11 +256,6 @@ void add_event_loop(std::vector<setting>& table) {
                            {"loop", "thread"}, "loop", [](program_options& options, std::string_view word) {
                              node_of(options).has_applier_thread = word == "thread";
                            }));
-  table.push_back(a_count(named("max-feature-level", section,
-                                "The highest feature level that this node supports. 1 keeps the way back to release 0.2 "
-                                "open, also in a new cluster."),
-                          highest_feature_level, 1, highest_feature_level,
-                          [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
 
 void add_peer_bounds(std::vector<setting>& table) {

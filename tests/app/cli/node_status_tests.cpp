@@ -34,7 +34,21 @@ TEST_CASE("the table of troupe status has the numbers of its JSON") {
            "applied   239\n"
            "last      242\n"
            "log_start 100\n"
-           "snapshot  223 (4935 bytes)\n");
+           "snapshot  223 (4935 bytes)\n"
+           "level     1\n");
+}
+
+TEST_CASE("the table of troupe status shows whether an upgrade can be finished or undone") {
+  node_status status;
+  status.level = 1;
+  status.supported_level = 2;
+  CHECK(status_table_text(status).find("level     1; 2 is available: see troupe upgrade finish") != std::string::npos);
+  status.promised_level = 2;
+  CHECK(status_table_text(status).find("level     1; 2 is promised, so there is no way back") != std::string::npos);
+  status.level = 2;
+  CHECK(status_table_text(status).find("level     2\n") != std::string::npos);
+  status.waits_for = "node 3";
+  CHECK(status_table_text(status).find("level") == std::string::npos);
 }
 
 TEST_CASE("the table of troupe status shows that a node cannot vote, and why") {
