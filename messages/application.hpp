@@ -25,6 +25,10 @@ struct hashed_place {
 [[nodiscard]] std::string encode(const hashed_place& place);
 [[nodiscard]] std::optional<hashed_place> decode_hashed_place(std::string_view content);
 
+/// The content of an entry of kind `time_offset`: the new offset in microseconds, as a little-endian u64.
+[[nodiscard]] std::string encode_time_offset(std::int64_t offset);
+[[nodiscard]] std::optional<std::int64_t> decode_time_offset(std::string_view content);
+
 /// Reported after each `apply_entries`; the peer may then hand on so many bytes more.
 struct applied {
   group_id group;
@@ -33,6 +37,8 @@ struct applied {
   /// The newest place where the state was hashed.
   std::optional<hashed_place> hashed = {};
   feature_level level = 1; ///< In force at `up_to`.
+  /// The state machine's, if it can be raised at that level.
+  std::optional<std::int64_t> time_offset = {};
 };
 
 /// An actor, as a core holds it. Only actors look inside (actors/answering.hpp).

@@ -15,6 +15,12 @@
 //   forward         number u64 | operation u8 | count u32 | checksum u32 | size u32
 //   forward_reply   number u64 | offset u32 | refused u8 | count u32 | per answer: end u32 | the answers' bytes
 //
+// `encode_with_times` adds these behind the head, unless all of them are zero:
+//
+//   vote_reply      wall i64
+//   append_entries  confirmed u64 | log time i64 | clock error i64
+//   append_reply    stamp u64 | wall i64
+//
 // Only append_entries, install_snapshot and forward have a tail.
 #include "troupe/message_codec.hpp"
 
@@ -78,6 +84,41 @@ bool is_sane(const envelope& about) {
   return about.from != nobody && about.to != nobody && about.from != about.to && in_range(about.term);
 }
 
+void put_time(wire_writer& out, std::int64_t time) {
+  out.put(std::bit_cast<std::uint64_t>(time));
+}
+
+std::int64_t take_time(wire_reader& in) {
+  return std::bit_cast<std::int64_t>(in.take<std::uint64_t>());
+}
+
+bool is_time(std::int64_t time) {
+  constexpr auto limit = static_cast<std::int64_t>(number_limit);
+  return time > -limit && time < limit;
+}
+
+/// Each of these reads the times behind a head, if there are any. Returns false if they are malformed.
+bool take_times(wire_reader& in, std::int64_t& wall) {
+  if (in.left() == 0)
+    return true;
+  wall = take_time(in);
+  return wall != 0 && is_time(wall);
+}
+
+bool take_times(wire_reader& in, leader_times& times) {
+  if (in.left() == 0)
+    return true;
+  times = {in.take<std::uint64_t>(), take_time(in), take_time(in)};
+  return times != leader_times{} && is_time(times.log_time) && is_time(times.clock_error);
+}
+
+bool take_times(wire_reader& in, follower_times& times) {
+  if (in.left() == 0)
+    return true;
+  times = {in.take<std::uint64_t>(), take_time(in)};
+  return times != follower_times{} && is_time(times.wall);
+}
+
 using decoded = std::optional<peer_message>;
 
 decoded decode_request_vote(const envelope& about, wire_reader in) {
@@ -98,7 +139,7 @@ decoded decode_vote_reply(const envelope& about, wire_reader in) {
   m.round = in.take<std::uint64_t>();
   m.pre_vote = in.flag();
   m.granted = in.flag();
-  if (!in.complete())
+  if (!take_times(in, m.wall_time) || !in.complete())
     return std::nullopt;
   return m;
 }
@@ -135,7 +176,7 @@ decoded decode_append_entries(const envelope& about, wire_reader in, const share
   if (!in.sound() || !is_place(m.previous) || m.previous.term > about.term || !in_range(m.commit)
       || !in_range(m.repair.until))
     return std::nullopt;
-  if (in.left() != batches * batch_head_bytes)
+  if (in.left() < batches * batch_head_bytes)
     return std::nullopt;
   m.batches.reserve(batches);
   std::size_t offset = 0;
@@ -147,7 +188,7 @@ decoded decode_append_entries(const envelope& about, wire_reader in, const share
     previous = batch->last_position();
     m.batches.push_back(std::move(*batch));
   }
-  if (!in.complete() || offset != tail.size() || !in_range(previous.index))
+  if (!take_times(in, m.times) || !in.complete() || offset != tail.size() || !in_range(previous.index))
     return std::nullopt;
   return m;
 }
@@ -165,7 +206,7 @@ decoded decode_append_reply(const envelope& about, wire_reader in) {
   m.is_full = in.flag();
   m.lost = in.take<std::uint64_t>();
   const bool sane = in_range(m.match) && in_range(m.last) && in_range(m.conflict.term) && in_range(m.conflict.index);
-  if (!in.complete() || !sane)
+  if (!take_times(in, m.times) || !in.complete() || !sane)
     return std::nullopt;
   return m;
 }
@@ -348,6 +389,29 @@ encoded_message encode(const forward_reply& m) {
   for (const auto end : m.ends)
     out.put(end);
   message.head += m.answers;
+  return message;
+}
+
+encoded_message encode_with_times(const vote_reply& m) {
+  auto message = encode(m);
+  if (wire_writer out{message.head}; m.wall_time != 0)
+    put_time(out, m.wall_time);
+  return message;
+}
+
+encoded_message encode_with_times(const append_entries& m) {
+  auto message = encode(m);
+  if (wire_writer out{message.head}; m.times != leader_times{}) {
+    put_time(out.put(m.times.confirmed), m.times.log_time);
+    put_time(out, m.times.clock_error);
+  }
+  return message;
+}
+
+encoded_message encode_with_times(const append_reply& m) {
+  auto message = encode(m);
+  if (wire_writer out{message.head}; m.times != follower_times{})
+    put_time(out.put(m.times.stamp), m.times.wall);
   return message;
 }
 

@@ -37,6 +37,10 @@ struct leader_news {
   spare_for spare = {};
   /// Heartbeats are `timing::idle_heartbeat` apart until the next news.
   bool is_idle = false;
+  /// Log time minus the monotonic clock, in microseconds.
+  std::optional<std::int64_t> time_base = {};
+  /// For the follower that this copy is for. The replicator adds the log time.
+  leader_times times = {};
 };
 
 /// Entries a replicator asked for.
@@ -68,6 +72,8 @@ struct follower_heard {
   /// When the request was *sent* that this answers: check-quorum counts by it.
   instant sent_at;
   bool is_disk_full = false;
+  /// Of the reply to the request of `sent_at`. Nothing if `sent_at` is no request's.
+  std::optional<follower_times> times = {};
 };
 
 /// A replicator's timers. Each is judged when it fires.

@@ -73,6 +73,8 @@ void applier_core::execute(const entry_view& entry) {
     compare_hashes(entry);
   else if (entry.kind == entry_kind::level)
     raise_level(entry);
+  else if (entry.kind == entry_kind::time_offset)
+    set_time_back(entry);
   else
     fail("entry " + text(entry.index) + " is of kind " + text(static_cast<std::uint64_t>(entry.kind))
          + ", which this program does not know. Run a newer release");
@@ -88,6 +90,16 @@ void applier_core::raise_level(const entry_view& entry) {
     level_ = std::max(level_, *level);
 }
 
+void applier_core::set_time_back(const entry_view& entry) {
+  const auto offset = decode_time_offset(entry.content);
+  if (!offset)
+    return fail("entry " + text(entry.index)
+                + " holds a time offset that this program cannot read. Run a newer release");
+  const auto& batch = std::get<entries>(work_.front()).batch_of(entry.index);
+  if (*offset > machine_->time_offset().value_or(*offset))
+    machine_->set_time_back({entry.index, batch.term(), batch.leader_time(), 0, {}, level_}, *offset);
+}
+
 void applier_core::handle(service_done) {
   finish_front();
 }
@@ -99,7 +111,8 @@ void applier_core::finish_front() {
   const auto* batch = std::get_if<entries>(&work_.front());
   applied_ = batch != nullptr ? batch->last() : std::get<load_snapshot>(work_.front()).what.at.index;
   const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
-  out_.to_peer.emplace_back(applied{group_, applied_, batch != nullptr ? batch->bytes() : 0, hashed, level_});
+  const auto offset = level_ >= 2 ? machine_->time_offset() : std::nullopt;
+  out_.to_peer.emplace_back(applied{group_, applied_, batch != nullptr ? batch->bytes() : 0, hashed, level_, offset});
   work_.pop_front();
   while (!held_.empty() && held_.begin()->first <= applied_)
     handle(std::move(held_.extract(held_.begin()).mapped()));

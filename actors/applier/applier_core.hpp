@@ -74,6 +74,7 @@ private:
   void answer(answered_portion<awaiting> portion);
   void execute(const entry_view& entry);
   void raise_level(const entry_view& entry);
+  void set_time_back(const entry_view& entry);
   void compare_hashes(const entry_view& place);
   void fail(std::string why);
   void finish_front();

@@ -70,6 +70,10 @@ public:
   [[nodiscard]] bool is_done() const { return run_ == runs_.size(); }
   [[nodiscard]] log_index last() const { return batches_.back().last(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  /// Returns the batch that holds the entry at `index`, which must be one of these.
+  [[nodiscard]] const entry_batch& batch_of(log_index index) const {
+    return *std::ranges::lower_bound(batches_, index, {}, &entry_batch::last);
+  }
 
   /// Applies the next portion at feature level `level`; must not be done.
   [[nodiscard]] answered_portion<Who> advance(state_machine& machine, feature_level level = 1) {

@@ -103,7 +103,7 @@ private:
   bool pass_on(const Message& m) {
     if (progress_ != progress::up)
       return false;
-    auto message = encode(m);
+    auto message = link_->version >= levels_protocol_version ? encode_with_times(m) : encode(m);
     if (!has_room(message))
       return false;
     if constexpr (std::is_same_v<Message, append_entries>)

@@ -31,7 +31,7 @@ inline constexpr std::uint32_t hello_magic = 0x4c505254; // "TRPL" on the wire
 inline constexpr std::uint16_t protocol_version = 4;
 /// From this version on a node understands configuration entries.
 inline constexpr std::uint16_t members_protocol_version = 3;
-/// From this version on a node reports its feature levels.
+/// From this version on a node reports its feature levels, and messages carry times.
 inline constexpr std::uint16_t levels_protocol_version = 4;
 inline constexpr std::uint16_t oldest_protocol_version = 1;
 

@@ -50,10 +50,22 @@ next_role candidate::handle(const vote_reply& reply) {
   const auto from = reply.about.from;
   const bool is_current =
       reply.pre_vote == is_pre_vote_ && reply.round == round_ && (is_pre_vote_ || reply.about.term == peer_.term());
+  if (is_current && peer_.clock.has_wall())
+    peer_.clock.clocks.note(from, reply.wall_time, began_at_, peer_.now);
   if ((is_current && peer_.members().is_voter(from) && peer_.history.hears(from)) || TROUPE_MUTANT(E10))
     return count(from, reply.granted);
   ++peer_.counters.stale_replies_dropped;
   return {};
+}
+
+// Two candidates of one term may have split the votes. The one whom the other would elect runs again soon, so they do
+// not meet again. It first gives the remaining voters as long again as its election has taken.
+void candidate::note_rival(const request_vote& request) {
+  if (is_pre_vote_ || request.pre_vote || request.about.term != peer_.term())
+    return;
+  const auto own = peer_.log.last_position();
+  if (own > request.last_log || (own == request.last_log && peer_.self < request.about.from))
+    peer_.timer.hasten(peer_.now + leader_watch::pace + (peer_.now - began_at_));
 }
 
 next_role candidate::count(peer_id voter, bool is_granted) {

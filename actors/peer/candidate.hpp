@@ -14,6 +14,8 @@ public:
 
   [[nodiscard]] next_role start();
   [[nodiscard]] next_role handle(const vote_reply& reply);
+  /// Another peer asks for votes.
+  void note_rival(const request_vote& request);
   [[nodiscard]] next_role note_durable();
   [[nodiscard]] next_role tick();
   [[nodiscard]] instant deadline() const { return asks_again_at_; }
@@ -27,6 +29,7 @@ private:
   election_cause cause_;
   std::uint64_t round_;
   ballot votes_;
+  instant began_at_ = peer_.now;
   instant asks_again_at_{};
 };
 

@@ -47,7 +47,7 @@ void client_requests::handle(client_batch batch) {
   batch.who.deadline = peer_.now + options_.client_deadline;
   if (batch.reads_locally() && batch.reads.what == read_policy::kind::stale) {
     peer_.emit(client_reply{batch.who}); // If this one has to wait, the next one may not have to.
-    if (const auto at = peer_.core.up_to_date_at(peer_.now); at && peer_.now - *at <= batch.reads.max_age)
+    if (const auto at = peer_.core.confirmed_at(peer_.now); at && peer_.now - *at <= batch.reads.max_age)
       return peer_.emit(answer_queries{peer_.state.commit, batch.who, batch.block});
   }
   kept_.empty() && !awaits_earlier() ? offer(std::move(batch)) : keep(std::move(batch));
@@ -119,6 +119,8 @@ void client_requests::lose_to_snapshot(log_index index) {
 void client_requests::note_applied(log_index index) {
   unapplied_.applied_up_to(applied_ = index);
   answer_applied_reads();
+  if (peer_.state.clock.has_wall() && peer_.core.is_leader())
+    offer_kept(); // They may have waited for log time.
 }
 
 void client_requests::handle(const raft_output& out) {
@@ -178,12 +180,17 @@ void client_requests::keep(client_batch batch) {
 
 void client_requests::offer_kept() {
   while (!kept_.empty() && peer_.state.leader != nobody && !peer_.core.is_handing_over() && peer_.now >= retries_at_
-         && !awaits_earlier()) {
+         && !awaits_earlier() && !waits_for_time(kept_.front())) {
     auto batch = std::move(kept_.front());
     kept_.pop_front();
     kept_bytes_ -= batch.bytes();
     offer(std::move(batch));
   }
+}
+
+bool client_requests::waits_for_time(const client_batch& batch) {
+  return batch.what == operation::command && peer_.core.is_leader()
+      && peer_.core.step(raft_event::check_time{}, peer_.now).refused.has_value();
 }
 
 void client_requests::look_later() {

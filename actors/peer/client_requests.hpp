@@ -27,7 +27,7 @@ public:
   /// Of a follower, which `who` names. It is not forwarded again.
   void handle(const forward& request, const awaiting& who);
   /// Returns the entry that the reply names as committed, if any.
-  std::optional<log_position> handle(forward_reply reply);
+  std::optional<raft_event::committed> handle(forward_reply reply);
   void handle(const link_sighting& seen);
   /// After each step of Raft: ends reads, and follows a change of leader.
   void handle(const raft_output& out);
@@ -55,6 +55,7 @@ private:
   void offer(client_batch batch);
   void keep(client_batch batch);
   void offer_kept();
+  [[nodiscard]] bool waits_for_time(const client_batch& batch);
   void look_later();
 
   void forward_to_leader(client_batch batch);

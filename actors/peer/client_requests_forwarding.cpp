@@ -32,13 +32,14 @@ void client_requests::send(const forwarded_batch& batch) {
                  : forward{about, batch.number, batch.what, batch.block});
 }
 
-std::optional<log_position> client_requests::handle(forward_reply reply) {
-  std::optional<log_position> committed;
+std::optional<raft_event::committed> client_requests::handle(forward_reply reply) {
+  std::optional<raft_event::committed> committed;
   if (auto* asked = forwarded_.find(reply.number ^ index_question, 0); asked != nullptr && asked->index_asked_at) {
     reply.number = asked->number;
     if (wire_reader in{reply.answers}; reply.refused == 0) {
-      committed = {term_number{in.take<std::uint64_t>()}, log_index{in.take<std::uint64_t>()}};
-      asked->index = in.complete() ? std::optional{committed->index} : std::nullopt;
+      const log_position entry{term_number{in.take<std::uint64_t>()}, log_index{in.take<std::uint64_t>()}};
+      committed = {entry, in.complete() ? *asked->index_asked_at : instant{}};
+      asked->index = in.complete() ? std::optional{entry.index} : std::nullopt;
     }
   }
   committed ? answer_applied_reads() : take_answers(reply);
@@ -58,11 +59,11 @@ void client_requests::take_answers(forward_reply& reply) {
     batch->is_refused = true;
   } else if (reply.refused != 0) {
     if (why == refusal::uncertain)
-      refuse(forwarded_.take_refused_before(reply.number, operation::command), refusal::no_leader);
+      refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);
     refuse(batch->who, why);
     forwarded_.erase(*batch);
   } else {
-    refuse(forwarded_.take_refused_before(reply.number), refusal::no_leader);
+    refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);
     const auto count = static_cast<std::uint32_t>(reply.ends.size());
     peer_.emit(client_reply{batch->who, answer_list{std::move(reply.answers), std::move(reply.ends)}});
     forwarded_.note_answered(*batch, count);
@@ -106,13 +107,14 @@ void client_requests::handle(const link_sighting& seen) {
 
 // Lost commands may have been carried out. Queries have no effect, so the next leader can answer them as well.
 void client_requests::lose_forwards(const std::function<bool(const forwarded_batch&)>& is_lost) {
-  std::uint64_t last_uncertain = 0;
+  const forwarded_batch* last_uncertain = nullptr;
   for (auto& each : forwarded_)
     if (each.what == operation::command && !each.is_refused && is_lost(each))
-      last_uncertain = each.number;
+      last_uncertain = &each;
     else if (keeps_ && each.can_go_again() && is_lost(each))
       each.is_refused = true;
-  refuse(forwarded_.take_refused_before(last_uncertain, operation::command), refusal::no_leader);
+  if (last_uncertain != nullptr)
+    refuse(forwarded_.take_refused_before(*last_uncertain), refusal::no_leader);
   const auto is_over = [&](const auto& each) {
     return is_lost(each) && (!each.is_refused || peer_.now >= each.who.deadline);
   };

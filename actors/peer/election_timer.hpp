@@ -4,6 +4,7 @@
 
 #include "troupe/peer_options.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <random>
 
@@ -21,6 +22,9 @@ public:
   /// Begins the first wait after a start: from half of min to min. If all nodes have just started nobody leads, and
   /// clients wait. A running leader is usually heard sooner. If not, those who hear it grant no pre-vote.
   void begin(instant now) { wait(now, times_.election_timeout_min / 2, times_.election_timeout_min); }
+
+  /// Ends the present wait at `at`, if that is sooner.
+  void hasten(instant at) { deadline_ = std::min(deadline_, at); }
 
   [[nodiscard]] instant deadline() const { return deadline_; }
   [[nodiscard]] bool is_due(instant now) const { return now >= deadline_; }

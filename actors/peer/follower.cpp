@@ -29,6 +29,8 @@ void follower::hear_leader(peer_id id) {
 
 void follower::append(const append_entries& request, append_reply reply) {
   auto& disk = peer_.disk;
+  if (request.number != 0) // Others are made up, while a large message comes in.
+    peer_.clock.follow(request.times.log_time, request.times.clock_error, peer_.now);
   if (disk.is_congested() && !request.batches.empty()) { // The disk hangs. The leader goes back to what is durable.
     reply.last = disk.durable_last();
     return disk.send(reply);
@@ -46,8 +48,10 @@ void follower::append(const append_entries& request, append_reply reply) {
   reply.last = peer_.log.last_index();
   // Entries behind what the request has proven may be another leader's: they are neither committed nor acknowledged.
   peer_.set_commit(std::min(request.commit, TROUPE_MUTANT(R4) ? reply.last : plan.proven));
-  if (request.commit == peer_.commit && peer_.log.term_at(peer_.commit) == peer_.term())
+  if (request.commit == peer_.commit && peer_.log.term_at(peer_.commit) == peer_.term()) {
     peer_.up_to_date_at = peer_.now;
+    peer_.confirm(request.times.confirmed); // The request may have lain in a socket for long.
+  }
   const auto durable = std::min(plan.proven, disk.durable_last());
   if (const auto there = std::min(durable, peer_.commit);
       peer_.vote.lost != 0 && request.repair.lost == peer_.vote.lost && there >= request.repair.until) {

@@ -35,6 +35,11 @@ struct forwarded_batch : client_batch {
   std::optional<instant> index_asked_at = {}; ///< The leader was asked only for the read index,
   std::optional<log_index> index = {};        ///< and has named this one.
 
+  /// Returns whether one client may have operations in both batches. It never has a command and a query under way,
+  /// nor queries of two policies.
+  [[nodiscard]] bool is_ordered_with(const forwarded_batch& other) const {
+    return what == other.what && (what == operation::command || reads.what == other.reads.what);
+  }
   [[nodiscard]] bool can_go_again() const { return who.offset == 0 && !is_overtaken; }
   [[nodiscard]] refusal when_lost() const {
     return what == operation::command ? refusal::uncertain : refusal::no_leader;
@@ -75,7 +80,7 @@ public:
   /// So many more of its operations are answered. It goes with the last.
   void note_answered(forwarded_batch& batch, std::uint32_t count) {
     for (auto before = begin(); batch.what == operation::query && &*before != &batch; ++before)
-      before->is_overtaken = before->what == operation::query;
+      before->is_overtaken = before->is_overtaken || before->is_ordered_with(batch);
     batch.who.offset += count;
     if (batch.who.offset >= batch.who.count)
       erase(batch);
@@ -88,9 +93,9 @@ public:
   }
 
   /// That batch was taken, or may have been. So earlier ones that were refused can go nowhere.
-  [[nodiscard]] std::vector<awaiting> take_refused_before(std::uint64_t number, std::optional<operation> only = {}) {
+  [[nodiscard]] std::vector<awaiting> take_refused_before(const forwarded_batch& taken) {
     const auto is_meant = [&](const auto& each) {
-      return each.is_refused && number > each.number && only.value_or(each.what) == each.what;
+      return each.is_refused && taken.number > each.number && each.is_ordered_with(taken);
     };
     std::vector<awaiting> all;
     for (auto& each : take_if(is_meant))

@@ -1,5 +1,6 @@
 #include "actors/peer/leader.hpp"
 
+#include "messages/application.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
@@ -12,6 +13,8 @@ leader::leader(raft_state& peer) : peer_{peer} {
       followers_[id] = {1, peer_.log.last_position(), peer_.now};
   peer_.out.followers_changed = true;
   peer_.set_leader(peer_.self);
+  peer_.clock.begin_term(peer_.log.last_time(), peer_.now);
+  static_cast<void>(keep_time());
   if (peer_.options.term_start_no_op)
     append(single_entry(entry_kind::no_op));
 }
@@ -20,6 +23,8 @@ void leader::end(refusal why) {
   for (const auto ticket : reads_.abandon())
     peer_.out.failed_reads.push_back({ticket, why});
   peer_.up_to_date_at = up_to_date_at(peer_.now);
+  if (const auto at = confirmed_at(peer_.now))
+    peer_.confirm(*at);
   peer_.out.leadership_ended = peer_.commit;
   peer_.out.followers_changed = true;
   peer_.timer.restart(peer_.now); // It has not been running.
@@ -35,6 +40,8 @@ std::optional<refusal> leader::propose(entry_block block) {
       !uncommitted_.empty() && uncommitted_bytes_ + block.payload.size() > limits.uncommitted_bytes;
   if ((is_over_bound && !TROUPE_MUTANT(R8)) || !has_room_at_quorum())
     return refusal::busy;
+  if (!keep_time())
+    return refusal::no_leader;
   append(std::move(block));
   return std::nullopt;
 }
@@ -48,14 +55,25 @@ bool leader::has_room_at_quorum() const {
   return !peer_.is_disk_full && (!is_any_full || is_quorum(peer_.members(), has_room));
 }
 
-// Log time never goes back. Where it is ahead of the wall clock, it runs 1 % slow.
+// Commands wait while the time is set back: a deadline by the right time would have passed at once.
+bool leader::keep_time() {
+  if (peer_.applied < sets_time_back_at_)
+    return false;
+  const bool knows_offset = peer_.applied > before_term_ || !peer_.options.term_start_no_op;
+  const bool may_wait = peer_.now < began_at_ + peer_.options.times.heartbeat;
+  const auto time = peer_.clock.step({peer_.members(), peer_.log.last_time(), knows_offset, may_wait}, peer_.now);
+  if (!time.offset || is_handing_over() || !has_room_at_quorum())
+    return time.is_set;
+  if (std::exchange(offset_at_request_, peer_.clock.offset()) != peer_.clock.offset())
+    peer_.counters.time_set_back += *time.offset - peer_.clock.offset();
+  append(single_entry(entry_kind::time_offset, encode_time_offset(*time.offset)));
+  sets_time_back_at_ = peer_.log.last_index();
+  return false;
+}
+
 void leader::append(entry_block block) {
-  const auto elapsed = (peer_.now - stamped_at_) / std::chrono::microseconds{1};
-  stamped_at_ += std::chrono::microseconds{elapsed};
-  log_time_ += elapsed;
-  if (peer_.options.wall_clock)
-    log_time_ = std::max(peer_.options.wall_clock(), log_time_ - elapsed / 100);
-  const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), log_time_);
+  const auto time = peer_.clock.stamp(peer_.log.last_time(), peer_.now);
+  const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time);
   uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), batch.size_bytes()).second;
   peer_.append(batch);
   asked_at_ = peer_.now;
@@ -87,6 +105,7 @@ bool leader::finish_step() {
   if (std::exchange(has_news_, false) || peer_.out.commit_advanced || !entries.empty()) {
     peer_.out.news = {lease_until(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
     peer_.out.news->is_idle = is_idle();
+    peer_.out.news->time_base = peer_.clock.base();
   }
   return writes;
 }
@@ -144,6 +163,15 @@ next_role leader::handle(const follower_heard& report) {
   one.sent_at = std::max(one.sent_at, report.sent_at);
   one.read_round = std::max(one.read_round, report.read_round);
   one.is_disk_full = report.is_disk_full;
+  if (report.times) {
+    one.confirmed_at = std::max(one.confirmed_at, report.sent_at);
+    if (report.times->stamp != 0 || one.stamp == 0) { // The reply to a snapshot's piece has no times.
+      one.stamp = report.times->stamp;
+      one.stamp_read_at = peer_.now;
+      if (peer_.clock.has_wall())
+        peer_.clock.clocks.note(report.follower, report.times->wall, report.sent_at, peer_.now);
+    }
+  }
   return advance();
 }
 
@@ -186,6 +214,19 @@ std::optional<instant> leader::up_to_date_at(instant now) const {
   return own_term_commit() ? at_quorum(&follower_progress::sent_at, now) : peer_.up_to_date_at;
 }
 
+std::optional<instant> leader::confirmed_at(instant now) const {
+  return own_term_commit() ? std::optional{at_quorum(&follower_progress::confirmed_at, now)} : std::nullopt;
+}
+
+// The follower made its stamp before the leader read it. So the result is never later than the confirmation was.
+leader_times leader::times_for(const follower_progress& one, std::optional<instant> confirmed_at) {
+  leader_times times{.clock_error = one.clock_error};
+  if (confirmed_at && one.stamp != 0)
+    times.confirmed =
+        one.stamp + static_cast<std::uint64_t>((*confirmed_at - one.stamp_read_at) / std::chrono::nanoseconds{1});
+  return times;
+}
+
 bool leader::is_connected(const follower_progress& one) const {
   return one.sent_at > peer_.now - peer_.options.times.election_timeout_max;
 }
@@ -220,6 +261,9 @@ next_role leader::tick(bool was_paused) {
     recent_commit_ = std::max(recent_commit_, peer_.commit);
     recent_commit_at_ = now;
   }
+  static_cast<void>(keep_time());
+  for (auto& [id, one] : followers_)
+    one.clock_error = peer_.clock.error_of(id, now);
   has_news_ = true;
   advance_transfer();
   return {};

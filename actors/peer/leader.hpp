@@ -20,6 +20,10 @@ struct follower_progress {
   bool has_hung_up = true; ///< It has not answered this leader yet, or its link has closed since.
   spare_for spare = {};
   instant reads_until = {}; ///< It has reads that wait for its own log, so it is not spare until then.
+  instant confirmed_at{};   ///< Like `sent_at`, and never raised by a mere sign of life.
+  std::uint64_t stamp = 0;  ///< Of its newest reply (`follower_times`),
+  instant stamp_read_at{};  ///< and when the leader read that.
+  std::int64_t clock_error = 0;
 };
 
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
@@ -32,6 +36,8 @@ public:
   [[nodiscard]] std::optional<refusal> propose(entry_block block);
   [[nodiscard]] std::optional<refusal> read(const raft_event::read& request);
   void flush();
+  /// Sets or corrects log time. Returns false while commands must wait for that.
+  [[nodiscard]] bool keep_time();
   /// Ends each step: makes the replicators' news, and says whether the new entries are written now.
   [[nodiscard]] bool finish_step();
 
@@ -56,6 +62,10 @@ public:
   [[nodiscard]] bool is_handing_over() const { return transfer_ || !peer_.members().is_voter(peer_.self); }
   /// When a quorum last heard it, once it has committed in its term.
   [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const;
+  /// Returns when a quorum last confirmed it, once it has committed in its term.
+  [[nodiscard]] std::optional<instant> confirmed_at(instant now) const;
+  /// Returns what the next requests to a follower carry, but for the log time.
+  [[nodiscard]] static leader_times times_for(const follower_progress& one, std::optional<instant> confirmed_at);
   [[nodiscard]] instant deadline() const { return looks_at_; }
 
 private:
@@ -93,9 +103,10 @@ private:
   std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each such batch.
   std::size_t uncommitted_bytes_ = 0;
   read_index reads_;
-  std::uint64_t acknowledged_round_ = 0;          ///< The newest read round that a quorum has echoed.
-  std::int64_t log_time_ = peer_.log.last_time(); ///< Of the last entry,
-  instant stamped_at_ = peer_.now;                ///< and when that was.
+  std::uint64_t acknowledged_round_ = 0; ///< The newest read round that a quorum has echoed.
+  instant began_at_ = peer_.now;
+  log_index sets_time_back_at_;                   ///< Its last entry of kind `time_offset`,
+  std::optional<std::int64_t> offset_at_request_; ///< and the offset that this was to raise.
   instant looks_at_ = peer_.now + peer_.options.times.heartbeat;
   instant asked_at_ = peer_.now;           ///< When the last entry or read came.
   log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.

@@ -7,7 +7,10 @@ namespace troupe {
 peer_core::peer_core(const peer_core_parts& parts, instant now)
     : raft_{parts.self, parts.group, parts.members, parts.recovered, parts.options}, peer_{raft_, state_, now},
       snapshots_{peer_, parts.recovered, parts.has_state_views},
-      is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels} {}
+      is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels} {
+  if (parts.levels.own.promised >= 2)
+    raft_.expect_time_offset();
+}
 
 void peer_core::pass_on(raft_output& out) {
   const auto emit_all = [this](auto& actions) {
@@ -20,11 +23,14 @@ void peer_core::pass_on(raft_output& out) {
   emit_all(out.facts);
   if (out.followers_changed)
     match_replicators();
-  if (out.news)
+  if (out.news) {
+    const auto confirmed_at = raft_.leadership()->confirmed_at(peer_.now);
     for (const auto& [id, one] : raft_.leadership()->followers()) {
       out.news->spare = one.spare;
+      out.news->times = role::leader::times_for(one, confirmed_at);
       peer_.emit(to_replicator{id, *out.news});
     }
+  }
   requests_.handle(out);
   if (out.install) {
     snapshots_.note_installed(*out.install);
@@ -73,6 +79,8 @@ void peer_core::handle(const deadline_due& timer) {
   snapshots_.look();
   ask_for_changes();
   tick_levels();
+  for (auto& line : clock_warnings_.step(state_, peer_.now))
+    peer_.emit(std::move(line));
 }
 
 void peer_core::handle(raft_event::begin event) {
@@ -167,7 +175,7 @@ void peer_core::handle(forward_reply&& reply) {
     const change_step unreached{.why = "the leader cannot be reached"};
     pass_on(changes_.step(asker, reply.refused != 0 ? unreached : decode_change_step(reply.answers)));
   } else if (const auto entry = requests_.handle(std::move(reply))) {
-    run_raft(raft_event::committed{*entry});
+    run_raft(*entry);
   }
 }
 
@@ -255,6 +263,7 @@ void peer_core::pass_on(const level_agreement::output& out) {
 
 // Now and then the leader has everyone hash the state. The entry also tells its own hash of the time before.
 void peer_core::handle(const applied& report) {
+  raft_.set_applied(report.up_to, report.time_offset);
   feed_.handle(report);
   snapshots_.handle(report);
   if (report.level > levels_.state().in_force || !levels_.is_settled())
@@ -313,6 +322,11 @@ peer_state peer_core::describe(instant now) const {
   told.level = levels().in_force;
   told.supported_level = levels().own.supported;
   told.promised_level = levels().own.promised;
+  told.machine_time = state_.clock.machine_time(now);
+  told.time_ahead = told.is_leader ? state_.clock.ahead() : 0;
+  for (const auto id : state_.members().members())
+    if (const auto error = state_.clock.error_of(id, now); error != 0)
+      told.clock_errors.emplace_back(id, error);
   if (const auto at = raft_.up_to_date_at(now))
     told.leader_heard_ago = now - *at;
   told.stale_replies_dropped = state_.counters.stale_replies_dropped + requests_.stale_replies();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/peer/apply_feed.hpp"
+#include "actors/peer/clock_warnings.hpp"
 #include "actors/peer/snapshot_schedule.hpp"
 #include "messages/founding.hpp"
 
@@ -49,6 +50,9 @@ public:
       handle(std::move(event));
     return finish_step();
   }
+
+  /// The wall clock for the next steps, in microseconds since 1970. It must have been read before `now`.
+  void set_wall_time(std::int64_t wall, instant now) { raft_.set_wall_time(wall, now); }
 
   [[nodiscard]] peer_state describe(instant now) const;
   [[nodiscard]] const membership& members() const { return state_.history.committed(); }
@@ -138,6 +142,7 @@ private:
   std::optional<std::uint64_t> told_version_; ///< Of the committed configuration.
 
   level_agreement levels_;
+  clock_warnings clock_warnings_;
 
   std::string waits_for_; ///< Why its cluster is not founded yet.
   bool is_flush_due_ = false;

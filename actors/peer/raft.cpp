@@ -21,6 +21,7 @@ void raft::handle_always(raft_event::begin) {
   if (phase_ != phase::made)
     return;
   phase_ = phase::active;
+  peer_.began_at = peer_.now;
   peer_.timer.begin(peer_.now);
   peer_.info("event=begin term=", peer_.term(), " last=", peer_.log.last_index());
   if (peer_.vote.lost != 0)
@@ -31,6 +32,12 @@ void raft::handle_always(raft_event::begin) {
 void raft::handle_always(raft_event::stop) {
   phase_ = phase::stopped;
   become({next_role::follower});
+}
+
+void raft::set_applied(log_index index, std::optional<std::int64_t> time_offset) {
+  peer_.applied = std::max(peer_.applied, index);
+  if (time_offset)
+    peer_.clock.note_offset(*time_offset);
 }
 
 // -- terms and roles -------------------------------------------------------------------------------------------------
@@ -113,7 +120,10 @@ void raft::handle(const request_vote& request) {
   reply.pre_vote = request.pre_vote;
   reply.granted = grant_vote(request);
   reply.about = peer_.to(request.about.from);
+  reply.wall_time = peer_.wall_time;
   peer_.disk.send(reply, rests_on::term_and_vote());
+  if (is_candidate())
+    std::get<role::candidate>(role_).note_rival(request);
 }
 
 // A peer that hears its leader gives no vote and adopts no term: a member that was cut off must not depose that leader.
@@ -173,6 +183,7 @@ void raft::handle(const append_entries& request) {
   auto reply = peer_.reply_to<append_reply>(request);
   reply.last = peer_.log.last_index();
   reply.is_full = peer_.is_disk_full;
+  reply.times = peer_.times();
   if (request.about.term < peer_.term())
     return peer_.disk.send(reply);
   std::get<role::follower>(role_).append(request, reply);
@@ -188,6 +199,8 @@ void raft::handle(const install_snapshot& piece) {
 void raft::handle(raft_event::committed event) {
   if (!is_leader() && event.entry.index > peer_.commit && peer_.log.has(event.entry))
     peer_.set_commit(event.entry.index);
+  if (event.entry.index <= peer_.commit)
+    peer_.confirm(event.asked_at);
 }
 
 // -- the disk --------------------------------------------------------------------------------------------------------
@@ -237,6 +250,11 @@ void raft::handle(const follower_heard& report) {
 void raft::handle(raft_event::flush) {
   if (is_leader())
     leading()->flush();
+}
+
+void raft::handle(raft_event::check_time) {
+  if (is_leader() && !leading()->keep_time())
+    peer_.out.refused = refusal::no_leader;
 }
 
 void raft::handle(raft_event::restart_replicator event) {

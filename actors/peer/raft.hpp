@@ -31,6 +31,13 @@ public:
     return finish_step();
   }
 
+  /// The wall clock for the next steps. It was read before `now`.
+  void set_wall_time(std::int64_t wall, instant now) { peer_.clock.clocks.note_own(peer_.wall_time = wall, now); }
+  /// See `log_clock::expect_offset`.
+  void expect_time_offset() { peer_.clock.expect_offset(); }
+  /// The state machine has applied the log up to `index`.
+  void set_applied(log_index index, std::optional<std::int64_t> time_offset);
+
   [[nodiscard]] const raft_state& state() const { return peer_; }
   /// Null unless it leads.
   [[nodiscard]] const role::leader* leadership() const { return std::get_if<role::leader>(&role_); }
@@ -45,6 +52,10 @@ public:
   }
   [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const {
     return is_leader() ? leadership()->up_to_date_at(now) : peer_.up_to_date_at;
+  }
+  /// Returns a time before which all committed entries are committed here, too.
+  [[nodiscard]] std::optional<instant> confirmed_at(instant now) const {
+    return std::max(is_leader() ? leadership()->confirmed_at(now) : std::nullopt, peer_.confirmed_at);
   }
   /// When `raft_event::tick` has something to do next.
   [[nodiscard]] instant next_deadline() const;
@@ -68,6 +79,7 @@ private:
   void handle(const reception_failed& report) { receiver_.handle(report); }
   void handle(raft_event::tick event);
   void handle(raft_event::flush);
+  void handle(raft_event::check_time);
   void handle(raft_event::committed event);
   void handle(raft_event::compact event);
   void handle(raft_event::restart_replicator event);

@@ -24,6 +24,9 @@ struct tick {
 struct propose {
   entry_block block;
 };
+/// Asks whether the leader's log time is ready for commands. `refused` is set if it is not.
+struct check_time {};
+
 /// A linearizable read. `for_follower` answers it from its own state, and so needs entries without delay.
 struct read {
   std::uint64_t ticket = 0;
@@ -31,9 +34,10 @@ struct read {
 };
 /// Writes and sends the entries that have gathered, and opens one round for the reads.
 struct flush {};
-/// A leader has named this entry as committed, in answer to a read.
+/// A leader has named this entry as committed, in answer to a read that was sent at `asked_at`.
 struct committed {
   log_position entry;
+  instant asked_at{};
 };
 /// Drops the log up to an index that the newest snapshot stands for, and older snapshots.
 struct compact {
@@ -92,7 +96,7 @@ struct raft_output {
   std::vector<failed_read> failed_reads;
   std::vector<fact> facts;
 
-  std::optional<refusal> refused;    ///< Of `propose` and `read`.
+  std::optional<refusal> refused;    ///< Of `propose`, `check_time` and `read`.
   bool is_for_replicator = false;    ///< Of a follower's reply: it answers a present replicator.
   std::string why_not;               ///< Of `hand_over`.
   std::optional<change_step> change; ///< Of a `change_request`.

@@ -29,6 +29,16 @@ raft_state::raft_state(peer_id self, group_id group, const recovered_members& me
     vote = {log.last_position().term, nobody};
 }
 
+follower_times raft_state::times() const {
+  return {stamp_salt + static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::nanoseconds{1}), wall_time};
+}
+
+void raft_state::confirm(std::uint64_t stamp) {
+  const auto age = times().stamp - stamp;
+  if (stamp != 0 && age <= static_cast<std::uint64_t>((now - began_at) / std::chrono::nanoseconds{1}))
+    confirm(now - std::chrono::nanoseconds{age});
+}
+
 void raft_state::append(const entry_batch& batch) {
   log.append(batch);
   history.append(batch);

@@ -7,6 +7,7 @@
 #include "actors/peer/election_timer.hpp"
 #include "actors/peer/leader_watch.hpp"
 #include "actors/peer/log.hpp"
+#include "actors/peer/log_clock.hpp"
 #include "actors/peer/raft_events.hpp"
 
 namespace troupe {
@@ -19,6 +20,7 @@ struct peer_counters {
   std::uint64_t leader_changes = 0;
   duration longest_leader_silence{}; ///< Between two messages of the leader last heard, in its term.
   duration longest_pause{};          ///< By how much the peer's own timer was late.
+  std::int64_t time_set_back = 0;    ///< The microseconds that this peer has asked for as leader.
 };
 
 enum class election_cause : std::uint8_t {
@@ -53,10 +55,17 @@ struct raft_state {
     reply.about = to(request.about.from);
     reply.incarnation = request.incarnation;
     reply.number = request.number;
-    reply.read_round = request.about.term == term() ? request.read_round : 0;
+    reply.read_round = request.about.term == term() || TROUPE_MUTANT(Q4) ? request.read_round : 0;
     reply.lost = vote.lost;
     return reply;
   }
+
+  /// Returns this peer's clocks, for a reply.
+  [[nodiscard]] follower_times times() const;
+  /// The commit index covers all that was committed before `at`.
+  void confirm(instant at) { confirmed_at = std::max(confirmed_at.value_or(at), at); }
+  /// Likewise for a stamp that a leader has derived from `times`. It may stem from an earlier start.
+  void confirm(std::uint64_t stamp);
 
   void append(const entry_batch& batch);
   void cut(log_index from);
@@ -82,10 +91,16 @@ struct raft_state {
   leader_watch watch;
   std::uint64_t vote_round;
   std::optional<instant> up_to_date_at; ///< When it last heard a leader, and had all that this one had committed.
+  std::optional<instant> confirmed_at;  ///< See `confirm`. Stale reads go by it.
+  std::uint64_t stamp_salt = vote_round;
+  instant began_at{};
+  log_clock clock{self, options.times.election_timeout_max, options.wall_clock != nullptr};
+  log_index applied;
   peer_counters counters;
 
-  instant now{};   ///< Of the present step,
-  raft_output out; ///< and what that has decided so far.
+  instant now{};              ///< Of the present step,
+  std::int64_t wall_time = 0; ///< its wall clock if there is one,
+  raft_output out;            ///< and what it has decided so far.
 };
 
 } // namespace troupe

@@ -49,6 +49,8 @@ std::optional<request_batcher::submission> request_batcher::next(kind& kind, ope
   waiting_bytes_ -= batch.block.size_bytes();
   auto next = submission{++last_number_, what, batch.block.take(), batch.reads};
   TROUPE_ASSERT(next.block.count > 0, "a batch holds at least one operation");
+  if (what == operation::query)
+    batch.queries = submitted_queries{next.block.payload};
   kind.unaccepted = kind.last_submitted = next.number;
   submitted_.emplace(next.number, std::move(batch));
   return next;

@@ -24,6 +24,25 @@ struct operation_run {
   std::uint32_t count = 0;
 };
 
+/// Finds the operations of a submitted batch of queries again.
+class submitted_queries {
+public:
+  submitted_queries() = default;
+  explicit submitted_queries(shared_bytes payload) : payload_{std::move(payload)}, next_{payload_.view(), {}} {}
+
+  /// Returns the content of the operation at `offset`, which must not fall from call to call.
+  [[nodiscard]] std::string_view at(std::uint32_t offset) {
+    for (; offset_ < offset; ++offset_)
+      ++next_;
+    return (*next_).content;
+  }
+
+private:
+  shared_bytes payload_;
+  entry_iterator next_;
+  std::uint32_t offset_ = 0;
+};
+
 /// Gathers the operations of all clients of a gateway or port into batches, one gathering for commands and one for
 /// queries, and finds the way back for the answers. At most one batch of each kind is submitted and not yet accepted;
 /// what comes meanwhile gathers in the next. So under load a batch grows by itself, and without load nothing waits.
@@ -44,6 +63,11 @@ public:
     operation_run run;
     const answer_list& answers;
     std::uint32_t first = 0;
+    submitted_queries* queries = nullptr; ///< Of its batch,
+    std::uint32_t offset = 0;             ///< where the first of `answers` stands.
+
+    /// Returns the query that `answers.at(which)` answers.
+    [[nodiscard]] std::string_view query_of(std::uint32_t which) const { return queries->at(offset + which); }
   };
 
   explicit request_batcher(const gather_limits& limits) : limits_{limits} {}
@@ -80,8 +104,8 @@ public:
   void answered(const submission_answered& answered, F&& deliver) {
     accepted(answered.number);
     take(answered.number, answered.offset, static_cast<std::uint32_t>(answered.answers->count()),
-         [&](const operation_run& run, std::uint32_t first) {
-           deliver(delivery{run, *answered.answers, first});
+         [&](const operation_run& run, std::uint32_t first, submitted_queries& queries) {
+           deliver(delivery{run, *answered.answers, first, &queries, answered.offset});
          });
   }
 
@@ -90,7 +114,7 @@ public:
   template <class F>
   void refused(const submission_refused& refused, F&& deliver) {
     accepted(refused.number);
-    take(refused.number, std::nullopt, everything, [&](const operation_run& run, std::uint32_t) { deliver(run); });
+    take(refused.number, std::nullopt, everything, [&](const operation_run& run, auto&&...) { deliver(run); });
   }
 
   /// The peer is gone: hands over every operation, `deliver(const operation_run&, bool submitted)`, and forgets all.
@@ -104,10 +128,10 @@ public:
     unanswered_bytes_ = 0;
     expected_bytes_ = 0;
     for (auto& [number, batch] : submitted)
-      batch.take(everything, [&](const operation_run& run, std::uint32_t) { deliver(run, true); });
+      batch.take(everything, [&](const operation_run& run, auto&&...) { deliver(run, true); });
     for (auto& kind : kinds)
       for (auto& batch : kind.waiting)
-        batch.take(everything, [&](const operation_run& run, std::uint32_t) { deliver(run, false); });
+        batch.take(everything, [&](const operation_run& run, auto&&...) { deliver(run, false); });
   }
 
   /// How large values were of late, node-wide: what a new client's are taken to be. Up at once, down by and by.
@@ -133,6 +157,7 @@ private:
   struct request_batch {
     entry_block_builder block;
     read_policy reads;
+    submitted_queries queries;
     std::vector<operation_run> runs;
     std::size_t cost_bytes = 0;   ///< What it takes until it is answered.
     std::size_t answer_bytes = 0; ///< What its answers are expected to bring.
@@ -140,7 +165,7 @@ private:
     std::uint32_t within = 0;     ///< How many of that run are answered.
     std::uint32_t answered = 0;   ///< How many of the batch are.
 
-    /// Walks up to `count` operations on from where it stands: `each(run, offset from the start of this walk)`.
+    /// Walks up to `count` operations on from where it stands: `each(run, offset within this walk, queries)`.
     template <class F>
     void take(std::uint32_t count, F&& each) {
       std::uint32_t taken = 0;
@@ -154,7 +179,7 @@ private:
           within = 0;
         }
         answered += step;
-        each(part, taken);
+        each(part, taken, queries);
         taken += step;
       }
     }

@@ -39,6 +39,8 @@ void progress::handle(const leader_news& news) {
   read_round_ = std::max(read_round_, news.read_round);
   spare_ = news.spare;
   is_idle_ = news.is_idle;
+  time_base_ = news.time_base;
+  times_ = news.times;
   take_in(news.appended);
 }
 
@@ -72,12 +74,14 @@ void progress::handle(const lost_request& lost) {
 }
 
 // Any answer in this term acknowledges the leader, as of when the question was sent.
-void progress::hear(const std::optional<sent_request>& sent, std::uint64_t read_round) {
+void progress::hear(const std::optional<sent_request>& sent, std::uint64_t read_round, const follower_times& times) {
   if (sent)
     losses_ = 0;
   out_.heard = follower_heard{about_.to,        about_.term,           incarnation_,
                               match_,           sent ? read_round : 0, sent ? sent->sent_at : instant{},
                               is_follower_full_};
+  if (sent)
+    out_.heard->times = times;
 }
 
 void progress::handle(const append_reply& reply) {
@@ -99,7 +103,7 @@ void progress::handle(const append_reply& reply) {
   } else if (!reply.success) {
     note_refusal(reply, *sent);
   }
-  hear(sent, reply.read_round);
+  hear(sent, reply.read_round, reply.times);
 }
 
 // What a success proves holds for the rest of the term, however late it comes.
@@ -323,6 +327,8 @@ void progress::send(std::vector<entry_batch> batches, log_position previous) {
   request.commit = commit_;
   request.read_round = read_round_;
   request.repair = repair_;
+  request.times = times_;
+  request.times.log_time = time_base_ ? *time_base_ + now_.time_since_epoch() / std::chrono::microseconds{1} : 0;
   request.batches = std::move(batches);
   out_.send.push_back(std::move(request));
 }

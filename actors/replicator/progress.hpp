@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/replicator/snapshot_transfer.hpp"
+#include "messages/mutant.hpp"
 #include "messages/replication.hpp"
 #include "messages/snapshots.hpp"
 #include "troupe/client_messages.hpp"
@@ -124,7 +125,7 @@ private:
   [[nodiscard]] std::optional<sent_request> take_sent(std::uint64_t number);
   void remember(const sent_request& sent);
   void note_told();
-  void hear(const std::optional<sent_request>& sent, std::uint64_t read_round);
+  void hear(const std::optional<sent_request>& sent, std::uint64_t read_round, const follower_times& times = {});
   void advance_transfer();
   void give_up_transfer();
   void send_piece(std::uint64_t offset, shared_bytes bytes);
@@ -164,12 +165,14 @@ private:
   std::size_t in_flight_requests_ = 0; ///< With entries, like the two sums below.
   std::size_t in_flight_bytes_ = 0;
   std::size_t in_flight_entries_ = 0;
-  std::uint64_t number_ = about_.term.value() * request_numbers_per_term;
+  std::uint64_t number_ = TROUPE_MUTANT(Q4) ? 0 : about_.term.value() * request_numbers_per_term;
   instant last_told_at_{};
   instant try_again_at_{}; ///< What was put off; not the next heartbeat: reads send some between.
   std::optional<instant> notice_due_;
   spare_for spare_;
   bool is_idle_ = false;
+  std::optional<std::int64_t> time_base_;
+  leader_times times_;
   instant entries_sent_at_{};
   std::optional<instant> batch_due_;
   bool is_beat_timer_set_ = false;

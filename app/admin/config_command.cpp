@@ -25,9 +25,22 @@ void config_get(node_call& c) {
   }
 }
 
+/// Returns whether the command sets `requirepass` while `default` has passwords of its own, which take its place.
+bool sets_unused_password(const node_call& c) {
+  for (std::size_t i = 2; i < c.size(); i += 2)
+    if (c.is(i, "requirepass") && !c.node.access.find(users::default_user, {})->needs_no_password)
+      return true;
+  return false;
+}
+
 void config_set(node_call& c) {
   if (c.size() % 2 != 0)
     return c.reply.error(syntax_error);
+  if (sets_unused_password(c))
+    return c.reply.error(
+        "ERR CONFIG SET failed (possibly related to argument 'requirepass') - the user default has its "
+        "passwords from ACL SETUSER; replace them at all nodes with ACL SETUSER default resetpass "
+        ">PASSWORD");
   if (const auto wrong = c.node.settings.set(c.arguments.subspan(2)); !wrong.empty())
     return c.reply.error(wrong);
   if (const auto& replica = c.node.replica)

@@ -44,6 +44,9 @@ std::optional<node_status> read_status(const std::string& json) try {
     status.level = read.at("feature_level").get<feature_level>();
   status.promised_level = read.value("promised_level", 1u);
   status.supported_level = read.value("supported_level", 1u);
+  status.time_ahead_ms = read.value("time_ahead_ms", std::int64_t{0});
+  for (const auto& each : read.value("clocks_off", nlohmann::json::array()))
+    status.clocks_off.emplace_back(peer_id{each.at("id").get<std::uint64_t>()}, each.at("ahead_ms").get<std::int64_t>());
   status.json = json;
   return status;
 } catch (const nlohmann::json::exception&) {
@@ -84,6 +87,13 @@ std::string status_table_text(const node_status& status) {
     out << "warning   " << status.tls_warning << '\n';
   if (!status.waits_for.empty())
     out << "founded   not yet: " << status.waits_for << '\n';
+  for (const auto& [id, ahead] : status.clocks_off)
+    out << "clock     node " << id.value() << " is " << std::abs(ahead) << (ahead > 0 ? " ms ahead" : " ms behind")
+        << ": set its clock, and run NTP there\n";
+  if (status.time_ahead_ms > 0)
+    out << "time      " << status.time_ahead_ms << " ms ahead of the clocks, so keys expire too early; "
+        << (status.level < 2u ? "setting it back needs feature level 2: see troupe upgrade finish --help\n"
+                              : "it is being set back\n");
   if (status.is_disk_full)
     out << "disk      full: commands are refused, reads go on\n";
   if (!status.has_say)

@@ -18,7 +18,7 @@ constexpr std::string_view debug_disabled =
 /// Asks the leader for the cluster's users. A leader of release 0.1 answers with an error, which means there are none.
 class user_lookup final : public pending_command {
 public:
-  explicit user_lookup(connection_state& connection) {
+  explicit user_lookup(connection_state& connection) : asked_at_{connection.node.now} {
     const auto query = users::users_query(connection.node.access.table().version());
     connection.requests.submit_preparation(operation::query, query.size(), [&](std::string& out) { out += query; });
   }
@@ -27,12 +27,17 @@ public:
     const auto* answer = std::get_if<answered>(&what);
     if (answer == nullptr)
       return {};
-    if (!answer->refused)
+    if (!answer->refused) {
       connection.node.access.update(users::read_answer(answer->reply).table, true);
+      connection.node.access.renew(asked_at_);
+    }
     connection.prepared.has_asked_for_users = true;
     connection.prepared.users_refused = answer->refused;
     return {.is_done = true};
   }
+
+private:
+  instant asked_at_;
 };
 
 struct login_words {
@@ -50,6 +55,18 @@ std::optional<login_words> login_in(const connection_call& c) {
   return std::nullopt;
 }
 
+/// Returns whether a command waits until a leader confirms the users again. A cluster that has never had users asks
+/// only for what needs a leader anyway, so that stale reads and administration go on without one.
+bool needs_renewal(const connection_call& c) {
+  const auto& client = c.connection.client;
+  if (c.connection.node.access.is_confirmed() || c.row.has(harmless) || c.row.name == "multi"
+      || c.row.name == "discard")
+    return false;
+  if (c.connection.node.access.table().version() > 0 || c.row.name == "exec")
+    return true;
+  return c.row.runs_in_store() && (c.row.is_write() || client.reads.what != read_policy::kind::stale);
+}
+
 /// Returns whether the node must ask the leader for the users before it decides on this command.
 bool needs_users(const connection_call& c) {
   auto& node = c.connection.node;
@@ -60,11 +77,11 @@ bool needs_users(const connection_call& c) {
       return false;
     // The user, or its password, may have been made a moment ago through another node.
     const auto user = node.access.find(given->user, node.requirepass());
-    return !user || (user->needs_no_password && given->user == users::default_user)
+    return !user || needs_renewal(c) || (user->needs_no_password && given->user == users::default_user)
         || !node.access.log_in(given->user, given->password, client.who.origin, node.requirepass());
   }
   if (node.access.knows_users())
-    return c.row.has(shows_users) && client.as.may;
+    return (c.row.has(shows_users) || needs_renewal(c)) && client.as.may;
   // Behind a refused MULTI, commands would run one by one.
   if (!client.as.may || c.row.name == "multi" || c.row.name == "discard")
     return false;
@@ -85,7 +102,9 @@ std::optional<dispatch_result> await_users(const connection_call& c) {
   if (!connection.prepared.has_asked_for_users)
     return connection.requests.is_idle() ? dispatch_result::preparing(std::make_unique<user_lookup>(connection))
                                          : dispatch_result::postponed();
-  if (connection.node.access.knows_users())
+  // Without a leader, a login is provisional. It still lets an operator see the node's status.
+  if (connection.node.access.knows_users()
+      && (!connection.prepared.users_refused || c.row.has(no_auth) || !needs_renewal(c)))
     return std::nullopt;
   if (c.row.has(no_auth))
     return deny(c, users_unknown);
@@ -143,7 +162,7 @@ void log_in_by_default(connection_state& connection) {
 std::optional<dispatch_result> authorize(const connection_call& c) {
   const auto& node = c.connection.node;
   const auto& client = c.connection.client;
-  if ((!node.access.knows_users() || c.row.has(no_auth | shows_users)) && needs_users(c))
+  if ((!node.access.is_confirmed() || c.row.has(no_auth | shows_users)) && needs_users(c))
     if (auto result = await_users(c))
       return result;
   if (c.row.has(no_auth))

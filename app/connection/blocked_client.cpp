@@ -30,7 +30,9 @@ public:
 
   [[nodiscard]] std::optional<instant> wakes_at() const override { return command_.wakes_at(); }
   [[nodiscard]] blocking blocks() const override { return blocking::elements; }
-  [[nodiscard]] bool ends_with_input() const override { return command_.is_queued(); }
+  [[nodiscard]] bool ends_with_input(bool is_stopping) const override {
+    return command_.is_queued() && !(is_stopping && command_.may_be_served());
+  }
 
 private:
   [[nodiscard]] std::optional<waiting_command::event> translate(const event& what) const {
@@ -59,7 +61,7 @@ dispatch_result submit_blocking(const connection_call& c) {
   auto& encoder = c.connection.encoder;
   waiting_command command{encoder.next_waiter(),
                           encoder.embedded_call(c.row, c.arguments, c.connection.client.database),
-                          c.connection.node.now};
+                          c.connection.node.now, c.connection.node.level};
   const auto entry = command.entry();
   const auto encode = [&](std::string& out) { out += entry; };
   return c.submit({.bytes = entry.size(), .values = 1}, encode, [&] {

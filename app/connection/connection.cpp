@@ -140,6 +140,8 @@ void connection::receive_answers(const request_batcher::delivery& delivered) {
   for (std::uint32_t i = 0; i < delivered.run.count; ++i) {
     const auto sequence = delivered.run.first_sequence + i;
     const auto which = delivered.first + i;
+    if (state_.requests.repeats_queries() && repeat_query(sequence, delivered, which)) [[unlikely]]
+      continue;
     if (answers.shared.empty()) [[likely]] {
       receive_answer(sequence, answers.at(which));
     } else if (sequence == state_.requests.replies().first_sequence()) {
@@ -153,11 +155,23 @@ void connection::receive_answers(const request_batcher::delivery& delivered) {
   resume();
 }
 
+/// Returns false if the operation is no query that can go through the log.
+bool connection::repeat_query(std::uint64_t sequence, const request_batcher::delivery& delivered, std::uint32_t which) {
+  if (sequence == pipeline::preparation_sequence
+      || state_.requests.replies().at(sequence).what != reply_queue::awaits::query)
+    return false;
+  const auto query = delivered.query_of(which);
+  if (query.starts_with(static_cast<char>(kv::opcode::backup)))
+    return false;
+  state_.requests.resubmit(sequence, query);
+  return true;
+}
+
 void connection::receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared) {
   if (const auto query = commands::query_for_log(answer); query && sequence != pipeline::preparation_sequence
       && state_.requests.replies().at(sequence).what == reply_queue::awaits::query)
     state_.requests.resubmit(sequence, *query);
-  else if (pending_ && sequence == pending_sequence_)
+  else if (is_for_pending(sequence))
     step_pending(pending_command::answered{answer});
   else
     state_.requests.complete(sequence, answer, shared);
@@ -169,7 +183,7 @@ void connection::receive_refusal(const operation_run& run, refusal why) {
     const bool is_write = sequence != pipeline::preparation_sequence
         && state_.requests.replies().at(sequence).what == reply_queue::awaits::write;
     const auto reply = error_reply(refusal_text(why, is_write, state_.node.waits_for));
-    if (pending_ && sequence == pending_sequence_)
+    if (is_for_pending(sequence))
       step_pending(pending_command::answered{reply, why});
     else
       state_.requests.complete(sequence, reply);
@@ -288,7 +302,7 @@ bool connection::is_over() const {
     return false;
   if (state_.requests.is_idle())
     return state_.client.is_closing || !has_waiting_command_;
-  return state_.has_input_ended && pending_ && pending_->ends_with_input()
+  return state_.has_input_ended && pending_ && pending_->ends_with_input(state_.node.is_stopping)
       && pending_sequence_ == state_.requests.replies().first_sequence();
 }
 

@@ -91,6 +91,11 @@ private:
   [[nodiscard]] bool run_command(command_words arguments);
   [[nodiscard]] const commands::command* find(std::string_view name);
   void finish_command(command_words arguments);
+  [[nodiscard]] bool repeat_query(std::uint64_t sequence, const request_batcher::delivery& delivered,
+                                  std::uint32_t which);
+  [[nodiscard]] bool is_for_pending(std::uint64_t sequence) const {
+    return pending_ && (sequence == pending_sequence_ || sequence == pipeline::preparation_sequence);
+  }
   void receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared = {});
   void step_pending(const pending_command::event& what);
   void set_pending(std::unique_ptr<pending_command> pending, std::uint64_t sequence);

@@ -19,7 +19,7 @@ operation_plan entry_encoder::plan_short(const commands::short_entry& entry, com
 void entry_encoder::append_short(std::string& out, const commands::short_entry& entry, command_words arguments) const {
   commands::append_short_entry(out, entry, arguments);
   if (entry.code == kv::opcode::get && node_.level >= 1)
-    kv::append_time(out, node_.unix_time());
+    kv::append_time(out, node_.store_time);
 }
 
 operation_plan entry_encoder::plan_call(const commands::command& row, command_words arguments) {
@@ -33,7 +33,7 @@ operation_plan entry_encoder::plan_call(const commands::command& row, command_wo
 void entry_encoder::append_call(std::string& out, const commands::command& row, command_words arguments) {
   auto header = header_for(row, client_.database);
   if (!row.is_write())
-    header.asked_at = node_.unix_time();
+    header.asked_at = node_.store_time;
   kv::append_opcode(out, row.is_write() ? kv::opcode::call : kv::opcode::ask);
   commands::append_call(out, header, arguments);
 }

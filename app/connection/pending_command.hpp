@@ -74,7 +74,8 @@ public:
   [[nodiscard]] virtual std::optional<instant> wakes_at() const { return std::nullopt; }
   [[nodiscard]] virtual blocking blocks() const { return blocking::no; }
   /// Returns whether the end of the client's input ends the connection without this reply, as in Redis.
-  [[nodiscard]] virtual bool ends_with_input() const { return false; }
+  /// `is_stopping`: the node has ended that input, and the client still reads.
+  [[nodiscard]] virtual bool ends_with_input(bool /*is_stopping*/) const { return false; }
 };
 
 /// What became of a command that was dispatched.

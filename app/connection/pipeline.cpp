@@ -2,6 +2,7 @@
 
 #include "app/protocol/reply.hpp"
 #include "app/protocol/resp3.hpp"
+#include "messages/mutant.hpp"
 
 namespace troupe::resp {
 
@@ -51,6 +52,7 @@ void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   slot.what = reply_queue::awaits::logged_read;
   --queries_;
   ++entries_;
+  repeats_queries_ = queries_ > 0 && !TROUPE_MUTANT(D7);
 }
 
 void pipeline::submit_unanswered(std::string_view entry) {
@@ -64,6 +66,8 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
   TROUPE_ASSERT(slot.what != awaits::nothing, "a request gets one reply");
   if (slot.what != awaits::pending_command)
     --(slot.what == awaits::query ? queries_ : entries_);
+  if (repeats_queries_) [[unlikely]]
+    repeats_queries_ = queries_ > 0;
   if (slot.values > 0) {
     auto bytes = reply.size();
     for (const auto& each : shared)

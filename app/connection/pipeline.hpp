@@ -34,7 +34,8 @@ enum class admission : std::uint8_t {
 
 /// Writes go through the log. Reads go by read index, unless an entry of the same client is unanswered: then they
 /// follow it through the log, and so see it. A write waits for the reads by index before it, so that none sees it.
-/// See docs/decisions/0003-reads-behind-writes.md.
+/// If a read by index is sent through the log after all, the reads behind it follow, and their first answers are
+/// dropped. See docs/decisions/0003-reads-behind-writes.md.
 class pipeline {
 public:
   /// The sequence number of an operation that prepares a command. It has no slot.
@@ -81,6 +82,8 @@ public:
 
   /// Returns whether all requests so far have their reply.
   [[nodiscard]] bool is_idle() const { return replies_.empty(); }
+  /// Returns whether an earlier read has gone through the log after all, so that the open queries must follow it.
+  [[nodiscard]] bool repeats_queries() const { return repeats_queries_; }
   [[nodiscard]] bool has_operations() const { return queries_ + entries_ > 0; }
   [[nodiscard]] reply_queue& replies() { return replies_; }
   [[nodiscard]] const reply_queue& replies() const { return replies_; }
@@ -100,6 +103,7 @@ private:
   command_timer timer_;
   std::size_t queries_ = 0; ///< Slots that await a query.
   std::size_t entries_ = 0; ///< Slots that await an entry.
+  bool repeats_queries_ = false;
 };
 
 /// Returns the keys that CLIENT TRACKING has to remember for a command: those that it reads, if it does nothing else.
@@ -108,7 +112,7 @@ private:
 template <class Encode>
 admission pipeline::submit(const client_request& request, const operation_plan& plan, const Encode& encode) {
   using awaits = reply_queue::awaits;
-  if ((!plan.is_read && queries_ > 0) || !flow_.may_request(plan.values))
+  if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values))
     return admission::postponed;
   const auto bytes = plan.bytes + (client_.caching ? commands::author_bytes : 0);
   if (!admit(bytes, !plan.is_read))

@@ -1,28 +1,85 @@
 // ACL SETUSER and ACL DELUSER, which go through the log.
 #include "app/connection/connection_call.hpp"
+#include "app/users/confirmations.hpp"
 
 #include <algorithm>
+#include <vector>
 
 namespace troupe::resp {
 
 namespace {
 
-/// The answer brings the new users along, so they count at this node before the client receives OK.
+/// Returns the ids of the other members that have a disk.
+std::vector<std::uint64_t> other_nodes(const node_state& node) {
+  std::vector<std::uint64_t> ids;
+  for (const auto& [id, member] : node.members.members)
+    if (id.value() != node.home.node && !member.is_invited())
+      ids.push_back(id.value());
+  return ids;
+}
+
+/// The answer brings the new users along, so they count at this node at once. If rights may be gone, the reply then
+/// waits until all other nodes have confirmed the change, or until their leases have ended.
 class pending_user_change final : public pending_command {
 public:
+  /// `user` is the one that ACL SETUSER names; empty for ACL DELUSER.
+  explicit pending_user_change(std::string user) : user_{std::move(user)} {}
+
   output step(const event& what, connection_state& connection) override {
+    const auto now = connection.node.now;
     const auto* answer = std::get_if<answered>(&what);
-    if (answer == nullptr)
-      return {};
-    const auto changed = users::read_answer(answer->reply);
-    connection.node.access.update(changed.table, false);
-    return {.is_done = true, .reply = std::string{changed.reply}};
+    if (answer != nullptr && !leases_end_)
+      return receive_result(*answer, connection);
+    if (answer != nullptr && (answer->reply == users::all_confirmed || now >= *leases_end_))
+      return {.is_done = true, .reply = reply_, .was_waiting = true};
+    if (answer != nullptr)
+      asks_at_ = std::min(now + (pause_ += pause_ / 2), *leases_end_);
+    else if (std::holds_alternative<woken>(what) && asks_at_ && now >= *leases_end_)
+      return {.is_done = true, .reply = reply_, .was_waiting = true};
+    else if (std::holds_alternative<woken>(what) && asks_at_)
+      ask(connection);
+    return {};
   }
+
+  [[nodiscard]] std::optional<instant> wakes_at() const override { return asks_at_; }
+
+private:
+  output receive_result(const answered& answer, connection_state& connection) {
+    const auto changed = users::read_answer(answer.reply);
+    connection.node.access.update(changed.table, false);
+    reply_ = changed.reply;
+    if (!changed.table || !may_take_rights(*changed.table) || other_nodes(connection.node).empty())
+      return {.is_done = true, .reply = reply_};
+    version_ = changed.table->version();
+    leases_end_ = connection.node.now + access_control::lease;
+    ask(connection);
+    return {};
+  }
+
+  [[nodiscard]] bool may_take_rights(const users::user_table& after) const {
+    const auto found = after.all().find(user_);
+    const bool is_new = !user_.empty() && found != after.all().end() && found->second.made_at == after.version();
+    return !is_new && !reply_.starts_with('-') && after.version() > 0;
+  }
+
+  void ask(connection_state& connection) {
+    asks_at_.reset();
+    const auto query = users::confirming_query(version_, connection.node.home.node, other_nodes(connection.node));
+    connection.requests.submit_preparation(operation::query, query.size(), [&](std::string& out) { out += query; });
+  }
+
+  std::string user_;
+  std::string reply_;
+  std::uint64_t version_ = 0;
+  std::optional<instant> leases_end_;
+  std::optional<instant> asks_at_; ///< Nothing while an operation is under way.
+  duration pause_ = std::chrono::milliseconds{1};
 };
 
-dispatch_result submit_user_change(const connection_call& c, const std::string& entry) {
+dispatch_result submit_user_change(const connection_call& c, const std::string& entry, std::string_view user = {}) {
   const auto encode = [&](std::string& out) { out += entry; };
-  return c.submit({.bytes = entry.size()}, encode, [] { return std::make_unique<pending_user_change>(); });
+  return c.submit({.bytes = entry.size()}, encode,
+                  [&] { return std::make_unique<pending_user_change>(std::string{user}); });
 }
 
 dispatch_result set_user(connection_call& c) {
@@ -32,7 +89,7 @@ dispatch_result set_user(connection_call& c) {
       users::with_hashed_passwords(c.arguments.subspan(3, std::min(c.size() - 3, users::most_rule_bytes + 1)));
   if (const auto error = users::check_rules(rules, command_rule_check(c.connection.node.table)); !error.empty())
     return c.error(error);
-  return submit_user_change(c, users::set_user_entry(c[2], rules));
+  return submit_user_change(c, users::set_user_entry(c[2], rules), c[2]);
 }
 
 dispatch_result delete_users(connection_call& c) {

@@ -1,6 +1,7 @@
 #include "app/connection/waiting_command.hpp"
 
 #include "app/kv/command.hpp"
+#include "app/store/waiting.hpp"
 
 namespace troupe::resp {
 
@@ -41,7 +42,11 @@ waiting_command::output waiting_command::handle(const answered& m, instant now) 
     if (answer.timeout > 0 && answer.timeout < longest_timeout)
       deadline_ = began_ + std::chrono::milliseconds{answer.timeout};
     is_queued_ = true;
+  } else if (answer.what == commands::wait_answer::unserved) {
+    is_queued_ = is_uncertain_ = false;
   } else if (answer.what == commands::wait_answer::gone) {
+    if ((is_queued_ || is_uncertain_) && !commands::can_be_undone(call_))
+      return {{}, {}, refusal::uncertain}; // It may have run, and must not run again.
     is_queued_ = false;
     if (has_asked_to_wait_)
       ++who_.home.start; // All clients of this node arrive at the same new start number.
@@ -73,6 +78,11 @@ waiting_command::output waiting_command::advance(instant now) {
     return {};
   if (is_queued_ && !end_ && deadline_ && now >= *deadline_)
     end_ = end_of_wait::timeout;
+  // Below level 2 the store forgets a reply that nobody fetches, and would then take a repeat for a new command.
+  const bool may_be_forgotten =
+      level_ < 2 && now - began_ >= std::chrono::milliseconds{commands::waiting_clients::held_ms};
+  if (!is_queued_ && is_uncertain_ && may_be_forgotten && !commands::can_be_undone(call_))
+    return {{}, {}, refusal::uncertain};
   const bool lost_an_answer = retry_at_.has_value();
   retry_at_.reset();
   if (is_queued_ && !end_ && !has_changed_ && !lost_an_answer)

@@ -49,8 +49,8 @@ public:
   };
 
   /// `call` is the client's command, as `append_call` writes it. The caller must then submit `entry()`.
-  waiting_command(const commands::waiter_id& who, std::string call, instant now)
-      : who_{who}, call_{std::move(call)}, began_{now} {}
+  waiting_command(const commands::waiter_id& who, std::string call, instant now, feature_level level = 1)
+      : who_{who}, call_{std::move(call)}, began_{now}, level_{level} {}
 
   [[nodiscard]] std::string entry() const;
 
@@ -60,6 +60,8 @@ public:
   [[nodiscard]] const commands::waiter_id& who() const { return who_; }
   /// Returns whether the client is blocked: the command found no elements.
   [[nodiscard]] bool is_queued() const { return is_queued_; }
+  /// Returns whether the log may have given the client a reply that the node has not received yet.
+  [[nodiscard]] bool may_be_served() const { return is_under_way_ || retry_at_.has_value(); }
   /// Returns when `time_passed` is due; nothing while an entry is under way, or if there is no timeout.
   [[nodiscard]] std::optional<instant> wakes_at() const;
 
@@ -71,6 +73,7 @@ private:
   commands::waiter_id who_;
   std::string call_;
   instant began_;
+  feature_level level_;
   std::optional<instant> deadline_;
   std::optional<instant> retry_at_;
   std::optional<commands::end_of_wait> end_; ///< Why the wait must end.

@@ -34,6 +34,16 @@ void databases::begin_entry(std::uint64_t index, std::int64_t now) {
   expire(most_expired_by_entry);
 }
 
+std::int64_t databases::set_time_back(std::int64_t log_time, std::int64_t offset) {
+  auto& clock = shared_->clock;
+  clock.offset = offset;
+  const auto before = std::exchange(clock.now, clock.at(log_time));
+  const auto step = before - clock.now;
+  for (auto& each : shared_->used_at)
+    each = each == 0 ? 0 : std::max<std::int64_t>(each - step, 1);
+  return step;
+}
+
 void databases::expire(std::uint64_t most) {
   if (shared_->expiring == 0)
     return;

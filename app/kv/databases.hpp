@@ -29,6 +29,9 @@ public:
 
   /// An entry is applied: its time never goes back. Removes some of the keys that are due by it.
   void begin_entry(std::uint64_t index, std::int64_t now);
+  /// Raises the clock's offset at an entry of `log_time`. No key may be due. Returns by how many milliseconds the time
+  /// has gone back.
+  std::int64_t set_time_back(std::int64_t log_time, std::int64_t offset);
   /// Removes up to `most` keys that are due, the earliest of each database first.
   void expire(std::uint64_t most);
   /// The first deadline of any key; 0 if there is none.

@@ -26,7 +26,11 @@ namespace troupe::kv {
 /// The last entry that was applied.
 struct machine_clock {
   std::uint64_t index = 0;
-  std::int64_t now = 0; ///< The entry's log time, in milliseconds.
+  std::int64_t now = 0;    ///< The entry's log time minus `offset`, in milliseconds.
+  std::int64_t offset = 0; ///< In microseconds. See `state_machine::time_offset`.
+
+  /// Returns what `now` is at an entry of this log time.
+  [[nodiscard]] std::int64_t at(std::int64_t log_time) const { return (log_time - offset) / 1000; }
 };
 
 /// What holds for the command that is being executed. Nothing of it is replicated.

@@ -22,6 +22,13 @@ void access_control::update(const users::shared_table& table, bool is_confirmed)
   knows_users_ = true;
   permissions_.clear();
   ++generation_;
+  renewals_before_change_ = renewals_;
+}
+
+void access_control::renew(instant asked_at) {
+  expires_at_ = std::max(expires_at_, asked_at + lease);
+  is_expired_ = is_renewal_due_ = false;
+  ++renewals_;
 }
 
 std::optional<users::user> access_control::find(std::string_view name, std::string_view requirepass) const {
@@ -54,7 +61,8 @@ std::optional<login> access_control::admit(std::string_view name, const std::str
   made.may = permissions_of(made.user);
   made.generation = generation_;
   made.made_at = table_->all().at(made.user).made_at;
-  if (!knows_users_)
+  made.renewals = renewals_;
+  if (!is_confirmed())
     made.provisional = who->needs_no_password ? "" : hash;
   return made;
 }
@@ -71,8 +79,8 @@ access_control::change access_control::follow(login& one, const client_origin& f
   if (std::exchange(one.generation, generation_) == generation_ || !one.may)
     return change::none;
   // If no user was ever changed, the provisional login was already checked against the right users.
-  if (const auto hash = std::exchange(one.provisional, std::nullopt);
-      hash && table_->version() > 0 && !admit(one.user, *hash, from, requirepass)) {
+  if (const auto hash = std::exchange(one.provisional, std::nullopt); hash && one.renewals == renewals_before_change_
+      && table_->version() > 0 && !admit(one.user, *hash, from, requirepass)) {
     one.may = nullptr;
     return change::logged_out;
   }

@@ -4,6 +4,7 @@
 
 #include "app/node/permissions.hpp"
 #include "app/users/user_table.hpp"
+#include "troupe/types.hpp"
 
 #include <cstdint>
 #include <map>
@@ -27,17 +28,21 @@ struct login {
   std::uint64_t generation = 0;                ///< The generation of users that `may` was built from.
   /// The user's `made_at`. Reveals a deletion even if the node skipped that version.
   std::uint64_t made_at = 0;
-  /// Set if the login came before the node knew the users: the password's hash (empty: no password). The login is
-  /// checked again once the users are known.
+  /// Set if the login came while the users were not confirmed: the password's hash (empty: no password). The login is
+  /// checked again if they turn out to have changed.
   std::optional<std::string> provisional = {};
+  std::uint64_t renewals = 0; ///< The node's, at the login. One more confirms a provisional login.
 };
 
 /// Each node has its own `requirepass`. It is the password of `default` while that user has `nopass` in the cluster.
 ///
 /// A node that has just started may have an old state. So it knows the users only once a leader has confirmed them.
 /// Until then it uses the users of a new cluster, and connections hold back commands that could do harm.
+/// A confirmation lasts for `lease`. So a change is in force everywhere after that time, also at nodes that missed it.
 class access_control {
 public:
+  static constexpr auto lease = std::chrono::seconds{1};
+
   /// `commands` must outlive this object.
   explicit access_control(const commands::command_table& commands) : commands_{&commands} {}
 
@@ -46,6 +51,16 @@ public:
 
   /// Adopts `table` if it is newer. `is_confirmed`: the table is a leader's answer, in which null means "no change".
   void update(const users::shared_table& table, bool is_confirmed);
+
+  /// A leader has confirmed the users, in reply to a query sent at `asked_at`.
+  void renew(instant asked_at);
+  /// Call at each step. A node without other members misses no change.
+  void expire(instant now, bool has_others) {
+    is_expired_ = has_others && now >= expires_at_;
+    is_renewal_due_ = has_others && now + duration{lease} / 2 >= expires_at_;
+  }
+  [[nodiscard]] bool is_confirmed() const { return knows_users_ && !is_expired_; }
+  [[nodiscard]] bool is_renewal_due() const { return is_renewal_due_; }
 
   [[nodiscard]] bool knows_users() const { return knows_users_; }
   /// Returns the newest user table that the node has seen, confirmed or not.
@@ -76,6 +91,11 @@ private:
   users::shared_table table_ = users::user_table::initial();
   std::map<std::string, std::shared_ptr<const permissions>> permissions_; ///< A cache, by user name.
   std::uint64_t generation_ = 0;
+  instant expires_at_{};
+  std::uint64_t renewals_ = 0;
+  std::uint64_t renewals_before_change_ = 0; ///< When the generation last rose.
+  bool is_expired_ = false;
+  bool is_renewal_due_ = false;
   bool knows_users_ = true;
   bool is_protected_ = true;
 };

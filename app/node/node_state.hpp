@@ -13,6 +13,7 @@
 #include "app/node/release_queue.hpp"
 #include "app/node/server_settings.hpp"
 #include "app/node/slow_log.hpp"
+#include "app/node/store_clock.hpp"
 #include "app/node/tracking.hpp"
 #include "app/store/store_statistics.hpp"
 #include "messages/membership.hpp"
@@ -76,6 +77,8 @@ struct node_state {
   // The server reads both clocks once for each of its steps.
   instant now;
   std::int64_t unix_microseconds = 0;
+  resp::store_clock store_clock;
+  std::int64_t store_time = 0; ///< By `store_clock`, in milliseconds since 1970.
 
   // The node and its cluster.
   commands::node_start home;     ///< The log names this node's clients by it.
@@ -83,6 +86,7 @@ struct node_state {
   std::string_view io = "epoll"; ///< How the event loop reads and writes sockets.
   feature_level level = 1;       ///< The feature level in force.
   bool has_peer = true;          ///< False once the peer has stopped.
+  bool is_stopping = false;      ///< The node reads no further commands.
   std::string waits_for;         ///< Why the cluster is not founded yet; empty once it is.
   membership members;            ///< As committed.
   bool may_have_remote_members = false;

@@ -50,6 +50,11 @@ void append_raft_lines(std::string& out, const peer_state& peer) {
   line(out, "raft_feature_level", peer.level);
   line(out, "raft_promised_level", peer.promised_level);
   line(out, "raft_supported_level", peer.supported_level);
+  line(out, "raft_time_ahead_ms", std::to_string(peer.time_ahead / 1000));
+  std::string clocks;
+  for (const auto& [id, error] : peer.clock_errors)
+    clocks += (clocks.empty() ? "" : ",") + std::to_string(id.value()) + '=' + std::to_string(error / 1000);
+  line(out, "raft_clocks_off", clocks);
   std::size_t n = 0;
   for (const auto& follower : peer.followers)
     line(out, "raft_follower" + std::to_string(n++),
@@ -90,6 +95,10 @@ std::string status_json(const peer_state& peer, const tls_status& tls) {
   json["feature_level"] = peer.level;
   json["promised_level"] = peer.promised_level;
   json["supported_level"] = peer.supported_level;
+  json["time_ahead_ms"] = peer.time_ahead / 1000;
+  json["clocks_off"] = nlohmann::ordered_json::array();
+  for (const auto& [id, error] : peer.clock_errors)
+    json["clocks_off"].push_back({{"id", id.value()}, {"ahead_ms", error / 1000}});
   for (const auto& each : peer.members)
     json["members"].push_back({{"id", each.id.value()}, {"role", name_of(each.role)}, {"address", each.address}});
   if (peer.leader_heard_ago) {

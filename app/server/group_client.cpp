@@ -1,6 +1,7 @@
 #include "app/server/group_client.hpp"
 
 #include "app/kv/command.hpp"
+#include "app/users/confirmations.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -44,6 +45,7 @@ void group_client::receive_own_answers(const request_batcher::delivery& delivere
   const auto& run = delivered.run;
   if (run.client == users_id) {
     node_.access.update(users::read_answer(delivered.answers.at(delivered.first)).table, true);
+    node_.access.renew(*users_asked_at_);
     schedule_users_poll();
   } else if (run.client == memory_id) {
     node_.memory.end_entry();
@@ -81,6 +83,8 @@ std::vector<std::uint64_t> group_client::receive_status(const peer_state* peer, 
   if (std::exchange(clock_awaits_status_, false))
     tick_if_due();
   if (peer != nullptr) {
+    if (node_.store_clock.note(peer->machine_time, node_.now) && clock_.time_left(node_.store_time).count() >= 0)
+      timers_.set(timer_kind::clock, node_.now);
     node_.log_window_bytes = peer->log_window_bytes;
     if (std::exchange(memory_awaits_status_, false))
       submit_memory_entry(input_bytes);
@@ -119,7 +123,7 @@ void group_client::check_clock() {
   timers_.cancel(timer_kind::clock);
   if (!node_.has_peer || clock_awaits_status_)
     return;
-  const auto left = clock_.time_left(node_.unix_time());
+  const auto left = clock_.time_left(node_.store_time);
   if (left.count() > 0) {
     timers_.set(timer_kind::clock, node_.now + left);
   } else if (left.count() == 0) {
@@ -129,7 +133,7 @@ void group_client::check_clock() {
 }
 
 void group_client::tick_if_due() {
-  if (const auto tick = static_cast<char>(kv::opcode::tick); is_leader_ && clock_.is_due(node_.unix_time()))
+  if (const auto tick = static_cast<char>(kv::opcode::tick); is_leader_ && clock_.is_due(node_.store_time))
     submit_own(operation::command, {&tick, 1}, 0);
   timers_.set(timer_kind::clock,
               node_.now + (is_leader_ ? duration{clock_entries::between_entries} : clock_entries::between_looks));
@@ -180,16 +184,18 @@ void group_client::submit_memory_entry(std::size_t input_bytes) {
 
 // -- users -----------------------------------------------------------------------------------------------------------
 
-// A node whose replica lags, or whose disk is full, still forwards commands to the leader. It must not do so for a user
-// who was deleted long ago.
+// A node whose replica lags, or whose disk is full, learns of deleted users only by asking.
 void group_client::poll_users() {
-  polls_users_ = true;
-  submit_own(operation::query, users::users_query(node_.access.table().version()), users_id);
+  if (users_asked_at_)
+    return;
+  users_asked_at_ = node_.now;
+  reported_users_ = node_.access.table().version();
+  submit_own(operation::query, users::confirming_query(reported_users_, node_.home.node), users_id);
 }
 
 void group_client::schedule_users_poll() {
-  polls_users_ = !node_.access.knows_users() || node_.access.table().version() > 0;
-  if (polls_users_)
+  users_asked_at_.reset();
+  if (!node_.access.knows_users() || node_.access.table().version() > 0)
     timers_.set(timer_kind::users, node_.now + between_user_polls);
 }
 

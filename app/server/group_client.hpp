@@ -56,9 +56,10 @@ public:
   /// Applies `maxmemory`. As the leader, writes to the log whether memory is full.
   void check_memory(std::size_t input_bytes);
 
-  /// Asks the leader for the users. Goes on asking until one has answered, and for as long as the cluster has any.
+  /// Asks the leader for the users, and reports the version that this node enforces. Goes on asking until a leader has
+  /// answered, and for as long as the cluster has any users.
   void poll_users();
-  [[nodiscard]] bool polls_users() const { return polls_users_; }
+  [[nodiscard]] bool has_unreported_users() const { return node_.access.table().version() > reported_users_; }
 
 private:
   // The clients under which the node submits operations whose end it needs. Client 0 is for all others.
@@ -92,8 +93,9 @@ private:
   clock_entries clock_;
   bool clock_awaits_status_ = false;
   bool memory_awaits_status_ = false;
-  duration memory_check_time_{}; ///< How long the last measurement took.
-  bool polls_users_ = false;
+  duration memory_check_time_{};          ///< How long the last measurement took.
+  std::optional<instant> users_asked_at_; ///< While the query is under way.
+  std::uint64_t reported_users_ = 0;      ///< The version in the last query.
 };
 
 } // namespace troupe::resp

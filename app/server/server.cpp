@@ -24,6 +24,8 @@ void server::begin_step(instant now) {
     out_.bytes.shrink_to_fit();
   node_.now = now;
   node_.unix_microseconds = gauges_.unix_microseconds();
+  node_.store_time = node_.store_clock.time(node_.unix_microseconds, now);
+  node_.access.expire(now, node_.members.members.size() > 1);
   // An applied entry of level 1 proves that level, also while a member is down and cannot report its release.
   if (node_.level == 0 && node_.replica && node_.replica->has_new_forms())
     node_.level = 1;
@@ -101,9 +103,17 @@ void server::notify(std::uint64_t client, const pending_command::event& what) {
 
 // -- sockets ---------------------------------------------------------------------------------------------------------
 
+void server::handle(const event::connected& client) {
+  clients_.add(client, group_.batcher());
+  if (node_.access.is_renewal_due())
+    handle(event::poll_users{});
+}
+
 void server::handle(const event::received& input, client_connection& from) {
   if (from.has_last_reply)
     return;
+  if (node_.access.is_renewal_due())
+    group_.poll_users();
   clients_.receive(from, input);
   flush(from);
   // The client that holds most makes room: commands that never end cannot keep out those that do.
@@ -139,6 +149,7 @@ void server::handle(event::poll_users) {
 }
 
 void server::handle(event::stop) {
+  node_.is_stopping = true;
   for (const auto id : client_ids())
     clients_.touch(id)->core.end_input();
   flush_touched();
@@ -257,7 +268,7 @@ void server::handle(event::peer_lost) {
 
 /// Applies a change of the users to all connections.
 void server::update_logins() {
-  if (node_.access.table().version() > 0 && !group_.polls_users())
+  if (group_.has_unreported_users())
     group_.poll_users();
   if (std::exchange(logins_generation_, node_.access.generation()) != node_.access.generation())
     for (const auto id : client_ids())

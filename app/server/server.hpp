@@ -52,7 +52,7 @@ private:
   void end_step();
 
   // From the sockets.
-  void handle(const event::connected& client) { clients_.add(client, group_.batcher()); }
+  void handle(const event::connected& client);
   void handle(const event::received& input, client_connection& from);
   void handle(event::written report, client_connection& to);
   void handle(event::input_ended, client_connection& from);

@@ -27,6 +27,12 @@ public:
 
   /// `now` is in milliseconds since 1970, by the state's clock. The clocks of the asking nodes may differ.
   void drop_idle(std::int64_t now);
+  /// The state's clock has gone back by `step` milliseconds.
+  void set_time_back(std::int64_t step) {
+    for (auto& [name, one] : open_)
+      if (one->idle_since)
+        *one->idle_since -= step;
+  }
   [[nodiscard]] bool is_empty() const { return open_.empty(); }
 
 private:

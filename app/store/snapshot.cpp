@@ -9,6 +9,8 @@
 //            | the users, as one argument (see app/users/user_table.hpp), if anybody has ever changed them
 //            | { head | key | bytes } per upload (see uploads.hpp); unchanged users before them are an empty argument
 //
+// A state whose time was set back begins with "TKV4", and has the offset as a sixth number of its `clock`.
+//
 // Numbers behind the magic are little-endian, those within arguments big-endian. Everything else is an argument of
 // command.hpp: length and bytes. The checksum is of the state hash and `clock`, which is one argument: last index, log
 // time, expired keys, changes, whether memory is full, and where keys were changed last, for each bucket that has a
@@ -33,6 +35,7 @@ namespace {
 
 constexpr std::string_view old_magic = "TKV2";
 constexpr std::string_view snapshot_magic = "TKV3";
+constexpr std::string_view offset_magic = "TKV4";
 constexpr std::size_t number_bytes = 8;
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 
@@ -59,6 +62,8 @@ std::string clock_words(const shared_state& shared) {
   append_ordered(words, shared.expired_keys);
   append_ordered(words, shared.changes);
   append_ordered(words, shared.is_full ? 1 : 0);
+  if (shared.clock.offset != 0)
+    append_ordered(words, static_cast<std::uint64_t>(shared.clock.offset));
   for (std::size_t bucket = 0; bucket < shared_state::buckets; ++bucket)
     if (shared.changed_at[bucket] != 0) {
       words += static_cast<char>(bucket >> 8);
@@ -73,8 +78,8 @@ std::uint64_t checksum_of(std::uint64_t state_hash, std::string_view clock_words
   return entry_hash(state_hash, words_sum(clock_words), clock_words.size());
 }
 
-void read_clock(shared_state& shared, std::string_view words) {
-  constexpr std::size_t numbers = 5;
+void read_clock(shared_state& shared, std::string_view words, bool has_offset) {
+  const std::size_t numbers = has_offset ? 6 : 5;
   constexpr std::size_t place_bytes = 2 + number_bytes;
   if (words.size() < numbers * number_bytes || (words.size() - numbers * number_bytes) % place_bytes != 0)
     refuse("its clock makes no sense");
@@ -83,6 +88,9 @@ void read_clock(shared_state& shared, std::string_view words) {
   shared.expired_keys = ordered_at(words.substr(2 * number_bytes));
   shared.changes = ordered_at(words.substr(3 * number_bytes));
   shared.is_full = ordered_at(words.substr(4 * number_bytes)) != 0;
+  shared.clock.offset = has_offset ? static_cast<std::int64_t>(ordered_at(words.substr(5 * number_bytes))) : 0;
+  if (has_offset && (shared.clock.offset <= 0 || shared.clock.offset >= std::int64_t{1} << 62))
+    refuse("its time offset makes no sense");
   std::size_t next = 0;
   for (words.remove_prefix(numbers * number_bytes); !words.empty(); words.remove_prefix(place_bytes)) {
     const auto bucket =
@@ -125,7 +133,7 @@ public:
       for (unsigned number = 1; number < databases::count; ++number)
         static_cast<void>(all.at(number).view()); // All are always of one generation, so that values can move.
     } else {
-      out() = snapshot_magic;
+      out() = all.clock().offset != 0 ? offset_magic : snapshot_magic;
       const auto clock = clock_words(all.shared());
       append_number(out(), checksum_of(state.state_hash(), clock));
       append_argument(out(), clock);
@@ -377,7 +385,7 @@ void read_users_and_uploads(parts_of& parts, store_state& state) {
   }
 }
 
-void read_new(parts_of& parts, store_state& state) {
+void read_new(parts_of& parts, store_state& state, bool has_offset) {
   auto& made = state.all;
   const auto checksum = number_at(parts.bytes(number_bytes));
   const std::string clock{parts.argument()};
@@ -407,7 +415,7 @@ void read_new(parts_of& parts, store_state& state) {
     space.put_record(std::move(entry));
   }
   made.forget_changes();
-  read_clock(made.shared(), clock);
+  read_clock(made.shared(), clock, has_offset);
   for (auto row = parts.argument(); !row.empty(); row = parts.argument())
     if (!state.waiting.read_row(made, row))
       refuse("a client that waits makes no sense");
@@ -425,10 +433,10 @@ store_state read_all_of(chunk_source& chunks, const commands::store_statistics* 
   const std::string begins{parts.bytes(snapshot_magic.size())};
   if (begins == old_magic)
     read_old(parts, made.all);
-  else if (begins == snapshot_magic)
-    read_new(parts, made);
+  else if (begins == snapshot_magic || begins == offset_magic)
+    read_new(parts, made, begins == offset_magic);
   else
-    refuse("does not begin with TKV2 or TKV3");
+    refuse("does not begin with TKV2, TKV3 or TKV4");
   return made;
 }
 

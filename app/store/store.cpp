@@ -5,6 +5,7 @@
 #include "app/store/prefetch.hpp"
 #include "app/store/transaction.hpp"
 #include "app/protocol/reply.hpp"
+#include "messages/mutant.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -27,21 +28,30 @@ bool is_new_form(opcode code) {
 
 } // namespace
 
-std::size_t store::apply(std::span<const command> commands, answer_list& answers) {
-  std::size_t applied = 0;
+bool store::begin_entries() {
   if (listeners_.statistics)
     all_.context().limits = listeners_.statistics->limits();
   const auto notes_changes = listeners_.notify && listeners_.statistics && listeners_.statistics->are_changes_wanted();
   all_.shared().notes_changes = notes_changes;
   all_.shared().has_changed_whole = false;
   all_.context().dropped = listeners_.notify ? &dropped_ : nullptr;
+  return notes_changes;
+}
+
+inline void store::begin_entry(const command& entry) {
+  all_.begin_entry(entry.index.value(), all_.clock().at(entry.leader_time));
+  state_.waiting.begin_entry(all_, entry.level);
+  state_.uploads.begin_entry(all_.clock().now);
+}
+
+std::size_t store::apply(std::span<const command> commands, answer_list& answers) {
+  std::size_t applied = 0;
+  const auto notes_changes = begin_entries();
   while (applied < commands.size() && !answers.is_full()) {
     if (applied % trie_prefetch::most_keys == 0)
       prefetch(commands.subspan(applied));
     const auto& next = commands[applied++];
-    all_.begin_entry(next.index.value(), next.leader_time / 1000);
-    state_.waiting.begin_entry(all_);
-    state_.uploads.begin_entry(all_.clock().now);
+    begin_entry(next);
     if (notes_changes)
       note_changes({});
     auto content = std::string_view{next.content};
@@ -56,13 +66,35 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
       note_changes(by);
     answers.end_answer();
   }
+  end_entries();
+  return applied;
+}
+
+void store::set_time_back(const command& at, std::int64_t offset) {
+  const auto notes_changes = begin_entries();
+  forget_old_changes();
+  all_.use_new_forms();
+  begin_entry(at);
+  all_.expire(TROUPE_MUTANT(T3) ? 0 : most_expired_by_tick);
+  state_.waiting.serve(all_);
+  if (const auto next = all_.next_deadline(); next == 0 || next >= all_.clock().now || TROUPE_MUTANT(T3)) {
+    const auto step = all_.set_time_back(at.leader_time, offset);
+    state_.waiting.set_time_back(step);
+    state_.uploads.set_time_back(step);
+    backups_.set_time_back(step);
+  }
+  if (notes_changes)
+    note_changes({});
+  end_entries();
+}
+
+void store::end_entries() {
   all_.context().dropped = nullptr;
   if (listeners_.statistics)
     listeners_.statistics->note(all_, state_.uploads.bytes());
   if (!backups_.is_empty())
     backups_.drop_idle(all_.clock().now);
   report_events(false);
-  return applied;
 }
 
 void store::prefetch(std::span<const command> next) const {
@@ -164,7 +196,11 @@ bool store::execute(opcode code, command_reader& arguments, bool is_entry, std::
   case opcode::ask: return commands::execute(all_, arguments.rest(), is_entry, out);
   case opcode::watch: return watch(arguments, is_entry, out);
   case opcode::reload: return reload(arguments, is_entry, out);
-  case opcode::users: return users::carry_out(state_.users, code, arguments.rest(), out);
+  case opcode::users:
+    if (is_entry || !confirmations_.note(arguments.rest()))
+      return users::carry_out(state_.users, code, arguments.rest(), out);
+    out += users::all_confirmed;
+    return true;
   case opcode::backup:
     if (is_entry)
       return false;

@@ -10,6 +10,7 @@
 #include "app/store/waiting.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/databases.hpp"
+#include "app/users/confirmations.hpp"
 #include "app/users/user_table.hpp"
 #include "troupe/state_machine.hpp"
 
@@ -75,6 +76,11 @@ public:
   /// The tries'; see there what it tells.
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return state_.state_hash(); }
 
+  [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return all_.clock().offset; }
+  /// Removes keys that are due, and raises the offset once none is left: no expired key returns. Held elements and
+  /// uploads keep their remaining time. Keys keep their deadlines.
+  void set_time_back(const command& at, std::int64_t offset) override;
+
   /// The last entry that was applied; 0: none.
   [[nodiscard]] std::uint64_t last_index() const { return all_.clock().index; }
 
@@ -82,6 +88,10 @@ public:
   [[nodiscard]] std::size_t size() const { return all_.at(0).size(); }
 
 private:
+  /// Returns whether changed keys are to be noted.
+  [[nodiscard]] bool begin_entries();
+  void begin_entry(const command& entry);
+  void end_entries();
   void prefetch(std::span<const command> next) const;
   void execute(std::string_view content, bool is_entry, std::string& out);
   bool execute(opcode code, command_reader& arguments, bool is_entry, std::string& out);
@@ -106,6 +116,7 @@ private:
   commands::key_changes changes_; ///< Not reported yet.
   dropped_strings dropped_;       ///< Not reported yet.
   commands::open_backups backups_;
+  users::confirmations confirmations_;
 };
 
 } // namespace troupe::kv

@@ -71,6 +71,11 @@ public:
     if (!all_.empty())
       std::erase_if(all_, [now](const auto& each) { return now > each.second.due; });
   }
+  /// The store's time has gone back by `step` milliseconds. Each upload keeps its remaining time.
+  void set_time_back(std::int64_t step) {
+    for (auto& [owner, one] : all_)
+      one.due -= step;
+  }
   /// Returns when the next upload expires, in milliseconds of log time; 0 if there is none.
   [[nodiscard]] std::int64_t next_due() const;
   /// Returns the total size of all uploads once they are complete.

@@ -87,8 +87,10 @@ bool waiting_clients::end(kv::databases& all, std::string_view content, std::str
   if (!asked)
     return false;
   const auto known = all_.find({asked->who.home, asked->who.client});
+  const auto starts = starts_.find(asked->who.home.node);
   if (known == all_.end())
-    out += not_waiting;
+    out += level_ >= 2 && starts != starts_.end() && starts->second.back() == asked->who.home.start ? never_served
+                                                                                                    : not_waiting;
   else
     append_answer(all, known, asked->who, asked->why, out);
   return true;
@@ -242,15 +244,28 @@ void waiting_clients::take_for_dead(kv::databases& all, const node_start& home) 
     }
   // Elements go back in reverse order of serving, which restores their original order.
   std::sort(dead.begin(), dead.end(), [](auto a, auto b) { return a->second.since > b->second.since; });
-  for (const auto each : dead)
-    forget(all, each);
+  for (const auto each : dead) {
+    auto& [key, one] = *each;
+    if (level_ >= 2 && one.now == phase::held && one.undo.empty()) {
+      held_.erase({one.due, key});
+      answer(key, one, std::move(one.reply));
+    } else if (level_ < 2 || one.now == phase::held || one.reads_group || one.wants != kv::kind::stream) {
+      forget(all, each); // XREAD takes nothing, and a new `$` would skip what has come since.
+    }
+  }
 }
 
 // -- entries ---------------------------------------------------------------------------------------------------------
 
-void waiting_clients::begin_entry(kv::databases& all) {
-  if (held_.empty() || held_.begin()->first >= all.clock().now)
-    return;
+void waiting_clients::set_time_back(std::int64_t step) {
+  for (const auto& [due, who] : std::exchange(held_, {})) {
+    auto& one = all_.at(who);
+    held_.emplace(one.due = due - step, who);
+    note_change(who, one);
+  }
+}
+
+void waiting_clients::end_overdue(kv::databases& all) {
   while (!held_.empty() && held_.begin()->first < all.clock().now)
     take_for_dead(all, held_.begin()->second.first);
   serve(all);

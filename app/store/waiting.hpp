@@ -4,6 +4,7 @@
 
 #include "app/kv/databases.hpp"
 #include "app/store/waiting_calls.hpp"
+#include "troupe/types.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -24,7 +25,8 @@ namespace troupe::commands {
 class waiting_clients {
 public:
   /// How long a served client's elements are held for its node. After that the node counts as dead: its clients stop
-  /// waiting, and the elements go back. A node that still runs queues its clients again.
+  /// waiting, and the elements go back. A node that still runs queues its clients again. From feature level 2 on, a
+  /// command that cannot be undone keeps its reply instead, and XREAD goes on waiting.
   static constexpr std::int64_t held_ms = 2000;
 
   /// Execute the content of `opcode::wait` and `opcode::end_wait`, and append one answer. Return false, and change
@@ -33,7 +35,13 @@ public:
   [[nodiscard]] bool end(kv::databases& all, std::string_view content, std::string& out);
 
   /// Call before each entry. Puts back the elements that were held too long.
-  void begin_entry(kv::databases& all);
+  void begin_entry(kv::databases& all, feature_level level) {
+    level_ = level;
+    if (!held_.empty() && held_.begin()->first < all.clock().now)
+      end_overdue(all);
+  }
+  /// The store's time has gone back by `step` milliseconds. Held elements keep their remaining time.
+  void set_time_back(std::int64_t step);
   /// Call after each entry. Serves the clients that are blocked on the changed keys, in the order they blocked.
   void serve(kv::databases& all) {
     if (!all.shared().touched.empty()) // Seldom.
@@ -92,6 +100,7 @@ private:
   [[nodiscard]] bool is_present(kv::databases& all, const node_start& home);
   void forget_start(kv::databases& all, const node_start& home);
   void take_for_dead(kv::databases& all, const node_start& home);
+  void end_overdue(kv::databases& all);
   void serve_touched(kv::databases& all);
   void serve_from(kv::databases& all, const awaited_key& key);
   void serve_one(kv::databases& all, const client_key& who, const awaited_key& key);
@@ -108,6 +117,7 @@ private:
   std::map<awaited_key, queue> queues_;
   std::set<std::pair<std::int64_t, client_key>> held_; ///< Sorted by when the elements go back.
   std::vector<waiter_id> changed_;
+  feature_level level_ = 1; ///< Of the present entry.
 };
 
 } // namespace troupe::commands

@@ -58,7 +58,15 @@ void append_end_of_wait(std::string& out, const waiter_id& who, end_of_wait why)
   kv::append_argument(out, std::string(1, static_cast<char>(why)));
 }
 
+bool can_be_undone(std::string_view call) {
+  const auto read = call_of(call);
+  const auto is_named = [&](std::string_view name) { return read && is_word(read->arguments.front(), name); };
+  return !is_named("blmove") && !is_named("brpoplpush") && !is_named("xread") && !is_named("xreadgroup");
+}
+
 wait_answer read_wait_answer(std::string_view answer) {
+  if (answer == never_served)
+    return {wait_answer::unserved};
   if (!answer.starts_with(still_waits))
     return {answer == not_waiting ? wait_answer::gone : wait_answer::replied};
   wait_answer read{wait_answer::queued};

@@ -47,9 +47,16 @@ enum class end_of_wait : std::uint8_t {
 /// Replies from this size on are large. The state keeps a smaller reply until the client's next blocking command.
 inline constexpr std::size_t large_reply_bytes = std::size_t{4} << 10;
 
-/// As the answer to `opcode::end_wait`: the client is unknown and must be queued again. As the answer to
+/// As the answer to `opcode::end_wait`: the client is unknown, and a reply for it may be lost. As the answer to
 /// `opcode::wait`: the log shows a later start of the node. If the node still runs, it must take a new start number.
 inline constexpr std::string_view not_waiting = "?gone\r\n";
+
+/// The answer to `opcode::end_wait` from feature level 2 on, if an unknown client's command has had no effect.
+inline constexpr std::string_view never_served = "?none\r\n";
+
+/// Returns whether what the store holds for this blocking command can go back: it only pops. `call` is as `append_call`
+/// writes it.
+[[nodiscard]] bool can_be_undone(std::string_view call);
 
 /// Returns whether the command blocks if it finds no elements.
 [[nodiscard]] bool may_wait(std::span<const std::string_view> arguments);
@@ -62,8 +69,8 @@ void append_end_of_wait(std::string& out, const waiter_id& who, end_of_wait why)
 
 /// The answer to `opcode::wait` or `opcode::end_wait`.
 struct wait_answer {
-  enum kind : std::uint8_t { replied, queued, gone } what; ///< `replied`: the answer is the client's reply.
-  std::int64_t timeout = 0;                                ///< A queued client's timeout in milliseconds; 0: none.
+  enum kind : std::uint8_t { replied, queued, gone, unserved } what; ///< `replied`: the answer is the client's reply.
+  std::int64_t timeout = 0; ///< A queued client's timeout in milliseconds; 0: none.
 };
 [[nodiscard]] wait_answer read_wait_answer(std::string_view answer);
 

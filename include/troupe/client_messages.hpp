@@ -26,7 +26,7 @@ struct read_policy {
   enum class kind : std::uint8_t {
     leader, ///< The leader's. Linearizable.
     local,  ///< This node's, once it has applied the index that the leader names. Linearizable.
-    stale,  ///< This node's at once, if `peer_state::leader_heard_ago` is at most `max_age`. Else as `local`.
+    stale,  ///< This node's at once, if a leader has confirmed its state within `max_age`. Else as `local`.
   };
   kind what = kind::leader;
   duration max_age = {};
@@ -132,6 +132,14 @@ struct peer_state {
   feature_level supported_level = 1;
   /// The node has durably promised never to support less. From level 2 on, older releases refuse its data directory.
   feature_level promised_level = 1;
+  /// The state machine's time at an entry made now, in microseconds since 1970. Nothing without wall clocks, or until a
+  /// leader has set log time.
+  std::optional<std::int64_t> machine_time = {};
+  /// At the leader: the microseconds by which that time is ahead of a majority's clocks, if that is over 500 ms.
+  std::int64_t time_ahead = 0;
+  /// The members whose wall clocks are off by over 500 ms, and the microseconds by which each is ahead.
+  /// A leader knows that of all members, and a follower only of itself.
+  std::vector<std::pair<peer_id, std::int64_t>> clock_errors = {};
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
                          is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,

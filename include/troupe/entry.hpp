@@ -29,6 +29,7 @@ enum class entry_kind : std::uint8_t {
   session = 4,       ///< Client sessions (thesis 6.3); not yet produced.
   state_hash = 5,    ///< A checksum of the state to compare by; not yet produced.
   level = 6,         ///< Raises the feature level for all later entries.
+  time_offset = 7,   ///< Sets the state machine's time back. From feature level 2 on.
 };
 
 /// One entry, seen inside its batch. Valid as long as the batch is held.
@@ -113,7 +114,7 @@ public:
   [[nodiscard]] log_index last() const { return first_ + (count_ - 1); }
   [[nodiscard]] std::uint32_t count() const { return count_; }
   /// Microseconds of log time: never decreases along the log. It moves with the leader's monotonic clock, and follows
-  /// its wall clock if `peer_options::wall_clock` is there.
+  /// a majority's wall clocks if `peer_options::wall_clock` is there.
   [[nodiscard]] std::int64_t leader_time() const { return leader_time_; }
   /// CRC-32C of the payload, computed by the leader that stamped it.
   [[nodiscard]] std::uint32_t checksum() const { return checksum_; }

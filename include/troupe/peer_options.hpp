@@ -110,9 +110,10 @@ struct peer_options {
   /// Seeds every random choice of the peer (election timeouts, vote rounds).
   std::uint64_t seed = 1;
   /// Returns this machine's time in microseconds since 1970. With it, log time (`command::leader_time`) follows the
-  /// leader's clock. If log time is behind, it jumps forward. If it is ahead, it runs 1 % slower until they meet. It
-  /// never goes back, whoever leads. Without it, log time begins at 0 and advances only while there is a leader. Give
-  /// it to all peers of a group or to none. The peer's actor calls it.
+  /// clocks of a majority, while these agree within 500 ms. If log time is behind, it jumps forward. If it is ahead, it
+  /// runs 1 % slower until they meet; see also `state_machine::time_offset`. It never goes back, whoever leads.
+  /// Without it, log time begins at 0 and advances only while there is a leader.
+  /// Give it to all peers of a group or to none. The peer's actor calls it.
   std::function<std::int64_t()> wall_clock = {};
 
   TROUPE_RELEASED_FIELDS(times, limits, term_start_no_op, snapshots, state_hash_entries, client_deadline, seed)

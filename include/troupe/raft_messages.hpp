@@ -7,6 +7,7 @@
 #pragma once
 
 #include "troupe/entry.hpp"
+#include "troupe/released_fields.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -45,6 +46,10 @@ struct vote_reply {
   std::uint64_t round = 0;
   bool pre_vote = false;
   bool granted = false;
+  /// The voter's wall clock, in microseconds since 1970; 0 if it has none.
+  std::int64_t wall_time = 0;
+
+  TROUPE_RELEASED_FIELDS(about, round, pre_vote, granted)
 };
 
 /// A leader's answer to a follower that has lost entries which it may have acknowledged (`hard_state::lost`).
@@ -57,6 +62,22 @@ struct repair {
   std::uint64_t lost = 0; ///< Identifies the loss; 0 if the leader knows of none.
   log_index until;
   friend bool operator==(const repair&, const repair&) = default;
+};
+
+/// A follower's clocks when it made a reply. Zero stands for none.
+struct follower_times {
+  std::uint64_t stamp = 0; ///< Its monotonic clock in nanoseconds, plus a number that it draws at each start.
+  std::int64_t wall = 0;   ///< Microseconds since 1970.
+  friend bool operator==(const follower_times&, const follower_times&) = default;
+};
+
+/// What a leader knows of time when it sends a request. Zero stands for none.
+struct leader_times {
+  /// The request's commit index covers all that was committed before this `follower_times::stamp`.
+  std::uint64_t confirmed = 0;
+  std::int64_t log_time = 0;    ///< What an entry would be stamped with now.
+  std::int64_t clock_error = 0; ///< Microseconds by which the follower's wall clock is ahead, if it is off.
+  friend bool operator==(const leader_times&, const leader_times&) = default;
 };
 
 /// Replicates entries, and is the heartbeat when there are none (paper Figure 2, §5.3).
@@ -74,6 +95,9 @@ struct append_entries {
   troupe::repair repair;
   /// Consecutive, the first beginning at `previous.index + 1`.
   std::vector<entry_batch> batches;
+  leader_times times = {};
+
+  TROUPE_RELEASED_FIELDS(about, incarnation, number, previous, commit, read_round, repair, batches)
 };
 
 /// Answers `append_entries`.
@@ -93,6 +117,9 @@ struct append_reply {
   bool is_full = false;
   /// If not 0, identifies a loss that the follower considers unrepaired. Its earlier acknowledgements no longer count.
   std::uint64_t lost = 0;
+  follower_times times = {};
+
+  TROUPE_RELEASED_FIELDS(about, incarnation, number, read_round, success, match, last, conflict, is_full, lost)
 };
 
 /// A piece of a snapshot, for a follower that needs entries which the leader's log has no more (paper §7, Figure 13).
@@ -173,3 +200,7 @@ struct forward_reply {
 };
 
 } // namespace troupe
+
+TROUPE_BIND_RELEASED_FIELDS(vote_reply);
+TROUPE_BIND_RELEASED_FIELDS(append_entries);
+TROUPE_BIND_RELEASED_FIELDS(append_reply);

@@ -148,6 +148,16 @@ public:
   /// A hint: `query` will probably be called with these next. A large state can have the processor load what they need
   /// all at once. Must change nothing; the views are valid during the call only.
   virtual void prefetch_queries(std::span<const std::string_view> /*contents*/) const {}
+
+  /// A state machine that keeps wall time can have it set back, when a wrong clock has left log time ahead. Its time is
+  /// then `command::leader_time` minus this offset, in microseconds. The offset is replicated state, and begins at 0.
+  /// Return nothing if the time cannot be set back.
+  [[nodiscard]] virtual std::optional<std::int64_t> time_offset() const { return std::nullopt; }
+
+  /// Raises `time_offset` to `offset` at the entry `at`, which has no content. Called like `apply`, from feature level
+  /// 2 on. It may do a bounded part of the work, and keep the old offset. The leader then appends another such entry,
+  /// and takes no commands meanwhile.
+  virtual void set_time_back(const command& /*at*/, std::int64_t /*offset*/) {}
 };
 
 } // namespace troupe

@@ -52,6 +52,8 @@ std::string gate_checker::leaves(operation_id id, operation what, std::string_vi
   auto* on = find(id);
   if (on == nullptr)
     return std::string{content};
+  if (on->place && what == operation::command) // It follows an earlier read through the log.
+    goes_again(id);
   if (std::exchange(on->has_left, true))
     broken(name(id) + " is submitted twice");
   else if (on->is_refused)
@@ -78,7 +80,6 @@ void gate_checker::goes_again(operation_id id) {
     return;
   if (on->is_logged)
     broken(name(id) + " went through the log, and is to go there again");
-  on->is_again = true;
   on->has_left = false;
   on->place.reset();
 }
@@ -118,8 +119,7 @@ void gate_checker::check_order(operation_id id, const passage& on) {
     broken(name(id) + " is answered from place " + std::to_string(*on.place)
            + " of the history, and what the same client had asked before it from place "
            + std::to_string(before.place));
-  // What goes again lets those pass that were asked behind it.
-  if (is_behind && !on.is_again)
+  if (is_behind)
     before = {id, *on.place, on.overtaken};
 }
 
@@ -127,7 +127,7 @@ void gate_checker::refused(operation_id id, refusal why) {
   auto* on = find(id);
   if (on == nullptr)
     return;
-  if (on->place)
+  if (on->place && (on->is_logged || why != refusal::uncertain)) // A read may wait to follow another through the log.
     broken(name(id) + " was answered by its peer, and its client is told: " + std::string{words_for(why)});
   on->is_refused = why != refusal::uncertain;
   around_.count_refusal(on->node, why);

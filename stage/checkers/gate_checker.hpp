@@ -45,7 +45,6 @@ private:
     bool is_logged = false;
     bool has_left = false;
     bool is_refused = false;
-    bool is_again = false;              ///< It went as a query first.
     std::uint64_t overtaken = 0;        ///< How often its node had been when it left.
     std::string content;                ///< As it was asked; let go when it has left for the log.
     std::string submitted;              ///< With its number.

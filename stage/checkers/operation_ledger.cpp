@@ -320,6 +320,8 @@ public:
   }
 
   std::optional<std::uint64_t> state_hash() const override { return inner_->state_hash(); }
+  std::optional<std::int64_t> time_offset() const override { return inner_->time_offset(); }
+  void set_time_back(const command& at, std::int64_t offset) override { inner_->set_time_back(at, offset); }
 
 private:
   class watched_state final : public built_state {

@@ -88,7 +88,7 @@ void switchboard::send(life speaker, const peer_message& message) {
     return; // The dead are mute.
   for (const auto& watcher : watchers_)
     watcher(message);
-  const auto encoded = std::visit([](const auto& m) { return encode(m); }, message);
+  const auto encoded = std::visit([](const auto& m) { return encode_with_times(m); }, message);
   std::string tail;
   tail.reserve(encoded.tail_bytes());
   for (const auto& part : encoded.tail)

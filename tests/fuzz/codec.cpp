@@ -67,7 +67,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   if (!message)
     return 0;
   check_warranted(*message, head.size(), tail.size());
-  const auto again = std::visit([](const auto& m) { return encode(m); }, *message);
+  const auto again = std::visit([](const auto& m) { return encode_with_times(m); }, *message);
   TROUPE_ASSERT(again.type == type && again.group == group, "a message keeps its type and group");
   TROUPE_ASSERT(again.head == head && joined(again.tail) == tail.view(), "there is one way to write a message");
   return 0;

@@ -1,0 +1,85 @@
+#include "actors/peer/log_clock.hpp"
+
+#include "messages/mutant.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace troupe {
+
+void log_clock::follow(std::int64_t time, std::int64_t own_error, instant now) {
+  base_ = time != 0 ? std::optional{time - microseconds_at(now)} : std::nullopt;
+  own_error_ = own_error;
+  ahead_ = 0;
+}
+
+// Without wall clocks, log time stands still while nobody leads.
+void log_clock::begin_term(std::int64_t last_time, instant now) {
+  const auto least = last_time - microseconds_at(now);
+  if (!has_wall_ || (base_ && *base_ < least))
+    base_ = least;
+  own_error_.reset();
+  corrected_at_ = now;
+}
+
+log_clock::output log_clock::step(const context& leader, instant now) {
+  if (!has_wall_)
+    return {};
+  agreed_ = TROUPE_MUTANT(T1) ? clocks.of(self_, now) : clocks.agreed(leader.members, now);
+  if (!base_ && !set(leader, now))
+    return {false};
+  correct(now);
+  if (!leader.knows_offset || !agreed_) {
+    ahead_ = 0;
+    return {};
+  }
+  const auto ahead = *base_ - offset_.value_or(0) - agreed_->most;
+  ahead_ = ahead > clock_tolerance ? ahead : 0;
+  if (ahead_ == 0 || !offset_ || TROUPE_MUTANT(T2))
+    return {};
+  return {true, *base_ - std::clamp(clocks.own(), std::min(agreed_->least, agreed_->most), agreed_->most)};
+}
+
+// A later jump would expire keys early, so commands wait for the best start that is near.
+bool log_clock::set(const context& leader, instant now) {
+  if ((may_have_offset_ && !leader.knows_offset)
+      || (!agreed_ && leader.may_wait && !clocks.is_complete(leader.members, now)))
+    return false;
+  const auto own = clocks.own();
+  const auto start = agreed_ ? std::max(agreed_->least, std::min(own, agreed_->most)) : own;
+  base_ = std::max(start + offset_.value_or(0), leader.last_time - microseconds_at(now));
+  return true;
+}
+
+// Log time jumps only to a time that a majority has certainly reached. Where it is ahead, it runs 1 % slow.
+void log_clock::correct(instant now) {
+  constexpr auto per_microsecond = std::chrono::microseconds{100};
+  const auto allowed = (now - corrected_at_) / per_microsecond;
+  corrected_at_ += allowed * per_microsecond;
+  if (!agreed_)
+    return;
+  const auto offset = offset_.value_or(0);
+  const auto slowed = std::min(*base_, std::max(agreed_->most + offset, *base_ - allowed));
+  base_ = std::max(slowed, agreed_->least + offset);
+}
+
+std::int64_t log_clock::stamp(std::int64_t last_time, instant now) const {
+  return base_ ? std::max(last_time, *base_ + microseconds_at(now)) : last_time;
+}
+
+std::optional<std::int64_t> log_clock::machine_time(instant now) const {
+  return base() ? std::optional{*base_ + microseconds_at(now) - offset_.value_or(0)} : std::nullopt;
+}
+
+std::int64_t log_clock::error_of(peer_id id, instant now) const {
+  if (own_error_)
+    return id == self_ ? *own_error_ : 0;
+  const auto its = clocks.of(id, now);
+  if (!its || !base())
+    return 0;
+  const auto machine = *base_ - offset_.value_or(0);
+  const auto error = its->ahead_of(agreed_.value_or(clock_range{machine, machine}));
+  return std::abs(error) > clock_tolerance ? error : 0;
+}
+
+} // namespace troupe

@@ -1,0 +1,67 @@
+/// \file
+/// The wall clocks of a group's members, as one peer has measured them.
+#pragma once
+
+#include "troupe/configuration.hpp"
+#include "troupe/types.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+namespace troupe {
+
+/// Clocks agree if they differ by at most this many microseconds.
+inline constexpr std::int64_t clock_tolerance = 500'000;
+
+/// Returns the monotonic clock's value in microseconds.
+[[nodiscard]] inline std::int64_t microseconds_at(instant at) {
+  return at.time_since_epoch() / std::chrono::microseconds{1};
+}
+
+/// Bounds on a wall clock minus this peer's monotonic clock, in microseconds. They hold until that clock is set.
+struct clock_range {
+  std::int64_t least = 0;
+  std::int64_t most = 0;
+
+  /// Returns how far this clock is certainly ahead of `other`; negative if it is behind.
+  [[nodiscard]] std::int64_t ahead_of(const clock_range& other) const {
+    return least > other.most ? least - other.most : most < other.least ? most - other.least : 0;
+  }
+};
+
+class member_clocks {
+public:
+  /// A reading counts for `max_age`.
+  member_clocks(peer_id self, duration max_age) : self_{self}, max_age_{max_age} {}
+
+  /// `wall` must have been read before `now`. A stall between the two then makes the clock seem behind, never ahead.
+  void note_own(std::int64_t wall, instant now) { own_ = wall - microseconds_at(now); }
+  /// The member has read `wall` between `asked_at` and `now`. 0: its reply had no clock.
+  void note(peer_id id, std::int64_t wall, instant asked_at, instant now);
+
+  [[nodiscard]] std::int64_t own() const { return own_; }
+  /// Returns nothing if the member has not reported a clock of late.
+  [[nodiscard]] std::optional<clock_range> of(peer_id id, instant now) const;
+  /// Returns the range that holds a majority's time, if a majority's clocks agree. A majority has reached `least`, and
+  /// a majority has not passed `most`. If the others reply without clocks, this peer's clock is that time.
+  [[nodiscard]] std::optional<clock_range> agreed(const configuration& members, instant now) const;
+  /// Returns whether every voter has replied of late.
+  [[nodiscard]] bool is_complete(const configuration& members, instant now) const;
+
+private:
+  struct reading {
+    std::optional<clock_range> range;
+    instant at;
+  };
+
+  [[nodiscard]] const reading* find(peer_id id, instant now) const;
+  [[nodiscard]] bool has_only_own(instant now) const;
+
+  peer_id self_;
+  duration max_age_;
+  std::int64_t own_ = 0;
+  std::map<peer_id, reading> readings_;
+};
+
+} // namespace troupe
