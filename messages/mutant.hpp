@@ -85,7 +85,6 @@ enum class mutant : std::uint8_t {
   D7,
   T1,
   T2,
-  T3,
   F1,
   F2,
   F3,

@@ -45,7 +45,7 @@ void change_members(std::uint64_t seed, const simulation_options& options, run_o
 void raise_levels(std::uint64_t seed, const simulation_options& options, run_options& run) {
   dice chance{seed ^ 0x6c6576656c73ull};
   if (options.faults_per_second > 0 && std::any_of(options.faults.begin(), options.faults.end(), is_of_levels)
-      && (options.faults.size() < fault_kinds || chance.chance(25)))
+      && (options.faults.size() < fault_kinds || chance.chance(run.world.knobs.wall_clocks ? 75 : 25)))
     add_level_faults(run.plan, chance, run.world.knobs.nodes, options.lasts, options.faults);
 }
 

@@ -35,7 +35,7 @@ log_clock::output log_clock::step(const context& leader, instant now) {
   }
   const auto ahead = *base_ - offset_.value_or(0) - agreed_->most;
   ahead_ = ahead > clock_tolerance ? ahead : 0;
-  if (ahead_ == 0 || !offset_ || TROUPE_MUTANT(T2))
+  if (ahead_ == 0 || !offset_)
     return {};
   return {true, *base_ - std::clamp(clocks.own(), std::min(agreed_->least, agreed_->most), agreed_->most)};
 }

@@ -40,7 +40,7 @@ public:
 
   [[nodiscard]] std::optional<instant> wakes_at() const override { return wakes_at_; }
   [[nodiscard]] blocking blocks() const override { return blocking::replicas; }
-  [[nodiscard]] bool ends_with_input() const override { return true; }
+  [[nodiscard]] bool ends_with_input(bool) const override { return true; }
 
 private:
   static constexpr auto between_polls = std::chrono::milliseconds{10};

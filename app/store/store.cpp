@@ -74,10 +74,11 @@ void store::set_time_back(const command& at, std::int64_t offset) {
   const auto notes_changes = begin_entries();
   forget_old_changes();
   all_.use_new_forms();
-  begin_entry(at);
-  all_.expire(TROUPE_MUTANT(T3) ? 0 : most_expired_by_tick);
+  if (!TROUPE_MUTANT(T2))
+    begin_entry(at);
+  all_.expire(most_expired_by_tick);
   state_.waiting.serve(all_);
-  if (const auto next = all_.next_deadline(); next == 0 || next >= all_.clock().now || TROUPE_MUTANT(T3)) {
+  if (const auto next = all_.next_deadline(); next == 0 || next >= all_.clock().now) {
     const auto step = all_.set_time_back(at.leader_time, offset);
     state_.waiting.set_time_back(step);
     state_.uploads.set_time_back(step);

@@ -236,7 +236,7 @@ void operation_ledger::loads(peer_id node, std::uint64_t position, std::optional
   if (position > places_.size())
     return broken(who + " loads a state behind " + text(position) + " commands, and only " + text(places_.size())
                   + " were ever applied");
-  if (position > 0 && places_[position - 1].state_hash != state_hash)
+  if (position > 0 && places_[position - 1].state_hash != state_hash && !later_hashes_.contains({position, state_hash}))
     broken(who + " loads a state behind command " + text(places_[position - 1].id)
            + " that differs from the one there was: a snapshot lacks something, or the state machine is not "
              "deterministic");
@@ -321,7 +321,10 @@ public:
 
   std::optional<std::uint64_t> state_hash() const override { return inner_->state_hash(); }
   std::optional<std::int64_t> time_offset() const override { return inner_->time_offset(); }
-  void set_time_back(const command& at, std::int64_t offset) override { inner_->set_time_back(at, offset); }
+  void set_time_back(const command& at, std::int64_t offset) override {
+    inner_->set_time_back(at, offset);
+    ledger_.changes_behind(position_, inner_->state_hash());
+  }
 
 private:
   class watched_state final : public built_state {

@@ -24,6 +24,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -82,6 +83,10 @@ public:
                std::optional<std::uint64_t> state_hash);
   /// A node loads the state behind so many commands.
   void loads(peer_id node, std::uint64_t position, std::optional<std::uint64_t> state_hash);
+  /// An entry that is no command has changed the state behind the command at `position`.
+  void changes_behind(std::uint64_t position, std::optional<std::uint64_t> state_hash) {
+    later_hashes_.emplace(position, state_hash);
+  }
 
   /// An operation open for longer than `patience`, in words; nothing if there is none.
   [[nodiscard]] std::optional<std::string> overdue(instant now, duration patience) const;
@@ -125,6 +130,7 @@ private:
   instant began_;
   std::vector<asked_operation> operations_;
   std::vector<place> places_;
+  std::set<std::pair<std::uint64_t, std::optional<std::uint64_t>>> later_hashes_;
   mutable std::size_t ended_before_ = 0; ///< All operations before this one have ended.
   std::uint64_t commands_asked_ = 0;
   std::uint64_t seen_ = 0; ///< The longest history an answer has come from,

@@ -63,10 +63,14 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
   };
   network_.on_sent = [this, tell](std::uint64_t number, const peer_message& message) {
     observe(message); // Who rises says so with its first message, and has risen before.
-    if (const auto* append = std::get_if<append_entries>(&message))
+    if (const auto* append = std::get_if<append_entries>(&message)) {
       windows_.leaves(*append);
-    else if (const auto* piece = std::get_if<install_snapshot>(&message))
+      const auto broken = clocks_.check(*append, true_time());
+      if (broken && nodes_.size() > 1 && at(append->about.from).members.version == 0) // A change may leave one voter.
+        runtime_.judge().fail(*broken);
+    } else if (const auto* piece = std::get_if<install_snapshot>(&message)) {
       windows_.leaves(*piece);
+    }
     tell(trace_event::kind::sends, number, message);
   };
   network_.on_delivered = [this, tell](std::uint64_t number, const peer_message& message) {
@@ -168,8 +172,14 @@ stage_world::~stage_world() {
 }
 
 std::int64_t stage_world::wall_time(peer_id id) {
+  const auto ahead = at(id).clock_ahead / std::chrono::microseconds{1};
+  clocks_.note_clock(id, ahead);
+  return true_time() + ahead;
+}
+
+std::int64_t stage_world::true_time() {
   constexpr auto beginning = std::chrono::seconds{1'700'000'000};
-  return std::chrono::duration_cast<std::chrono::microseconds>(beginning + now() + at(id).clock_ahead).count();
+  return std::chrono::duration_cast<std::chrono::microseconds>(beginning + now()).count();
 }
 
 std::vector<peer_id> stage_world::ids() const {

@@ -8,6 +8,7 @@
 /// must elect, serve and agree in time.
 #pragma once
 
+#include "stage/checkers/clock_checker.hpp"
 #include "stage/cluster/clients.hpp"
 #include "stage/checkers/coverage.hpp"
 #include "stage/checkers/level_checker.hpp"
@@ -102,6 +103,7 @@ public:
   [[nodiscard]] std::optional<peer_state> state(peer_id id);
   /// Microseconds since 1970, by a node's wall clock.
   [[nodiscard]] std::int64_t wall_time(peer_id id);
+  [[nodiscard]] std::int64_t true_time();
   /// What a node would still know if its power went now.
   [[nodiscard]] const durable_model& disk(peer_id id) const { return at(id).node->disk(); }
   /// How each node stands, as its disk and what it has said and done show.
@@ -238,6 +240,7 @@ private:
   stage_links links_;
   safety_checker checker_;
   level_checker levels_{runtime_.judge()};
+  clock_checker clocks_;
   request_windows windows_;
   operation_ledger ledger_;
   trace_log trace_;

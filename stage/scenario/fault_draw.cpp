@@ -207,6 +207,17 @@ void add_clock_faults(fault_plan& plan, dice& chance, std::uint64_t nodes, durat
     const auto node = 1 + chance.below(nodes);
     add(at, node, chance.chance(50) ? for_good : draw_span(chance, milliseconds{1}, milliseconds{10'000}));
   }
+  // In half of the runs one wrong time source serves all nodes for a while, and the clocks are right otherwise.
+  if (chance.chance(50)) {
+    std::erase_if(plan, [](const fault& f) { return f.what == fault_kind::clock && f.lasts == for_good; });
+    for (auto at = pause(); at < end; at += pause()) {
+      add(at, 1, draw_span(chance, milliseconds{100}, milliseconds{3000}));
+      for (std::uint64_t node = 2; node <= nodes; ++node) {
+        plan.push_back(plan.back());
+        plan.back().node = peer_id{node};
+      }
+    }
+  }
   std::stable_sort(plan.begin(), plan.end(), [](const fault& one, const fault& other) { return one.at < other.at; });
 }
 

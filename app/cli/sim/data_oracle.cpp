@@ -44,8 +44,9 @@ void data_oracle::note_changes(const data_state& before, const data_state& after
 void data_oracle::let_expire(std::vector<version>& versions) {
   for (const auto& [key, value] : versions.back().keys.all())
     if (value->deadline != 0 && places_.back().time > value->deadline) {
-      const auto since = std::upper_bound(places_.begin(), places_.end(), value->deadline,
-                                          [](std::int64_t deadline, const place& at) { return deadline < at.time; });
+      const auto since =
+          std::upper_bound(places_.begin() + static_cast<std::ptrdiff_t>(rises_from_), places_.end(), value->deadline,
+                           [](std::int64_t deadline, const place& at) { return deadline < at.time; });
       changed_at_[key] = since->index;
     }
 }
@@ -73,6 +74,20 @@ void data_oracle::applied(operation_id id, log_index index, std::int64_t time, s
                 "the log's time there is " + std::to_string(now) + ", and was " + std::to_string(before.time)
                     + " before");
   judge(id, operation.request, answer);
+}
+
+void data_oracle::set_back(log_index index, std::int64_t from, std::int64_t to) {
+  if (index.value() <= places_.back().index)
+    return;
+  places_.push_back({index.value(), std::max(from / 1000, places_.back().time)});
+  for (auto& [group, versions] : groups_) {
+    let_expire(versions);
+    auto keys = versions.back().keys;
+    drop_expired(keys, places_.back().time);
+    versions.push_back({places_.size() - 1, std::move(keys)});
+  }
+  rises_from_ = places_.size() - 1;
+  places_.back().time = to / 1000;
 }
 
 void data_oracle::judge(operation_id id, const data_request& request, std::string_view answer) {

@@ -23,12 +23,14 @@ namespace troupe {
 ///  * A transaction is carried out as a whole, and not if a key has changed that its client watches.
 ///  * A query is answered as the model answers it behind some entry, no earlier than any that an answer had come from
 ///    before the query was asked; and one that only the log can answer is not answered without it.
-///  * The log's time does not go back.
+///  * The log's time goes back only where it is set back, and no expired key returns then.
 class data_oracle {
 public:
   void asked(operation_id id, const data_request& request);
   /// The next command of the log. `time` is the log's, in microseconds.
   void applied(operation_id id, log_index index, std::int64_t time, std::string_view answer);
+  /// A replica has set its time back at `index`. Only the first to do so counts.
+  void set_back(log_index index, std::int64_t from, std::int64_t to);
   void answered(operation_id id, std::string_view answer);
 
   [[nodiscard]] const std::optional<std::string>& broken() const { return broken_; }
@@ -63,6 +65,7 @@ private:
   std::map<std::string, std::uint64_t> changed_at_; ///< By key: the index of the last entry that did.
   std::map<operation_id, asked_operation> operations_;
   std::size_t floor_ = 0;
+  std::size_t rises_from_ = 0; ///< The time never falls from this place on.
   std::optional<std::string> broken_;
 };
 

@@ -24,11 +24,11 @@ struct last_entry {
 /// The program's state machine, which tells what a workload does not hear: when an entry was made.
 class telling_store final : public state_machine {
 public:
-  explicit telling_store(last_entry& last) : last_{last} {}
+  explicit telling_store(last_entry& last, data_oracle& oracle) : last_{last}, oracle_{oracle} {}
 
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     const auto count = store_.apply(commands, answers);
-    last_ = {commands[count - 1].index, commands[count - 1].leader_time};
+    last_ = {commands[count - 1].index, commands[count - 1].leader_time - *store_.time_offset()};
     return count;
   }
   void query(std::string_view content, answer_list& answers) override { store_.query(content, answers); }
@@ -36,10 +36,17 @@ public:
   void load(chunk_source& chunks) override { store_.load(chunks); }
   std::unique_ptr<built_state> build(chunk_source& chunks) override { return store_.build(chunks); }
   std::optional<std::uint64_t> state_hash() const override { return store_.state_hash(); }
+  std::optional<std::int64_t> time_offset() const override { return store_.time_offset(); }
+  void set_time_back(const command& at, std::int64_t offset) override {
+    const auto before = at.leader_time - *store_.time_offset();
+    store_.set_time_back(at, offset);
+    oracle_.set_back(at.index, before, at.leader_time - *store_.time_offset());
+  }
 
 private:
   kv::store store_;
   last_entry& last_;
+  data_oracle& oracle_;
 };
 
 class data_workload final : public workload, public tells_time {
@@ -47,7 +54,7 @@ public:
   data_workload(unsigned keys, unsigned read_percent, std::size_t value_bytes, unsigned watching)
       : draw_{std::max(1u, keys / 2), read_percent, value_bytes}, watching_{watching} {}
 
-  std::shared_ptr<state_machine> machine() override { return std::make_shared<telling_store>(last_); }
+  std::shared_ptr<state_machine> machine() override { return std::make_shared<telling_store>(last_, oracle_); }
 
   void set_time(std::int64_t milliseconds) override { time_ = milliseconds; }
 

@@ -1,0 +1,126 @@
+// Promises at the edges: the order of reads, a clean stop, changes of users, a node whose clock is off.
+#include "app/users/confirmations.hpp"
+#include "tests/app/fake_gateway.hpp"
+
+#include <doctest/doctest.h>
+
+namespace troupe::resp::edge_tests {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Node 1 of two.
+struct member_gateway : fake_gateway {
+  member_gateway() {
+    core.node().home.node = 1;
+    for (const std::uint8_t id : {1, 2})
+      core.node().members.members[peer_id{id}] = {.disk = uuid{{id}}, .votes = true};
+  }
+
+  /// Lets time pass, and answers what the node has submitted by then.
+  std::string after(duration span, std::uint64_t client) {
+    passed += span;
+    wakes();
+    return asks(client, "");
+  }
+  /// Executes an entry that has come through another node, and that this node's replica has not applied.
+  void apply_elsewhere(const std::string& content) {
+    answer_list answers;
+    const command one{log_index{store.last_index() + 1}, term_number{1}, 0, 0, content};
+    static_cast<void>(store.apply({&one, 1}, answers));
+  }
+};
+
+} // namespace
+
+TEST_CASE("D7: later reads follow a read that goes through the log, because its key is due") {
+  fake_gateway node;
+  const auto reader = node.client_comes();
+  const auto writer = node.client_comes();
+  node.asks(writer, "SET counter 1\r\nSET lease x PXAT 7001\r\n");
+  node.passed += 1s;
+  node.says(reader, "MGET counter lease\r\nGET counter\r\n");
+  node.turn_ends();
+  const auto reads = node.batches.rbegin()->first;
+  node.accepts(reads);
+  node.says(writer, "SET counter 2\r\n");
+  node.turn_ends();
+  node.answers(node.answered = reads);
+  const auto replies = node.asks(reader, "GET counter\r\n");
+  CHECK(replies.starts_with("*2\r\n$1\r\n2\r\n"));
+  CHECK(replies.ends_with("$1\r\n2\r\n$1\r\n2\r\n"));
+}
+
+TEST_CASE("A node that stops still delivers the element that it is fetching") {
+  fake_gateway node;
+  const auto worker = node.client_comes();
+  CHECK(node.asks(worker, "BLPOP q 0\r\n").empty());
+  node.asks(node.client_comes(), "RPUSH q e\r\n");
+  for (const auto& each : std::exchange(node.news, {}))
+    node.step(each);
+  node.step(event::stop{});
+  CHECK(node.asks(worker, "") == "*2\r\n$1\r\nq\r\n$1\r\ne\r\n");
+}
+
+TEST_CASE("ACL DELUSER is answered when the other nodes have confirmed it, or their leases have ended") {
+  member_gateway node;
+  const auto admin = node.client_comes();
+  CHECK(node.asks(admin, "ACL SETUSER u on nopass +@all\r\n") == "+OK\r\n"); // A new user takes no rights away.
+  CHECK(node.asks(admin, "ACL DELUSER u\r\n").empty());
+  CHECK(node.after(10ms, admin).empty());
+  SUBCASE("node 2 confirms") {
+    answer_list unused;
+    node.store.query(users::confirming_query(2, 2), unused);
+    CHECK(node.after(10ms, admin) == ":1\r\n");
+  }
+  SUBCASE("node 2 is silent") {
+    CHECK(node.after(980ms, admin).empty());
+    CHECK(node.after(10ms, admin) == ":1\r\n");
+  }
+}
+
+TEST_CASE("A node that has missed a change of the users serves nobody by the old ones after its lease") {
+  member_gateway node;
+  const auto client = node.client_comes();
+  node.asks(client, "ACL SETUSER u on >pw ~* +@all\r\n");
+  CHECK(node.asks(client, "AUTH u pw\r\nSET k 1\r\n") == "+OK\r\n+OK\r\n");
+  node.passed += access_control::lease;
+  SUBCASE("the leader answers") {
+    node.apply_elsewhere(users::set_user_entry("u", std::vector<std::string>{"-set"}));
+    CHECK(node.asks(client, "SET k 2\r\n").starts_with("-NOPERM"));
+  }
+  SUBCASE("no leader does") {
+    node.says(client, "SET k 2\r\nPING\r\n");
+    node.turn_ends();
+    REQUIRE(node.batches.rbegin()->second.what == operation::query);
+    node.refuses(node.batches.rbegin()->first, refusal::no_leader);
+    const auto replies = node.hears(client);
+    CHECK(replies.starts_with("-CLUSTERDOWN"));
+    CHECK(replies.ends_with("+PONG\r\n"));
+  }
+}
+
+TEST_CASE("CONFIG SET requirepass is refused while the user default has passwords of its own") {
+  fake_gateway node;
+  const auto admin = node.client_comes();
+  CHECK(node.asks(admin, "ACL SETUSER default >old\r\n") == "+OK\r\n");
+  CHECK(node.asks(admin, "CONFIG SET timeout 5 REQUIREPASS new\r\n").starts_with("-ERR CONFIG SET failed"));
+  CHECK(node.asks(admin, "CONFIG GET timeout\r\n").ends_with("$1\r\n0\r\n"));
+  CHECK(node.asks(admin, "ACL SETUSER default nopass\r\nCONFIG SET requirepass new\r\nAUTH new\r\n")
+        == "+OK\r\n+OK\r\n+OK\r\n");
+}
+
+TEST_CASE("A node whose clock is off goes by the cluster's time") {
+  constexpr std::int64_t right = 1'700'000'000'000'000;
+  store_clock clock;
+  const instant now{1h};
+  CHECK(clock.time(right, now) == right / 1000);
+  CHECK(clock.note(right, now));
+  CHECK(clock.time(right + 60'000'000, now + 1s) == right / 1000 + 1000);
+  CHECK(clock.time(right - 60'000'000, now + 1s) == right / 1000 + 1000);
+  CHECK(clock.time(right + 1'002'000, now + 1s) == right / 1000 + 1002);
+  CHECK_FALSE(clock.note(right + 1'000'100, now + 1s));
+}
+
+} // namespace troupe::resp::edge_tests

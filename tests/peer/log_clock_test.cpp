@@ -1,0 +1,154 @@
+// How a leader sets and corrects log time by the wall clocks of its members.
+#include "actors/peer/log_clock.hpp"
+
+#include <doctest/doctest.h>
+
+namespace troupe::log_clock_test {
+
+namespace {
+
+constexpr std::int64_t second = 1'000'000;
+constexpr std::int64_t day = 86'400 * second;
+
+/// Node 1 of three. Times are microseconds ahead of the true time.
+struct node {
+  [[nodiscard]] std::int64_t true_time() const { return 20'000 * day + microseconds_at(now); }
+  void pass(std::int64_t span) { now += std::chrono::microseconds{span}; }
+  void reads(std::int64_t ahead) { clock.clocks.note_own(true_time() + ahead, now); }
+  void receives(std::uint64_t id, std::int64_t ahead) { clock.clocks.note(peer_id{id}, true_time() + ahead, now, now); }
+  void all_read(std::int64_t own, std::int64_t second_node, std::int64_t third_node) {
+    reads(own);
+    receives(2, second_node);
+    receives(3, third_node);
+  }
+  log_clock::output step() { return clock.step({members, last_time, knows_offset, may_wait}, now); }
+  log_clock::output lead() {
+    clock.begin_term(last_time, now);
+    return step();
+  }
+  /// Steps, and returns the time of a new entry.
+  std::int64_t stamp() {
+    REQUIRE(step().is_set);
+    return (last_time = clock.stamp(last_time, now)) - true_time();
+  }
+
+  log_clock clock{peer_id{1}, std::chrono::seconds{1}, true};
+  configuration members = configuration::of({peer_id{1}, peer_id{2}, peer_id{3}});
+  instant now = instant{} + std::chrono::hours{1};
+  std::int64_t last_time = 0;
+  bool knows_offset = true;
+  bool may_wait = false;
+};
+
+} // namespace
+
+TEST_CASE("T1: log time follows a jump only when a majority's clocks agree on it") {
+  node one;
+  one.all_read(0, 0, 0);
+  one.lead();
+  for (const auto jump : {day, -day, second / 4}) {
+    one.pass(second);
+    one.all_read(jump, 0, 0);
+    CHECK(one.stamp() == 0);
+    CHECK(one.clock.error_of(peer_id{1}, one.now) == (jump == second / 4 ? 0 : jump));
+    CHECK(one.clock.error_of(peer_id{2}, one.now) == 0);
+  }
+  one.all_read(day, 2 * day, 0);
+  CHECK(one.stamp() == 0);
+  one.all_read(0, day, day);
+  CHECK(one.stamp() == day);
+  CHECK(one.clock.error_of(peer_id{1}, one.now) == -day);
+}
+
+TEST_CASE("A new leader whose clock is wrong starts from the voters' clocks") {
+  node one;
+  one.may_wait = true;
+  one.reads(day);
+  one.receives(2, 0);
+  CHECK_FALSE(one.lead().is_set);
+  SUBCASE("the third clock decides") {
+    one.receives(3, 0);
+    CHECK(one.stamp() == 0);
+  }
+  SUBCASE("without it, the leader's own clock does") {
+    one.may_wait = false;
+    CHECK(one.stamp() == day);
+  }
+}
+
+TEST_CASE("A new leader goes on with its predecessor's log time while the clocks disagree") {
+  node one;
+  one.clock.follow(one.true_time(), day, one.now);
+  CHECK(one.clock.error_of(peer_id{1}, one.now) == day);
+  one.pass(5 * second);
+  one.reads(day);
+  one.receives(2, 0);
+  one.lead();
+  CHECK(one.stamp() == 0);
+}
+
+TEST_CASE("Log time follows the leader's clock if the others report none") {
+  node one;
+  one.reads(0);
+  one.clock.clocks.note(peer_id{2}, 0, one.now, one.now);
+  one.lead();
+  one.reads(day);
+  CHECK(one.stamp() == day);
+}
+
+TEST_CASE("A reading that is received late moves log time in no direction") {
+  node one;
+  one.clock.note_offset(0);
+  one.all_read(0, 0, 0);
+  one.lead();
+  const auto asked_at = one.now;
+  const auto wall = one.true_time();
+  one.pass(3 * second);
+  one.reads(0);
+  for (const auto id : {peer_id{2}, peer_id{3}})
+    one.clock.clocks.note(id, wall, asked_at, one.now);
+  CHECK_FALSE(one.step().offset);
+  CHECK(one.stamp() == 0);
+  CHECK(one.clock.error_of(peer_id{2}, one.now) == 0);
+}
+
+TEST_CASE("Log time that is a little ahead runs 1 % slow") {
+  node one;
+  one.last_time = one.true_time() + second / 10;
+  one.all_read(0, 0, 0);
+  one.lead();
+  for (const auto expected : {second / 20, std::int64_t{0}, std::int64_t{0}}) {
+    one.pass(5 * second);
+    one.all_read(0, 0, 0);
+    CHECK(one.stamp() == expected);
+  }
+}
+
+TEST_CASE("A time that is far ahead of a majority's clocks is set back, if the state machine can") {
+  node one;
+  one.last_time = one.true_time() + day;
+  one.all_read(0, 0, 0);
+  CHECK_FALSE(one.lead().offset);
+  CHECK(one.clock.ahead() == day);
+  one.clock.note_offset(0);
+  CHECK(one.step().offset == day);
+  one.clock.note_offset(day);
+  CHECK_FALSE(one.step().offset);
+  CHECK(one.clock.ahead() == 0);
+  CHECK(one.stamp() == day);
+  CHECK(one.clock.machine_time(one.now) == one.true_time());
+}
+
+TEST_CASE("After a restart, log time waits for the offset in the log") {
+  node one;
+  one.clock.expect_offset();
+  one.knows_offset = false;
+  one.last_time = one.true_time() - day;
+  one.all_read(0, 0, 0);
+  CHECK_FALSE(one.lead().is_set);
+  one.knows_offset = true;
+  one.clock.note_offset(second * 60);
+  CHECK(one.stamp() == second * 60);
+}
+
+} // namespace troupe::log_clock_test
