@@ -71,9 +71,9 @@ std::string status_table_text(const node_status& status) {
   if (status.level && status.waits_for.empty()) {
     out << "level     " << *status.level;
     if (status.promised_level > std::max<feature_level>(*status.level, 1))
-      out << "; " << status.promised_level << " is promised, so there is no way back";
+      out << ", rising to " << status.promised_level;
     else if (status.promised_level < status.supported_level)
-      out << "; " << status.supported_level << " is available: see troupe upgrade finish --help";
+      out << "; this node supports " << status.supported_level << ": see troupe upgrade finish --help";
     out << '\n';
   }
   if (status.leader_heard_ago_ms)

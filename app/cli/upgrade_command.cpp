@@ -21,6 +21,8 @@ exit_code run_upgrade(const upgrade_settings& settings) {
                 server_error(reply.text) + "; the level may rise, and it is safe to give the command again");
   if (reply.text.starts_with("ERR unknown"))
     return fail(exit_code::failed, "this node runs an older release; upgrade every member first");
+  if (reply.text.find("the way back is closed") != std::string::npos)
+    return fail(exit_code::unknown, server_error(reply.text));
   if (reply.what != resp_reply::kind::integer)
     return fail(reply.is_error("CLUSTERDOWN") ? exit_code::no_leader : exit_code::failed, server_error(reply.text));
   std::cout << "done: the cluster is at feature level " << reply.number << '\n';

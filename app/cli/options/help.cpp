@@ -127,8 +127,8 @@ constexpr std::string_view upgrade_about = R"(troupe upgrade - finish an upgrade
 An upgraded cluster writes only the old formats, so that its nodes can go back. This raises its feature level, and so turns
 on what is new. Older releases then refuse the data directories, for good. Every member must be upgraded and connected.
 
-Exit code 1 if it is refused, 3 if the node knows no leader, 4 if nothing answers, and 6 if the outcome is unknown.
-It is safe to give the command again.
+Exit code 1 if it is refused, 3 if the node knows no leader, and 4 if nothing answers. Exit code 6 if it is partly done or
+its outcome is unknown: the way back may be closed then. It is safe to give the command again.
 
 example
   troupe upgrade finish --at 127.0.0.1:7001

@@ -42,9 +42,9 @@ TEST_CASE("the table of troupe status shows whether an upgrade can be finished o
   node_status status;
   status.level = 1;
   status.supported_level = 2;
-  CHECK(status_table_text(status).find("level     1; 2 is available: see troupe upgrade finish") != std::string::npos);
+  CHECK(status_table_text(status).find("level     1; this node supports 2: see troupe upgrade finish") != std::string::npos);
   status.promised_level = 2;
-  CHECK(status_table_text(status).find("level     1; 2 is promised, so there is no way back") != std::string::npos);
+  CHECK(status_table_text(status).find("level     1, rising to 2") != std::string::npos);
   status.level = 2;
   CHECK(status_table_text(status).find("level     2\n") != std::string::npos);
   status.waits_for = "node 3";
