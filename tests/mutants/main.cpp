@@ -67,10 +67,21 @@ run_options run_for(mutant awake, std::uint64_t seed) {
   return run;
 }
 
-run_result play_with(mutant awake, std::uint64_t seed) {
-  if (awake != mutant::M1)
-    return play(seed, run_for(awake, seed), clients_of);
-  const std::string path = "stage/scenarios/change-in-a-new-term.scenario";
+/// Returns the scenario for a mutant that chance hardly ever finds; empty for the others.
+std::string scenario_for(mutant awake) {
+  switch (awake) {
+  case mutant::E15: return "tests/mutants/after-a-failover.scenario";
+  case mutant::S2: return "tests/mutants/snapshot-within-the-log.scenario";
+  case mutant::M1: return "stage/scenarios/change-in-a-new-term.scenario";
+  default: return {};
+  }
+}
+
+/// Plays the run that is meant for that mutant, whether or not it is awake.
+run_result play_with(mutant meant, std::uint64_t seed) {
+  const auto path = scenario_for(meant);
+  if (path.empty())
+    return play(seed, run_for(meant, seed), clients_of);
   std::ifstream file{path};
   return play_scenario(std::get<scenario>(parse_scenario(std::string{std::istreambuf_iterator<char>{file}, {}}, path)), seed);
 }
@@ -83,7 +94,11 @@ run_result play_with(mutant awake, std::uint64_t seed) {
     std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
     std::fflush(stdout);
     ::alarm(patience);
-    if (const auto result = play_with(awake, seed); result.violation) {
+    auto result = play_with(awake, seed);
+    for (const auto& row : all_mutants()) // The scenarios, too, must pass without their bugs.
+      if (awake == mutant::none && !result.violation && !scenario_for(row.what).empty())
+        result = play_with(row.what, seed);
+    if (result.violation) {
       std::printf("broken %s\n", result.violation->c_str());
       if (awake != mutant::canary)
         break;
