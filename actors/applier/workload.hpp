@@ -121,6 +121,7 @@ private:
   void add(command next, const Who* who) {
     if (TROUPE_MUTANT(canary) && next.index.value() % 10 == 0)
       next.content.remove_suffix(1);
+    next.is_awaited = who != nullptr;
     commands_.push_back(next);
     if (runs_.empty() || runs_.back().who != who || runs_.back().place)
       runs_.push_back({commands_.size() - 1, commands_.size(), who});

@@ -1,11 +1,43 @@
 #include "app/commands/call.hpp"
 
+#include "app/commands/row.hpp"
+#include "app/kv/stream.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/protocol/numbers.hpp"
 
 #include <algorithm>
+#include <unordered_set>
 
 namespace troupe::commands {
+
+namespace {
+
+constexpr std::string_view too_much_work =
+    "ERR this command would cost far more than its arguments and the values of its keys; nothing was done; "
+    "name each key once, or split the command";
+
+template <class T>
+std::uint64_t work_of_rows(const kv::record& of) {
+  std::uint64_t sum = 0;
+  for (const auto& row : of.as<T>().rows())
+    row.walk(0, [&](std::string_view item) { return sum += call::element_work + item.size(), true; });
+  return sum;
+}
+
+/// Returns the work of reading a value once. It follows from what snapshots store, so all replicas agree on it.
+std::uint64_t work_of(const kv::record& one) {
+  switch (one.what()) {
+  case kv::kind::string: return one.value().size();
+  case kv::kind::list: return work_of_rows<kv::list_value>(one);
+  case kv::kind::set: return work_of_rows<kv::set_value>(one);
+  case kv::kind::hash: return work_of_rows<kv::hash_value>(one);
+  case kv::kind::sorted_set: return work_of_rows<kv::sorted_set_value>(one);
+  case kv::kind::stream: return work_of_rows<kv::stream_value>(one);
+  }
+  return 0;
+}
+
+} // namespace
 
 std::string_view type_of(const kv::record* found) {
   if (found == nullptr)
@@ -49,6 +81,22 @@ std::optional<std::string_view> call::string(std::string_view key) const {
   if (found->what() != kv::kind::string)
     refuse(wrong_type);
   return found->value();
+}
+
+// Measuring walks all values, so it waits until the free work is spent.
+void call::check_work() const {
+  if (!is_work_limited())
+    return;
+  if (!std::exchange(has_measured_, true)) {
+    for (const auto each : arguments)
+      note_named(element_work + each.size());
+    std::unordered_set<const kv::record*> seen;
+    for (const auto& each : find_keys(limited_row_->key_specs(), arguments).value_or(std::vector<found_key>{}))
+      if (const auto* found = db.find(each.key); found != nullptr && seen.insert(found).second)
+        note_named(work_of(*found));
+  }
+  if (spent_ > allowed_)
+    refuse(too_much_work);
 }
 
 bool call::wait(std::int64_t timeout) {

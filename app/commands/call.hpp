@@ -16,6 +16,8 @@
 
 namespace troupe::commands {
 
+struct command;
+
 /// Ends a command with an error, which begins with its code word. Thrown before anything is changed.
 struct refused {
   std::string text;
@@ -108,7 +110,31 @@ public:
   /// The timeout that `wait` has accepted. Nothing if the command has replied.
   [[nodiscard]] std::optional<std::int64_t> blocks_for() const { return blocks_for_; }
 
+  /// The work for one element of a value, beside its bytes.
+  static constexpr std::uint64_t element_work = 32;
+  /// Turns the limit of `spend` on. `row` locates the command's keys.
+  void limit_work(const command& row) { limited_row_ = &row; }
+  [[nodiscard]] bool is_work_limited() const { return limited_row_ != nullptr; }
+  /// Counts work in bytes. Throws `refused` once that is far more than the arguments and the values of the keys.
+  /// A handler whose cost can be a product of its inputs calls this, before it changes anything.
+  void spend(std::uint64_t work) const {
+    if ((spent_ += work) > allowed_)
+      check_work();
+  }
+  void spend_on(std::string_view element) const { spend(element_work + element.size()); }
+  /// Raises the limit for data that the command names otherwise than by a key.
+  void note_named(std::uint64_t bytes) const { allowed_ += work_factor * bytes; }
+
 private:
+  static constexpr std::uint64_t free_work = std::uint64_t{64} << 20;
+  static constexpr std::uint64_t work_factor = 32;
+
+  void check_work() const;
+
+  const command* limited_row_ = nullptr;
+  mutable std::uint64_t spent_ = 0;
+  mutable std::uint64_t allowed_ = free_work;
+  mutable bool has_measured_ = false; ///< `allowed_` includes the arguments and the values of the keys.
   std::optional<std::int64_t> blocks_for_;
   std::uint64_t seed_;
   bool may_wait_;

@@ -1,81 +1,153 @@
 #include "app/commands/glob.hpp"
 
 #include <algorithm>
-#include <cstddef>
+#include <cstdint>
+#include <cstring>
 
 namespace troupe::commands {
 
 namespace {
 
-/// Does one byte match what stands at `p`? Moves `p` behind that.
-bool matches_byte(std::string_view pattern, std::size_t& p, unsigned char byte) {
-  const auto at = [&](std::size_t i) { return static_cast<unsigned char>(pattern[i]); };
-  if (pattern[p] == '?')
-    return ++p, true;
-  if (pattern[p] == '[') {
-    ++p;
-    const bool is_inverted = p < pattern.size() && pattern[p] == '^';
-    p += is_inverted;
-    bool found = false;
-    for (;; ++p) {
-      if (p >= pattern.size())
-        break; // Never closed: what there is counts.
-      if (pattern[p] == '\\' && p + 1 < pattern.size()) {
-        ++p;
-        found = found || at(p) == byte;
-      } else if (pattern[p] == ']') {
-        ++p;
-        break;
-      } else if (p + 2 < pattern.size() && pattern[p + 1] == '-') {
-        // Redis takes bytes from 128 on for negative numbers here.
-        const auto [low, high] = std::minmax({static_cast<signed char>(at(p)), static_cast<signed char>(at(p + 2))});
-        const auto number = static_cast<signed char>(byte);
-        found = found || (low <= number && number <= high);
-        p += 2;
-      } else {
-        found = found || at(p) == byte;
-      }
+/// Redis gives up at the next star, unless that one ends the pattern.
+constexpr std::size_t most_stars = 1000;
+
+constexpr std::size_t byte_values = 256;
+
+std::size_t value_of_byte(char byte) {
+  return static_cast<unsigned char>(byte);
+}
+
+/// Reads the class that begins behind a `[`, and removes it from `rest`. One that is never closed takes all of it.
+std::bitset<byte_values> take_class(std::string_view& rest) {
+  const bool is_inverted = rest.starts_with('^');
+  rest.remove_prefix(is_inverted ? 1 : 0);
+  std::bitset<byte_values> bytes;
+  while (!rest.empty() && rest.front() != ']') {
+    if (rest.front() == '\\' && rest.size() > 1) {
+      bytes.set(value_of_byte(rest[1]));
+      rest.remove_prefix(2);
+    } else if (rest.size() > 2 && rest[1] == '-') {
+      // Redis takes bytes from 128 on for negative numbers here.
+      const auto [low, high] = std::minmax({static_cast<signed char>(rest[0]), static_cast<signed char>(rest[2])});
+      for (int offset = 0; offset <= high - low; ++offset)
+        bytes.set(value_of_byte(static_cast<char>(low + offset)));
+      rest.remove_prefix(3);
+    } else {
+      bytes.set(value_of_byte(rest.front()));
+      rest.remove_prefix(1);
     }
-    return found != is_inverted;
   }
-  if (pattern[p] == '\\' && p + 1 < pattern.size())
-    ++p;
-  return at(p++) == byte;
+  rest.remove_prefix(rest.empty() ? 0 : 1);
+  return is_inverted ? ~bytes : bytes;
 }
 
 } // namespace
 
-bool matches(std::string_view pattern, std::string_view text) {
-  if (text.empty()) // Two stars do not match nothing in Redis.
-    return pattern.empty() || pattern == "*";
-  constexpr int most_stars = 1000; // Redis gives up at the next one, but for one that ends the pattern.
-  int stars = 0;
-  std::size_t p = 0;
-  std::size_t t = 0;
-  auto behind_star = std::string_view::npos; // Of the last star: if the rest does not fit, that takes one byte more.
-  std::size_t from = 0;
-  while (t < text.size()) {
-    if (p < pattern.size() && pattern[p] == '*') {
-      behind_star = ++p;
-      from = t;
-      if (p < pattern.size() && pattern[p] != '*' && ++stars > most_stars)
-        return false;
+void glob::segment::add(char byte) {
+  if (sets_.empty())
+    literal_ += byte;
+  else
+    sets_.emplace_back().set(value_of_byte(byte));
+}
+
+void glob::segment::add(const byte_set& bytes) {
+  for (const auto each : literal_)
+    sets_.emplace_back().set(value_of_byte(each));
+  literal_.clear();
+  sets_.push_back(bytes);
+}
+
+bool glob::segment::begins(std::string_view text) const {
+  return text.starts_with(literal_)
+      && std::equal(sets_.begin(), sets_.end(), text.begin(),
+                    [](const byte_set& allowed, char byte) { return allowed[value_of_byte(byte)]; });
+}
+
+std::size_t glob::segment::find_in(std::string_view text) const {
+  if (text.size() < size())
+    return std::string_view::npos;
+  if (sets_.empty()) { // Unlike `string_view::find`, `memmem` takes linear time.
+    const auto* found = static_cast<const char*>(::memmem(text.data(), text.size(), literal_.data(), literal_.size()));
+    return found != nullptr ? static_cast<std::size_t>(found - text.data()) : std::string_view::npos;
+  }
+  // A few tries cost less than the table of `find_in_long`, and keep many segments from building one each.
+  const auto starts = text.size() - size() + 1;
+  for (std::size_t at = 0; at < std::min(starts, byte_values); ++at)
+    if (begins(text.substr(at)))
+      return at;
+  return starts > byte_values ? find_in_long(text) : std::string_view::npos;
+}
+
+/// Shift-and (Baeza-Yates and Gonnet): bit `i` of the state is set if the last bytes match the first `i + 1` places.
+std::size_t glob::segment::find_in_long(std::string_view text) const {
+  const auto words = (size() + 63) / 64;
+  std::vector<std::uint64_t> allowed_at(byte_values * words);
+  for (std::size_t place = 0; place < size(); ++place)
+    for (std::size_t byte = 0; byte < byte_values; ++byte)
+      allowed_at[byte * words + place / 64] |= static_cast<std::uint64_t>(sets_[place][byte]) << place % 64;
+  std::vector<std::uint64_t> state(words);
+  const auto last_place = std::uint64_t{1} << (size() - 1) % 64;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const auto* allowed = &allowed_at[value_of_byte(text[at]) * words];
+    std::uint64_t carry = 1;
+    for (auto& word : state) {
+      const auto shifted = word << 1 | carry;
+      carry = word >> 63;
+      word = shifted & *allowed++;
+    }
+    if ((state.back() & last_place) != 0)
+      return at + 1 - size();
+  }
+  return std::string_view::npos;
+}
+
+// Two stars do not match an empty text in Redis.
+glob::glob(std::string_view pattern) : segments_(1), matches_empty_{pattern.empty() || pattern == "*"} {
+  while (!pattern.empty() && !has_too_many_stars_) {
+    const auto next = pattern.front();
+    pattern.remove_prefix(1);
+    if (next == '*') {
+      if (segments_.size() == 1 || segments_.back().size() > 0)
+        segments_.emplace_back();
       continue;
     }
-    if (p < pattern.size()) {
-      if (matches_byte(pattern, p, static_cast<unsigned char>(text[t]))) {
-        ++t;
-        continue;
-      }
+    has_too_many_stars_ = segments_.size() > most_stars + 1;
+    if (next == '?') {
+      segments_.back().add(~byte_set{});
+    } else if (next == '[') {
+      segments_.back().add(take_class(pattern));
+    } else if (next == '\\' && !pattern.empty()) {
+      segments_.back().add(pattern.front());
+      pattern.remove_prefix(1);
+    } else {
+      segments_.back().add(next);
     }
-    if (behind_star == std::string_view::npos)
-      return false;
-    p = behind_star;
-    t = ++from;
   }
-  while (p < pattern.size() && pattern[p] == '*')
-    ++p;
-  return p == pattern.size();
+}
+
+// The first match of each segment leaves the most text for the others, so nothing is tried twice.
+bool glob::matches(std::string_view text) const {
+  if (text.empty())
+    return matches_empty_;
+  const auto& first = segments_.front();
+  const auto& last = segments_.back();
+  if (segments_.size() == 1)
+    return text.size() == first.size() && first.begins(text);
+  if (has_too_many_stars_ || text.size() < first.size() + last.size() || !first.begins(text)
+      || !last.begins(text.substr(text.size() - last.size())))
+    return false;
+  text = text.substr(first.size(), text.size() - first.size() - last.size());
+  for (auto each = segments_.begin() + 1; each + 1 != segments_.end(); ++each) {
+    const auto at = each->find_in(text);
+    if (at == std::string_view::npos)
+      return false;
+    text.remove_prefix(at + each->size());
+  }
+  return true;
+}
+
+std::size_t glob::work_for(std::size_t text_bytes) const {
+  return segments_.size() > 2 ? text_bytes : std::min(text_bytes, segments_.front().size() + segments_.back().size());
 }
 
 } // namespace troupe::commands

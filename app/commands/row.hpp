@@ -79,6 +79,7 @@ enum : command_flags {
   debugging = 1U << 25,    ///< Needs `enable-debug-command`.
   unlisted = 1U << 26,     ///< A subcommand that ACL, COMMAND and statistics know only as its container.
   unsupported = 1U << 27,  ///< Always refused. It has a row so that clients and ACL rules find it.
+  leaves_trace = 1U << 28, ///< A read that changes the state if it runs as an entry: see `databases::may_keep`.
 };
 
 /// Returns the bit of an ACL category. A name that is none does not compile in a row.
@@ -125,6 +126,8 @@ struct command {
   [[nodiscard]] bool runs_in_store() const { return std::holds_alternative<store_handler>(run); }
   /// Returns whether the store runs the command as an entry of the log.
   [[nodiscard]] bool is_write() const { return runs_in_store() && has(write | logged); }
+  /// Returns whether the command changes nothing, even as an entry.
+  [[nodiscard]] bool is_pure_read() const { return !has(write | logged | leaves_trace); }
   /// Returns whether the store refuses the command while memory is full. Released logs rely on the container's flag.
   [[nodiscard]] bool takes_memory() const { return (container != nullptr ? container : this)->has(denyoom); }
   [[nodiscard]] bool has_short_form() const { return short_form != kv::opcode{}; }

@@ -6,6 +6,12 @@
 
 namespace troupe::commands {
 
+glob pattern_of(const call& c, std::size_t at) {
+  if (c.is_work_limited() && glob::is_too_long(c[at]))
+    call::refuse(glob::too_long_error);
+  return glob{c[at]};
+}
+
 std::uint64_t scan_cursor_of(const call& c, std::size_t at) {
   // As strtoul reads it, which takes a sign.
   const std::string text{c[at]};
@@ -21,6 +27,7 @@ std::uint64_t scan_cursor_of(const call& c, std::size_t at) {
 scan_options scan_options_of(const call& c, std::size_t at, bool takes_type) {
   scan_options options;
   options.cursor = scan_cursor_of(c, at);
+  std::size_t pattern_at = 0;
   for (auto i = at + 1; i < c.size(); i += 2) {
     if (i + 1 == c.size())
       call::refuse(syntax_error);
@@ -30,13 +37,15 @@ scan_options scan_options_of(const call& c, std::size_t at, bool takes_type) {
         call::refuse(syntax_error);
       options.count = static_cast<std::uint64_t>(count);
     } else if (c.is(i, "match")) {
-      options.pattern = c[i + 1];
+      pattern_at = i + 1;
     } else if (takes_type && c.is(i, "type")) {
       options.type = c[i + 1];
     } else {
       call::refuse(syntax_error);
     }
   }
+  if (pattern_at != 0)
+    options.pattern = pattern_of(c, pattern_at);
   return options;
 }
 

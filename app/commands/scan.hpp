@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/commands/call.hpp"
+#include "app/commands/glob.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -14,9 +15,12 @@ namespace troupe::commands {
 struct scan_options {
   std::uint64_t cursor = 0;
   std::uint64_t count = 10;
-  std::optional<std::string_view> pattern;
+  std::optional<glob> pattern;
   std::optional<std::string_view> type; ///< Of SCAN only.
 };
+
+/// Reads the pattern at argument `at`. Throws `refused` if it is too long.
+[[nodiscard]] glob pattern_of(const call& c, std::size_t at);
 
 /// Reads the cursor at argument `at`. Where there is no such key, Redis looks at nothing else.
 [[nodiscard]] std::uint64_t scan_cursor_of(const call& c, std::size_t at);

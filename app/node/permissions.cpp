@@ -1,6 +1,5 @@
 #include "app/node/permissions.hpp"
 
-#include "app/commands/glob.hpp"
 #include "app/node/missing_commands.hpp"
 
 #include <algorithm>
@@ -12,8 +11,18 @@ namespace {
 using commands::command;
 using commands::command_table;
 
+/// Limits the product of a command's keys and a user's patterns. In bytes compared: well under a second.
+constexpr std::size_t most_check_work = std::size_t{64} << 20;
+constexpr std::size_t work_per_check = 8;
+
+denial work_denial() {
+  return {"key", "", "ERR too many keys to check against this user's key patterns; send fewer keys at a time"};
+}
+
 denial key_denial(std::string_view key) {
-  return {"key", std::string{key}, "NOPERM this user has no permissions to access one of the keys used as arguments"};
+  constexpr std::size_t most_shown_bytes = 1024; // Each selector may deny a key of megabytes.
+  return {"key", std::string{key.substr(0, most_shown_bytes)},
+          "NOPERM this user has no permissions to access one of the keys used as arguments"};
 }
 
 /// BY and GET make keys of the data, so nobody can check them beforehand.
@@ -39,7 +48,10 @@ permissions::permissions(const command_table& table, const users::user& of) {
     made.allowed.resize(table.listed().size());
     for (const auto& rule : each.commands)
       made.add(table, rule);
-    made.keys = each.keys;
+    for (const auto& key : each.keys) {
+      made.keys.push_back({commands::glob{key.pattern}, key.reads, key.writes});
+      made.reads_all_keys = made.reads_all_keys || (key.reads && key.pattern == "*");
+    }
     made.has_all_keys = each.key_rules() == std::vector<std::string>{"~*"};
   }
 }
@@ -62,35 +74,42 @@ bool permissions::grant::allows(const command& row, command_words arguments) con
          });
 }
 
-std::optional<denial> permissions::grant::check_keys(const command& row, command_words arguments) const {
+std::optional<denial> permissions::grant::check_keys(const command& row, command_words arguments,
+                                                     std::size_t& work) const {
   namespace flag = commands::key_flag;
   if (has_all_keys)
     return std::nullopt;
+  work += work_per_check * arguments.size();
   const auto used = commands::find_keys(row.key_specs(), arguments);
   if (!used)
     return key_denial(""); // The arguments do not tell which keys the command means.
   for (const auto& one : *used) {
     const bool reads = (one.flags & flag::access) != 0;
     const bool writes = (one.flags & (flag::update | flag::insert | flag::remove)) != 0;
-    if (std::none_of(keys.begin(), keys.end(), [&](const users::key_pattern& each) {
-          return (each.reads || !reads) && (each.writes || !writes) && commands::matches(each.pattern, one.key);
-        }))
+    const auto allows_key = [&](const key_rule& each) {
+      work += work_per_check + each.pattern.work_for(one.key.size());
+      return work <= most_check_work && (each.reads || !reads) && (each.writes || !writes)
+          && each.pattern.matches(one.key);
+    };
+    if (std::none_of(keys.begin(), keys.end(), allows_key))
       return key_denial(one.key);
   }
-  const auto reads_all = [](const users::key_pattern& each) { return each.reads && each.pattern == "*"; };
-  if (row.name.starts_with("sort") && std::none_of(keys.begin(), keys.end(), reads_all))
+  if (row.name.starts_with("sort") && !reads_all_keys)
     return check_sort_patterns(arguments);
   return std::nullopt;
 }
 
 std::optional<denial> permissions::check_selectors(const command& row, command_words arguments) const {
   std::optional<denial> denied;
+  std::size_t work = 0;
   for (const auto& each : grants_) {
     if (!each.allows(row, arguments))
       continue;
-    denied = each.check_keys(row, arguments);
+    denied = each.check_keys(row, arguments, work);
     if (!denied)
       return denied;
+    if (work > most_check_work)
+      return work_denial();
   }
   if (denied)
     return denied;

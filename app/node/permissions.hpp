@@ -2,6 +2,7 @@
 /// What a user's rules allow, among the commands of this release.
 #pragma once
 
+#include "app/commands/glob.hpp"
 #include "app/commands/table.hpp"
 #include "app/users/user.hpp"
 
@@ -35,15 +36,23 @@ public:
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
 
 private:
+  struct key_rule {
+    commands::glob pattern;
+    bool reads;
+    bool writes;
+  };
   struct grant {
     std::vector<bool> allowed;                                        ///< By the number of the row.
     std::vector<std::pair<std::size_t, std::string>> first_arguments; ///< `+select|1`
-    std::vector<users::key_pattern> keys;
+    std::vector<key_rule> keys;
     bool has_all_keys = false;
+    bool reads_all_keys = false;
 
     void add(const commands::command_table& table, std::string_view rule);
     [[nodiscard]] bool allows(const commands::command& row, command_words arguments) const;
-    [[nodiscard]] std::optional<denial> check_keys(const commands::command& row, command_words arguments) const;
+    /// Adds what the check costs to `work`, and denies the command once that is too much.
+    [[nodiscard]] std::optional<denial> check_keys(const commands::command& row, command_words arguments,
+                                                   std::size_t& work) const;
   };
 
   [[nodiscard]] std::optional<denial> check_selectors(const commands::command& row, command_words arguments) const;

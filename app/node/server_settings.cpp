@@ -6,11 +6,14 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <optional>
 
 namespace troupe::resp {
 
 namespace {
+
+constexpr std::size_t most_setting_bytes = std::size_t{16} << 10;
 
 /// Returns a parameter's index in the table. Ignores case, and accepts old names.
 std::optional<std::size_t> place_of(std::string_view name) {
@@ -37,15 +40,20 @@ server_settings::server_settings(const pairs& of_this_node, std::uint64_t most_c
 }
 
 server_settings::pairs server_settings::matching(std::span<const std::string_view> patterns) const {
-  auto shown = pairs{};
   const auto all = all_parameters();
-  for (std::size_t i = 0; i < all.size(); ++i)
-    for (const auto name : {all[i].name, all[i].old_name})
-      for (const auto pattern : patterns)
-        if (!name.empty() && commands::matches(lower_case(pattern), name)) {
-          shown.emplace_back(is_word(pattern, name) ? pattern : name, texts_[i]);
-          break;
-        }
+  std::map<std::pair<std::size_t, bool>, std::string_view> names; // By parameter, and whether the name is its old one.
+  for (const auto text : patterns) {
+    if (text.size() > commands::glob::most_wildcard_bytes) // No name is nearly as long.
+      continue;
+    const commands::glob pattern{lower_case(text)};
+    for (std::size_t i = 0; i < all.size(); ++i)
+      for (const bool is_old : {false, true})
+        if (const auto name = is_old ? all[i].old_name : all[i].name; !name.empty() && pattern.matches(name))
+          names.try_emplace({i, is_old}, is_word(text, name) ? text : name);
+  }
+  auto shown = pairs{};
+  for (const auto& [place, name] : names)
+    shown.emplace_back(name, texts_[place.first]);
   return shown;
 }
 
@@ -62,6 +70,8 @@ std::string server_settings::set(std::span<const std::string_view> names_and_val
     if (one.use == treatment::guarded)
       return failure(name,
                      "can't set protected config: no client command names a file on the server; use troupe backup");
+    if (names_and_values[i + 1].size() > most_setting_bytes)
+      return failure(name, "a value may have 16384 bytes at most");
     const auto is_other_name = [&](std::size_t earlier) {
       return is_word(names_and_values[2 * earlier], lower_case(name));
     };

@@ -113,10 +113,14 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
     return reply::append_error(out, out_of_memory);
   if (!is_entry)
     all.begin_query(header.asked_at);
+  else if (!all.context().is_awaited && row.is_pure_read() && !may_wait) // The reply of a wait is part of the state.
+    return static_cast<void>(out += reply::null);
   const auto before = out.size();
   try {
     call present{arguments, all, header.database, reply_writer{out, header.resp3, most_bytes}, header.seed.value_or(0),
                  may_wait};
+    if (!is_entry || all.context().level >= limited_work_level)
+      present.limit_work(row);
     std::get<store_handler>(row.run)(present);
     if (const auto timeout = present.blocks_for())
       out.append(still_waits).append(std::to_string(*timeout)).append("\r\n");
@@ -128,7 +132,7 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
     reply::append_error(out,
                         row.is_write()
                             ? "ERR the reply would exceed the limit of 48 MiB; some of it may have been carried out"
-                            : "ERR the reply would exceed the limit of 48 MiB; ask for less");
+                            : read_too_large);
   }
   if (!is_entry && all.is_in_doubt()) {
     out.resize(before);

@@ -27,11 +27,16 @@ struct call_header {
   std::optional<kv::encoding_limits> limits;
 };
 
+/// From this feature level on, entries are subject to `call::spend`, and only one node runs the reads of a transaction.
+inline constexpr feature_level limited_work_level = 2;
+
 /// The maximum size of an encoded header.
 inline constexpr std::size_t most_header_bytes = 72;
 
 /// Appends the content that follows the opcode: the header as one argument, then the command's name and arguments.
 void append_call(std::string& out, const call_header& header, std::span<const std::string_view> arguments);
+
+inline constexpr std::string_view read_too_large = "ERR the reply would exceed the limit of 48 MiB; ask for less";
 
 /// Begins the answer to a query that must go through the log, because a key may have expired. The query follows.
 inline constexpr std::string_view ask_through_log = "?log\r\n";
@@ -71,6 +76,7 @@ struct unknown_entry : std::runtime_error {
                            std::size_t most_bytes = kv::max_answer_bytes);
 
 /// Executes one command, and appends exactly one reply of about `most_bytes` at most: every replica has to hold it.
+/// An entry that only reads is not run unless `apply_context::is_awaited`.
 /// If `may_wait` and the command blocks, that reply is `still_waits`. Throws `unknown_entry`.
 void execute(kv::databases& all, const call_header& header, command_words arguments, bool is_entry, std::string& out,
              std::size_t most_bytes = kv::max_answer_bytes, bool may_wait = false);

@@ -50,6 +50,43 @@ bool makes_sense(std::string_view words) {
   }
 }
 
+std::size_t room_beside(std::size_t reply_bytes) {
+  return kv::max_answer_bytes - std::min(kv::max_answer_bytes, reply_bytes);
+}
+
+/// Where the replies of a transaction's reads are. The writes ignore their size, since most replicas skip them.
+class read_replies {
+public:
+  void add(std::size_t at, std::size_t bytes) {
+    bytes_ += bytes;
+    if (bytes > reply_writer::short_reply)
+      long_ones_.emplace_back(at, bytes);
+  }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+
+  /// Replaces by an error each reply that would take the reads beyond `room`.
+  void fit(std::string& out, std::size_t room) const {
+    if (bytes_ <= room)
+      return;
+    std::string fitted;
+    std::size_t copied = 0;
+    for (const auto& [at, bytes] : long_ones_) {
+      if (bytes <= room) {
+        room -= bytes;
+        continue;
+      }
+      fitted.append(out, copied, at - copied);
+      reply::append_error(fitted, read_too_large);
+      copied = at + bytes;
+    }
+    out = std::move(fitted.append(out, copied));
+  }
+
+private:
+  std::vector<std::pair<std::size_t, std::size_t>> long_ones_;
+  std::size_t bytes_ = 0;
+};
+
 } // namespace
 
 void append_transaction(std::string& out, bool resp3, std::span<const watched_key> watched,
@@ -88,14 +125,28 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
     reply.error(std::string{"EXECABORT Transaction discarded because of: "}.append(out_of_memory));
     return true;
   }
+  // Below the level, a read's reply takes room from later writes. So every replica has to build it.
+  const bool runs_reads_apart = all.context().level >= limited_work_level;
+  const bool is_awaited = all.context().is_awaited;
+  all.context().is_awaited = is_awaited || !runs_reads_apart;
   const auto begin = out.size();
+  read_replies reads;
   reply.array(static_cast<std::uint64_t>(steps.end() - commands));
-  for (auto each = commands; each != steps.end(); ++each)
-    if (each->front() == of_answered)
+  for (auto each = commands; each != steps.end(); ++each) {
+    const auto call = each->front() == of_call ? call_of(each->substr(1)) : std::nullopt;
+    if (!call) {
       reply.raw(each->substr(1));
-    else
-      static_cast<void>(execute(all, each->substr(1), !TROUPE_MUTANT(D2) || each == commands, out,
-                                kv::max_answer_bytes - std::min(kv::max_answer_bytes, out.size() - begin)));
+      continue;
+    }
+    const bool is_apart = runs_reads_apart && command_of(call->arguments).is_pure_read();
+    const auto at = out.size();
+    execute(all, call->header, call->arguments, !TROUPE_MUTANT(D2) || each == commands, out,
+            room_beside(at - begin - (is_apart ? 0 : reads.bytes())));
+    if (is_apart)
+      reads.add(at, out.size() - at);
+  }
+  all.context().is_awaited = is_awaited;
+  reads.fit(out, room_beside(out.size() - begin - reads.bytes()));
   return true;
 }
 

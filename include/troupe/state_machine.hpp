@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-/// A committed command with what Raft knows about it. Equal on every replica.
+/// A committed command with what Raft knows about it. Equal on every replica, except for `is_awaited`.
 struct command {
   log_index index;
   term_number term;
@@ -27,6 +27,9 @@ struct command {
   std::string_view content; ///< Valid during the call only.
   /// The feature level at this place in the log. It is 1 before the first `level` entry, and never 0.
   feature_level level = 1;
+  /// False if this node drops the answer: another node replies to the client, or the log is being replayed.
+  /// The state machine may then add any answer, and skip work that changes nothing. The state must not depend on it.
+  bool is_awaited = true;
 
   TROUPE_RELEASED_FIELDS(index, term, leader_time, session, content)
 };

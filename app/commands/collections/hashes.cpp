@@ -2,7 +2,6 @@
 #include "app/commands/call.hpp"
 #include "app/commands/decimal.hpp"
 #include "app/commands/draws.hpp"
-#include "app/commands/glob.hpp"
 #include "app/commands/scan.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/values.hpp"
@@ -138,8 +137,9 @@ void hscan(call& c) {
   std::string found;
   std::uint64_t count = 0;
   const auto next = hash->fields.scan(cursor, options.count, [&](const kv::field_map::entry& each) {
-    if (options.pattern && !matches(*options.pattern, each.field))
+    if (options.pattern && !options.pattern->matches(each.field))
       return;
+    c.reply.require_room(found.size());
     count += 2;
     reply::append_bulk(found, each.field);
     reply::append_bulk(found, each.value);

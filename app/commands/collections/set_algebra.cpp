@@ -31,16 +31,21 @@ set_value copy_of(const call& c, std::string_view key, const set_value& set) {
   return copy;
 }
 
+bool has_member(const call& c, const set_value& set, std::string_view member) {
+  c.spend_on(member);
+  return set.contains(member);
+}
+
 /// Calls `see(member)` with each that all sets have, until it returns false.
 template <class F>
-void walk_common(std::vector<const set_value*> sets, F see) {
+void walk_common(const call& c, std::vector<const set_value*> sets, F see) {
   if (std::find(sets.begin(), sets.end(), nullptr) != sets.end())
     return;
   std::stable_sort(sets.begin(), sets.end(),
                    [](const set_value* one, const set_value* other) { return one->size() < other->size(); });
   sets.front()->walk([&](std::string_view member) {
     const bool is_common =
-        std::all_of(sets.begin() + 1, sets.end(), [&](const set_value* each) { return each->contains(member); });
+        std::all_of(sets.begin() + 1, sets.end(), [&](const set_value* each) { return has_member(c, *each, member); });
     return !is_common || see(member);
   });
 }
@@ -56,7 +61,10 @@ set_value union_of(const call& c, call::words keys) {
   auto made = copy_of(c, keys[largest], *sets[largest]);
   for (std::size_t i = 0; i < sets.size(); ++i)
     if (i != largest && sets[i] != nullptr)
-      sets[i]->walk([&](std::string_view member) { return made.add(c.db.now(), member), true; });
+      sets[i]->walk([&](std::string_view member) {
+        c.spend_on(member);
+        return made.add(c.db.now(), member), true;
+      });
   return made;
 }
 
@@ -73,12 +81,15 @@ set_value difference_of(const call& c, call::words keys) {
   if (first->size() * sets.size() / 2 > members) {
     auto made = copy_of(c, keys.front(), *first);
     for (auto each = sets.begin() + 1; each != sets.end(); ++each)
-      (*each)->walk([&](std::string_view member) { return made.erase(c.db.now(), member), made.size() > 0; });
+      (*each)->walk([&](std::string_view member) {
+        c.spend_on(member);
+        return made.erase(c.db.now(), member), made.size() > 0;
+      });
     return made;
   }
   set_value made;
   first->walk([&](std::string_view member) {
-    if (std::none_of(sets.begin() + 1, sets.end(), [&](const set_value* each) { return each->contains(member); }))
+    if (std::none_of(sets.begin() + 1, sets.end(), [&](const set_value* each) { return has_member(c, *each, member); }))
       made.add(c.db.now(), member);
     return true;
   });
@@ -118,7 +129,7 @@ void sdiffstore(call& c) {
 void sinter(call& c) {
   std::string found;
   std::uint64_t count = 0;
-  walk_common(sets_of(c, c.arguments.subspan(1)), [&](std::string_view member) {
+  walk_common(c, sets_of(c, c.arguments.subspan(1)), [&](std::string_view member) {
     reply::append_bulk(found, member);
     return ++count, true;
   });
@@ -128,7 +139,7 @@ void sinter(call& c) {
 
 void sinterstore(call& c) {
   set_value made;
-  walk_common(sets_of(c, c.arguments.subspan(2)),
+  walk_common(c, sets_of(c, c.arguments.subspan(2)),
               [&](std::string_view member) { return made.add(c.db.now(), member), true; });
   store_set(c, std::move(made));
 }
@@ -145,7 +156,7 @@ void sintercard(call& c) {
     limit = c.integer_within(i + 1, 0, most, "ERR LIMIT can't be negative");
   }
   std::int64_t count = 0;
-  walk_common(sets_of(c, c.arguments.subspan(2, keys)), [&](std::string_view) { return ++count != limit; });
+  walk_common(c, sets_of(c, c.arguments.subspan(2, keys)), [&](std::string_view) { return ++count != limit; });
   c.reply.integer(count);
 }
 

@@ -2,7 +2,6 @@
 #include "app/commands/call.hpp"
 #include "app/commands/collections/set_algebra.hpp"
 #include "app/commands/draws.hpp"
-#include "app/commands/glob.hpp"
 #include "app/commands/scan.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/values.hpp"
@@ -148,8 +147,9 @@ void sscan(call& c) {
   std::string found;
   std::uint64_t count = 0;
   const auto next = set->scan(cursor, options.count, [&](std::string_view member) {
-    if (options.pattern && !matches(*options.pattern, member))
+    if (options.pattern && !options.pattern->matches(member))
       return;
+    c.reply.require_room(found.size());
     ++count;
     reply::append_bulk(found, member);
   });

@@ -31,7 +31,7 @@ using entry = sorted_set_value::entry;
 /// A key that something is made of: a sorted set, a set, or neither if it is not there.
 class source {
 public:
-  source(const call& c, std::string_view key) {
+  source(const call& c, std::string_view key) : call_{&c} {
     const auto* found = c.db.find(key);
     if (found != nullptr && found->what() == kv::kind::set)
       set_ = &found->as<set_value>();
@@ -45,6 +45,7 @@ public:
     return sorted_ != nullptr ? sorted_->size() : set_ != nullptr ? set_->size() : 0;
   }
   [[nodiscard]] std::optional<double> score(std::string_view member) const {
+    call_->spend(call::element_work + (size() > 0 ? member.size() : 0));
     if (sorted_ != nullptr)
       return sorted_->score(member);
     return set_ != nullptr && set_->contains(member) ? std::optional{1.0} : std::nullopt;
@@ -55,12 +56,13 @@ public:
   template <class F>
   void walk(F see) const {
     if (sorted_ != nullptr)
-      sorted_->walk(see);
+      sorted_->walk([&](const entry& each) { return call_->spend_on(each.member), see(each); });
     else if (set_ != nullptr)
-      set_->walk([&](std::string_view member) { return see(entry{1, member}); });
+      set_->walk([&](std::string_view member) { return call_->spend_on(member), see(entry{1, member}); });
   }
 
 private:
+  const call* call_;
   const sorted_set_value* sorted_ = nullptr;
   const set_value* set_ = nullptr;
 };

@@ -4,7 +4,6 @@
 #include "app/commands/collections/sorted_set_pops.hpp"
 #include "app/commands/collections/sorted_set_ranges.hpp"
 #include "app/commands/draws.hpp"
-#include "app/commands/glob.hpp"
 #include "app/commands/scan.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/values.hpp"
@@ -194,8 +193,9 @@ void zscan(call& c) {
   std::string found;
   std::uint64_t count = 0;
   const auto next = value->scan(cursor, options.count, [&](const sorted_set_value::entry& each) {
-    if (options.pattern && !matches(*options.pattern, each.member))
+    if (options.pattern && !options.pattern->matches(each.member))
       return;
+    c.reply.require_room(found.size());
     count += 2;
     reply::append_bulk(found, each.member);
     reply::append_bulk(found, value->is_small() ? plain_text_of(each.score) : text_of(each.score));

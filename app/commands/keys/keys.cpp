@@ -1,7 +1,6 @@
 // Keys of any type: their names, their time to live, and databases as a whole.
 #include "app/commands/call.hpp"
 #include "app/commands/expiry.hpp"
-#include "app/commands/glob.hpp"
 #include "app/commands/scan.hpp"
 #include "app/commands/subcommands.hpp"
 #include "app/commands/table.hpp"
@@ -228,11 +227,13 @@ void dbsize(call& c) {
 }
 
 void keys(call& c) {
+  const auto pattern = pattern_of(c, 1);
   std::string found;
   std::uint64_t count = 0;
   static_cast<void>(c.db.scan(0, std::numeric_limits<std::uint64_t>::max(), [&](const kv::record& each) {
-    if (!matches(c[1], each.key()))
+    if (!pattern.matches(each.key()))
       return;
+    c.reply.require_room(found.size());
     ++count;
     reply::append_bulk(found, each.key());
   }));
@@ -245,9 +246,10 @@ void scan(call& c) {
   std::string found;
   std::uint64_t count = 0;
   const auto next = c.db.scan(options.cursor, options.count, [&](const kv::record& each) {
-    if ((options.pattern && !matches(*options.pattern, each.key()))
+    if ((options.pattern && !options.pattern->matches(each.key()))
         || (options.type && !is_word(*options.type, type_of(&each))))
       return;
+    c.reply.require_room(found.size());
     ++count;
     reply::append_bulk(found, each.key());
   });
@@ -316,8 +318,8 @@ constexpr command keys_table[] = {
     {.name = "scan", .arity = -2, .flags = readonly, .run = scan, .summary = "Go through the keys"},
     {.name = "swapdb", .arity = 3, .flags = write | fast, .run = swapdb, .acl_add = category("dangerous"),
      .summary = "Exchange two databases"},
-    {.name = "touch", .arity = -2, .flags = readonly | fast, .keys = {key_range(1, -1, inspects)}, .run = touch,
-     .summary = "Have keys count as used, and count them"},
+    {.name = "touch", .arity = -2, .flags = readonly | fast | leaves_trace, .keys = {key_range(1, -1, inspects)},
+     .run = touch, .summary = "Have keys count as used, and count them"},
     {.name = "ttl", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = ttl,
      .summary = "Get how many seconds a key still lives"},
     {.name = "type", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = type,

@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 namespace troupe::commands {
@@ -56,6 +57,7 @@ sort_options sort_options_of(const call& c, bool may_store) {
 /// What a pattern says about an item, which takes the place of its first star: the string of that key, or with
 /// `->field` behind it a field of that hash.
 std::optional<std::string_view> looked_up(const call& c, std::string_view pattern, std::string_view item) {
+  c.spend(pattern.size() + item.size());
   if (pattern == "#")
     return item;
   const auto star = pattern.find('*');
@@ -117,8 +119,14 @@ std::vector<sorted_item> items_of(const kv::record& from, bool backwards, std::v
 }
 
 void put_in_order(const call& c, const sort_options& options, std::vector<sorted_item>& items) {
+  std::unordered_set<std::string_view> named; // The items whose long values count as named. A list may repeat them.
   for (auto& each : items) {
     each.text = options.by ? looked_up(c, *options.by, each.item) : each.item;
+    if (constexpr std::size_t long_bytes = 256; options.by && each.text && each.text->size() > long_bytes) {
+      if (named.insert(each.item).second)
+        c.note_named(each.text->size());
+      c.spend(each.text->size());
+    }
     if (!options.is_alpha)
       each.weight = each.text ? weight_of(*each.text) : 0;
     else if (each.text && !options.store) // What is not stored is compared as text of the C library, which ends so.

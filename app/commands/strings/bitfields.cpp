@@ -77,6 +77,7 @@ std::vector<step> steps_of(const call& c) {
                      mode, type, offset, gets ? 0 : c.integer(i + 3)});
     i += gets ? 3 : 4;
   }
+  c.spend(steps.size() * c[1].size()); // Each step finds the key anew.
   return steps;
 }
 

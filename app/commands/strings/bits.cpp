@@ -157,9 +157,11 @@ void bitop(call& c) {
   std::string result{c.string(c[3]).value_or("")};
   if (is_not)
     std::transform(result.begin(), result.end(), result.begin(), [](char each) { return static_cast<char>(~each); });
+  auto zeros_from = result.size(); // With AND, all bytes from here on are 0.
   for (const auto key : c.arguments.subspan(4)) {
     // Shorter strings count as if zeros followed.
     const auto other = c.string(key).value_or("");
+    c.spend(other.size());
     const auto shared = std::min(result.size(), other.size());
     const auto combine = [&](auto how) {
       std::transform(other.begin(), other.begin() + static_cast<std::ptrdiff_t>(shared), result.begin(), result.begin(),
@@ -167,7 +169,9 @@ void bitop(call& c) {
     };
     if (is_and) {
       combine([](char a, char b) { return static_cast<char>(a & b); });
-      std::fill(result.begin() + static_cast<std::ptrdiff_t>(shared), result.end(), '\0');
+      if (shared < zeros_from)
+        std::fill_n(&result[shared], zeros_from - shared, '\0');
+      zeros_from = std::min(zeros_from, shared);
       result.resize(std::max(result.size(), other.size()));
       continue;
     }

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <unordered_set>
+#include <vector>
 
 namespace troupe::commands {
 
@@ -19,12 +21,31 @@ std::optional<std::string_view> sketch(const call& c, std::string_view key) {
   return bytes;
 }
 
+/// Returns the keys of PFCOUNT or PFMERGE in their order, each once. To merge one again would change nothing.
+std::vector<std::string_view> distinct_keys(const call& c) {
+  std::vector<std::string_view> keys;
+  std::unordered_set<const kv::record*> seen;
+  for (const auto key : c.arguments.subspan(1))
+    if (seen.insert(c.db.find(key)).second)
+      keys.push_back(key);
+  return keys;
+}
+
 void pfadd(call& c) {
   const auto old = sketch(c, c[1]);
   auto bytes = old ? std::string{*old} : hyperloglog::empty();
   bool is_changed = !old;
-  for (const auto element : c.arguments.subspan(2))
-    is_changed = hyperloglog::raise(bytes, hyperloglog::sight_of(element)) || is_changed;
+  // Each `raise` walks a sparse string. Of many elements, those that cannot raise their register are left out.
+  constexpr std::size_t many = 64;
+  const auto raised = c.size() > many ? std::make_unique<hyperloglog::registers>() : nullptr;
+  for (const auto element : c.arguments.subspan(2)) {
+    const auto seen = hyperloglog::sight_of(element);
+    if (raised && (*raised)[seen.place] >= seen.value)
+      continue;
+    if (raised)
+      (*raised)[seen.place] = seen.value;
+    is_changed = hyperloglog::raise(bytes, seen) || is_changed;
+  }
   if (is_changed) {
     hyperloglog::forget_count(bytes);
     c.db.put_in_place(c[1], bytes);
@@ -35,7 +56,7 @@ void pfadd(call& c) {
 /// The count of one that is there is kept in it.
 void pfcount(call& c) {
   hyperloglog::registers most{};
-  for (const auto key : c.arguments.subspan(1))
+  for (const auto key : distinct_keys(c))
     if (const auto bytes = sketch(c, key)) {
       const auto known = c.size() == 2 ? hyperloglog::stored_count(*bytes) : std::nullopt;
       if (known)
@@ -51,7 +72,7 @@ void pfcount(call& c) {
 void pfmerge(call& c) {
   hyperloglog::registers most{};
   bool is_dense = false;
-  for (const auto key : c.arguments.subspan(1))
+  for (const auto key : distinct_keys(c))
     if (const auto bytes = sketch(c, key)) {
       is_dense = is_dense || hyperloglog::is_dense(*bytes);
       hyperloglog::merge_into(most, *bytes);
@@ -122,7 +143,7 @@ void pfselftest(call& c) {
 constexpr command hyperloglog_table[] = {
     {.name = "pfadd", .arity = -2, .flags = write | denyoom | fast, .keys = {key_at(1, inserts)}, .run = pfadd,
      .summary = "Add elements to a HyperLogLog"},
-    {.name = "pfcount", .arity = -2, .flags = readonly, .keys = {key_range(1, -1, caches)}, .run = pfcount,
+    {.name = "pfcount", .arity = -2, .flags = readonly | leaves_trace, .keys = {key_range(1, -1, caches)}, .run = pfcount,
      .summary = "Estimate how many different elements were added"},
     {.name = "pfdebug", .arity = 3, .flags = write | denyoom | admin, .keys = {key_at(2, caches)}, .run = pfdebug,
      .summary = "Look into a HyperLogLog"},

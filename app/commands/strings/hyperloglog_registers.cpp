@@ -223,8 +223,11 @@ void merge_into(registers& most, std::string_view bytes) {
       take(dense_at(bytes, place));
   else
     walk_runs(bytes, [&](const run& each) {
-      for (std::size_t i = 0; i < each.length; ++i)
-        take(each.value);
+      if (each.value == 0)
+        place += each.length; // Two bytes may stand for all registers.
+      else
+        for (std::size_t i = 0; i < each.length; ++i)
+          take(each.value);
     });
 }
 
