@@ -35,6 +35,8 @@ struct apply_context {
   /// The query met a key that is due by that clock, and not yet by the log. Only an entry can decide whether it is
   /// gone.
   mutable bool is_in_doubt = false;
+  unsigned level = 1;     ///< The entry's `command::level`.
+  bool is_awaited = true; ///< The entry's `command::is_awaited`.
   encoding_limits limits; ///< Of this node, or of the node that the command comes from.
   /// An uploaded argument of the command. If the command sets that very key and value, nothing is copied.
   const record* uploaded = nullptr;

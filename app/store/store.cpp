@@ -40,6 +40,8 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
       prefetch(commands.subspan(applied));
     const auto& next = commands[applied++];
     all_.begin_entry(next.index.value(), next.leader_time / 1000);
+    all_.context().level = next.level;
+    all_.context().is_awaited = next.is_awaited;
     state_.waiting.begin_entry(all_);
     state_.uploads.begin_entry(all_.clock().now);
     if (notes_changes)

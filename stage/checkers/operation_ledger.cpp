@@ -290,6 +290,7 @@ public:
     std::size_t done = 0;
     for (; done < commands.size() && !answers.is_full(); ++done) {
       auto inside = commands[done];
+      inside.is_awaited = true; // The ledger compares the answers of all replicas.
       inside.content.remove_prefix(std::min(number_bytes, inside.content.size()));
       answer_list answer;
       const auto count = inner_->apply({&inside, 1}, answer);
