@@ -221,8 +221,8 @@ void xclaim(call& c) {
   }
   for (const auto id : gone)
     stream->erase_delivery(now, group, id);
+  const auto consumer = claimed.empty() ? 0 : claiming_consumer(c, *stream, now, group);
   for (const auto id : claimed) {
-    const auto consumer = claiming_consumer(c, *stream, now, group);
     const auto old = stream->find_delivery(group, id);
     const auto count = (old ? old->count : 1) + (options.only_ids ? 0 : 1);
     stream->put_delivery(now, group, {id, consumer, options.time, options.deliveries.value_or(count)});

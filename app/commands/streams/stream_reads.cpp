@@ -34,6 +34,7 @@ stream_value::group group_of(const call& c, const stream_read& wanted, std::stri
 
 stream_read::source source_of(const call& c, const stream_read& wanted, std::string_view key, std::size_t id_at) {
   const auto* stream = c.find<stream_value>(key);
+  c.spend(wanted.group.size() + wanted.consumer.size()); // Each stream finds both, and may store the consumer.
   if (wanted.has_group)
     static_cast<void>(group_of(c, wanted, key));
   if (c[id_at] == "$") {
@@ -135,6 +136,7 @@ void tell_new(call& c, const stream_read& wanted, const stream_value& stream, gi
 
 /// What the consumer was given before and has not acknowledged.
 void tell_held(call& c, const stream_read& wanted, const stream_value& stream, given& to, stream_id after) {
+  c.spend(call::element_work * to.deliveries.size());
   std::map<stream_id, stream_value::delivery> held;
   if (const auto first = kv::id_after(after)) {
     if (const auto consumer = stream.find_consumer(to.group.number, wanted.consumer))
