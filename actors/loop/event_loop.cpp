@@ -11,8 +11,12 @@ namespace troupe {
 
 namespace {
 
-/// An actor handles so many messages before the next one has its turn.
+/// An actor handles so many messages before the next one has its turn. The clock is read after each portion of them.
 constexpr std::size_t most_messages = 200;
+constexpr std::size_t portion_messages = 8;
+
+/// After this time, each ready actor handles one more portion. Then sockets and timers have their turn.
+constexpr auto most_turn_time = std::chrono::milliseconds{20};
 
 /// Actors may keep each other busy for so many rounds before sockets and timers have their turn.
 constexpr int most_rounds = 16;
@@ -185,6 +189,8 @@ void event_loop::send_due() {
 
 void event_loop::run_jobs() {
   for (int round = 0; round < most_rounds; ++round) {
+    if (round > 0 && !ready_.empty() && sockets_->turn_time() >= most_turn_time)
+      return;
     if (running_.empty())
       running_.swap(ready_);
     if (running_.empty())
@@ -200,7 +206,12 @@ void event_loop::run_jobs() {
 }
 
 bool event_loop::run_one(caf::resumable* job) {
-  const bool has_more = job->resume(this, most_messages) == caf::resumable::resume_later;
+  bool has_more = true;
+  for (std::size_t handled = 0; has_more && handled < most_messages; handled += portion_messages) {
+    if (handled > 0 && sockets_->turn_time() >= most_turn_time)
+      break;
+    has_more = job->resume(this, portion_messages) == caf::resumable::resume_later;
+  }
   if (has_more)
     ready_.push_back(job);
   else

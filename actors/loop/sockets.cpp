@@ -26,9 +26,6 @@ namespace {
 /// A large buffer is not kept for a small remainder: thousands of connections may each have grown one.
 constexpr std::size_t kept_output_bytes = std::size_t{16} << 10;
 
-/// What one read brings during a handshake: thousands of them may wait in the queue.
-constexpr std::size_t handshake_read_bytes = std::size_t{4} << 10;
-
 /// Connections that one turn takes from a listening socket.
 constexpr int most_accepted = 64;
 
@@ -163,10 +160,10 @@ void sockets::collect_events(std::optional<instant> until) {
     count = ::epoll_wait(epoll_, room.data(), turn_sockets, milliseconds_until(until));
   while (count < 0 && errno == EINTR);
   events_.assign(room.begin(), room.begin() + std::max(count, 0));
+  // The real clock: turns are weighed against election timeouts, and the simulator has no sockets.
+  const auto now = turn_began_ = std::chrono::steady_clock::now();
   if (events_.size() < turn_sockets)
     return priority_due_.reset();
-  // The real clock: the wait is weighed against election timeouts, and the simulator has no sockets.
-  const auto now = std::chrono::steady_clock::now();
   if (priority_due_ && now < *priority_due_)
     return;
   if (std::exchange(priority_due_, now + priority_wait)) // The first full turn only starts the wait.
@@ -250,7 +247,7 @@ void sockets::receive_all() {
   batch_calls_.clear();
   auto room = std::span{input_};
   for (const auto* each : batch_) {
-    const auto most = each->tls_ && each->tls_->is_opening() ? handshake_read_bytes : read_bytes;
+    const auto most = each->reads_little_ || (each->tls_ && each->tls_->is_opening()) ? little_read_bytes : read_bytes;
     const auto bytes = std::min(most, turn_bytes / shares * shares_of(each));
     batch_calls_.push_back({each->descriptor_, room.first(bytes)});
     room = room.subspan(bytes);

@@ -55,11 +55,16 @@ public:
   /// Whether anything is left to send.
   [[nodiscard]] bool has_flushed() const { return !flushed_.empty(); }
 
+  /// Returns the time since the last `wait` woke up.
+  [[nodiscard]] duration turn_time() const { return std::chrono::steady_clock::now() - turn_began_; }
+
   /// The interface in use, which is `epoll` where the kernel forbids io_uring.
   [[nodiscard]] io_interface interface() { return calls().interface(); }
 
   /// What one read brings at most.
   static constexpr std::size_t read_bytes = std::size_t{64} << 10;
+  /// The same during a TLS handshake, and for `stream::read_little`.
+  static constexpr std::size_t little_read_bytes = std::size_t{4} << 10;
   static constexpr std::size_t turn_bytes = std::size_t{1} << 20;
   static constexpr std::size_t turn_sockets = 64;
   static constexpr std::size_t turn_sends = 256;
@@ -109,6 +114,7 @@ private:
   std::array<std::deque<handshake_step>, 2> handshakes_; ///< Of nodes and of clients: neither waits behind the other.
   io_interface wanted_;
   std::optional<socket_calls> calls_;
+  instant turn_began_;
   std::vector<epoll_event> events_;      ///< Of this turn.
   std::vector<stream*> prioritized_;     ///< Open ones only.
   std::vector<pollfd> priority_polls_;   ///< One for each of them.

@@ -67,6 +67,8 @@ public:
 
   /// Whether bytes are to be read. It begins with yes. What this turn has received already is still heard.
   void read(bool wanted);
+  /// Limits each read to `sockets::little_read_bytes`, for an owner that must not hold much of this stream.
+  void read_little(bool is_limited) { reads_little_ = is_limited; }
 
   /// For the few sockets between nodes. However many other streams are ready, this one is then read every
   /// `sockets::priority_wait`, or every second turn if turns are longer. Its output and its end never queue.
@@ -97,6 +99,7 @@ private:
   bool brings_much_ = false;       ///< Its last read filled all the room it was given.
   bool has_priority_ = false;
   bool wants_input_ = true;
+  bool reads_little_ = false;
   bool has_input_ended_ = false;
   bool is_queued_ = false;   ///< Bytes of its handshake wait for their turn.
   bool is_flushing_ = false; ///< Its output is sent at the end of the turn,

@@ -19,9 +19,21 @@ constexpr std::size_t record_bytes = std::size_t{16} << 10;
 /// Bounds what a stranger can make a node hold. A chain of four large certificates takes a quarter of it.
 constexpr std::size_t most_handshake_bytes = std::size_t{32} << 10;
 
+/// OpenSSL fills a buffer of the size that a message announces, up to 128 KiB. So announcements have limits, too.
+/// A ClientHello with two post-quantum keys takes under half of its limit.
+constexpr std::size_t most_hello_bytes = std::size_t{8} << 10;
+constexpr long most_chain_bytes = 16'000;
+
 /// Alerts and key updates cost the node work and output that no limit of a client counts. So only a few may come at
 /// once, and one more for each record's worth of data.
 constexpr std::size_t most_control_steps = 64;
+
+std::size_t big_endian_number(std::string_view bytes) {
+  std::size_t number = 0;
+  for (const auto each : bytes)
+    number = number << 8 | static_cast<unsigned char>(each);
+  return number;
+}
 
 bool is_record_type(char first) {
   return first == handshake_record || first == alert_record;
@@ -143,8 +155,10 @@ void session::begin() {
   if (!rule_.host.empty() && X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_), host) != 1
       && (SSL_set1_host(ssl_, host) != 1 || SSL_set_tlsext_host_name(ssl_, host) != 1))
     return fail(take_error());
-  if (!rule_.is_dialing)
+  if (!rule_.is_dialing) {
+    SSL_set_max_cert_list(ssl_, most_chain_bytes);
     return SSL_set_accept_state(ssl_);
+  }
   note_result(SSL_connect(ssl_));
 }
 
@@ -177,7 +191,38 @@ void session::decide(std::string& plain) {
   }
 }
 
+/// Follows the plain records of the handshake, however they are cut. OpenSSL has no setting for this limit.
+bool session::announces_large_hello(std::string_view bytes) {
+  constexpr std::size_t record_head_bytes = 5;
+  constexpr std::size_t message_head_bytes = 4;
+  constexpr char client_hello = 1;
+  auto& at = hellos_;
+  for (const auto* next = bytes.begin(); next != bytes.end() && !at.is_over; ++next) {
+    if (at.record_left == 0) {
+      if ((at.record_head += *next).size() < record_head_bytes)
+        continue;
+      at.is_handshake_record = at.record_head.front() == handshake_record;
+      at.record_left = big_endian_number(std::exchange(at.record_head, {}).substr(3));
+      continue;
+    }
+    --at.record_left;
+    if (!at.is_handshake_record)
+      continue;
+    if (at.message_left > 0) {
+      --at.message_left;
+    } else if ((at.message_head += *next).size() == message_head_bytes) {
+      at.is_over = at.message_head.front() != client_hello; // In TLS 1.2, encrypted handshake records follow.
+      at.message_left = big_endian_number(std::exchange(at.message_head, {}).substr(1));
+      if (!at.is_over && at.message_left > most_hello_bytes)
+        return true;
+    }
+  }
+  return false;
+}
+
 void session::decrypt(std::string_view bytes, std::string& plain) {
+  if (phase_ == phase::handshake && !rule_.is_dialing && announces_large_hello(bytes))
+    return fail("the ClientHello is longer than 8 KiB");
   input_ = bytes;
   if (ERR_peek_error() != 0) // Others on this thread use OpenSSL, too, and their errors would count as ours.
     ERR_clear_error();

@@ -62,6 +62,7 @@ private:
   void begin();
   void decide(std::string& plain);
   void decrypt(std::string_view bytes, std::string& plain);
+  [[nodiscard]] bool announces_large_hello(std::string_view bytes);
   void check_trust();
   void note_result(int result);
   void fail(std::string why);
@@ -72,6 +73,15 @@ private:
   phase phase_ = phase::undecided;
   std::string first_bytes_;
   std::size_t handshake_bytes_ = 0;
+  /// Where the other end's first records and their messages begin. Only an accepting end follows them.
+  struct {
+    std::string record_head;
+    std::string message_head;
+    std::size_t record_left = 0;
+    std::size_t message_left = 0;
+    bool is_handshake_record = false;
+    bool is_over = false; ///< No ClientHello can follow.
+  } hellos_;
   std::size_t control_steps_ = 0;     ///< Since the handshake: for alerts, key updates and attempts to renegotiate.
   std::size_t data_bytes_ = 0;        ///< In both directions, since a control step was last forgiven.
   std::string_view input_;            ///< During a call: what OpenSSL reads,
