@@ -96,6 +96,8 @@ void hello(node_call& c) {
       i += 2;
     } else if (c.is(i, "setname") && more >= 1) {
       name = c[++i];
+      if (c.refuses_long_name(*name))
+        return;
       if (!std::all_of(name->begin(), name->end(), [](char each) { return each >= '!' && each <= '~'; }))
         return c.reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
     } else {

@@ -63,7 +63,24 @@ bool is_plain(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= '!' && c <= '~'; });
 }
 
+/// Returns the clients that fit, in the order of their ids.
+std::vector<client_state*> clients_fitting(const node_state& node, const client_filter& filter) {
+  std::vector<client_state*> found;
+  const auto add = [&](client_state* client) {
+    if (client != nullptr && client->fits(filter))
+      found.push_back(client);
+  };
+  for (const auto id : filter.ids)
+    add(node.find_client(id));
+  if (filter.ids.empty())
+    for (const auto& [id, client] : node.clients)
+      add(client);
+  return found;
+}
+
 void set_name(node_call& c) {
+  if (c.refuses_long_name(c[2]))
+    return;
   if (!is_plain(c[2]))
     return c.reply.error(bad_name);
   c.client.name = c[2];
@@ -81,6 +98,8 @@ void set_info(node_call& c) {
   const auto is_name = c.is(2, "lib-name");
   if (!is_name && !c.is(2, "lib-ver"))
     return c.error_about("ERR Unrecognized option ", c[2]);
+  if (c.refuses_long_name(c[3]))
+    return;
   if (!is_plain(c[3]))
     return c.reply.error(std::string{"ERR "}
                              .append(is_name ? "lib-name" : "lib-ver")
@@ -122,9 +141,10 @@ void client_list(node_call& c) {
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
   std::string lines;
-  for (const auto& [id, client] : c.node.clients)
-    if (client->fits(read.filter))
-      lines += describe_client(c.node, *client) + '\n';
+  for (const auto* client : clients_fitting(c.node, read.filter)) {
+    lines += describe_client(c.node, *client) + '\n';
+    c.reply.require_room(lines.size());
+  }
   c.reply.verbatim(lines);
 }
 
@@ -139,15 +159,13 @@ void client_kill(node_call& c) {
   if (read.filter.user && !c.node.access.table().all().contains(*read.filter.user))
     return c.error_about("ERR No such user ", *read.filter.user);
   std::size_t count = 0;
-  for (const auto& [id, client] : c.node.clients) {
-    if (!client->fits(read.filter))
-      continue;
+  for (auto* client : clients_fitting(c.node, read.filter)) {
     ++count;
     if (client == &c.client) {
       client->is_closing = true; // The client still receives this reply.
     } else {
       client->is_killed = true;
-      c.actions.emplace_back(client_action::kill{id});
+      c.actions.emplace_back(client_action::kill{client->who.id});
     }
   }
   if (c.size() > 3)
@@ -179,7 +197,7 @@ void begin_pause(node_call& c) {
 }
 
 void end_pause(node_call& c) {
-  c.node.paused = {};
+  c.node.paused.all_until = c.node.paused.writes_until = {};
   c.actions.emplace_back(client_action::apply_pause{});
   c.reply.ok();
 }

@@ -94,7 +94,8 @@ void debug_error(node_call& c) {
 }
 
 void debug_log(node_call& c) {
-  c.actions.emplace_back(client_action::log_message{std::string{c[2]}});
+  constexpr std::size_t most_logged_bytes = 1024; // As in Redis.
+  c.actions.emplace_back(client_action::log_message{std::string{c[2].substr(0, most_logged_bytes)}});
   c.reply.ok();
 }
 

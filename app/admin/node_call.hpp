@@ -8,6 +8,7 @@
 #include "app/node/client_actions.hpp"
 #include "app/node/node_state.hpp"
 #include "app/node/status.hpp"
+#include "app/protocol/limits.hpp"
 #include "app/protocol/reply_writer.hpp"
 
 #include <cstddef>
@@ -36,7 +37,13 @@ struct node_call {
   [[nodiscard]] bool is(std::size_t i, std::string_view word) const { return is_word(arguments[i], word); }
   /// Replies with `before`, and `word` in quotes.
   void error_about(std::string_view before, std::string_view word) {
-    reply.error(std::string{before}.append("'").append(word).append("'"));
+    reply.error(std::string{before}.append("'").append(word.substr(0, 1024)).append("'"));
+  }
+  /// Replies with an error if `name` is too long for a client or its library.
+  [[nodiscard]] bool refuses_long_name(std::string_view name) {
+    if (name.size() > most_name_bytes)
+      reply.error("ERR a name may have 4096 bytes at most; use a shorter one");
+    return name.size() > most_name_bytes;
   }
   /// Replies with Redis's error for arguments that no subcommand takes.
   void subcommand_error() {

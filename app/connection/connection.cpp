@@ -28,6 +28,7 @@ connection::connection(client_identity who, node_state& node, const client_limit
 connection::~connection() {
   state_.node.clients.erase(state_.client.who.id);
   state_.node.monitors.erase(state_.client.who.id);
+  state_.node.paused.clients.erase(state_.client.who.id);
 }
 
 // -- commands --------------------------------------------------------------------------------------------------------
@@ -51,15 +52,31 @@ void connection::resume() {
   state_.publish_usage();
 }
 
+void connection::take_turn() {
+  if (std::exchange(state_.is_pending_sliced, false))
+    step_pending(pending_command::woken{});
+  resume();
+}
+
 void connection::run_commands() {
   const auto& client = state_.client;
   const auto& replies = state_.requests.replies();
+  auto& slice = state_.node.slice;
   std::size_t seen_actions = 0;
-  has_waiting_command_ = false;
+  has_waiting_command_ = is_sliced_ = false;
   if (client.as.generation != state_.node.access.generation())
     update_login();
   while (!client.is_closing && state_.requests.flow().may_run(replies.size(), replies.bytes())) {
     parser_.limit_to_login(!client.as.may);
+    if (!has_logged_in_) [[unlikely]] {
+      has_logged_in_ = client.as.may != nullptr;
+      if (!has_logged_in_ && replies.bytes() > stranger_bytes)
+        break;
+    }
+    if (slice.is_over() && parser_.held_bytes() > 0) [[unlikely]] {
+      is_sliced_ = true;
+      break;
+    }
     const auto found = parser_.next();
     if (found == parser::outcome::incomplete)
       return;
@@ -67,7 +84,9 @@ void connection::run_commands() {
       break;
     if (found == parser::outcome::broken)
       return dismiss("ERR " + std::string{parser_.error()});
-    if (pending_ || !run_command(parser_.arguments()))
+    const bool is_consumed = !pending_ && run_command(parser_.arguments());
+    slice.spend(time_slice::least_work + parser_.command_size());
+    if (!is_consumed)
       break;
     finish_command(parser_.arguments());
     parser_.drop_command();
@@ -76,11 +95,12 @@ void connection::run_commands() {
 }
 
 /// Returns whether an action from position `from` on must take effect before the next command.
-/// Only lines for other clients' monitors can wait.
+/// Only lines for other clients' monitors can wait, as long as they are few.
 bool connection::must_yield(std::size_t from) const {
   const auto is_line = [](const auto& each) { return std::holds_alternative<client_action::feed_monitors>(each); };
   return !std::ranges::all_of(std::span{state_.actions}.subspan(from), is_line)
-      || state_.node.monitors.contains(state_.client.who.id);
+      || state_.node.monitors.contains(state_.client.who.id)
+      || state_.actions.size() * state_.node.monitors.size() * time_slice::least_work > time_slice::quantum;
 }
 
 /// Returns false if the command is to stay in the parser.
@@ -99,9 +119,12 @@ bool connection::run_command(command_words arguments) {
   state_.client.last_command = &row;
   connection_call call{{row, arguments, parser_.text()}, state_};
   auto result = dispatch(call);
-  if (result.pending)
-    set_pending(std::move(result.pending),
-                result.is_consumed ? state_.requests.replies().next_sequence() - 1 : pipeline::preparation_sequence);
+  if (!result.pending)
+    return result.is_consumed;
+  if (result.is_consumed) // A pending command may keep its arguments.
+    state_.pending_bytes += parser_.command_size() + arguments.size() * sizeof(std::string);
+  set_pending(std::move(result.pending),
+              result.is_consumed ? state_.requests.replies().next_sequence() - 1 : pipeline::preparation_sequence);
   return result.is_consumed;
 }
 
@@ -195,6 +218,7 @@ void connection::step_pending(const pending_command::event& what) {
   if (!next.is_done)
     return;
   set_pending(nullptr, 0);
+  state_.pending_bytes = 0;
   if (sequence == pipeline::preparation_sequence)
     return;
   if (next.was_waiting)
@@ -236,6 +260,16 @@ void connection::push(std::string_view message) {
   state_.publish_usage();
 }
 
+void connection::push(const shared_bytes& line) {
+  constexpr std::size_t most_copied_bytes = 1024;
+  if (line.size() <= most_copied_bytes)
+    return push(line.view());
+  update_login();
+  const answer_list::shared_part whole{.bytes = line};
+  state_.requests.push({}, {&whole, 1});
+  state_.publish_usage();
+}
+
 void connection::invalidate(const invalidation& what) {
   if (!state_.client.caching)
     return;
@@ -274,7 +308,9 @@ void connection::close(std::string_view why, std::string_view last_reply) {
   if (!was_over)
     state_.requests.reply(last_reply);
   parser_.give_up();
-  has_waiting_command_ = false;
+  state_.multi.close();
+  state_.publish_usage();
+  has_waiting_command_ = is_sliced_ = false;
 }
 
 std::string connection::leave() {

@@ -40,15 +40,21 @@ public:
   void notify(const pending_command::event& what);
   /// Runs the commands that wait in the parser, as far as they may run now.
   void resume();
+  /// Goes on where the last time slice has ended.
+  void take_turn();
   /// Applies the cluster's present users. If the client's user is gone, the connection ends behind its open replies.
   void update_login();
-  /// Sends a line of MONITOR, or an invalidation that another client has redirected here.
+  /// Sends an invalidation that another client has redirected here.
   void push(std::string_view message);
+  /// Sends a line of MONITOR. A long one is shared with the other monitors.
+  void push(const shared_bytes& line);
   void invalidate(const invalidation& what);
   /// Raises the limit of a client that sends all its commands before it reads: see `flow_control::raise_limit`.
   void keep_more_replies();
   /// Replies with an error behind the open replies, drops the input, and ends the connection.
   void dismiss(std::string_view error);
+  /// Frees the unsent replies. `is_stuck` holds from now on.
+  void drop_output() { state_.requests.replies().drop_output(); }
   /// The client is gone. Returns the entry that ends its blocking commands; empty if it had none.
   [[nodiscard]] std::string leave();
 
@@ -64,8 +70,15 @@ public:
 
   /// Returns whether the socket is to be read. It is not while many commands wait in the parser.
   [[nodiscard]] bool wants_input() const {
-    return !is_ending() && (!has_waiting_command_ || state_.requests.flow().may_read_ahead(parser_.held_bytes()));
+    const auto held = parser_.held_bytes();
+    return !is_ending()
+        && (!has_waiting_command_
+            || (is_stranger() ? held < stranger_bytes : state_.requests.flow().may_read_ahead(held)));
   }
+  /// Returns whether work is left from a time slice that has ended. `take_turn` is to follow.
+  [[nodiscard]] bool wants_turn() const { return is_sliced_ || state_.is_pending_sliced; }
+  /// Returns whether the client has never logged in. Such a client holds little, whatever it sends.
+  [[nodiscard]] bool is_stranger() const { return !has_logged_in_ && !state_.client.as.may; }
   /// Returns whether commands wait because the client does not read its replies.
   [[nodiscard]] bool waits_for_reader() const {
     return has_waiting_command_ && state_.requests.flow().is_over_limit(output_bytes());
@@ -78,6 +91,8 @@ public:
   [[nodiscard]] bool is_stuck() const { return state_.requests.replies().is_overflowing(); }
 
   [[nodiscard]] std::size_t input_bytes() const { return parser_.taken_bytes(); }
+  /// Returns the memory that earlier commands have left: see `client_usage`.
+  [[nodiscard]] std::size_t remembered_bytes() const { return state_.client.usage.remembered_bytes; }
   [[nodiscard]] std::size_t unsent_bytes() const { return state_.requests.replies().unsent_bytes(); }
   /// Returns the unsent bytes, and those of replies that wait behind an earlier one.
   [[nodiscard]] std::size_t output_bytes() const { return state_.requests.replies().bytes(); }
@@ -86,6 +101,9 @@ public:
   [[nodiscard]] std::string_view input_room() const { return parser_.room(); }
 
 private:
+  /// A stranger's commands wait beyond so many bytes of unread replies. So does its input, behind a waiting command.
+  static constexpr std::size_t stranger_bytes = 1024;
+
   void run_commands();
   [[nodiscard]] bool must_yield(std::size_t from) const;
   [[nodiscard]] bool run_command(command_words arguments);
@@ -100,6 +118,8 @@ private:
   parser parser_;
   std::uint64_t received_bytes_ = 0;
   bool has_waiting_command_ = false; ///< The parser may hold a command that has not run.
+  bool is_sliced_ = false;           ///< Its commands have stopped with the time slice.
+  bool has_logged_in_ = false;
   std::unique_ptr<pending_command> pending_;
   std::uint64_t pending_sequence_ = 0; ///< Of its slot, or `pipeline::preparation_sequence`.
   /// The last command that was found, and its spelling. Most clients send the same command again.

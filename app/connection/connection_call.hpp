@@ -40,6 +40,8 @@ struct connection_state {
     client.usage.open_replies = replies.size();
     client.usage.queued_commands = multi.is_open() ? std::optional{multi.queued().size()} : std::nullopt;
     client.usage.queued_bytes = multi.bytes();
+    client.usage.remembered_bytes =
+        multi.memory_bytes() + pending_bytes + (client.caching ? client.caching->bytes() : 0);
   }
 
   node_state& node;
@@ -52,6 +54,8 @@ struct connection_state {
   prepared_state prepared;
   /// The node's status, during the step in which it has arrived. A null pointer: the peer did not answer.
   std::optional<const node_status*> status;
+  std::size_t pending_bytes = 0;  ///< An estimate of the memory that the pending command holds.
+  bool is_pending_sliced = false; ///< The pending command has stopped with the time slice. It goes on at `woken`.
   bool has_input_ended = false;
 };
 

@@ -43,7 +43,7 @@ void report(const connection_call& c) {
     audit(connection, c);
   if (!connection.node.monitors.empty() && !c.row.has(admin | skip_monitor))
     connection.actions.emplace_back(
-        client_action::feed_monitors{monitor_line(connection.node, connection.client, c.arguments)});
+        client_action::feed_monitors{shared_bytes{monitor_line(connection.node, connection.client, c.arguments)}});
 }
 
 } // namespace
@@ -66,8 +66,10 @@ dispatch_result dispatch(connection_call& c) {
       return c.reject(error);
   if (auto refused = authorize(c))
     return std::move(*refused);
-  if (is_paused(c))
+  if (is_paused(c)) {
+    c.connection.node.paused.clients.insert(c.connection.client.who.id);
     return dispatch_result::postponed();
+  }
   auto result = run(c);
   if (result.is_consumed)
     report(c);

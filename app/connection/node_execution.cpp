@@ -1,5 +1,7 @@
 #include "app/connection/node_execution.hpp"
 
+#include <algorithm>
+
 namespace troupe::resp {
 
 namespace {
@@ -25,20 +27,29 @@ dispatch_result execute_at_node(connection_call& c) {
 }
 
 std::string run_node_handler(connection_state& connection, const commands::command& row, command_words arguments,
-                             bool is_queued) {
+                             bool is_queued, std::size_t most_bytes) {
   const auto* status = connection.status.value_or(nullptr);
   if (row.has(needs_status) && status == nullptr)
     return error_reply(refusal_text(refusal::stopped, false));
+  if (arguments.size() > most_node_arguments)
+    return error_reply("ERR this command takes 16384 arguments at most; send fewer at a time");
+  const auto own_limit = most_node_reply_bytes + entry_encoder::encoded_bytes(arguments);
   connection.publish_usage();
   std::string reply;
   node_call call{connection.node,
                  connection.client,
                  connection.actions,
                  arguments,
-                 commands::reply_writer{reply, connection.client.resp3},
+                 commands::reply_writer{reply, connection.client.resp3, std::min(most_bytes, own_limit)},
                  status,
                  is_queued};
-  (row.run_queued != nullptr ? row.run_queued : std::get<commands::node_handler>(row.run))(call);
+  try {
+    (row.run_queued != nullptr ? row.run_queued : std::get<commands::node_handler>(row.run))(call);
+  } catch (const commands::reply_too_large&) {
+    reply = error_reply(most_bytes < own_limit ? commands::read_too_large
+                                               : "ERR the reply would exceed the limit of 16 MiB; ask for less");
+  }
+  connection.node.slice.spend(row.has(fast) ? time_slice::least_work + reply.size() : time_slice::quantum);
   return reply;
 }
 

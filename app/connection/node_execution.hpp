@@ -12,9 +12,11 @@ namespace troupe::resp {
 [[nodiscard]] dispatch_result execute_at_node(connection_call& c);
 
 /// Runs a row's node handler, or its `run_queued`, and returns the reply. The reply is empty for CLIENT REPLY OFF.
+/// A reply of over `most_bytes`, or beyond `most_node_reply_bytes`, becomes an error.
 /// A row with `needs_status` needs `connection_state::status`.
 [[nodiscard]] std::string run_node_handler(connection_state& connection, const commands::command& row,
-                                           command_words arguments, bool is_queued);
+                                           command_words arguments, bool is_queued,
+                                           std::size_t most_bytes = kv::max_answer_bytes);
 
 /// Starts the preparation that sets `connection_state::status`.
 [[nodiscard]] dispatch_result fetch_status(connection_state& connection);

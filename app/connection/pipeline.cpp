@@ -87,9 +87,9 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
     timer_.clear();
 }
 
-void pipeline::push(std::string_view message) {
+void pipeline::push(std::string_view message, reply_queue::shared_parts shared) {
   if (!client_.is_closing || !is_idle())
-    replies_.send(message);
+    replies_.send(message, shared);
 }
 
 void pipeline::send_invalidations() {
@@ -114,8 +114,8 @@ std::vector<std::string> tracked_keys(const client_request& request) {
   std::vector<std::string> keys;
   if (request.row.has(commands::readonly))
     if (const auto found = commands::find_keys(request.row.key_specs(), request.arguments))
-      for (const auto& each : *found)
-        keys.emplace_back(each.key);
+      for (const auto& each : std::span{*found}.first(std::min(found->size(), most_tracked_keys + 1)))
+        keys.emplace_back(each.key.substr(0, most_tracked_key_bytes + 1)); // Enough to show that a limit is exceeded.
   return keys;
 }
 

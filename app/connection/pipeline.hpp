@@ -75,7 +75,7 @@ public:
   void complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared = {});
 
   /// Sends a message that no request asked for.
-  void push(std::string_view message);
+  void push(std::string_view message, reply_queue::shared_parts shared = {});
   /// Sends the invalidations of CLIENT TRACKING that no open reply has to precede.
   void send_invalidations();
 

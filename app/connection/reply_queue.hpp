@@ -59,6 +59,13 @@ public:
   /// Sends bytes ahead of all slots.
   void send(std::string_view bytes, shared_parts shared = {});
 
+  /// Frees the unsent replies, and drops all further ones. The connection is about to be closed.
+  void drop_output() {
+    output_ = {};
+    most_unsent_bytes_ = 0;
+    ++unsent_bytes_;
+  }
+
   [[nodiscard]] outbox& output() { return output_; }
   /// The socket has written so many bytes of `output`.
   void written(std::size_t bytes);

@@ -18,7 +18,6 @@ struct queued_node_command {
   std::size_t position = 0; ///< Of its reply in the reply to EXEC.
   const commands::command* row = nullptr;
   std::vector<std::string> arguments;
-  std::string reply = {}; ///< If it has run already.
 };
 
 /// What a client has queued since MULTI, and the keys that it watches.
@@ -28,6 +27,8 @@ public:
   /// Returns whether a command was refused since MULTI. EXEC executes nothing then.
   [[nodiscard]] bool is_aborted() const { return is_aborted_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  /// Returns an estimate of the memory for the queued commands and the watched keys.
+  [[nodiscard]] std::size_t memory_bytes() const { return bytes_ + overhead_bytes_ + watched_bytes_; }
   [[nodiscard]] bool has_writes() const { return has_writes_; }
   /// Returns whether a queued command reads the node's status.
   [[nodiscard]] bool needs_status() const { return needs_status_; }
@@ -44,6 +45,7 @@ public:
   /// Queues a command of the store, as `entry_encoder::embedded_call` returns it.
   void queue_for_store(const commands::command& row, std::string call) {
     bytes_ += call.size();
+    overhead_bytes_ += sizeof(commands::queued_command);
     queued_.push_back({false, std::move(call)});
     store_commands_.push_back(row.number);
     has_writes_ = has_writes_ || row.is_write();
@@ -53,6 +55,8 @@ public:
     node_commands_.push_back({queued_.size(), &row, {arguments.begin(), arguments.end()}});
     for (const auto each : arguments)
       bytes_ += each.size();
+    overhead_bytes_ +=
+        sizeof(commands::queued_command) + sizeof(queued_node_command) + arguments.size() * sizeof(std::string);
     queued_.push_back({true, "+\r\n"});
     needs_status_ = needs_status_ || row.has(commands::needs_status);
   }
@@ -60,8 +64,14 @@ public:
   [[nodiscard]] std::uint8_t database() const { return database_; }
   void select(std::uint8_t database) { database_ = database; }
 
-  void watch(commands::watched_key key) { watched_.push_back(std::move(key)); }
-  void unwatch() { watched_.clear(); }
+  void watch(commands::watched_key key) {
+    watched_bytes_ += sizeof key + key.key.size();
+    watched_.push_back(std::move(key));
+  }
+  void unwatch() {
+    watched_ = std::vector<commands::watched_key>{};
+    watched_bytes_ = 0;
+  }
 
   [[nodiscard]] const std::vector<commands::queued_command>& queued() const { return queued_; }
   [[nodiscard]] const std::vector<commands::watched_key>& watched() const { return watched_; }
@@ -75,6 +85,8 @@ private:
   std::vector<queued_node_command> node_commands_;
   std::vector<commands::watched_key> watched_;
   std::size_t bytes_ = 0;
+  std::size_t overhead_bytes_ = 0;
+  std::size_t watched_bytes_ = 0;
   std::uint8_t database_ = 0;
   bool is_open_ = false;
   bool is_aborted_ = false;

@@ -19,52 +19,72 @@ std::vector<std::string_view> words_of(const queued_node_command& queued) {
 }
 
 /// Runs the node commands of a transaction once the log has committed the others, and merges the replies.
+/// Many of them take several time slices.
 class pending_exec final : public pending_command {
 public:
-  pending_exec(std::vector<queued_node_command> queued, std::uint64_t sequence)
-      : queued_{std::move(queued)}, sequence_{sequence} {}
+  pending_exec(std::vector<queued_node_command> queued, std::uint64_t sequence, const node_status* status)
+      : queued_{std::move(queued)}, sequence_{sequence}, status_{status != nullptr ? std::optional{*status}
+                                                                                   : std::nullopt} {}
 
   output step(const event& what, connection_state& connection) override {
-    const auto* answer = std::get_if<answered>(&what);
-    if (answer == nullptr)
+    if (const auto* answer = std::get_if<answered>(&what)) {
+      if (!answer->reply.starts_with('*') || answer->reply.starts_with("*-"))
+        return finish(std::string{answer->reply}, connection);
+      rest_ = from_store_ = answer->reply;
+      copy(rest_.find("\r\n") + 2);
+      connection.pending_bytes += from_store_.size();
+    } else if (!std::holds_alternative<woken>(what)) {
       return {};
-    const bool has_run = answer->reply.starts_with('*') && !answer->reply.starts_with("*-");
-    output result{.is_done = true, .reply = has_run ? merge(answer->reply, connection) : std::string{answer->reply}};
+    }
+    const auto present_status = std::exchange(connection.status, status_ ? &*status_ : nullptr);
+    for (; next_ < queued_.size() && !connection.node.slice.is_over(); ++next_)
+      run(queued_[next_], connection);
+    connection.status = present_status;
+    connection.is_pending_sliced = next_ < queued_.size();
+    if (connection.is_pending_sliced)
+      return {};
+    connection.client.skip_countdown = std::min(connection.client.skip_countdown, 1U);
+    return finish(std::move(whole_.append(rest_)), connection);
+  }
+
+private:
+  void copy(std::size_t bytes) {
+    whole_ += rest_.substr(0, bytes);
+    rest_.remove_prefix(bytes);
+  }
+
+  void run(const queued_node_command& queued, connection_state& connection) {
+    for (; position_ < queued.position; ++position_)
+      copy(first_reply_bytes(rest_));
+    rest_.remove_prefix(first_reply_bytes(rest_)); // The placeholder.
+    ++position_;
+    const auto arguments = words_of(queued);
+    const auto room = kv::max_answer_bytes - std::min(kv::max_answer_bytes, whole_.size() + rest_.size());
+    const auto own = run_node_handler(connection, *queued.row, arguments, true, room);
+    whole_ += own.empty() ? reply::ok : own; // CLIENT REPLY OFF has no reply, and an array has no place for that.
+    connection.pending_bytes += own.size();
+    if (queued.row->has(audited))
+      audit(connection, {*queued.row, arguments});
+  }
+
+  output finish(std::string reply, connection_state& connection) const {
     if (auto& caching = connection.client.caching) {
       caching->unmark();
       // A transaction that turns tracking on has read its own keys untracked: the client must not keep them.
       if (std::ranges::any_of(queued_, [](const auto& each) { return each.row->name == "client|tracking"; }))
         caching->invalidate({.keys = {}, .own = sequence_}, connection.requests.replies().first_sequence());
     }
-    return result;
-  }
-
-private:
-  std::string merge(std::string_view from_store, connection_state& connection) const {
-    std::string whole;
-    const auto copy = [&](std::size_t bytes) {
-      whole += from_store.substr(0, bytes);
-      from_store.remove_prefix(bytes);
-    };
-    copy(from_store.find("\r\n") + 2);
-    std::size_t position = 0;
-    for (const auto& each : queued_) {
-      for (; position < each.position; ++position)
-        copy(first_reply_bytes(from_store));
-      from_store.remove_prefix(first_reply_bytes(from_store)); // The placeholder.
-      ++position;
-      const auto arguments = words_of(each);
-      const auto own = each.reply.empty() ? run_node_handler(connection, *each.row, arguments, true) : each.reply;
-      whole += own.empty() ? reply::ok : own; // CLIENT REPLY OFF has no reply, and an array has no place for that.
-      if (each.row->has(audited))
-        audit(connection, {*each.row, arguments});
-    }
-    connection.client.skip_countdown = std::min(connection.client.skip_countdown, 1U);
-    return whole.append(from_store);
+    return {.is_done = true, .reply = std::move(reply)};
   }
 
   std::vector<queued_node_command> queued_;
   std::uint64_t sequence_;
+  std::optional<node_status> status_; ///< As it was at EXEC, if a command needs it.
+  std::string from_store_;
+  std::string_view rest_; ///< Of `from_store_`.
+  std::string whole_;
+  std::size_t next_ = 0;     ///< In `queued_`.
+  std::size_t position_ = 0; ///< In the reply.
 };
 
 /// The store answers with the index of its last entry. The keys must not change behind that entry.
@@ -124,10 +144,9 @@ std::unique_ptr<pending_command> await_exec(connection_state& connection) {
   auto queued = connection.multi.take_node_commands();
   if (queued.empty())
     return nullptr;
-  for (auto& each : queued)
-    if (each.row->has(needs_status))
-      each.reply = run_node_handler(connection, *each.row, words_of(each), true);
-  return std::make_unique<pending_exec>(std::move(queued), connection.requests.replies().next_sequence() - 1);
+  connection.pending_bytes = connection.multi.memory_bytes();
+  return std::make_unique<pending_exec>(std::move(queued), connection.requests.replies().next_sequence() - 1,
+                                        connection.status.value_or(nullptr));
 }
 
 dispatch_result exec(connection_call& c) {
@@ -145,6 +164,7 @@ dispatch_result exec(connection_call& c) {
     commands::append_transaction(out, connection.client.resp3, queued.watched(), queued.queued());
   };
   auto result = c.submit({.bytes = entry_bytes(queued), .values = 1}, encode, [&] { return await_exec(connection); });
+  connection.node.slice.spend(queued.memory_bytes());
   if (result.is_consumed)
     queued.close();
   return result;

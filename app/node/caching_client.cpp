@@ -44,6 +44,24 @@ std::string what_overlaps(std::span<const std::string_view> given, const trackin
   return {};
 }
 
+/// Returns the bytes of `texts`, and `beside_each` for each of them.
+std::size_t bytes_of_all(const auto& texts, std::size_t beside_each) {
+  std::size_t sum = 0;
+  for (const auto& each : texts)
+    sum += beside_each + each.size();
+  return sum;
+}
+
+/// What a string takes in a container, with its place in an index.
+constexpr std::size_t indexed_bytes = 128;
+
+bool are_too_many(std::span<const std::string_view> given, const tracking_mode* present) {
+  const std::set<std::string> none;
+  const auto& others = present != nullptr ? present->prefixes : none;
+  return given.size() + others.size() > most_prefixes
+      || bytes_of_all(given, 0) + bytes_of_all(others, 0) > most_prefix_bytes;
+}
+
 } // namespace
 
 tracking_words read_tracking(std::span<const std::string_view> given, const tracking_mode* present,
@@ -92,6 +110,8 @@ tracking_words read_tracking(std::span<const std::string_view> given, const trac
   if (present != nullptr && ((mode.is_opt_in && present->is_opt_out) || (mode.is_opt_out && present->is_opt_in)))
     return wrong("ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then "
                  "re-enabling it with a different mode.");
+  if (are_too_many(prefixes, present))
+    return wrong("ERR a client may track 1024 prefixes of 65536 bytes in all; use fewer or shorter ones");
   if (auto words = what_overlaps(prefixes, present); !words.empty())
     return wrong(words);
   if (mode.is_broadcast && prefixes.empty())
@@ -112,6 +132,7 @@ void caching_client::change(tracking_mode mode, const std::shared_ptr<const comm
     table_->add_prefix(id_, each);
   mode.prefixes.merge(mode_.prefixes);
   mode_ = std::move(mode);
+  prefix_bytes_ = 2 * bytes_of_all(mode_.prefixes, indexed_bytes); // The table has them, too.
   is_broken = false;
 }
 
@@ -128,13 +149,16 @@ std::string_view caching_client::mark_next(std::string_view answer) {
 }
 
 void caching_client::begin_transaction() {
-  queued_.clear();
+  queued_ = std::vector<std::string>{};
+  queued_bytes_ = 0;
   is_queue_marked_ = is_next_marked_;
 }
 
 void caching_client::queue(std::vector<std::string> keys) {
-  if (may_keep(is_queue_marked_))
-    std::move(keys.begin(), keys.end(), std::back_inserter(queued_));
+  if (!may_keep(is_queue_marked_) || queued_.size() > most_tracked_keys)
+    return;
+  queued_bytes_ += bytes_of_all(keys, indexed_bytes);
+  std::move(keys.begin(), keys.end(), std::back_inserter(queued_));
 }
 
 void caching_client::queue_mark(std::string_view answer) {
@@ -153,11 +177,19 @@ void caching_client::read(std::uint64_t command, std::vector<std::string> keys) 
 void caching_client::remember(std::uint64_t command, std::vector<std::string> keys) {
   if (keys.empty())
     return;
+  const auto is_long = [](const std::string& key) { return key.size() > most_tracked_key_bytes; };
+  if (keys.size() > most_tracked_keys || std::ranges::any_of(keys, is_long)) {
+    later_.emplace(command + 1, invalidation_message({}));
+    return;
+  }
   const auto what = tracked_read{command, table_->applied()};
   if (!mode_.is_broadcast)
     for (const auto& each : keys)
       table_->remember(each, id_, what);
+  reading_bytes_ += bytes_of_all(keys, indexed_bytes);
   readings_.push_back({what, std::move(keys)});
+  for (const auto& each : readings_.back().keys)
+    readings_by_key_.try_emplace({each, command}, &readings_.back());
 }
 
 void caching_client::invalidate(const invalidation& what, std::uint64_t open) {
@@ -170,22 +202,39 @@ void caching_client::invalidate(const invalidation& what, std::uint64_t open) {
   }
   if (mode_.is_broadcast || what.keys.empty() || what.read < open)
     later_.emplace(0, message);
-  for (auto& each : readings_) {
-    if (each.what.command < open || each.what.since >= what.entry || (what.own && each.what.command > *what.own))
-      continue;
-    // Remove the keys from the read, so that each is invalidated only once after the reply.
-    const auto known = each.keys.size();
-    std::erase_if(each.keys, [&](const std::string& key) {
-      return what.keys.empty() || std::find(what.keys.begin(), what.keys.end(), key) != what.keys.end();
-    });
-    if (each.keys.size() < known)
-      later_.emplace(each.what.command + 1, message);
+  const auto misses_change = [&](const reading& each) {
+    return !each.is_void && each.what.command >= open && each.what.since < what.entry
+        && !(what.own && each.what.command > *what.own);
+  };
+  if (what.keys.empty()) {
+    for (auto& each : readings_)
+      if (misses_change(each)) {
+        each.is_void = true;
+        later_.emplace(each.what.command + 1, message);
+      }
+    return;
   }
+  // A key leaves the index, so that it is invalidated only once behind each reply.
+  std::map<std::uint64_t, std::vector<std::string>> missed; // By command.
+  for (const auto& key : what.keys)
+    for (auto at = readings_by_key_.lower_bound({key, 0}); at != readings_by_key_.end() && at->first.first == key;)
+      if (misses_change(*at->second)) {
+        missed[at->first.second].push_back(key);
+        at = readings_by_key_.erase(at);
+      } else {
+        ++at;
+      }
+  for (const auto& [command, keys] : missed)
+    later_.emplace(command + 1, invalidation_message(keys));
 }
 
 std::vector<std::string> caching_client::due(std::uint64_t open) {
-  while (!readings_.empty() && readings_.front().what.command < open)
-    readings_.pop_front();
+  for (; !readings_.empty() && readings_.front().what.command < open; readings_.pop_front()) {
+    const auto& done = readings_.front();
+    reading_bytes_ -= bytes_of_all(done.keys, indexed_bytes);
+    for (const auto& each : done.keys)
+      readings_by_key_.erase({each, done.what.command});
+  }
   auto messages = std::vector<std::string>{};
   for (auto at = later_.begin(); at != later_.end() && at->first <= open; at = later_.erase(at))
     messages.push_back(std::move(at->second));

@@ -28,6 +28,14 @@ struct tracking_mode {
   std::set<std::string> prefixes; ///< The prefixes of BCAST.
 };
 
+/// Limits of one client's prefixes.
+inline constexpr std::size_t most_prefixes = 1024;
+inline constexpr std::size_t most_prefix_bytes = std::size_t{64} << 10;
+
+/// A command that reads more keys, or a longer one, is not tracked by key. All keys are invalidated behind its reply.
+inline constexpr std::size_t most_tracked_keys = 16'384;
+inline constexpr std::size_t most_tracked_key_bytes = std::size_t{16} << 10;
+
 /// The parsed arguments of CLIENT TRACKING.
 struct tracking_words {
   bool is_on = false;
@@ -71,7 +79,13 @@ public:
   /// Call when a command that reads `keys` is submitted.
   void read(std::uint64_t command, std::vector<std::string> keys);
   /// Call when a transaction is submitted.
-  void execute(std::uint64_t command) { remember(command, std::exchange(queued_, {})); }
+  void execute(std::uint64_t command) {
+    queued_bytes_ = 0;
+    remember(command, std::exchange(queued_, {}));
+  }
+
+  /// Returns an estimate of the memory for the client's prefixes, queued reads and reads under way.
+  [[nodiscard]] std::size_t bytes() const { return prefix_bytes_ + queued_bytes_ + reading_bytes_; }
 
   /// Schedules an invalidation for this client. All commands before `open` have their replies.
   void invalidate(const invalidation& what, std::uint64_t open);
@@ -82,9 +96,11 @@ public:
   bool is_broken = false;
 
 private:
+  /// A read that is under way.
   struct reading {
     tracked_read what;
     std::vector<std::string> keys;
+    bool is_void = false; ///< An invalidation of all keys follows its reply.
   };
 
   [[nodiscard]] bool may_keep(bool is_marked) const;
@@ -96,7 +112,12 @@ private:
   bool is_next_marked_ = false;
   bool is_queue_marked_ = false;
   std::vector<std::string> queued_; ///< Keys that the transaction reads.
-  std::deque<reading> readings_;    ///< The reads that are under way.
+  std::deque<reading> readings_;
+  /// The reads by key and command, without those that an invalidation of the key follows.
+  std::map<std::pair<std::string_view, std::uint64_t>, const reading*> readings_by_key_;
+  std::size_t prefix_bytes_ = 0;
+  std::size_t queued_bytes_ = 0;
+  std::size_t reading_bytes_ = 0;
   /// Pending messages. Each is sent once all commands before its key have their replies.
   std::multimap<std::uint64_t, std::string> later_;
 };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/members/tickets.hpp"
+#include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -45,7 +46,7 @@ struct push {
   std::string message;
 };
 struct feed_monitors {
-  std::string line;
+  shared_bytes line;
 };
 
 struct log_message {

@@ -35,9 +35,9 @@ client_type type_of(std::string_view word) {
 } // namespace
 
 bool client_filter::fits(const client_traits& one) const {
-  return (ids.empty() || std::find(ids.begin(), ids.end(), one.id) != ids.end())
-      && (address.empty() || address == one.address) && (local_address.empty() || local_address == one.local_address)
-      && (type == client_type::any || type == one.type) && (!user || *user == one.user) && one.id != spared;
+  return (ids.empty() || ids.contains(one.id)) && (address.empty() || address == one.address)
+      && (local_address.empty() || local_address == one.local_address) && (type == client_type::any || type == one.type)
+      && (!user || *user == one.user) && one.id != spared;
 }
 
 filter_words read_kill_filter(words given, std::uint64_t asker) {
@@ -91,7 +91,7 @@ filter_words read_list_filter(words given) {
     const auto id = strict_integer(each);
     if (!id)
       return bad_filter("ERR Invalid client ID");
-    found.filter.ids.push_back(static_cast<std::uint64_t>(*id));
+    found.filter.ids.insert(static_cast<std::uint64_t>(*id));
   }
   return found;
 }

@@ -4,10 +4,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 namespace troupe::resp {
 
@@ -24,9 +24,9 @@ struct client_traits {
 };
 
 struct client_filter {
-  std::vector<std::uint64_t> ids; ///< The ids that match; empty: any.
-  std::string address;            ///< Empty: any.
-  std::string local_address;      ///< Empty: any.
+  std::set<std::uint64_t> ids; ///< The ids that match; empty: any.
+  std::string address;         ///< Empty: any.
+  std::string local_address;   ///< Empty: any.
   client_type type = client_type::any;
   std::optional<std::string> user;
   std::uint64_t spared = 0; ///< The id of a client that never matches; 0: none.

@@ -9,6 +9,8 @@ namespace troupe::resp {
 namespace {
 
 constexpr std::string_view redacted = "(redacted)";
+/// A line of MONITOR is cut from here on, as SLOWLOG cuts its entries. Escapes may make it four times as long.
+constexpr std::size_t most_monitor_bytes = std::size_t{1} << 20;
 constexpr std::size_t most_shown_rules = users::most_rule_bytes / 2;
 
 bool is_secret_setting(std::string_view name) {
@@ -58,7 +60,7 @@ std::string describe_client(const node_state& node, const client_state& client) 
   text += " qbuf-free=0 argv-mem=0 multi-mem=" + std::to_string(usage.queued_bytes);
   text += " obl=" + std::to_string(usage.unsent_bytes) + " oll=" + std::to_string(usage.open_replies);
   text += " omem=" + std::to_string(usage.held_bytes) + " tot-mem=";
-  text += std::to_string(usage.input_bytes + usage.queued_bytes + usage.unsent_bytes + usage.held_bytes);
+  text += std::to_string(usage.input_bytes + usage.remembered_bytes + usage.unsent_bytes + usage.held_bytes);
   text += " events=r cmd=";
   text += client.last_command != nullptr ? client.last_command->listed_name() : "NULL";
   text += " user=" + client.as.user + " redir=" + std::to_string(client.redirect());
@@ -71,10 +73,16 @@ std::string monitor_line(const node_state& node, const client_state& client, com
   const auto fraction = std::to_string(1'000'000 + now % 1'000'000).substr(1);
   auto line = "+" + std::to_string(now / 1'000'000) + "." + fraction + " [" + std::to_string(client.database) + " "
       + client.who.address + "]";
-  for (const auto each : without_secrets(node.table, arguments)) {
+  const auto shown = without_secrets(node.table, arguments);
+  std::size_t count = 0;
+  for (; count < shown.size() && line.size() < most_monitor_bytes; ++count) {
+    const auto part = shown[count].substr(0, most_monitor_bytes - line.size());
+    const auto left = shown[count].size() - part.size();
     line += ' ';
-    append_quoted(line, each);
+    append_quoted(line, left == 0 ? part : std::string{part} + "... (" + std::to_string(left) + " more bytes)");
   }
+  if (count < shown.size())
+    line += " \"... (" + std::to_string(shown.size() - count) + " more arguments)\"";
   return line + "\r\n";
 }
 

@@ -31,6 +31,8 @@ struct client_usage {
   std::size_t open_replies = 0;
   std::optional<std::size_t> queued_commands; ///< Nothing outside MULTI.
   std::size_t queued_bytes = 0;
+  /// The memory of its transaction, watched keys, tracked prefixes and pending command.
+  std::size_t remembered_bytes = 0;
   bool is_blocked = false; ///< By a blocking command, WAIT or DEBUG SLEEP.
   bool waits_for_elements = false;
 };

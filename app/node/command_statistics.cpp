@@ -10,6 +10,7 @@ namespace {
 
 /// The most error codes that are counted separately. Codes that clients invent must not take unbounded memory.
 constexpr std::size_t most_errors = 128;
+constexpr std::size_t most_code_bytes = 128;
 
 } // namespace
 
@@ -65,6 +66,7 @@ void command_statistics::error(std::string_view text) {
   ++total_errors_;
   if (text.starts_with('-'))
     text.remove_prefix(1);
+  text = text.substr(0, most_code_bytes);
   const auto word = text.substr(0, text.find_first_of(" \r"));
   if (const auto found = errors_.find(word); found != errors_.end())
     ++found->second;

@@ -13,6 +13,7 @@
 #include "app/node/release_queue.hpp"
 #include "app/node/server_settings.hpp"
 #include "app/node/slow_log.hpp"
+#include "app/node/time_slice.hpp"
 #include "app/node/tracking.hpp"
 #include "app/store/store_statistics.hpp"
 #include "messages/membership.hpp"
@@ -38,6 +39,7 @@ struct traffic_statistics {
 struct client_pause {
   instant all_until;
   instant writes_until;
+  std::set<std::uint64_t> clients; ///< Those whose next command waits.
 };
 
 struct node_state {
@@ -93,6 +95,7 @@ struct node_state {
   std::set<std::uint64_t> monitors;               ///< The clients that sent MONITOR.
   std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>();
   client_pause paused;
+  time_slice slice;
   recent_requests requests;
   bool is_input_scarce = false; ///< The input of all clients takes over half of its bound.
 

@@ -43,9 +43,14 @@ struct invalidation {
 ///
 /// A key is tracked for a client from when its read is submitted. The replica may be behind the reply or ahead of it.
 /// The first change that the read does not see invalidates the key. Then the key is forgotten, as in Redis.
+///
+/// To invalidate all keys is always right, and costs little. It takes the place of any work that would take long.
 class tracking_table {
 public:
   using notifier = std::function<void(std::uint64_t client, const invalidation&)>;
+
+  /// Beyond this size, keys are invalidated and forgotten as beyond `limit_keys`.
+  static constexpr std::size_t most_bytes = std::size_t{256} << 20;
 
   /// Registers a client, and asks `replica` to report changes while any client caches. With `skips_own` (NOLOOP) the
   /// client is not notified of its own changes. A repeated call only updates `skips_own`.
@@ -67,8 +72,8 @@ public:
   void invalidate_all(const notifier& notify);
   /// Sets `tracking-table-max-keys`; 0: no limit.
   void limit_keys(std::uint64_t most) { most_keys_ = most; }
-  [[nodiscard]] bool is_over_limit() const { return most_keys_ != 0 && keys() > most_keys_; }
-  /// Invalidates and forgets keys until the table is within its limit.
+  [[nodiscard]] bool is_over_limit() const { return (most_keys_ != 0 && keys() > most_keys_) || bytes() > most_bytes; }
+  /// Invalidates and forgets some keys, about a millisecond's worth. Call it again while `is_over_limit`.
   void shrink(const notifier& notify);
 
   [[nodiscard]] std::size_t clients() const { return clients_.size(); }
@@ -76,6 +81,8 @@ public:
   /// those keys change.
   [[nodiscard]] std::size_t keys() const { return readers_.size(); }
   [[nodiscard]] std::size_t items() const { return items_; }
+  /// Returns an estimate of the memory that keys and items take.
+  [[nodiscard]] std::size_t bytes() const { return key_bytes_ + 96 * keys() + 2 * sizeof(reader) * items_; }
   [[nodiscard]] std::size_t prefixes() const { return prefixes_.size(); }
 
 private:
@@ -95,18 +102,30 @@ private:
     }
   };
   /// The changed keys under one prefix. `by` is null for a key that several clients have changed.
-  using changed_keys = std::map<std::string, change>;
+  using changed_keys = std::map<std::string_view, change>;
+  using changes_by_prefix = std::map<std::string_view, changed_keys>;
+  using reader_map = std::unordered_map<std::string, std::vector<reader>>;
+  using prefix_map = std::map<std::string, std::set<std::uint64_t>, std::less<>>;
+  struct subscriber {
+    bool skips_own = false;
+    std::vector<prefix_map::iterator> prefixes;
+  };
 
   void stop();
   [[nodiscard]] bool skips_own(std::uint64_t client) const;
   void invalidate_key(const std::string& key, const change& what, const notifier& notify);
   void invalidate_databases(const change& what, const notifier& notify);
-  void broadcast(const std::map<std::string, changed_keys>& changed, const notifier& notify) const;
+  /// Returns the next key. Forgets this one if it has no readers left.
+  reader_map::iterator tidy(reader_map::iterator key);
+  void gather(std::string_view key, const change& what, changes_by_prefix& changed);
+  void broadcast(const changes_by_prefix& changed, const notifier& notify) const;
 
   std::shared_ptr<const commands::store_statistics> replica_;
-  std::map<std::uint64_t, bool> clients_;                        ///< Whether each client skips its own changes.
-  std::unordered_map<std::string, std::vector<reader>> readers_; ///< By key; sorted by client id.
-  std::map<std::string, std::set<std::uint64_t>, std::less<>> prefixes_;
+  std::map<std::uint64_t, subscriber> clients_;
+  reader_map readers_; ///< By key; sorted by client id.
+  prefix_map prefixes_;
+  std::size_t key_bytes_ = 0;
+  std::size_t work_ = 0; ///< Of the present call, in bytes of messages or their equal.
   std::size_t items_ = 0;
   std::uint64_t most_keys_ = 1'000'000;
   std::size_t hand_ = 0; ///< The bucket of `readers_` that `shrink` visited last.

@@ -46,6 +46,12 @@ struct gateway_limits {
   std::size_t input_bytes = std::size_t{256} << 20;
 };
 
+/// Limits of a command that the node executes itself, on the event loop. Its reply may add the command's own size.
+inline constexpr std::size_t most_node_arguments = 16'384;
+inline constexpr std::size_t most_node_reply_bytes = std::size_t{16} << 20;
+/// Of a client's name, and of its library's name and version.
+inline constexpr std::size_t most_name_bytes = 4096;
+
 /// The default of `server_limits::batch_wait` in the program and in the simulator.
 inline constexpr std::chrono::milliseconds usual_batch_wait{2};
 

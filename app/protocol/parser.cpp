@@ -25,6 +25,11 @@ constexpr std::int64_t redis_arguments = 1024 * 1024;
 constexpr std::int64_t login_arguments = 10;
 constexpr std::size_t login_argument_bytes = std::size_t{16} << 10;
 
+/// Further limits before a login, which Redis lacks.
+constexpr std::size_t login_command_bytes = std::size_t{20} << 10;
+constexpr std::size_t login_line_bytes = std::size_t{8} << 10;
+constexpr std::size_t login_inline_words = 64;
+
 /// Redis's words, and the option that a user may raise.
 std::string beyond(std::string_view words, std::uint64_t is, std::string_view option, std::uint64_t most) {
   return std::string{words} + ": " + std::to_string(is) + " is more than " + std::string{option} + " allows ("
@@ -83,6 +88,9 @@ void parser::settle() {
     kept_.erase(0, command_at_);
     if (kept_.empty() && kept_.capacity() > kept_capacity)
       release(kept_);
+    else if (is_limited_ ? kept_.capacity() > kept_.size() + kept_capacity
+                         : command_at_ > 0 && kept_.capacity() > 2 * kept_.size() + spare_bytes)
+      kept_.shrink_to_fit(); // Otherwise one byte behind a large command would keep all of its room.
   }
   // A buffer that doubles is copied each time, and all clients wait. Room that is not written to takes no memory.
   if (const auto whole = at_ - command_at_ + size_ + 2; sized_ && kept_.size() >= believed_bytes && whole > kept_.capacity())
@@ -180,7 +188,7 @@ bool parser::read_whole() {
 parser::outcome parser::read_inline() {
   const auto end = window_.find('\n', line_scanned_);
   const auto length = (end == std::string_view::npos ? window_.size() : end) - at_;
-  if (length > limits_->inline_bytes)
+  if (length > line_limit())
     return fail("too big inline request");
   if (end == std::string_view::npos) {
     line_scanned_ = window_.size();
@@ -193,7 +201,7 @@ parser::outcome parser::read_inline() {
   auto ends = std::vector<std::size_t>{};
   if (!split_words(line, inline_text_, ends))
     return fail("unbalanced quotes in request");
-  if (ends.size() > limits_->arguments)
+  if (ends.size() > limits_->arguments || (is_limited_ && ends.size() > login_inline_words))
     return fail("too big inline request");
   std::size_t begin = 0;
   for (const auto word_end : ends) {
@@ -217,7 +225,7 @@ parser::outcome parser::read_multibulk() {
 parser::outcome parser::read_count() {
   auto line = std::string_view{};
   if (!take_line(line))
-    return at_ + limits_->inline_bytes < window_.size() ? fail("too big mbulk count string") : outcome::incomplete;
+    return at_ + line_limit() < window_.size() ? fail("too big mbulk count string") : outcome::incomplete;
   const auto count = strict_integer(line.substr(1));
   if (!count || *count > std::max(redis_arguments, static_cast<std::int64_t>(limits_->arguments)))
     return fail("invalid multibulk length");
@@ -235,7 +243,7 @@ parser::outcome parser::read_argument() {
   if (!sized_) {
     auto line = std::string_view{};
     if (!take_line(line))
-      return at_ + limits_->inline_bytes < window_.size() ? fail("too big bulk count string") : outcome::incomplete;
+      return at_ + line_limit() < window_.size() ? fail("too big bulk count string") : outcome::incomplete;
     if (!line.starts_with('$'))
       return fail(std::string{"expected '$', got '"} + (line.empty() ? '\r' : line.front()) + "'");
     const auto size = strict_integer(line.substr(1));
@@ -243,7 +251,7 @@ parser::outcome parser::read_argument() {
         || *size > std::max(redis_argument_bytes, static_cast<std::int64_t>(limits_->argument_bytes)))
       return fail("invalid bulk length");
     size_ = static_cast<std::size_t>(*size);
-    if (is_limited_ && size_ > login_argument_bytes)
+    if (is_limited_ && (size_ > login_argument_bytes || command_bytes_ + size_ > login_command_bytes))
       return fail("unauthenticated bulk length");
     if (size_ > limits_->argument_bytes)
       return fail(beyond("invalid bulk length", size_, "--max-argument-size", limits_->argument_bytes));
@@ -261,6 +269,10 @@ parser::outcome parser::read_argument() {
   sized_ = false;
   --missing_;
   return outcome::command;
+}
+
+std::size_t parser::line_limit() const {
+  return is_limited_ ? std::min(limits_->inline_bytes, login_line_bytes) : limits_->inline_bytes;
 }
 
 bool parser::take_line(std::string_view& line) {

@@ -35,6 +35,7 @@ public:
   void feed(std::string_view bytes);
 
   /// As in Redis, a client that has not logged in may send 10 arguments of 16 KiB at most.
+  /// Together they may have 20 KiB, and an inline command 8 KiB.
   void limit_to_login(bool is_limited) { is_limited_ = is_limited; }
 
   /// Looks for the next command. Gives the same one again until it is dropped.
@@ -47,6 +48,9 @@ public:
   [[nodiscard]] std::string_view text() const {
     return is_inline_ ? std::string_view{} : window_.substr(command_at_, at_ - command_at_);
   }
+
+  /// Returns the bytes of input that the command takes.
+  [[nodiscard]] std::size_t command_size() const { return at_ - command_at_; }
 
   /// Has done with the command.
   void drop_command();
@@ -87,6 +91,7 @@ private:
   outcome read_argument();
   outcome found();
   outcome fail(std::string_view what);
+  [[nodiscard]] std::size_t line_limit() const;
   /// The line at `at_` without its end, and moves behind it; nothing while the end has not come.
   bool take_line(std::string_view& line);
 

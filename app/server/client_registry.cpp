@@ -9,8 +9,10 @@ namespace troupe::resp {
 
 void client_registry::add(const event::connected& client, request_batcher& batcher) {
   ++node_.traffic.connections;
-  const bool is_new = connections_.try_emplace(client.who.id, client, node_, limits_.each, batcher).second;
+  const auto [at, is_new] = connections_.try_emplace(client.who.id, client, node_, limits_.each, batcher);
   TROUPE_ASSERT(is_new, "no two clients have the same id");
+  if (at->second.core.is_stranger())
+    flush(at->second);
 }
 
 client_connection* client_registry::find(std::uint64_t id) {
@@ -49,29 +51,32 @@ void client_registry::written(client_connection& to, std::size_t bytes) {
 }
 
 void client_registry::flush(client_connection& one) {
-  const auto id = one.id();
   auto& core = one.core;
-  one.is_touched = false;
-  write_output(one);
+  if (!one.is_evicted)
+    write_output(one);
   const auto pause_ends = one.pace.wakes_at();
   set_timer(one, pause_ends ? std::min(core.wakes_at().value_or(instant::max()), *pause_ends) : core.wakes_at());
-  count(one, core.input_bytes(), core.output_bytes() + core.output().lingering_bytes(),
-        core.client().usage.waits_for_elements);
-  if (output_bytes_ > limits_.together.output_bytes) {
-    while (output_bytes_ > limits_.together.output_bytes)
-      close(holder_of_most(&client_connection::output_bytes), "replies of all clients exceed their bound");
-    if (!connections_.contains(id))
-      return;
-  }
+  recount(one);
+  one.is_touched = false;
+  if (one.is_evicted)
+    return close(one, "replies of all clients exceed their bound");
   if (core.is_stuck())
     return close(one, "it does not take its replies");
   if (core.is_over())
     return finish(one);
-  if (core.waits_for_reader())
+  if (core.waits_for_reader() && !core.is_stranger())
     watch_slow_reader(one);
   const bool wants_input = core.wants_input() && !(one.pace.is_pausing() && core.sends_large_value());
-  if (std::exchange(one.is_reading, wants_input) != wants_input)
-    out_.add(action::read{one.socket, wants_input});
+  const bool is_stranger = core.is_stranger();
+  if (one.is_reading == wants_input && one.is_stranger == is_stranger)
+    return;
+  one.is_reading = wants_input;
+  one.is_stranger = is_stranger;
+  if (is_stranger)
+    strangers_.insert(one.id());
+  else
+    strangers_.erase(one.id());
+  out_.add(action::read{one.socket, wants_input, is_stranger});
 }
 
 void client_registry::write_output(client_connection& one) {
@@ -104,20 +109,39 @@ void client_registry::set_timer(client_connection& one, std::optional<instant> a
 
 // -- bounds ----------------------------------------------------------------------------------------------------------
 
-void client_registry::count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes,
-                            bool is_blocked) {
-  input_bytes_ += input_bytes - std::exchange(one.input_bytes, input_bytes);
-  output_bytes_ += output_bytes - std::exchange(one.output_bytes, output_bytes);
-  blocked_ = blocked_ + (is_blocked ? 1 : 0) - (std::exchange(one.is_blocked, is_blocked) ? 1 : 0);
-  node_.is_input_scarce = input_bytes_ > limits_.together.input_bytes / 2;
+void client_registry::recount(client_connection& one) {
+  auto& core = one.core;
+  if (!one.is_evicted)
+    count(one, core.input_bytes() + core.remembered_bytes(), core.output_bytes() + core.output().lingering_bytes(),
+          core.client().usage.waits_for_elements);
+  while (output_.sum() > limits_.together.output_bytes) {
+    auto& victim = *touch(holder_of_most(output_, &client_connection::output_bytes).id());
+    victim.is_evicted = true;
+    victim.core.drop_output();
+    output_.count(victim.id(), victim.output_bytes, 0);
+  }
 }
 
-client_connection* client_registry::excess_input_holder() {
-  return input_bytes_ > limits_.together.input_bytes ? &holder_of_most(&client_connection::input_bytes) : nullptr;
+void client_registry::count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes,
+                            bool is_blocked) {
+  const auto stranger_bytes =
+      one.core.is_stranger() ? std::exchange(input_bytes, 0) + std::exchange(output_bytes, 0) : 0;
+  stranger_bytes_ += stranger_bytes - std::exchange(one.stranger_bytes, stranger_bytes);
+  input_.count(one.id(), one.input_bytes, input_bytes);
+  output_.count(one.id(), one.output_bytes, output_bytes);
+  blocked_ = blocked_ + (is_blocked ? 1 : 0) - (std::exchange(one.is_blocked, is_blocked) ? 1 : 0);
+  node_.is_input_scarce = input_.sum() > limits_.together.input_bytes / 2;
+}
+
+void client_registry::evict_stranger() {
+  if (!strangers_.empty())
+    close(*find(*strangers_.begin()), "it has not logged in, and another client needs its place");
 }
 
 /// Of equals, returns the oldest client, so that the order of the map does not matter.
-client_connection& client_registry::holder_of_most(std::size_t client_connection::*bytes) {
+client_connection& client_registry::holder_of_most(const byte_holders& holders, std::size_t client_connection::*bytes) {
+  if (const auto id = holders.largest())
+    return *find(*id);
   const auto most = std::max_element(connections_.begin(), connections_.end(), [bytes](const auto& a, const auto& b) {
     return std::pair{a.second.*bytes, b.first} < std::pair{b.second.*bytes, a.first};
   });
@@ -136,7 +160,7 @@ void client_registry::watch_slow_reader(client_connection& one) {
 // Some clients send all their commands before they read. If the node stopped reading, neither side would go on.
 // So their replies are kept, as long as those of all clients take less than half of their bound.
 void client_registry::check_slow_readers() {
-  auto kept_bytes = output_bytes_;
+  auto kept_bytes = output_.sum();
   for (const auto id : std::exchange(slow_readers_, {})) {
     auto* one = touch(id); // The flush watches it again if it still waits.
     if (one == nullptr)
@@ -156,6 +180,7 @@ void client_registry::check_slow_readers() {
 /// All replies are in the connection's output.
 void client_registry::finish(client_connection& one) {
   if (!std::exchange(one.has_last_reply, true)) {
+    strangers_.erase(one.id());
     log_.client_ended(one.core, one.input_bytes, one.core.dismissal());
     out_.add(action::last_reply{one.socket, one.has_input_ended});
   }
@@ -183,6 +208,7 @@ void client_registry::hung_up(client_connection& one, std::string_view trouble) 
 void client_registry::remove(client_connection& one) {
   const auto id = one.id();
   count(one, 0, 0, false);
+  strangers_.erase(id);
   set_timer(one, std::nullopt);
   departures_.push_back({one.core.client().who, one.core.take_actions(), one.core.leave()});
   connections_.erase(id);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/connection/connection.hpp"
+#include "app/server/byte_holders.hpp"
 #include "app/server/client_log.hpp"
 #include "app/server/server_events.hpp"
 #include "app/server/timers.hpp"
@@ -11,6 +12,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -37,6 +39,7 @@ struct client_connection {
   // What the registry's sums count for this client.
   std::size_t input_bytes = 0;
   std::size_t output_bytes = 0;
+  std::size_t stranger_bytes = 0; ///< Input and output before the login. They count in neither bound.
   bool is_blocked = false;
 
   bool is_reading = true;      ///< The socket is being read.
@@ -45,6 +48,9 @@ struct client_connection {
   bool is_touched = false;     ///< It has to be flushed.
   bool has_last_reply = false; ///< `action::last_reply` is out.
   bool has_input_ended = false;
+  bool is_stranger = false; ///< As of the last flush.
+  bool is_evicted = false;  ///< Its output was dropped to make room. The next flush closes it.
+  bool awaits_turn = false; ///< It is in the server's queue.
 };
 
 /// What is left to do for a client that is gone.
@@ -73,10 +79,18 @@ public:
 
   void receive(client_connection& from, const event::received& input);
   void written(client_connection& to, std::size_t bytes);
-  /// Writes the connection's output, and sets its timer and its reading. May close this connection or others.
+  /// Writes the connection's output, and sets its timer and its reading. May close this connection.
   void flush(client_connection& one);
+  /// Counts what the connection holds now. Evicts the clients with the most output while all output is over its bound.
+  /// Their memory is freed at once, and they are touched; none is gone before its flush.
+  void recount(client_connection& one);
+  /// Closes the oldest client that has not logged in, if there is one.
+  void evict_stranger();
   /// Returns the client that holds the most input, if all input together is over its bound. Else null.
-  [[nodiscard]] client_connection* excess_input_holder();
+  [[nodiscard]] client_connection* excess_input_holder() {
+    return input_.sum() > limits_.together.input_bytes ? &holder_of_most(input_, &client_connection::input_bytes)
+                                                       : nullptr;
+  }
   /// Keeps more replies for slow readers that cannot send any more. Touches them.
   void check_slow_readers();
 
@@ -90,14 +104,15 @@ public:
   [[nodiscard]] std::size_t size() const { return connections_.size(); }
   /// Returns how many clients wait for elements.
   [[nodiscard]] std::size_t blocked() const { return blocked_; }
-  [[nodiscard]] std::size_t input_bytes() const { return input_bytes_; }
+  /// Returns the memory for commands that have not run yet, and for clients that have not logged in.
+  [[nodiscard]] std::size_t input_bytes() const { return input_.sum() + stranger_bytes_; }
 
 private:
   void write_output(client_connection& one);
   [[nodiscard]] bool is_paced(const client_connection& one) const;
   void set_timer(client_connection& one, std::optional<instant> at);
   void count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes, bool is_blocked);
-  [[nodiscard]] client_connection& holder_of_most(std::size_t client_connection::*bytes);
+  [[nodiscard]] client_connection& holder_of_most(const byte_holders& holders, std::size_t client_connection::*bytes);
   void watch_slow_reader(client_connection& one);
   void finish(client_connection& one);
   void remove(client_connection& one);
@@ -112,9 +127,11 @@ private:
   std::vector<std::uint64_t> touched_;
   std::vector<std::uint64_t> slow_readers_;
   std::vector<departure> departures_;
+  std::set<std::uint64_t> strangers_; ///< Those that have not logged in and are not ending.
   // Sums over the connections.
-  std::size_t input_bytes_ = 0;
-  std::size_t output_bytes_ = 0;
+  byte_holders input_;
+  byte_holders output_;
+  std::size_t stranger_bytes_ = 0;
   std::size_t blocked_ = 0;
 };
 

@@ -35,6 +35,7 @@ struct line {
   std::uint64_t client = 0;
   stream* socket = nullptr;
   bool has_spoken = false;
+  bool has_tls = false; ///< Or may still turn out to have it.
   bool lingering = false; ///< Its last word is out, and no more can be said.
 };
 
@@ -122,6 +123,8 @@ private:
   void let_in(stream& from) override {
     if (parting_)
       return from.close();
+    if (server_.size() >= most_clients())
+      run(event::evict_stranger{});
     if (server_.size() >= most_clients() + most_refused_at_once) {
       ++server_.node().traffic.refused_connections;
       return from.close();
@@ -129,7 +132,8 @@ private:
     notice_vanished(from.descriptor(), options_.vanished_after);
     const auto full = server_.size() >= most_clients();
     const auto address = other_end_of(from.descriptor());
-    lines_.emplace(from.id(), line{++last_client_, &from});
+    lines_.emplace(from.id(), line{++last_client_, &from, false, options_.tls != tls_mode::off});
+    tls_lines_ += options_.tls != tls_mode::off ? 1 : 0;
     run(event::connected{{last_client_, to_string(address), local_address_, now(), {is_loopback(address)}}, from.id()});
     if (options_.tls != tls_mode::off) {
       from.start_tls(options_.credentials, options_.clients);
@@ -148,6 +152,8 @@ private:
     if (std::exchange(at->has_spoken, true))
       return run(event::received{at->client, bytes});
     const bool is_plain = from.tls_session() == nullptr;
+    if (is_plain && std::exchange(at->has_tls, false))
+      --tls_lines_;
     if (is_plain && options_.tls == tls_mode::require)
       return run(event::dismiss{at->client, "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or "
                                             "troupe --tls-ca FILE"});
@@ -176,8 +182,8 @@ private:
 
   /// The client has hung up, or the kernel has given it up.
   void lose(stream& lost) override {
-    if (const auto gone = lines_.extract(lost.id()))
-      run(event::hung_up{gone.mapped().client, lost.tls_trouble()});
+    if (const auto gone = take_line(lost.id()))
+      run(event::hung_up{gone->client, lost.tls_trouble()});
   }
 
   /// True once nobody is left.
@@ -203,10 +209,18 @@ private:
   }
 
   void hang_up(std::uint64_t id, std::string_view why = {}) {
-    if (const auto gone = lines_.extract(id)) {
-      run(event::hung_up{gone.mapped().client, why});
-      gone.mapped().socket->close();
+    if (const auto gone = take_line(id)) {
+      run(event::hung_up{gone->client, why});
+      gone->socket->close();
     }
+  }
+
+  std::optional<line> take_line(std::uint64_t id) {
+    const auto gone = lines_.extract(id);
+    if (!gone)
+      return std::nullopt;
+    tls_lines_ -= gone.mapped().has_tls ? 1 : 0;
+    return gone.mapped();
   }
 
   line* find(std::uint64_t id) {
@@ -228,6 +242,8 @@ private:
     int bytes = 0;
     return ::ioctl(socket_of(id).descriptor(), FIONREAD, &bytes) == 0 && bytes > 0;
   }
+
+  [[nodiscard]] duration turn_time() const override { return loop().its_sockets().turn_time(); }
 
   [[nodiscard]] std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t bound) const override {
     const auto begin = now();
@@ -271,8 +287,16 @@ private:
     socket.flush();
   }
 
-  void execute(action::read order) { socket_of(order.line).read(order.is_wanted); }
-  void execute(action::close order) { lines_.extract(order.line).mapped().socket->close(); }
+  void execute(action::read order) {
+    auto& socket = socket_of(order.line);
+    socket.read(order.is_wanted);
+    socket.read_little(order.is_little);
+  }
+
+  void execute(action::close order) {
+    if (const auto gone = take_line(order.line))
+      gone->socket->close();
+  }
 
   void execute(action::set_timer timer) {
     timer.due.what == server_due::submit ? send(this, timer.due)
@@ -376,13 +400,11 @@ private:
   }
 
   [[nodiscard]] tls_status state_of_tls() const {
-    tls_status state{tls::name_of(options_.tls_of_nodes), tls::name_of(options_.tls), {}, {}, lines_.size()};
+    tls_status state{tls::name_of(options_.tls_of_nodes), tls::name_of(options_.tls), {}, {}, lines_.size() - tls_lines_};
     if (!options_.credentials)
       return state;
     state.expires_at = options_.credentials->expires_at();
     state.warning = options_.credentials->expiry_warning(unix_microseconds() / 1'000'000);
-    for (const auto& [id, each] : lines_)
-      state.plain_clients -= each.socket->tls_session() != nullptr ? 1 : 0;
     return state;
   }
 
@@ -404,6 +426,7 @@ private:
   std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
   instant parts_until_;
   std::unordered_map<std::uint64_t, line> lines_; ///< By the id of the stream.
+  std::size_t tls_lines_ = 0;
   std::uint64_t last_client_ = 0;
   std::uint64_t question_ = 0; ///< The number of the last one for the peer's state.
   std::optional<instant> answer_due_; ///< Until it has ended.

@@ -13,6 +13,12 @@ namespace {
 /// How often idle clients are looked for, if the setting `timeout` is on.
 constexpr auto between_idle_checks = std::chrono::seconds{1};
 
+/// So many connections are flushed, or learn of new users, between two readings of the clock.
+constexpr std::size_t flushes_per_look = 256;
+
+constexpr std::string_view too_much_input =
+    "BUSY too much input of all clients is waiting; what follows was not carried out, try again later";
+
 } // namespace
 
 // -- steps -----------------------------------------------------------------------------------------------------------
@@ -34,6 +40,8 @@ void server::begin_step(instant now) {
 }
 
 void server::end_step() {
+  if (clients_.excess_input_holder() != nullptr)
+    limit_input();
   while (clients_.has_departures()) {
     for (auto& [who, actions, entry] : clients_.take_departures()) {
       execute_all(actions, who);
@@ -45,6 +53,8 @@ void server::end_step() {
   }
   if (clients_.has_touched() || node_.tracked->is_over_limit())
     submit_soon();
+  if ((node_.slice.is_over() || !turns_.empty() || next_login_) && !std::exchange(is_turn_due_, true))
+    out_.add(action::set_timer{{server_due::next_turn}, {}});
   if (const auto wake_up = timers_.next_wake_up(node_.now))
     out_.add(*wake_up);
 }
@@ -55,14 +65,67 @@ void server::flush(client_connection& one) {
     execute_all(one.core.take_actions(), one.core.client().who);
     one.core.resume();
   }
+  if (one.core.wants_turn())
+    queue_turn(one);
   clients_.flush(one);
 }
 
 void server::flush_touched() {
+  // Replies do not wait behind the queue, unless they themselves take the whole slice.
+  std::size_t flushed = 0;
+  bool is_late = false;
   while (clients_.has_touched())
-    for (const auto id : clients_.take_touched())
-      if (auto* one = clients_.find(id))
+    for (const auto id : clients_.take_touched()) {
+      auto* one = clients_.find(id);
+      if (one == nullptr)
+        continue;
+      is_late = is_late || (++flushed % flushes_per_look == 0 && node_.slice.is_late());
+      if (!is_late) {
         flush(*one);
+      } else {
+        clients_.recount(*one);
+        queue_turn(*one);
+      }
+    }
+}
+
+void server::queue_turn(client_connection& one) {
+  if (!std::exchange(one.awaits_turn, true))
+    turns_.push_back({one.id()});
+}
+
+/// Serves the queue for one time slice, and at least one connection of it.
+void server::take_turns() {
+  is_turn_due_ = false;
+  node_.slice.begin_queue();
+  for (bool has_time = true; has_time && !turns_.empty(); has_time = !node_.slice.is_late()) {
+    const auto next = std::move(turns_.front());
+    turns_.pop_front();
+    auto* one = clients_.find(next.client);
+    if (one == nullptr)
+      continue;
+    node_.slice.begin_quantum(!turns_.empty());
+    if (next.status) {
+      one->core.notify(pending_command::status_received{next.status->get()});
+    } else {
+      one->awaits_turn = false;
+      one->core.take_turn();
+    }
+    flush(*one);
+    limit_input();
+  }
+  go_on_with_logins();
+  node_.slice.end_queue(!turns_.empty());
+}
+
+/// The client that holds most makes room: commands that never end cannot keep out those that do.
+void server::limit_input() {
+  while (auto* holder = clients_.excess_input_holder()) {
+    if (holder->core.dismissal().empty() && !holder->is_evicted)
+      handle(event::dismiss{holder->id(), too_much_input}, *holder);
+    else
+      clients_.close(*holder, too_much_input); // What it holds does not end with its input.
+  }
 }
 
 /// Flushes all touched connections, and submits what they have gathered.
@@ -106,10 +169,6 @@ void server::handle(const event::received& input, client_connection& from) {
     return;
   clients_.receive(from, input);
   flush(from);
-  // The client that holds most makes room: commands that never end cannot keep out those that do.
-  while (auto* holder = clients_.excess_input_holder())
-    handle(event::dismiss{holder->id(), "BUSY too much input of all clients is waiting; what follows was not carried out, try again later"},
-           *holder);
   if (group_.batcher().holds_any())
     submit_soon();
 }
@@ -149,6 +208,8 @@ void server::handle(server_due due) {
     is_submit_due_ = false;
     if (node_.tracked->is_over_limit())
       node_.tracked->shrink([this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
+  } else if (due.what == server_due::next_turn) {
+    take_turns();
   } else if (due.what == server_due::slow_readers) {
     clients_.check_slow_readers();
   } else {
@@ -182,7 +243,7 @@ void server::fire(const timers::timer& due) {
 }
 
 void server::resume_paused() {
-  for (const auto id : client_ids())
+  for (const auto id : std::exchange(node_.paused.clients, {}))
     clients_.touch(id)->core.resume();
   const auto [first, last] = std::minmax(node_.paused.all_until, node_.paused.writes_until);
   if (last > node_.now)
@@ -234,8 +295,16 @@ void server::refuse(const operation_run& run, refusal why) {
 }
 
 void server::deliver_status(const node_status* status) {
-  for (const auto id : group_.receive_status(status != nullptr ? &status->peer : nullptr, clients_.input_bytes()))
-    notify(id, pending_command::status_received{status});
+  std::shared_ptr<const node_status> kept;
+  for (const auto id : group_.receive_status(status != nullptr ? &status->peer : nullptr, clients_.input_bytes())) {
+    if (!node_.slice.is_over()) {
+      notify(id, pending_command::status_received{status});
+      continue;
+    }
+    if (status != nullptr && !kept)
+      kept = std::make_shared<const node_status>(*status);
+    turns_.push_back({id, kept});
+  }
   submit();
 }
 
@@ -259,9 +328,27 @@ void server::handle(event::peer_lost) {
 void server::update_logins() {
   if (node_.access.table().version() > 0 && !group_.polls_users())
     group_.poll_users();
-  if (std::exchange(logins_generation_, node_.access.generation()) != node_.access.generation())
-    for (const auto id : client_ids())
-      clients_.touch(id)->core.update_login();
+  if (!next_login_ && logins_generation_ != node_.access.generation())
+    go_on_with_logins();
+}
+
+/// Ends the connections of deleted users, over as many turns as that takes.
+/// A connection applies the users by itself before its next command.
+void server::go_on_with_logins() {
+  if (!next_login_ && std::exchange(logins_generation_, node_.access.generation()) == node_.access.generation())
+    return;
+  auto at = node_.clients.lower_bound(next_login_.value_or(0));
+  for (std::size_t count = 1; at != node_.clients.end(); ++at, ++count) {
+    if (count % flushes_per_look == 0 && node_.slice.is_late())
+      break;
+    clients_.touch(at->first)->core.update_login();
+  }
+  if (at != node_.clients.end())
+    next_login_ = at->first;
+  else if (std::exchange(logins_generation_, node_.access.generation()) != node_.access.generation())
+    next_login_ = 0; // The users have changed again meanwhile.
+  else
+    next_login_.reset();
 }
 
 // -- the replica -----------------------------------------------------------------------------------------------------
@@ -290,8 +377,16 @@ void server::handle(const commands::keys_changed& change) {
 }
 
 void server::invalidate(std::uint64_t client, const invalidation& what) {
-  if (auto* one = clients_.touch(client))
+  if (auto* one = clients_.touch(client)) {
     one->core.invalidate(what);
+    note_push(*one, 0);
+  }
+}
+
+/// One step may push to thousands of clients. So their output counts at once, and not only at their flush.
+void server::note_push(client_connection& to, std::size_t bytes) {
+  node_.slice.spend(time_slice::least_work + bytes);
+  clients_.recount(to);
 }
 
 void server::handle(const commands::waiters_changed& change) {
@@ -357,14 +452,18 @@ void server::execute(client_action::unblock order, const client_identity&) {
 }
 
 void server::execute(const client_action::push& order, const client_identity&) {
-  if (auto* one = clients_.touch(order.client))
+  if (auto* one = clients_.touch(order.client)) {
     one->core.push(order.message);
+    note_push(*one, order.message.size());
+  }
 }
 
 void server::execute(const client_action::feed_monitors& order, const client_identity&) {
   for (const auto id : node_.monitors)
-    if (auto* one = clients_.touch(id); !one->has_last_reply)
+    if (auto* one = clients_.touch(id); !one->has_last_reply) {
       one->core.push(order.line);
+      note_push(*one, order.line.size());
+    }
 }
 
 void server::execute(const client_action::log_message& order, const client_identity&) {

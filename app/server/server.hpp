@@ -11,6 +11,9 @@
 #include "app/store/replica_events.hpp"
 
 #include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
 #include <vector>
 
 namespace troupe::resp {
@@ -18,11 +21,15 @@ namespace troupe::resp {
 /// The core of a gateway. It routes each event to its part, and executes what connections want done beyond themselves.
 /// Production runs it over sockets, the simulator over its own connections.
 ///
+/// Work for clients stops when its `time_slice` is over. What is left waits in a queue for the loop's next turn.
+///
 /// If the peer is lost, the operations that it had are uncertain, and all others are refused.
 class server {
 public:
   /// `measures` must outlive the server.
-  server(const server_limits& limits, const gauges& measures) : limits_{limits}, gauges_{measures} {}
+  server(const server_limits& limits, const gauges& measures) : limits_{limits}, gauges_{measures} {
+    node_.slice = time_slice{[&measures] { return measures.turn_time(); }};
+  }
   server(const server&) = delete;
   server& operator=(const server&) = delete;
 
@@ -48,6 +55,13 @@ public:
   [[nodiscard]] std::size_t open_batches() const { return group_.batcher().open_batches(); }
 
 private:
+  /// A connection that waits for a time slice.
+  struct waiting_turn {
+    std::uint64_t client;
+    /// The status that it is to receive then, if any. Null: the peer did not answer.
+    std::optional<std::shared_ptr<const node_status>> status = {};
+  };
+
   void begin_step(instant now);
   void end_step();
 
@@ -63,6 +77,7 @@ private:
   void handle(event::watch_memory) { group_.check_memory(clients_.input_bytes()); }
   void handle(event::poll_users);
   void handle(event::stop);
+  void handle(event::evict_stranger) { clients_.evict_stranger(); }
   void handle(server_due due);
 
   // From the peer and the replica.
@@ -100,6 +115,10 @@ private:
   void execute_all(const client_actions& actions, const client_identity& by);
   void flush(client_connection& one);
   void flush_touched();
+  void queue_turn(client_connection& one);
+  void take_turns();
+  void limit_input();
+  void note_push(client_connection& to, std::size_t bytes);
   void submit();
   void submit_soon();
   void refuse(const operation_run& run, refusal why);
@@ -107,6 +126,7 @@ private:
   void deliver_status(const node_status* status);
   void invalidate(std::uint64_t client, const invalidation& what);
   void update_logins();
+  void go_on_with_logins();
   void fire(const timers::timer& due);
   void resume_paused();
   void close_idle();
@@ -122,6 +142,9 @@ private:
   client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
   instant rate_counted_at_;             ///< When calls per second were last counted.
   std::uint64_t logins_generation_ = 0; ///< The generation of users that all connections have applied.
+  std::optional<std::uint64_t> next_login_; ///< They have applied it up to this client, if not all have.
+  std::deque<waiting_turn> turns_;
+  bool is_turn_due_ = false; ///< `server_due::next_turn` is on its way.
   bool is_submit_due_ = false;          ///< `server_due::submit` is on its way.
 };
 

@@ -33,6 +33,7 @@ struct server_due {
   enum kind : std::uint8_t {
     submit, ///< Comes behind all that has arrived by now, so that this goes as one batch.
     slow_readers,
+    next_turn, ///< Comes when the other actors and the sockets have had their turn.
     alarm
   } what = submit;
 };
@@ -80,7 +81,8 @@ struct watch_memory {}; ///< From now on the leader writes to the log whether me
 struct poll_users {};   ///< The node asks for the users before any client needs them.
 struct no_status {};    ///< The peer did not report its status in time.
 struct peer_lost {};
-struct stop {}; ///< Each connection ends behind the replies to what the node has read from it.
+struct evict_stranger {}; ///< The oldest client that has not logged in is closed, if there is one.
+struct stop {};           ///< Each connection ends behind the replies to what the node has read from it.
 
 } // namespace event
 
@@ -95,6 +97,7 @@ struct write {
 struct read {
   std::uint64_t line;
   bool is_wanted;
+  bool is_little = false; ///< The client has not logged in: each read is to bring a few KiB at most.
 };
 /// The client gets no further reply. Those it has may not be out yet.
 struct last_reply {
@@ -158,6 +161,8 @@ public:
   [[nodiscard]] virtual std::int64_t unix_microseconds() const = 0;
   /// Returns whether the client has sent bytes that nobody has read yet.
   [[nodiscard]] virtual bool has_unread_input(std::uint64_t line) const = 0;
+  /// Returns how long the event loop's turn has lasted.
+  [[nodiscard]] virtual duration turn_time() const { return {}; }
   /// Returns the bytes that the process takes up, to be compared with `bound`, and how long the measurement took.
   [[nodiscard]] virtual std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const { return {}; }
 };
