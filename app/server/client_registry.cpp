@@ -133,8 +133,8 @@ void client_registry::count(client_connection& one, std::size_t input_bytes, std
   node_.is_input_scarce = input_.sum() > limits_.together.input_bytes / 2;
 }
 
-void client_registry::evict_stranger() {
-  if (!strangers_.empty())
+void client_registry::make_room(std::size_t most_clients) {
+  while (size() >= most_clients && size() - strangers_.size() < most_clients)
     close(*find(*strangers_.begin()), "it has not logged in, and another client needs its place");
 }
 
@@ -180,7 +180,6 @@ void client_registry::check_slow_readers() {
 /// All replies are in the connection's output.
 void client_registry::finish(client_connection& one) {
   if (!std::exchange(one.has_last_reply, true)) {
-    strangers_.erase(one.id());
     log_.client_ended(one.core, one.input_bytes, one.core.dismissal());
     out_.add(action::last_reply{one.socket, one.has_input_ended});
   }

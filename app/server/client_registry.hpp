@@ -84,8 +84,8 @@ public:
   /// Counts what the connection holds now. Evicts the clients with the most output while all output is over its bound.
   /// Their memory is freed at once, and they are touched; none is gone before its flush.
   void recount(client_connection& one);
-  /// Closes the oldest client that has not logged in, if there is one.
-  void evict_stranger();
+  /// See `event::make_room`.
+  void make_room(std::size_t most_clients);
   /// Returns the client that holds the most input, if all input together is over its bound. Else null.
   [[nodiscard]] client_connection* excess_input_holder() {
     return input_.sum() > limits_.together.input_bytes ? &holder_of_most(input_, &client_connection::input_bytes)
@@ -127,7 +127,7 @@ private:
   std::vector<std::uint64_t> touched_;
   std::vector<std::uint64_t> slow_readers_;
   std::vector<departure> departures_;
-  std::set<std::uint64_t> strangers_; ///< Those that have not logged in and are not ending.
+  std::set<std::uint64_t> strangers_; ///< Those that have not logged in.
   // Sums over the connections.
   byte_holders input_;
   byte_holders output_;

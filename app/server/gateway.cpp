@@ -124,7 +124,7 @@ private:
     if (parting_)
       return from.close();
     if (server_.size() >= most_clients())
-      run(event::evict_stranger{});
+      run(event::make_room{most_clients()});
     if (server_.size() >= most_clients() + most_refused_at_once) {
       ++server_.node().traffic.refused_connections;
       return from.close();

@@ -125,6 +125,7 @@ void server::limit_input() {
       handle(event::dismiss{holder->id(), too_much_input}, *holder);
     else
       clients_.close(*holder, too_much_input); // What it holds does not end with its input.
+    submit_soon();
   }
 }
 

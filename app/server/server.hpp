@@ -77,7 +77,7 @@ private:
   void handle(event::watch_memory) { group_.check_memory(clients_.input_bytes()); }
   void handle(event::poll_users);
   void handle(event::stop);
-  void handle(event::evict_stranger) { clients_.evict_stranger(); }
+  void handle(event::make_room order) { clients_.make_room(order.most_clients); }
   void handle(server_due due);
 
   // From the peer and the replica.

@@ -81,8 +81,11 @@ struct watch_memory {}; ///< From now on the leader writes to the log whether me
 struct poll_users {};   ///< The node asks for the users before any client needs them.
 struct no_status {};    ///< The peer did not report its status in time.
 struct peer_lost {};
-struct evict_stranger {}; ///< The oldest client that has not logged in is closed, if there is one.
-struct stop {};           ///< Each connection ends behind the replies to what the node has read from it.
+/// Another client is about to connect. The oldest that have not logged in are closed, if that makes room for it.
+struct make_room {
+  std::size_t most_clients;
+};
+struct stop {}; ///< Each connection ends behind the replies to what the node has read from it.
 
 } // namespace event
 

@@ -48,3 +48,19 @@ TEST_CASE("9,000 clients that ask for much work at once depose no leader") {
   three.check_same_leader();
   CHECK(three.call(three.follower, {"SET", "k", "v"}).is_ok());
 }
+
+TEST_CASE("one client's pipeline of CLIENT LIST beside 3,000 connections deposes no leader") {
+  TROUPE_NEEDS_FILES(4000);
+  served_cluster three;
+  std::deque<raw_connection> crowd;
+  while (crowd.size() < 3000)
+    crowd.emplace_back(three.port(three.leader));
+  std::string commands = "CLIENT REPLY OFF\r\n";
+  for (int i = 0; i < 500; ++i)
+    commands += "CLIENT LIST\r\n";
+  auto probe = probe_of(three);
+  crowd.back().say(commands + "CLIENT REPLY ON\r\n");
+  CHECK(crowd.back().hear(5) == "+OK\r\n");
+  CHECK(probe.finish() < 500); // The shortest election timeout by default.
+  three.check_same_leader();
+}

@@ -169,3 +169,24 @@ TEST_CASE("TLS: the warning begins 14 days before the certificate expires, or it
   const test_authority old{cert::new_authority("troupe", valid)};
   check_says(old.trusted_by(old.node(1))->expiry_warning(valid.until - 1), "the CA of");
 }
+
+TEST_CASE("TLS: a large ClientHello is refused when it is announced, however its head is cut") {
+  using namespace std::string_literals;
+  const test_authority ca;
+  const auto one = ca.trusted_by(ca.node(1));
+  const auto in_records_of = [](std::size_t size, std::string_view head) {
+    std::string records;
+    for (; !head.empty(); head.remove_prefix(size))
+      records.append("\x16\x03\x01\x00"s).append(1, static_cast<char>(size)).append(head.substr(0, size));
+    return records;
+  };
+  for (const std::size_t record_size : {1, 2, 4})
+    for (const std::size_t piece : {1, 100}) {
+      tls_end refusing{one, tls::from_node("troupe")};
+      refusing.hear(in_records_of(record_size, "\x01\x00\x20\x01"s), piece);
+      CHECK(refusing.session.trouble() == "the ClientHello is longer than 8 KiB");
+      tls_end waiting{one, tls::from_node("troupe")};
+      waiting.hear(in_records_of(record_size, "\x01\x00\x20\x00"s), piece);
+      CHECK(waiting.session.state() == phase::handshake);
+    }
+}

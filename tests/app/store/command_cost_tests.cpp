@@ -1,0 +1,199 @@
+// What an entry may cost, and which replicas run its reads.
+#include "app/store/execute.hpp"
+#include "app/store/transaction.hpp"
+#include "tests/app/kv_world.hpp"
+
+#include <string>
+#include <vector>
+
+namespace troupe::testing::costs {
+
+using line = std::vector<std::string>;
+
+std::string embedded(const line& words) {
+  std::string call;
+  commands::append_call(call, {}, std::vector<std::string_view>{words.begin(), words.end()});
+  return call;
+}
+
+std::string as_write(const line& words) {
+  return encoded(kv::opcode::call, {}) + embedded(words);
+}
+
+std::string as_read(const line& words) {
+  return encoded(kv::opcode::ask, {}) + embedded(words);
+}
+
+std::string as_transaction(const std::vector<line>& lines) {
+  std::vector<commands::queued_command> queued;
+  queued.reserve(lines.size());
+  for (const auto& each : lines)
+    queued.push_back({false, embedded(each)});
+  auto content = encoded(kv::opcode::exec, {});
+  commands::append_transaction(content, false, {}, queued);
+  return content;
+}
+
+/// Returns `words`, and `part` so many times behind them.
+line with(line words, const line& part, int times) {
+  for (; times > 0; --times)
+    words.insert(words.end(), part.begin(), part.end());
+  return words;
+}
+
+/// The replica that replies, and one that does not. Each entry must leave them equal.
+struct two_replicas {
+  std::string apply(std::string_view content) {
+    ++index;
+    answer_list answers;
+    for (const bool is_awaited : {true, false}) {
+      const command entry{log_index{index}, term_number{1}, 1000, 0, content, level, is_awaited};
+      answer_list own;
+      REQUIRE((is_awaited ? replying : other).apply({&entry, 1}, own) == 1);
+      answers.add(own.bytes);
+    }
+    CHECK(replying.state_hash() == other.state_hash());
+    dropped = answers.at(1);
+    return std::string{answers.at(0)};
+  }
+  std::string write(const line& words) { return apply(as_write(words)); }
+
+  feature_level level = 2;
+  kv::store replying;
+  kv::store other;
+  std::string dropped; ///< The last answer of `other`.
+  std::uint64_t index = 0;
+};
+
+constexpr std::string_view too_costly = "-ERR this command would cost far more than its arguments";
+
+TEST_CASE("A read in the log runs only at the replica that replies") {
+  two_replicas two;
+  two.level = 1;
+  two.apply(encoded(kv::opcode::set, {"k", "value"}));
+  CHECK(two.apply(encoded(kv::opcode::get, {"k"})) == "$5\r\nvalue\r\n");
+  CHECK(two.dropped == "$-1\r\n");
+  CHECK(two.apply(as_read({"keys", "*"})) == "*1\r\n$1\r\nk\r\n");
+  CHECK(two.dropped == "$-1\r\n");
+  CHECK(dump(two.replying) == dump(two.other));
+  CHECK_THROWS_AS(two.apply(as_read({"a-later-read"})), commands::unknown_entry);
+}
+
+TEST_CASE("Reads that change the state run at every replica") {
+  two_replicas two;
+  two.write({"pfadd", "h", "a", "b"});
+  const auto before = two.other.state_hash();
+  CHECK(two.apply(as_read({"pfcount", "h"})) == ":2\r\n");
+  CHECK(two.other.state_hash() != before);
+  two.apply(as_read({"touch", "h"}));
+  CHECK(two.dropped == ":1\r\n");
+}
+
+TEST_CASE("From level 2 on, the reads of a transaction run at one replica, and take no room from its writes") {
+  two_replicas two;
+  const std::string large(std::size_t{25} << 20, 'x');
+  two.write({"set", "large", large});
+  const auto entry = as_transaction({{"get", "large"}, {"getdel", "large"}, {"strlen", "large"}});
+  const auto value = "$" + std::to_string(large.size()) + "\r\n" + large + "\r\n";
+  SUBCASE("level 1") {
+    two.level = 1;
+    const auto reply = two.apply(entry);
+    CHECK(bool{reply.starts_with("*3\r\n" + value + "-ERR the reply would exceed")});
+    CHECK(bool{reply == two.dropped});
+    CHECK(two.other.size() == 1);
+  }
+  SUBCASE("level 2") {
+    const auto reply = two.apply(entry);
+    CHECK(bool{reply == "*3\r\n-" + std::string{commands::read_too_large} + "\r\n" + value + ":0\r\n"});
+    CHECK(two.dropped.substr(0, 9) == "*3\r\n$-1\r\n");
+    CHECK(two.other.size() == 0);
+  }
+}
+
+TEST_CASE("A command that costs the product of its inputs is refused by all replicas, and changes nothing") {
+  two_replicas two;
+  const std::string large(std::size_t{1} << 20, '0');
+  two.write({"set", "string", large});
+  two.write({"set", "weight:a", large});
+  two.write({"sadd", "set", large});
+  two.write({"zadd", "zset", "1", large});
+  two.write({"sadd", "small", "a"});
+  two.write(with({"rpush", "list"}, {"a"}, 1000));
+  two.write({"xgroup", "create", "s", "g", "0", "mkstream"});
+  const line costly[] = {
+      with({"sunionstore", "to"}, {"set"}, 1000),
+      with({"sinterstore", "to"}, {"set"}, 1000),
+      with({"sdiffstore", "to", "set"}, {"small"}, 1000),
+      with({"zunionstore", "to", "1000"}, {"zset"}, 1000),
+      with({"zinterstore", "to", "1000"}, {"zset"}, 1000),
+      with({"zdiffstore", "to", "1001", "zset"}, {"small"}, 1000),
+      with({"bitop", "or", "to"}, {"string"}, 1000),
+      with({"bitfield", large}, {"incrby", "u8", "0", "1"}, 1000),
+      {"sort", "list", "by", "weight:*", "store", "to"},
+      {"sort", "list", "by", large + "*", "store", "to"},
+      {"sort", "list", "get", large + "*", "store", "to"},
+      with(with({"xreadgroup", "group", "g", large, "streams"}, {"s"}, 1000), {"0"}, 1000),
+  };
+  const auto before = two.other.state_hash();
+  for (const auto& each : costly) {
+    CAPTURE(each.front());
+    CHECK(two.write(each).substr(0, too_costly.size()) == too_costly);
+    CHECK(two.dropped.substr(0, too_costly.size()) == too_costly);
+    CHECK(two.other.state_hash() == before);
+  }
+  CHECK(query(two.other, as_read(with({"sinter"}, {"set"}, 1000))).substr(0, too_costly.size()) == too_costly);
+
+  const auto somewhat_costly = with({"sunionstore", "to"}, {"set"}, 120);
+  CHECK(two.write(somewhat_costly).starts_with(too_costly));
+  two.level = 1;
+  CHECK(two.write(somewhat_costly) == ":1\r\n");
+}
+
+TEST_CASE("A command may cost as much as the data that it names") {
+  two_replicas two;
+  line all{"bitop", "or", "to"};
+  for (int i = 0; i < 5; ++i) {
+    all.push_back("k" + std::to_string(i));
+    two.write({"setrange", all.back(), "16777215", "x"});
+  }
+  all.push_back("k0");
+  CHECK(two.write(all) == ":16777216\r\n");
+}
+
+// Each of these would take minutes if it repeated its work.
+TEST_CASE("Repeated and missing keys add no work where they change nothing") {
+  two_replicas two;
+  two.level = 1;
+  two.write({"setrange", "string", "16777215", "x"});
+  CHECK(two.write(with({"bitop", "and", "to", "string"}, {"missing"}, 100'000)) == ":16777216\r\n");
+  CHECK(two.apply(as_read({"bitcount", "to"})) == ":0\r\n");
+  two.write({"pfadd", "h", "a", "b"});
+  two.write({"pfdebug", "todense", "h"});
+  CHECK(two.write(with({"pfmerge", "sum"}, {"h"}, 500'000)) == "+OK\r\n");
+  CHECK(two.apply(as_read(with({"pfcount", "sum"}, {"h"}, 500'000))) == ":2\r\n");
+  CHECK(two.write(with({"pfadd", "sum"}, {"a", "c", "b"}, 100)) == ":1\r\n");
+  CHECK(two.apply(as_read({"pfcount", "sum"})) == ":3\r\n");
+  two.write({"xadd", "s", "1-1", "f", "v"});
+  two.write({"xgroup", "create", "s", "g", "0"});
+  const auto claim = with({"xclaim", "s", "g", std::string(std::size_t{4} << 20, 'c'), "0"}, {"1-1"}, 50'000);
+  CHECK(two.write(with(claim, {"force", "justid"}, 1)).starts_with("*50000\r\n"));
+}
+
+TEST_CASE("A pattern with wildcards has a limit, and one with only stars has none") {
+  two_replicas two;
+  two.write({"set", std::string(2000, 'k'), "v"});
+  two.write({"hset", "h", "f", "v"});
+  two.write({"sadd", "s", "m"});
+  two.write({"zadd", "z", "1", "m"});
+  const auto ask = [&](line words, const std::string& pattern) {
+    words.push_back(pattern);
+    return query(two.other, as_read(words));
+  };
+  CHECK(ask({"keys"}, std::string(1023, '?') + "*").starts_with("*1\r\n"));
+  CHECK(ask({"keys"}, std::string(1999, 'k') + "*").starts_with("*1\r\n"));
+  for (const auto& each : {line{"keys"}, line{"scan", "0", "match"}, line{"hscan", "h", "0", "match"},
+                           line{"sscan", "s", "0", "match"}, line{"zscan", "z", "0", "match"}})
+    CHECK(ask(each, std::string(1025, '?')).starts_with("-ERR a pattern with ? or [ may have 1024 bytes"));
+}
+
+} // namespace troupe::testing::costs
