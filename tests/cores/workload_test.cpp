@@ -19,6 +19,7 @@ public:
       const auto& next = commands[applied++];
       CHECK(next.index == last.next());
       last = next.index;
+      awaited += next.is_awaited ? next.content : "-";
       query(next.content, answers);
     }
     return applied;
@@ -32,6 +33,7 @@ public:
   void load(chunk_source&) override {}
 
   log_index last;
+  std::string awaited;
 
 private:
   std::size_t times_;
@@ -57,6 +59,7 @@ TEST_CASE("every awaited run gets its own answers, in order - what nobody awaits
                     + portion.answers.bytes);
   }
   CHECK(heard == std::vector<std::string>{"-@0:a", "1@7:b", "2@0:cd", "-@0:e"});
+  CHECK(machine.awaited == "-bcd-");
   CHECK(machine.last == log_index{5});
   CHECK(load.last() == log_index{5});
 }
