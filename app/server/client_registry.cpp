@@ -52,31 +52,26 @@ void client_registry::written(client_connection& to, std::size_t bytes) {
 
 void client_registry::flush(client_connection& one) {
   auto& core = one.core;
+  one.is_touched = false;
   if (!one.is_evicted)
     write_output(one);
   const auto pause_ends = one.pace.wakes_at();
   set_timer(one, pause_ends ? std::min(core.wakes_at().value_or(instant::max()), *pause_ends) : core.wakes_at());
   recount(one);
-  one.is_touched = false;
   if (one.is_evicted)
     return close(one, "replies of all clients exceed their bound");
   if (core.is_stuck())
     return close(one, "it does not take its replies");
+  const bool has_login_changed = std::exchange(one.is_stranger, core.is_stranger()) != core.is_stranger();
+  if (has_login_changed && strangers_.erase(one.id()) == 0)
+    strangers_.insert(one.id());
   if (core.is_over())
     return finish(one);
-  if (core.waits_for_reader() && !core.is_stranger())
+  if (core.waits_for_reader() && !one.is_stranger)
     watch_slow_reader(one);
   const bool wants_input = core.wants_input() && !(one.pace.is_pausing() && core.sends_large_value());
-  const bool is_stranger = core.is_stranger();
-  if (one.is_reading == wants_input && one.is_stranger == is_stranger)
-    return;
-  one.is_reading = wants_input;
-  one.is_stranger = is_stranger;
-  if (is_stranger)
-    strangers_.insert(one.id());
-  else
-    strangers_.erase(one.id());
-  out_.add(action::read{one.socket, wants_input, is_stranger});
+  if (std::exchange(one.is_reading, wants_input) != wants_input || has_login_changed)
+    out_.add(action::read{one.socket, wants_input, one.is_stranger});
 }
 
 void client_registry::write_output(client_connection& one) {
@@ -115,11 +110,18 @@ void client_registry::recount(client_connection& one) {
     count(one, core.input_bytes() + core.remembered_bytes(), core.output_bytes() + core.output().lingering_bytes(),
           core.client().usage.waits_for_elements);
   while (output_.sum() > limits_.together.output_bytes) {
-    auto& victim = *touch(holder_of_most(output_, &client_connection::output_bytes).id());
+    auto& victim = holder_of_most(output_, &client_connection::output_bytes);
+    evicted_.push_back(victim.id());
     victim.is_evicted = true;
     victim.core.drop_output();
     output_.count(victim.id(), victim.output_bytes, 0);
   }
+}
+
+void client_registry::close_evicted() {
+  for (const auto id : std::exchange(evicted_, {}))
+    if (auto* one = find(id))
+      flush(*one);
 }
 
 void client_registry::count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes,

@@ -49,7 +49,7 @@ struct client_connection {
   bool has_last_reply = false; ///< `action::last_reply` is out.
   bool has_input_ended = false;
   bool is_stranger = false; ///< As of the last flush.
-  bool is_evicted = false;  ///< Its output was dropped to make room. The next flush closes it.
+  bool is_evicted = false;  ///< Its output was dropped to make room.
   bool awaits_turn = false; ///< It is in the server's queue.
 };
 
@@ -82,8 +82,10 @@ public:
   /// Writes the connection's output, and sets its timer and its reading. May close this connection.
   void flush(client_connection& one);
   /// Counts what the connection holds now. Evicts the clients with the most output while all output is over its bound.
-  /// Their memory is freed at once, and they are touched; none is gone before its flush.
+  /// Their output is freed at once. They stay until their flush or `close_evicted`, so callers' references hold.
   void recount(client_connection& one);
+  [[nodiscard]] bool has_evicted() const { return !evicted_.empty(); }
+  void close_evicted();
   /// See `event::make_room`.
   void make_room(std::size_t most_clients);
   /// Returns the client that holds the most input, if all input together is over its bound. Else null.
@@ -126,6 +128,7 @@ private:
   std::unordered_map<std::uint64_t, client_connection> connections_; ///< By id.
   std::vector<std::uint64_t> touched_;
   std::vector<std::uint64_t> slow_readers_;
+  std::vector<std::uint64_t> evicted_;
   std::vector<departure> departures_;
   std::set<std::uint64_t> strangers_; ///< Those that have not logged in.
   // Sums over the connections.

@@ -42,7 +42,8 @@ void server::begin_step(instant now) {
 void server::end_step() {
   if (clients_.excess_input_holder() != nullptr)
     limit_input();
-  while (clients_.has_departures()) {
+  while (clients_.has_evicted() || clients_.has_departures()) {
+    clients_.close_evicted();
     for (auto& [who, actions, entry] : clients_.take_departures()) {
       execute_all(actions, who);
       if (!entry.empty())

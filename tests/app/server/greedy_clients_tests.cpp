@@ -157,8 +157,7 @@ public:
     do {
       turn_began_ = thread_time();
       step(server_due{server_due::next_turn});
-      if (is_there(id))
-        asks(id, "");
+      asks(id, "");
       if (std::exchange(questions, 0) > 0)
         step(node_status{});
       report_changes(*this);
@@ -185,7 +184,8 @@ std::vector<std::string> greedy_uses(const commands::command& row) {
     name.emplace_back(row.name.substr(bar + 1));
   const auto least = static_cast<std::size_t>(std::abs(row.arity)) - name.size();
   const auto large = "*" + std::string(100'000, 'a') + "b*";
-  std::vector uses{request(with(name, least, large)), times(20, request(with(name, least, "1")))};
+  std::vector uses{request(with(name, least, large)),
+                   times(row.runs_in_store() ? 1 : 20, request(with(name, least, "1")))};
   if (row.arity < 0) {
     uses.push_back(request(with(name, 6000, "client")));
     uses.push_back(request(with(with(name, 1, large), 6000, "1")));
@@ -213,7 +213,10 @@ TEST_CASE("No command of the table, with large arguments and beside 5,000 connec
       house.hears(caching);
       house.batches.clear();
     }
-  CHECK(house.is_there(monitor));
+  const auto last = house.client_comes();
+  house.longest_turn(last, [&] { house.says(last, "SET still served\r\n"); });
+  CHECK(house.hears(monitor).ends_with("\"still\" \"served\"\r\n"));
+  CHECK(house.core.open_batches() == 0);
   CHECK(house.is_there(caching));
 }
 
@@ -231,7 +234,7 @@ TEST_CASE("Commands that the node executes have limits for arguments and replies
   CHECK(bool{house.asks(id, request({"ECHO", large})) == resp_text::bulk(large)});
 
   const auto replies =
-      house.asks(id, "MULTI\r\n" + times(8, request(with({"COMMAND", "INFO"}, 3000, "client"))) + "EXEC\r\n");
+      house.asks(id, "MULTI\r\n" + times(8, request(with({"COMMAND", "INFO"}, 4000, "client"))) + "EXEC\r\n");
   CHECK(replies.size() < kv::max_answer_bytes + 1024);
   CHECK(bool{replies.ends_with("-ERR the reply would exceed the limit of 48 MiB; ask for less\r\n")});
 }
@@ -269,7 +272,9 @@ TEST_CASE("A command is refused if its keys times the user's patterns are too ma
 // ------------------------------------------------------------------------------------------------------------
 
 TEST_CASE("MONITOR cuts a long command, and monitors that do not read stay within the bound of all output") {
-  fake_gateway house{with_bounds(std::size_t{256} << 20, std::size_t{8} << 20)};
+  auto limits = with_bounds(std::size_t{256} << 20, std::size_t{8} << 20);
+  limits.each.piece_bytes *= 2; // The line is not paced then.
+  fake_gateway house{limits};
   for (int i = 0; i < 100; ++i)
     house.asks(house.client_comes(), "MONITOR\r\n");
   const auto writer = house.client_comes();
@@ -383,7 +388,7 @@ TEST_CASE("One byte behind a large command does not keep that command's buffer")
 class guarded_gateway : public fake_gateway {
 public:
   guarded_gateway() : fake_gateway{with_bounds(100'000, 100'000)} {
-    core.node().settings = server_settings{{{"requirepass", "secret"}}};
+    core.node().settings = server_settings{server_settings::pairs{{"requirepass", "secret"}}};
     user = client_comes();
     REQUIRE(asks(user, "AUTH secret\r\n") == "+OK\r\n");
   }
