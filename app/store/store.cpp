@@ -40,7 +40,9 @@ bool store::begin_entries() {
 
 inline void store::begin_entry(const command& entry) {
   all_.begin_entry(entry.index.value(), all_.clock().at(entry.leader_time));
-  state_.waiting.begin_entry(all_, entry.level);
+  all_.context().level = entry.level;
+  all_.context().is_awaited = entry.is_awaited;
+  state_.waiting.begin_entry(all_);
   state_.uploads.begin_entry(all_.clock().now);
 }
 

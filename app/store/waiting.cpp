@@ -89,8 +89,9 @@ bool waiting_clients::end(kv::databases& all, std::string_view content, std::str
   const auto known = all_.find({asked->who.home, asked->who.client});
   const auto starts = starts_.find(asked->who.home.node);
   if (known == all_.end())
-    out += level_ >= 2 && starts != starts_.end() && starts->second.back() == asked->who.home.start ? never_served
-                                                                                                    : not_waiting;
+    out += all.context().level >= 2 && starts != starts_.end() && starts->second.back() == asked->who.home.start
+        ? never_served
+        : not_waiting;
   else
     append_answer(all, known, asked->who, asked->why, out);
   return true;
@@ -246,10 +247,10 @@ void waiting_clients::take_for_dead(kv::databases& all, const node_start& home) 
   std::sort(dead.begin(), dead.end(), [](auto a, auto b) { return a->second.since > b->second.since; });
   for (const auto each : dead) {
     auto& [key, one] = *each;
-    if (level_ >= 2 && one.now == phase::held && one.undo.empty()) {
+    if (all.context().level >= 2 && one.now == phase::held && one.undo.empty()) {
       held_.erase({one.due, key});
       answer(key, one, std::move(one.reply));
-    } else if (level_ < 2 || one.now == phase::held || one.reads_group || one.wants != kv::kind::stream) {
+    } else if (all.context().level < 2 || one.now == phase::held || one.reads_group || one.wants != kv::kind::stream) {
       forget(all, each); // XREAD takes nothing, and a new `$` would skip what has come since.
     }
   }

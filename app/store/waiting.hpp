@@ -4,7 +4,6 @@
 
 #include "app/kv/databases.hpp"
 #include "app/store/waiting_calls.hpp"
-#include "troupe/types.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -35,8 +34,7 @@ public:
   [[nodiscard]] bool end(kv::databases& all, std::string_view content, std::string& out);
 
   /// Call before each entry. Puts back the elements that were held too long.
-  void begin_entry(kv::databases& all, feature_level level) {
-    level_ = level;
+  void begin_entry(kv::databases& all) {
     if (!held_.empty() && held_.begin()->first < all.clock().now)
       end_overdue(all);
   }
@@ -117,7 +115,6 @@ private:
   std::map<awaited_key, queue> queues_;
   std::set<std::pair<std::int64_t, client_key>> held_; ///< Sorted by when the elements go back.
   std::vector<waiter_id> changed_;
-  feature_level level_ = 1; ///< Of the present entry.
 };
 
 } // namespace troupe::commands
