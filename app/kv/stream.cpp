@@ -113,14 +113,29 @@ std::optional<stream_value::entry> stream_value::find(stream_id id) const {
   return parts ? std::optional{entry{id, *parts}} : std::nullopt;
 }
 
-void stream_value::add(generation now, stream_id id, std::span<const std::string_view> parts) {
-  note_in_block(now, id, parts);
+namespace {
+
+std::string entry_item(stream_id id, std::span<const std::string_view> parts) {
   auto item = key_of(id);
   for (const auto part : parts)
     append_argument(item, part);
-  put_at(now, entries, {size(), false}, item);
+  return item;
+}
+
+} // namespace
+
+void stream_value::add(generation now, stream_id id, std::span<const std::string_view> parts) {
+  note_in_block(now, id, parts);
+  put_at(now, entries, {size(), false}, entry_item(id, parts));
   last = id;
   ++added;
+}
+
+void stream_value::insert(generation now, stream_id id, std::span<const std::string_view> parts) {
+  if (id > last)
+    return add(now, id, parts);
+  insert_item(now, entry_item(id, parts));
+  added = std::max(added, size());
 }
 
 bool stream_value::erase(generation now, stream_id id) {
@@ -183,6 +198,16 @@ block block_in(std::string_view item) {
   return found;
 }
 
+std::string block_item(const block& of) {
+  auto item = key_of(of.first);
+  item += key_of(of.last);
+  append_short(item, of.entries);
+  append_short(item, of.bytes);
+  if (of.bytes < most_block_bytes) // Else there will be no other entry.
+    item += of.fields;
+  return item;
+}
+
 /// What an element of such a piece takes.
 std::uint64_t listpack_bytes(std::int64_t number) {
   if (number >= 0 && number < 128)
@@ -234,13 +259,18 @@ void stream_value::note_in_block(generation now, stream_id id, std::span<const s
       + listpack_bytes(static_cast<std::int64_t>(id.seq - its.first.seq)) + value_bytes
       + listpack_bytes(has_its_fields ? count + 3 : 2 * count + 4)
       + (has_its_fields ? 0 : listpack_bytes(count) + field_bytes);
-  auto item = key_of(its.first);
-  item += key_of(its.last);
-  append_short(item, its.entries);
-  append_short(item, its.bytes);
-  if (its.bytes < most_block_bytes) // Else there will be no other entry.
-    item += its.fields;
-  put_at(now, block_starts, {blocks() - (is_full ? 0 : 1), !is_full}, item);
+  put_at(now, block_starts, {blocks() - (is_full ? 0 : 1), !is_full}, block_item(its));
+}
+
+/// The entry joins the block before its id. If there is none, it gets a full block of its own.
+void stream_value::insert_item(generation now, std::string_view item) {
+  const auto id = entry_of(item).id;
+  const bool has_block = blocks() > 0 && block_at(0) <= id;
+  const auto place = has_block ? block_of(id) : 0;
+  auto its = has_block ? block_in(rows_[block_starts].at(place)) : block{id, id, most_in_block, 0, {}};
+  its.last = std::max(its.last, id);
+  put_at(now, block_starts, {place, has_block}, block_item(its));
+  put_at(now, entries, spot_of(entries, key_of(id)), item);
 }
 
 std::uint64_t stream_value::in_whole_blocks(std::uint64_t most) const {
@@ -256,6 +286,22 @@ std::uint64_t stream_value::in_whole_blocks_before(stream_id id) const {
 }
 
 // -- as a whole -------------------------------------------------------------------------------------------------------
+
+void stream_value::merge(generation now, const stream_value& part) {
+  if (size() == 0 || part.size() == 0 || part.block_at(0) > at(size() - 1).id) {
+    for (const auto in : {entries, block_starts})
+      part.rows_[in].walk(0, [&](std::string_view item) {
+        put_at(now, in, {rows_[in].size(), false}, item);
+        return true;
+      });
+  } else {
+    part.rows_[entries].walk(0, [&](std::string_view item) { return insert_item(now, item), true; });
+  }
+  last = std::max(last, part.last);
+  greatest_deleted = std::max(greatest_deleted, part.greatest_deleted);
+  added = std::max({added, part.added, size()});
+  merge_groups(now, part);
+}
 
 std::array<std::uint64_t, stream_value::head_numbers> stream_value::head() const {
   return {last.ms, last.seq, greatest_deleted.ms, greatest_deleted.seq, added, numbers_};

@@ -84,6 +84,8 @@ public:
   }
   /// Adds an entry with an id greater than `last`, of fields and values by turns.
   void add(generation now, stream_id id, std::span<const std::string_view> parts);
+  /// Adds an entry at any place, or replaces the one with this id. `last` never falls.
+  void insert(generation now, stream_id id, std::span<const std::string_view> parts);
   /// Says whether it was there.
   bool erase(generation now, stream_id id);
   void erase_first(generation now, std::uint64_t count);
@@ -92,6 +94,8 @@ public:
   [[nodiscard]] std::uint64_t in_whole_blocks(std::uint64_t most) const;
   [[nodiscard]] std::uint64_t in_whole_blocks_before(stream_id id) const;
   [[nodiscard]] std::uint64_t blocks() const { return rows_[block_starts].size(); }
+  /// Returns the id that the block at `place` began with.
+  [[nodiscard]] stream_id block_at(std::uint64_t place) const { return entry_of(rows_[block_starts].at(place)).id; }
   /// Calls `see(stream_id)` with the id that each block began with.
   template <class F>
   void walk_blocks(F see) const {
@@ -106,6 +110,8 @@ public:
   // Groups, in the order of their names.
   [[nodiscard]] std::uint64_t group_count() const { return count_of(names, 0); }
   [[nodiscard]] std::optional<group> find_group(std::string_view name) const;
+  /// `place` is below `group_count`.
+  [[nodiscard]] group nth_group(std::uint64_t place) const { return group_at(number_of(rows_[names].at(place))); }
   template <class F>
   void walk_groups(F see) const {
     walk_part(names, 0, {}, [&](std::string_view item) { return see(group_at(number_of(item))), true; });
@@ -119,6 +125,10 @@ public:
   [[nodiscard]] std::uint64_t consumer_count(std::uint64_t group) const { return count_of(names, group); }
   [[nodiscard]] std::optional<consumer> find_consumer(std::uint64_t group, std::string_view name) const;
   [[nodiscard]] consumer consumer_at(std::uint64_t number) const;
+  /// `place` is below `consumer_count`.
+  [[nodiscard]] consumer nth_consumer(std::uint64_t group, std::uint64_t place) const {
+    return consumer_at(number_of(rows_[names].at(first_of(names, group) + place)));
+  }
   template <class F>
   void walk_consumers(std::uint64_t group, F see) const {
     walk_part(names, group, {}, [&](std::string_view item) { return see(consumer_at(number_of(item))), true; });
@@ -153,6 +163,10 @@ public:
   void put_delivery(generation now, std::uint64_t group, const delivery& changed);
   /// Says whether it was there.
   bool erase_delivery(generation now, std::uint64_t group, stream_id id);
+
+  /// Adds the entries, groups, consumers and deliveries of `part`, which replace those of the same id or name.
+  /// Counters and last ids never fall, so merging a part twice changes nothing. The size of `part` decides the time.
+  void merge(generation now, const stream_value& part);
 
   [[nodiscard]] std::string about() const;
   [[nodiscard]] static std::size_t rows_for(std::string_view) { return row_count; }
@@ -208,6 +222,8 @@ private:
   [[nodiscard]] std::uint64_t block_of(stream_id id) const;
   [[nodiscard]] std::uint64_t before_block(std::uint64_t place) const;
   void note_in_block(generation now, stream_id id, std::span<const std::string_view> parts);
+  void insert_item(generation now, std::string_view item);
+  void merge_groups(generation now, const stream_value& part);
 
   std::array<sequence, row_count> rows_;
   std::uint64_t numbers_ = 0; ///< The last number that a group or consumer was given.

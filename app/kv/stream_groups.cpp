@@ -77,6 +77,24 @@ void stream_value::erase_consumer(generation now, std::uint64_t group, std::uint
   erase_key(now, members, key_of(number));
 }
 
+void stream_value::merge_groups(generation now, const stream_value& part) {
+  part.walk_groups([&](const group& theirs) {
+    auto ours = theirs;
+    ours.number = find_group(theirs.name).value_or(group{}).number;
+    put_group(now, ours);
+    part.walk_consumers(theirs.number, [&](const consumer& their_consumer) {
+      auto our_consumer = their_consumer;
+      our_consumer.number = find_consumer(ours.number, their_consumer.name).value_or(consumer{}).number;
+      put_consumer(now, ours.number, our_consumer);
+      part.walk_held(theirs.number, their_consumer.number, {}, [&](delivery each) {
+        each.consumer = our_consumer.number;
+        put_delivery(now, ours.number, each);
+        return true;
+      });
+    });
+  });
+}
+
 // -- deliveries -------------------------------------------------------------------------------------------------------
 
 stream_value::delivery stream_value::delivery_of(std::string_view item) {

@@ -1,6 +1,7 @@
 // DUMP and RESTORE: a value as bytes that Redis takes and gives, too.
 #include "app/commands/call.hpp"
 #include "app/commands/rdb/dump_values.hpp"
+#include "app/commands/rdb/merge.hpp"
 #include "app/commands/table.hpp"
 
 #include <algorithm>
@@ -13,18 +14,11 @@ namespace troupe::commands {
 
 namespace {
 
-constexpr std::uint64_t version = 10;
-constexpr std::size_t footer_bytes = 10; // The version, and the checksum of all before that.
-
 void dump_key(call& c) {
   const auto* found = c.db.find(c[1]);
   if (found == nullptr)
     return c.reply.null();
-  std::string out;
-  dump::append_value(out, *found);
-  dump::append_number(out, version, 2);
-  dump::append_number(out, dump::checksum(out), 8);
-  c.reply.bulk(out);
+  c.reply.bulk(dump::payload_of(*found));
 }
 
 void restore(call& c) {
@@ -54,12 +48,7 @@ void restore(call& c) {
   auto deadline = c.integer(2);
   if (deadline < 0)
     call::refuse("ERR Invalid TTL value, must be >= 0");
-  const auto payload = c[3];
-  const auto end = payload.size() - footer_bytes;
-  if (payload.size() < footer_bytes || dump::number_at(payload, end, 2) > version
-      || dump::number_at(payload, end + 2, 8) != dump::checksum(payload.substr(0, end + 2)))
-    call::refuse("ERR DUMP payload version or checksum are wrong");
-  dump::reader from{payload.substr(0, end)};
+  dump::reader from{dump::body_of(c[3])};
   auto made = dump::value_from(from, c.db.now(), c[1]);
 
   // A time that is too far away counts as past, as in Redis.
@@ -83,6 +72,10 @@ constexpr command dump_table[] = {
      .summary = "Get a value as bytes for RESTORE"},
     {.name = "restore", .arity = -4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = restore,
      .acl_add = category("dangerous"), .summary = "Make a key of what DUMP gave"},
+    {.name = "troupe|merge", .arity = 4, .flags = write | denyoom, .keys = {key_at(2, updates)}, .run = merge_payload,
+     .since = 2, .acl_add = category("keyspace") | category("dangerous")},
+    {.name = "troupe|merge-from", .arity = 4, .flags = write | denyoom, .keys = {key_at(2, updates), key_at(3, pops)},
+     .run = merge_pieces, .since = 2, .acl_add = category("keyspace") | category("dangerous")},
 };
 // clang-format on
 

@@ -138,10 +138,12 @@ void append_string(std::string& out, std::string_view text) {
   append_number(out, static_cast<std::uint64_t>(*number), size);
 }
 
-reader::reader(std::string_view bytes)
-    : rest_{bytes}, room_{std::min(least_growth + most_growth_per_byte * bytes.size(), most_growth)} {}
+reader::reader(std::string_view bytes, origin from)
+    : rest_{bytes}, origin_{from}, room_{std::min(least_growth + most_growth_per_byte * bytes.size(), most_growth)} {}
 
 void reader::grow(std::uint64_t bytes) {
+  if (origin_ == origin::file)
+    return;
   if (bytes > room_)
     call::refuse("ERR DUMP payload unpacks to more than 100 times its size, or 512 MiB: copy the value in parts");
   room_ -= bytes;
@@ -184,7 +186,7 @@ std::string reader::string() {
     const auto size = length();
     const auto packed = bytes(packed_size);
     require(size <= most_lzf_makes_of_a_byte * packed.size());
-    if (size > kv::max_answer_bytes)
+    if (size > kv::max_answer_bytes && origin_ != origin::file)
       call::refuse("ERR a string of the DUMP payload would exceed the limit of 48 MiB");
     grow(size);
     return unpacked(packed, size);

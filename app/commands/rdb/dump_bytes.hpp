@@ -23,12 +23,20 @@ void append_number(std::string& out, std::uint64_t number, std::size_t size);
 void append_length(std::string& out, std::uint64_t length);
 void append_string(std::string& out, std::string_view text);
 
+/// Where the bytes of a value come from.
+enum class origin : std::uint8_t {
+  restore, ///< RESTORE. Released logs rely on what it refuses, and it limits how much a payload may grow.
+  merge,   ///< TROUPE MERGE. Growth is limited, but any value that a history of commands leaves is accepted.
+  file,    ///< An RDB file. The same values are accepted, at any size.
+};
+
 /// Takes a payload apart. Total: any bytes can be given to it. What makes no sense throws `refused`.
 class reader {
 public:
-  explicit reader(std::string_view bytes);
-  /// The same, for one that may take up as much as it says: a program that has nothing else to do.
-  reader(std::string_view bytes, std::uint64_t room) : rest_{bytes}, room_{room} {}
+  explicit reader(std::string_view bytes, origin from = origin::restore);
+
+  /// Returns whether irregular values are refused, even if Redis would load them.
+  [[nodiscard]] bool is_strict() const { return origin_ == origin::restore; }
 
   [[nodiscard]] std::uint8_t byte() { return static_cast<std::uint8_t>(bytes(1).front()); }
   [[nodiscard]] std::string_view bytes(std::uint64_t count);
@@ -44,6 +52,7 @@ public:
 
 private:
   std::string_view rest_;
+  origin origin_;
   std::uint64_t room_; ///< How much it may still grow.
 };
 [[noreturn]] void refuse_format();

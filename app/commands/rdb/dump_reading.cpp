@@ -1,3 +1,4 @@
+#include "app/commands/call.hpp"
 #include "app/commands/rdb/dump_old_rows.hpp"
 #include "app/commands/rdb/dump_stream.hpp"
 #include "app/commands/rdb/dump_values.hpp"
@@ -17,17 +18,35 @@ namespace {
 
 /// The key's record, while its value is being filled.
 template <class T>
-struct filled {
-  kv::generation now;
-  kv::record made;
-  T& value;
+class filled {
+public:
+  filled(kv::generation now, std::string_view key, const splitting& split)
+      : now{now}, key_{key}, split_{split}, made_{now, key, T::of} {}
 
-  filled(kv::generation now, std::string_view key) : now{now}, made{now, key, T::of}, value{made.change<T>()} {}
-  /// Redis refuses empty values, too; streams may be empty.
-  kv::record done() {
-    require(value.size() > 0 || T::of == kv::kind::stream);
-    return std::move(made);
+  /// Returns the value to which an element of so many bytes is added. Hands over a part that is full first.
+  T& with_room_for(std::size_t bytes) {
+    constexpr std::size_t overhead = 8;
+    if (bytes_ > 0 && bytes_ + bytes > split_.bytes) {
+      split_.take(std::exchange(made_, {now, key_, T::of}));
+      bytes_ = 0;
+    }
+    bytes_ += bytes + overhead;
+    return made_.change<T>();
   }
+
+  /// Redis refuses an empty value in RESTORE, and skips it in a file.
+  kv::record done(const reader& from) {
+    require(made_.size() > 0 || !from.is_strict());
+    return std::move(made_);
+  }
+
+  const kv::generation now;
+
+private:
+  std::string_view key_;
+  const splitting& split_;
+  kv::record made_;
+  std::size_t bytes_ = 0;
 };
 
 /// Calls `see(item)` with what is in a row: a listpack, ziplist or zipmap, as `Row` says.
@@ -58,13 +77,14 @@ constexpr std::uint64_t bytes_of_item = 20;
 
 kv::record list_from(reader& from, form how, filled<kv::list_value> list) {
   const auto add = [&](std::string_view item) {
-    if (list.value.size() >= most_free_items)
+    auto& value = list.with_room_for(item.size());
+    if (value.size() >= most_free_items)
       from.grow(bytes_of_item);
-    list.value.push_back(list.now, item);
+    value.push_back(list.now, item);
   };
   if (how == form::small_list_old) {
     walk<ziplist_reader>(from.string(), add);
-    return list.done();
+    return list.done(from);
   }
   for (auto left = from.length(); left > 0; --left) {
     const auto what = how == form::list ? from.length() : one_item;
@@ -77,20 +97,24 @@ kv::record list_from(reader& from, form how, filled<kv::list_value> list) {
     else
       add(piece);
   }
-  return list.done();
+  return list.done(from);
 }
 
 // -- sets -------------------------------------------------------------------------------------------------------------
 
+void add_member(filled<kv::set_value>& set, std::string_view member) {
+  require(set.with_room_for(member.size()).add(set.now, member));
+}
+
 kv::record set_from(reader& from, filled<kv::set_value> set) {
   for (auto left = from.length(); left > 0; --left)
-    require(set.value.add(set.now, from.string()));
-  return set.done();
+    add_member(set, from.string());
+  return set.done(from);
 }
 
 kv::record small_set_from(reader& from, filled<kv::set_value> set) {
-  walk<listpack_reader>(from.string(), [&](std::string_view member) { require(set.value.add(set.now, member)); });
-  return set.done();
+  walk<listpack_reader>(from.string(), [&](std::string_view member) { add_member(set, member); });
+  return set.done(from);
 }
 
 kv::record integers_from(reader& from, filled<kv::set_value> set) {
@@ -100,8 +124,8 @@ kv::record integers_from(reader& from, filled<kv::set_value> set) {
   const auto size = number_at(integers, 0, 4);
   require((size == 2 || size == 4 || size == 8) && integers.size() == head_bytes + size * number_at(integers, 4, 4));
   for (auto at = head_bytes; at < integers.size(); at += size)
-    require(set.value.add(set.now, std::to_string(signed_of(number_at(integers, at, size), size))));
-  return set.done();
+    add_member(set, std::to_string(signed_of(number_at(integers, at, size), size)));
+  return set.done(from);
 }
 
 // -- sorted sets ------------------------------------------------------------------------------------------------------
@@ -120,7 +144,7 @@ std::optional<double> old_score_from(reader& from) {
 
 kv::record sorted_set_from(reader& from, form how, filled<kv::sorted_set_value> set) {
   const auto put = [&](std::string_view member, std::optional<double> score) {
-    require(score && !std::isnan(*score) && set.value.put(set.now, member, *score));
+    require(score && !std::isnan(*score) && set.with_room_for(member.size()).put(set.now, member, *score));
   };
   const auto put_text = [&](std::string_view member, std::string_view score) { put(member, real_of(score)); };
   if (how == form::small_sorted_set) {
@@ -134,14 +158,14 @@ kv::record sorted_set_from(reader& from, form how, filled<kv::sorted_set_value> 
           how == form::sorted_set_old ? old_score_from(from) : std::bit_cast<double>(number_at(from.bytes(8), 0, 8)));
     }
   }
-  return set.done();
+  return set.done(from);
 }
 
 // -- hashes -----------------------------------------------------------------------------------------------------------
 
 kv::record hash_from(reader& from, form how, filled<kv::hash_value> hash) {
   const auto put = [&](std::string_view field, std::string_view value) {
-    require(hash.value.fields.put(hash.now, field, value));
+    require(hash.with_room_for(field.size() + value.size()).fields.put(hash.now, field, value));
   };
   if (how == form::small_hash) {
     walk_pairs<listpack_reader>(from.string(), put);
@@ -155,15 +179,19 @@ kv::record hash_from(reader& from, form how, filled<kv::hash_value> hash) {
       put(field, from.string());
     }
   }
-  return hash.done();
-}
-
-kv::record stream_record_from(reader& from, stream_form how, filled<kv::stream_value> stream) {
-  stream.value = stream_from(from, how, stream.now);
-  return stream.done();
+  return hash.done(from);
 }
 
 } // namespace
+
+std::string_view body_of(std::string_view payload) {
+  constexpr std::size_t footer_bytes = 10; // The version, and the checksum of all before that.
+  const auto end = payload.size() - footer_bytes;
+  if (payload.size() < footer_bytes || number_at(payload, end, 2) > payload_version
+      || number_at(payload, end + 2, 8) != checksum(payload.substr(0, end + 2)))
+    call::refuse("ERR DUMP payload version or checksum are wrong");
+  return payload.substr(0, end);
+}
 
 kv::record value_from(reader& from, kv::generation now, std::string_view key) {
   const auto how = static_cast<form>(from.byte());
@@ -171,27 +199,29 @@ kv::record value_from(reader& from, kv::generation now, std::string_view key) {
   return value_from(from, how, now, key);
 }
 
-kv::record value_from(reader& from, form how, kv::generation now, std::string_view key) {
+kv::record value_from(reader& from, form how, kv::generation now, std::string_view key, const splitting& split) {
   switch (how) {
   case form::string: return {now, key, from.string()};
   case form::list_old:
   case form::small_list_old:
   case form::pieced_list_old:
-  case form::list: return list_from(from, how, {now, key});
-  case form::set: return set_from(from, {now, key});
-  case form::integers: return integers_from(from, {now, key});
+  case form::list: return list_from(from, how, {now, key, split});
+  case form::set: return set_from(from, {now, key, split});
+  case form::integers: return integers_from(from, {now, key, split});
   case form::sorted_set_old:
   case form::small_sorted_set_old:
   case form::small_sorted_set:
-  case form::sorted_set: return sorted_set_from(from, how, {now, key});
+  case form::sorted_set: return sorted_set_from(from, how, {now, key, split});
   case form::zipmap_hash_old:
   case form::small_hash_old:
   case form::small_hash:
-  case form::hash: return hash_from(from, how, {now, key});
-  case form::stream_old: return stream_record_from(from, stream_form::before_7, {now, key});
-  case form::stream: return stream_record_from(from, stream_form::of_7, {now, key});
-  case form::small_set: return small_set_from(from, {now, key});
-  case form::stream_of_7_2: return stream_record_from(from, stream_form::of_7_2, {now, key});
+  case form::hash: return hash_from(from, how, {now, key, split});
+  case form::small_set: return small_set_from(from, {now, key, split});
+  case form::stream_old:
+  case form::stream:
+  case form::stream_of_7_2:
+  case form::stream_of_8_6:
+  case form::stream_of_8_8: return stream_from(from, how, now, key, split);
   }
   refuse_format();
 }

@@ -5,7 +5,10 @@
 #include "app/commands/rdb/dump_bytes.hpp"
 #include "app/kv/record.hpp"
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <limits>
 #include <string>
 #include <string_view>
 
@@ -33,7 +36,13 @@ enum class form : std::uint8_t {
   // Of Redis 7.2 and later, and of Valkey:
   small_set = 20,
   stream_of_7_2 = 21,
+  // Of Redis alone:
+  stream_of_8_6 = 26,
+  stream_of_8_8 = 27,
 };
+
+/// The RDB version of payloads, which is that of Redis 7.0.
+inline constexpr std::uint64_t payload_version = 10;
 
 // Of a list: whether a piece is one item or a listpack of several.
 inline constexpr std::uint64_t one_item = 1;
@@ -42,9 +51,23 @@ inline constexpr std::uint64_t many_items = 2;
 /// Appends form and value as Redis 7.0 does, without compressing them.
 void append_value(std::string& out, const kv::record& of);
 
+/// Returns the payload that DUMP replies with: the value, the RDB version and a checksum.
+[[nodiscard]] std::string payload_of(const kv::record& of);
+/// Returns a payload without version and checksum. Throws `refused` if either is wrong.
+[[nodiscard]] std::string_view body_of(std::string_view payload);
+
+/// How to read a large value in bounded memory. Each part is a value of the same type, and merging them in order gives
+/// the whole. A string is never split, nor is an element.
+struct splitting {
+  std::size_t bytes = std::numeric_limits<std::size_t>::max();        ///< About the most that a part holds.
+  std::size_t stream_bytes = std::numeric_limits<std::size_t>::max(); ///< The same for streams.
+  std::function<void(kv::record)> take;                               ///< Receives all parts but the last.
+};
+
 /// Reads what Redis up to 7.0 writes. Total: any bytes can be given to it. What makes no sense throws `refused`.
 [[nodiscard]] kv::record value_from(reader& from, kv::generation now, std::string_view key);
-/// The same, of a value whose form was read already; any form will do.
-[[nodiscard]] kv::record value_from(reader& from, form how, kv::generation now, std::string_view key);
+/// Reads a value of any form, which the caller has read already. Returns the last part, if `split` has taken others.
+[[nodiscard]] kv::record value_from(reader& from, form how, kv::generation now, std::string_view key,
+                                    const splitting& split = {});
 
 } // namespace troupe::commands::dump

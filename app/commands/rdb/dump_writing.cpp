@@ -105,8 +105,19 @@ void append_value(std::string& out, const kv::record& of) {
   case kv::kind::set: return append_set(out, of.as<kv::set_value>(), of.has_outgrown());
   case kv::kind::sorted_set: return append_sorted_set(out, of.as<kv::sorted_set_value>(), of.has_outgrown());
   case kv::kind::hash: return append_hash(out, of.as<kv::hash_value>(), of.has_outgrown());
-  case kv::kind::stream: out += static_cast<char>(form::stream); return append_stream(out, of.as<kv::stream_value>());
+  case kv::kind::stream:
+    out += static_cast<char>(form::stream);
+    for (stream_writer stream{of.as<kv::stream_value>()}; stream.append_next(out);) {
+    }
   }
+}
+
+std::string payload_of(const kv::record& of) {
+  std::string out;
+  append_value(out, of);
+  append_number(out, payload_version, 2);
+  append_number(out, checksum(out), 8);
+  return out;
 }
 
 } // namespace troupe::commands::dump

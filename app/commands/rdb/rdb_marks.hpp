@@ -14,9 +14,10 @@ inline constexpr std::string_view rdb_magic = "REDIS";
 inline constexpr std::string_view users_remark = "troupe-users";
 
 enum class rdb_mark : std::uint8_t {
+  key_metadata = 243,  ///< Of Redis's modules. Valkey has a running slot migration here.
   slot = 244,          ///< Of Valkey's clusters: three lengths.
   functions = 245,     ///< Scripts that the server keeps: a string.
-  old_functions = 246, ///< Of a release candidate.
+  old_functions = 246, ///< The same, of a release candidate of Redis 7.0.
   module_data = 247,
   idle_time = 248,        ///< Of the next key: a length.
   frequency = 249,        ///< Of the next key: a byte.

@@ -15,11 +15,9 @@ using namespace dump;
 
 /// Collections with more items, or longer ones than a piece, are written in parts.
 constexpr std::uint64_t most_items_at_once = 1024;
-/// Members of a set that are written at a time: they may be long.
-constexpr std::uint64_t most_members_at_once = 64;
 
 bool is_large(const kv::record& value) {
-  if (value.what() == kv::kind::string || value.what() == kv::kind::stream)
+  if (value.what() == kv::kind::string)
     return false;
   if (value.size() > most_items_at_once)
     return true;
@@ -89,6 +87,9 @@ std::string rdb_writer::next() {
 }
 
 bool rdb_writer::write_more() {
+  if (stream_ && stream_->append_next(out()))
+    return true;
+  stream_.reset();
   if (large_ != nullptr) {
     write_items();
     return true;
@@ -122,12 +123,18 @@ void rdb_writer::write_key(const kv::record& entry) {
     append_mark(out(), rdb_mark::deadline);
     append_number(out(), static_cast<std::uint64_t>(entry.deadline()), 8);
   }
+  if (entry.what() == kv::kind::stream) {
+    out() += static_cast<char>(form::stream);
+    append_string(out(), entry.key());
+    stream_.emplace(entry.as<kv::stream_value>()); // It stays as long as the view.
+    return;
+  }
   if (is_large(entry)) {
     out() += static_cast<char>(plain_form_of(entry));
     append_string(out(), entry.key());
     append_length(out(), entry.size());
     large_ = &entry; // It stays as long as the view.
-    written_ = cursor_ = 0;
+    written_ = 0;
     return;
   }
   std::string value;
@@ -149,17 +156,7 @@ void rdb_writer::write_items() {
       return goes_on();
     });
     break;
-  case kv::kind::set:
-    if (large_->size() <= most_items_at_once) {
-      append_string(out(), large_->as<kv::set_value>().at(written_++));
-      break;
-    }
-    // A cursor stands for a hash: members of the same one are seen together.
-    cursor_ = large_->as<kv::set_value>().scan(cursor_, most_members_at_once, [&](std::string_view member) {
-      append_string(out(), member);
-      ++written_;
-    });
-    break;
+  case kv::kind::set: append_string(out(), large_->as<kv::set_value>().at(written_++)); break;
   case kv::kind::sorted_set:
     // The last one first: so Redis reads it faster.
     large_->as<kv::sorted_set_value>().walk_back(

@@ -2,6 +2,7 @@
 /// The databases as a file of Redis: what `TROUPE BACKUP` gives out.
 #pragma once
 
+#include "app/commands/rdb/dump_stream.hpp"
 #include "app/kv/databases.hpp"
 #include "app/kv/piece_buffer.hpp"
 #include "app/users/user_table.hpp"
@@ -17,7 +18,7 @@ namespace troupe::commands {
 /// All databases as they were at one moment, written as an RDB file of version 10, a piece at a time. Redis 7.0 and all
 /// later ones load it.
 ///
-/// However large a value is, a piece takes about as long as any other; only a stream is written as a whole.
+/// However large a value is, a piece takes about as long as any other. Only a string or an element is written whole.
 class rdb_writer {
 public:
   /// Takes a view of the databases, in constant time. They may change from then on.
@@ -48,10 +49,10 @@ private:
   std::uint64_t index_;
   std::size_t database_ = 0;
   std::optional<kv::trie_walk> walk_; ///< Of that database; nothing before the first one, and behind the last.
-  /// The large value that is being written, and how many of its items are, or where its members go on.
+  /// The large value that is being written, and how many of its items are.
   const kv::record* large_ = nullptr;
   std::uint64_t written_ = 0;
-  std::uint64_t cursor_ = 0;
+  std::optional<dump::stream_writer> stream_; ///< Of the stream that is being written.
   kv::piece_buffer text_;      ///< Written, and not yet given out.
   std::uint64_t checksum_ = 0; ///< Of what was given out.
   bool has_ended_ = false;
