@@ -48,7 +48,7 @@ int main(int argc, char** argv) {
   else if (auto backup = std::get_if<backup_settings>(&options))
     code = run_backup(*backup);
   else if (auto restore = std::get_if<restore_settings>(&options))
-    code = restore->data_directory.empty() ? run_restore(*restore) : restore_new_cluster(*restore);
+    code = restore->data_directories.empty() ? run_restore(*restore) : restore_new_cluster(*restore);
   else if (auto transfer = std::get_if<transfer_settings>(&options))
     code = run_transfer(*transfer);
   else if (auto cert = std::get_if<cert_settings>(&options))

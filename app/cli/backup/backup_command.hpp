@@ -13,7 +13,7 @@ namespace troupe {
 /// Writes the keys of such a file into a running cluster.
 [[nodiscard]] exit_code run_restore(const restore_settings& settings);
 
-/// Writes them into the data directory of a new cluster's only node. It is durable when this returns.
+/// Writes them into the data directories of a new cluster's members. They are durable when this returns.
 [[nodiscard]] exit_code restore_new_cluster(const restore_settings& settings);
 
 } // namespace troupe

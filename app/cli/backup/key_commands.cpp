@@ -1,7 +1,10 @@
 #include "app/cli/backup/key_commands.hpp"
 
-#include "app/cli/options/shown.hpp"
+#include "app/commands/rdb/merge.hpp"
+#include "app/kv/command.hpp"
+#include "app/kv/stream.hpp"
 #include "app/kv/values.hpp"
+#include "app/protocol/limits.hpp"
 #include "app/protocol/numbers.hpp"
 
 #include <algorithm>
@@ -11,138 +14,195 @@ namespace troupe::backup {
 
 namespace {
 
-using commands::dump::form;
+/// Thrown when a stream that was to go whole has a second part.
+struct stream_is_split {};
 
-/// The payload of RESTORE, as Redis 7.0 writes it.
-std::string payload_of(const rdb_key& key) {
-  constexpr std::uint64_t version = 10;
-  std::string out;
-  if (key.how > form::stream) { // Newer than that: written anew.
-    commands::dump::append_value(out, key.value);
-  } else {
-    out += static_cast<char>(key.how);
-    out += key.written;
-  }
-  commands::dump::append_number(out, version, 2);
-  commands::dump::append_number(out, commands::dump::checksum(out), 8);
-  return out;
-}
-
-/// Gathers items into commands of about `part_bytes`.
-class parts {
-public:
-  parts(std::string name, std::string key, const std::function<bool(words)>& send)
-      : begin_{std::move(name), std::move(key)}, send_{send} {}
-
-  /// What belongs together: an item, or a field and its value.
-  bool add(std::initializer_list<std::string_view> items) {
-    constexpr std::size_t most_words = 2000;
-    if (command_.empty())
-      command_ = begin_;
-    for (const auto each : items) {
-      bytes_ += each.size();
-      command_.emplace_back(each);
-    }
-    return bytes_ < part_bytes && command_.size() < most_words ? true : send();
-  }
-
-  bool send() {
-    bytes_ = 0;
-    return command_.empty() || send_(std::exchange(command_, {}));
-  }
-
-private:
-  words begin_;
-  words command_;
-  std::size_t bytes_ = 0;
-  const std::function<bool(words)>& send_;
-};
-
-bool send_items(const rdb_key& key, const std::function<bool(words)>& send) {
-  const std::string name{key.value.key()};
-  bool goes_on = true;
-  if (key.value.what() == kv::kind::list) {
-    parts items{"RPUSH", name, send};
-    key.value.as<kv::list_value>().items().walk(0, [&](std::string_view item) { return goes_on = items.add({item}); });
-    return goes_on && items.send();
-  }
-  if (key.value.what() == kv::kind::set) {
-    parts items{"SADD", name, send};
-    key.value.as<kv::set_value>().walk([&](std::string_view member) { return goes_on = items.add({member}); });
-    return goes_on && items.send();
-  }
-  if (key.value.what() == kv::kind::hash) {
-    parts items{"HSET", name, send};
-    key.value.as<kv::hash_value>().fields.walk([&](const kv::field_map::entry& each) {
-      return goes_on = items.add({each.field, each.value});
-    });
-    return goes_on && items.send();
-  }
-  parts items{"ZADD", name, send};
-  key.value.as<kv::sorted_set_value>().walk([&](const kv::sorted_set_value::entry& each) {
-    return goes_on = items.add({commands::plain_text_of(each.score), each.member});
-  });
-  return goes_on && items.send();
-}
-
-std::size_t longest_item(const kv::record& value) {
-  std::size_t longest = 0;
-  const auto look = [&](std::string_view item) {
-    longest = std::max(longest, item.size());
-    return true;
-  };
+/// Calls `see(std::string_view)` with each string of a value: each element, and each field and its value.
+template <class F>
+void walk_strings(const kv::record& value, F see) {
+  const auto one = [&](std::string_view text) { return see(text), true; };
   switch (value.what()) {
-  case kv::kind::string: look(value.value()); break;
-  case kv::kind::list: value.as<kv::list_value>().items().walk(0, look); break;
-  case kv::kind::set: value.as<kv::set_value>().walk(look); break;
+  case kv::kind::string: see(value.value()); break;
+  case kv::kind::list: value.as<kv::list_value>().items().walk(0, one); break;
+  case kv::kind::set: value.as<kv::set_value>().walk(one); break;
   case kv::kind::hash:
     value.as<kv::hash_value>().fields.walk(
-        [&](const kv::field_map::entry& each) { return look(each.field) && look(each.value); });
+        [&](const kv::field_map::entry& each) { return one(each.field) && one(each.value); });
     break;
   case kv::kind::sorted_set:
-    value.as<kv::sorted_set_value>().walk([&](const kv::sorted_set_value::entry& each) { return look(each.member); });
+    value.as<kv::sorted_set_value>().walk([&](const kv::sorted_set_value::entry& each) { return one(each.member); });
     break;
-  case kv::kind::stream: break; // It goes as a whole.
+  case kv::kind::stream:
+    value.as<kv::stream_value>().walk(0, [&](const kv::stream_value::entry& each) {
+      for (kv::command_reader parts{each.parts}; const auto part = parts.next();)
+        see(*part);
+      return true;
+    });
+    break;
   }
-  return longest;
+}
+
+[[noreturn]] void refuse_size(const rdb_key& key, std::string_view what, std::size_t bytes, std::size_t limit) {
+  throw unreadable{key.in_words() + " has " + std::string{what} + " of " + std::to_string(bytes)
+                   + " bytes, and Troupe holds at most " + std::to_string(limit >> 20)
+                   + " MiB; split or delete it in the source, save again, and restore that file"};
+}
+
+/// Adds a part to the totals. Throws `unreadable` if one of its strings is too long.
+void count_part(const rdb_key& key, const kv::record& part, key_commands::outcome& totals) {
+  totals.list_length += part.what() == kv::kind::list ? part.size() : 0;
+  walk_strings(part, [&](std::string_view text) {
+    if (text.size() > kv::max_answer_bytes)
+      refuse_size(key, "a value", text.size(), kv::max_answer_bytes);
+    totals.bytes += text.size() + 1;
+  });
+}
+
+/// Returns the commands of Redis that add a part's elements to the key. Returns none for a string or a stream.
+std::vector<words> adding_commands(const std::string& key, const kv::record& part) {
+  constexpr std::size_t most_words = 2000;
+  std::vector<words> all;
+  const auto add = [&](const char* name, std::initializer_list<std::string_view> element) {
+    if (all.empty() || all.back().size() >= most_words)
+      all.push_back({name, key});
+    for (const auto each : element)
+      all.back().emplace_back(each);
+    return true;
+  };
+  switch (part.what()) {
+  case kv::kind::list:
+    part.as<kv::list_value>().items().walk(0, [&](std::string_view item) { return add("RPUSH", {item}); });
+    break;
+  case kv::kind::set:
+    part.as<kv::set_value>().walk([&](std::string_view member) { return add("SADD", {member}); });
+    break;
+  case kv::kind::hash:
+    part.as<kv::hash_value>().fields.walk([&](const kv::field_map::entry& each) {
+      return add("HSET", {each.field, each.value});
+    });
+    break;
+  case kv::kind::sorted_set:
+    part.as<kv::sorted_set_value>().walk([&](const kv::sorted_set_value::entry& each) {
+      return add("ZADD", {commands::plain_text_of(each.score), each.member});
+    });
+    break;
+  case kv::kind::string:
+  case kv::kind::stream: break;
+  }
+  return all;
+}
+
+bool is_restorable(std::string_view payload) {
+  try {
+    commands::dump::reader from{commands::dump::body_of(payload)};
+    static_cast<void>(commands::dump::value_from(from, 0, {}));
+    return true;
+  } catch (const commands::refused&) {
+    return false;
+  }
 }
 
 } // namespace
 
-bool is_small(const rdb_key& key) {
-  return key.written.size() <= part_bytes || key.value.what() == kv::kind::string
-      || key.value.what() == kv::kind::stream;
+key_commands::outcome key_commands::make(rdb_reader& from, const rdb_key& key, const sender& send) {
+  if (key.database >= kv::databases::count)
+    throw unreadable{"it has keys in database " + std::to_string(key.database) + ", and a cluster has 0 to "
+                     + std::to_string(kv::databases::count - 1)
+                     + "; move them in the source (SWAPDB, MOVE), save again, and restore that file"};
+  if (key.name.size() > kv::max_answer_bytes)
+    refuse_size(key, "a name", key.name.size(), kv::max_answer_bytes);
+  if (key.name.size() > node_.argument_bytes)
+    throw unreadable{key.in_words() + " has a name of " + std::to_string(key.name.size()) + " bytes, and the node takes "
+                     + std::to_string(node_.argument_bytes) + "; raise its --max-argument-size"};
+  if (auto made = try_make(from, key, send, !node_.has_merge))
+    return std::move(*made);
+  return try_make(from, key, send, false).value_or(outcome{});
 }
 
-words command_for(const rdb_key& key) {
-  words command;
-  if (key.value.what() == kv::kind::string) {
-    command = {"SET", std::string{key.value.key()}, std::string{key.value.value()}};
-    if (key.deadline != 0)
-      command.insert(command.end(), {"PXAT", std::to_string(key.deadline)});
-    return command;
-  }
-  return {"RESTORE", std::string{key.value.key()}, std::to_string(key.deadline), payload_of(key), "ABSTTL", "REPLACE"};
-}
-
-void each_command_for(const rdb_key& key, const std::function<bool(words)>& send) {
-  const std::string name{key.value.key()};
-  if (send({"DEL", name}) && send_items(key, send) && key.deadline != 0)
-    static_cast<void>(send({"PEXPIREAT", name, std::to_string(key.deadline)}));
-}
-
-std::string too_large(const rdb_key& key, std::size_t argument_bytes) {
-  const auto words_of = [&](std::string_view what, std::size_t bytes) {
-    return "key " + shown(key.value.key()) + " of database " + std::to_string(key.database) + " has "
-        + std::string{what} + " of " + std::to_string(bytes) + " bytes, and a node takes "
-        + std::to_string(argument_bytes) + " (--max-argument-size)";
+/// Returns nothing, and has sent nothing, if `needs_whole_stream` and the key is a stream that RESTORE cannot make.
+std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, const rdb_key& key, const sender& send,
+                                                            bool needs_whole_stream) try {
+  constexpr std::size_t least_key_overhead = 40;
+  outcome totals;
+  totals.bytes = key.name.size() + least_key_overhead;
+  bool has_begun = false;
+  const auto take = [&](const kv::record& part) {
+    if (needs_whole_stream && part.what() == kv::kind::stream)
+      throw stream_is_split{};
+    if (!std::exchange(has_begun, true))
+      send({"DEL", key.name});
+    send_part(key, part, send);
   };
-  if (key.value.key().size() > argument_bytes)
-    return words_of("a name", key.value.key().size());
-  if (key.value.what() == kv::kind::stream)
-    return key.written.size() > argument_bytes ? words_of("a stream", key.written.size()) : "";
-  const auto longest = key.written.size() > argument_bytes / 100 ? longest_item(key.value) : 0;
-  return longest > argument_bytes ? words_of("a value", longest) : "";
+  const auto bytes = std::min(part_bytes, node_.argument_bytes / 4);
+  const auto last = from.read_value({bytes, needs_whole_stream ? node_.argument_bytes : bytes,
+                                     [&](const kv::record& part) { count_part(key, part, totals), take(part); }});
+  count_part(key, last, totals);
+  totals.is_empty = last.what() != kv::kind::string && last.what() != kv::kind::stream && last.size() == 0;
+  if (!has_begun && !totals.is_empty)
+    totals.single = single_command(key, last);
+  if (totals.single || totals.is_empty)
+    return totals;
+  take(last);
+  if (key.deadline != 0)
+    send({"PEXPIREAT", key.name, std::to_string(key.deadline)});
+  return totals;
+} catch (const stream_is_split&) {
+  return std::nullopt;
+}
+
+std::optional<words> key_commands::single_command(const rdb_key& key, const kv::record& value) const {
+  const auto deadline = std::to_string(key.deadline);
+  const bool is_string = value.what() == kv::kind::string;
+  words command{is_string ? "SET" : "RESTORE", key.name};
+  if (is_string) {
+    command.emplace_back(value.value());
+    if (key.deadline != 0)
+      command.insert(command.end(), {"PXAT", deadline});
+  } else {
+    command.insert(command.end(), {deadline, commands::dump::payload_of(value), "ABSTTL", "REPLACE"});
+  }
+  if (!fits(command) || (value.what() == kv::kind::stream && !is_restorable(command[3])))
+    return std::nullopt;
+  return command;
+}
+
+void key_commands::send_part(const rdb_key& key, const kv::record& part, const sender& send) {
+  auto adding = adding_commands(key.name, part);
+  if (adding.empty() || !std::ranges::all_of(adding, [this](const words& each) { return fits(each); }))
+    return send_merge(key, part, send);
+  for (auto& each : adding)
+    send(std::move(each));
+}
+
+void key_commands::send_merge(const rdb_key& key, const kv::record& part, const sender& send) {
+  words command{"TROUPE", "MERGE", key.name};
+  const auto& payload = command.emplace_back(commands::dump::payload_of(part));
+  if (payload.size() > commands::most_merged_bytes)
+    refuse_size(key, "an entry", payload.size(), commands::most_merged_bytes);
+  if (fits(command))
+    return send(std::move(command));
+  // Each payload has a scratch key of its own, so a piece that arrives late harms no other.
+  scratch_ = "troupe-restore:" + std::to_string(seed_ + ++scratch_count_);
+  const auto piece_bytes = std::min(part_bytes, node_.argument_bytes / 2 + 1);
+  for (std::size_t at = 0; at < payload.size(); at += piece_bytes) {
+    send({"RPUSH", scratch_, payload.substr(at, piece_bytes)});
+    if (at == 0)
+      send({"EXPIRE", scratch_, "3600"});
+  }
+  send({"TROUPE", "MERGE-FROM", key.name, scratch_});
+  scratch_.clear();
+}
+
+/// A node does not report its `--max-command-size`. That is at least its `--max-argument-size`, and more by default.
+bool key_commands::fits(const words& command) const {
+  constexpr resp::client_limits usual;
+  std::size_t bytes = 0;
+  for (const auto& each : command) {
+    if (each.size() > node_.argument_bytes)
+      return false;
+    bytes += each.size();
+  }
+  return bytes <= (node_.argument_bytes == usual.argument_bytes ? usual.command_bytes : node_.argument_bytes);
 }
 
 } // namespace troupe::backup

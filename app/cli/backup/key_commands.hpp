@@ -5,7 +5,9 @@
 #include "app/cli/backup/rdb_reader.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,17 +18,51 @@ using words = std::vector<std::string>;
 /// Larger values are written in parts, each about as long: one huge command would hold up all others.
 inline constexpr std::size_t part_bytes = std::size_t{256} << 10;
 
-/// Whether the key is made by one command, which may be sent again if nobody knows what became of it.
-[[nodiscard]] bool is_small(const rdb_key& key);
+/// Turns the keys of a file into commands that a node accepts. Holds one part of a value at a time.
+///
+/// Uses Redis's commands where they can make the value, so that the cluster may stay at feature level 1.
+/// `TROUPE MERGE` makes the others: streams that RESTORE refuses, and elements that exceed one command.
+class key_commands {
+public:
+  /// What the node accepts.
+  struct target {
+    std::size_t argument_bytes = std::size_t{32} << 20; ///< Its `--max-argument-size`.
+    bool has_merge = false; ///< The cluster has feature level 2 already, so no large stream needs to go whole.
+  };
 
-/// That command, for a small one.
-[[nodiscard]] words command_for(const rdb_key& key);
+  /// What became of a key.
+  struct outcome {
+    /// The only command of a small key. It was not sent, and may run twice.
+    std::optional<words> single;
+    bool is_empty = false;         ///< A collection without elements. It has no commands.
+    std::uint64_t list_length = 0; ///< 0 for other types.
+    std::uint64_t bytes = 0;       ///< The least memory that the key takes in a node.
+  };
 
-/// For a large one: gives out its commands, the first of which removes what there is, until `send` returns false.
-void each_command_for(const rdb_key& key, const std::function<bool(words)>& send);
+  /// Receives the commands of a large key, in order. The first deletes the key. May throw.
+  using sender = std::function<void(words)>;
 
-/// What a node refuses about it because of its size; empty if it takes it. `argument_bytes`: the most that a key, an
-/// item or a string may have.
-[[nodiscard]] std::string too_large(const rdb_key& key, std::size_t argument_bytes);
+  /// `seed` makes the names of scratch keys differ from those of any other run.
+  key_commands(target node, std::uint64_t seed) : node_{node}, seed_{seed} {}
+
+  /// Reads the value of `key`, which is the present key of `from`. Throws `unreadable` if no node can hold it.
+  [[nodiscard]] outcome make(rdb_reader& from, const rdb_key& key, const sender& send);
+
+  /// The key that holds pieces of an element, if `send` threw meanwhile; else empty. It expires after an hour.
+  [[nodiscard]] const std::string& scratch() const { return scratch_; }
+
+private:
+  [[nodiscard]] std::optional<outcome> try_make(rdb_reader& from, const rdb_key& key, const sender& send,
+                                                bool needs_whole_stream);
+  [[nodiscard]] std::optional<words> single_command(const rdb_key& key, const kv::record& value) const;
+  void send_part(const rdb_key& key, const kv::record& part, const sender& send);
+  void send_merge(const rdb_key& key, const kv::record& part, const sender& send);
+  [[nodiscard]] bool fits(const words& command) const;
+
+  target node_;
+  std::uint64_t seed_;
+  std::uint64_t scratch_count_ = 0;
+  std::string scratch_;
+};
 
 } // namespace troupe::backup

@@ -66,6 +66,19 @@ resp_reply patient_client::ask_once(const std::vector<std::string>& words) {
   }
 }
 
+std::vector<resp_reply> patient_client::queue_and_discard(std::vector<std::vector<std::string>> commands) {
+  if (!ask({"MULTI"}).is_ok()) {
+    client_.close();
+    return {};
+  }
+  commands.push_back({"DISCARD"});
+  auto answers = client_.call_all(commands, patience_); // Never on a new connection, where they would run.
+  if (!answers.back().is_ok())
+    client_.close();
+  answers.pop_back();
+  return answers;
+}
+
 std::vector<resp_reply> patient_client::ask_all(const std::vector<std::vector<std::string>>& commands) {
   const auto until = now() + patience_;
   for (;;) {

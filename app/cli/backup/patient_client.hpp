@@ -28,6 +28,10 @@ public:
   /// For what may not be carried out twice: asks again only if it certainly was not.
   [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words);
 
+  /// Queues the commands behind MULTI and discards them, so that none runs. Returns the node's reply to each, or no
+  /// replies if it refuses MULTI.
+  [[nodiscard]] std::vector<resp_reply> queue_and_discard(std::vector<std::vector<std::string>> commands);
+
   /// What is asked from now on is asked of this database.
   void use(unsigned database);
 

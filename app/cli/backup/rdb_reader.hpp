@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/commands/rdb/dump_values.hpp"
+#include "app/commands/rdb/rdb_marks.hpp"
 #include "app/users/user_table.hpp"
 
 #include <cstddef>
@@ -11,6 +12,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::backup {
 
@@ -19,61 +21,60 @@ struct unreadable : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// A key with its value.
+/// The advice for whoever names an append-only file or its directory.
+inline constexpr std::string_view how_to_get_whole_file =
+    "for a file with all keys, run `redis-cli --rdb dump.rdb` against the Redis that has loaded them, and restore that";
+
+/// A key, without its value.
 struct rdb_key {
   unsigned database = 0;
   std::int64_t deadline = 0; ///< In milliseconds since 1970; 0: it stays.
-  commands::dump::form how{};
-  std::string_view written; ///< The value as it stands in the file, without its form.
-  kv::record value;         ///< With its key.
+  std::string name;
+
+  /// `now` is in milliseconds since 1970.
+  [[nodiscard]] bool has_expired(std::int64_t now) const { return deadline != 0 && deadline <= now; }
+  /// Names the key and its database, for a message.
+  [[nodiscard]] std::string in_words() const;
 };
 
 /// Walks the keys of an RDB file, whichever version wrote it. All that a server keeps beside keys is passed over.
+/// Every function throws `unreadable` for what is damaged, or unknown to Troupe.
 class rdb_reader {
 public:
-  /// `file`: all of it; must outlive this and what it gives. Throws `unreadable` if it is no RDB file.
+  /// `file`: all of it; must outlive this object.
   explicit rdb_reader(std::string_view file);
 
-  /// Nothing at the end. Throws `unreadable` for what is damaged, or unknown to Troupe.
+  /// Returns nothing at the end. Skips the value of the previous key, if that was not read.
   [[nodiscard]] std::optional<rdb_key> next();
+
+  /// Reads the present key's value, and returns its last part. Each call starts at the value's beginning.
+  /// The parts have an empty key. A collection may be empty, and Redis skips such a key.
+  [[nodiscard]] kv::record read_value(const commands::dump::splitting& split);
+
+  /// Verifies the checksum, once `next` has reached the end. Returns a sentence for each thing that was left out.
+  [[nodiscard]] std::vector<std::string> finish() const;
 
   /// How much of the file was read.
   [[nodiscard]] std::size_t read_bytes() const { return file_.size() - rest_.size(); }
-  /// Whether it has functions (scripts that the server keeps), which Troupe does not.
-  [[nodiscard]] bool has_functions() const { return has_functions_; }
   /// The users that it has met so far; null if none.
   [[nodiscard]] const users::shared_table& saved_users() const { return users_; }
 
 private:
+  void read_mark(commands::rdb_mark mark, commands::dump::reader& from);
+  void read_remark(commands::dump::reader& from);
+  void check_form() const;
+  [[nodiscard]] bool has_checksum() const;
+  /// Throws `why`, unless the checksum shows that damage is the cause.
+  [[noreturn]] void refuse(const std::string& why) const;
+
   std::string_view file_;
   std::string_view rest_;
-  unsigned database_ = 0;
+  rdb_key key_;
+  std::uint8_t form_ = 0;  ///< Of the present value.
+  std::string_view value_; ///< The file from the present value on.
+  bool is_value_unread_ = false;
   users::shared_table users_;
   bool has_functions_ = false;
 };
-
-/// Says what is wrong if the checksum at the end of the file is not that of its bytes; nothing if it is, or was not
-/// counted. `tell` hears now and then how many bytes were looked at.
-template <class F>
-[[nodiscard]] std::optional<std::string> damage_of(std::string_view file, F tell) {
-  constexpr std::size_t sum_bytes = 8;
-  constexpr std::size_t step = std::size_t{8} << 20;
-  if (file.size() < sum_bytes)
-    return "it is too short";
-  if (file.substr(5, 4) < "0005")
-    return std::nullopt; // Redis before 2.6 wrote none.
-  const auto body = file.substr(0, file.size() - sum_bytes);
-  const auto wanted = commands::dump::number_at(file, body.size(), sum_bytes);
-  if (wanted == 0)
-    return std::nullopt;
-  std::uint64_t sum = 0;
-  for (std::size_t at = 0; at < body.size(); at += step) {
-    sum = commands::dump::checksum(body.substr(at, step), sum);
-    tell(at);
-  }
-  if (sum != wanted)
-    return "its checksum is wrong: it was cut short or damaged; take another copy";
-  return std::nullopt;
-}
 
 } // namespace troupe::backup

@@ -1,4 +1,6 @@
 #include "app/cli/backup/backup_command.hpp"
+#include "app/cli/backup/dry_run.hpp"
+#include "app/cli/backup/given_up.hpp"
 #include "app/cli/backup/key_commands.hpp"
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/backup/patient_client.hpp"
@@ -6,12 +8,11 @@
 #include "app/cli/backup/restored_users.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
-#include "app/kv/databases.hpp"
-#include "app/protocol/integer.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <iostream>
+#include <random>
 #include <set>
 #include <string>
 #include <utility>
@@ -32,10 +33,9 @@ std::string keys_in_words(std::uint64_t count) {
   return std::to_string(count) + (count == 1 ? " key" : " keys");
 }
 
-/// Why a restore ends early.
-struct given_up {
-  exit_code code;
-  std::string words;
+/// Thrown when nobody knows what became of a large key's command.
+struct outcome_unknown {
+  resp_reply answer;
 };
 
 class restore_run {
@@ -47,10 +47,15 @@ public:
     try {
       if (!file_.trouble().empty())
         throw given_up{exit_code::usage, in_plain(settings_.file) + ": " + file_.trouble()};
-      look_at_file();
+      const rdb_reader head{file_.bytes()}; // What is no RDB file needs no server.
+      dry_run checks{client_, settings_.at};
+      std::random_device dice;
+      key_commands commands{checks.target(), std::uint64_t{dice()} << 32 | dice()};
+      const auto bytes = look_at_file(commands, checks);
       look_at_server();
-      look_at_users();
-      write_all();
+      look_at_users(checks);
+      checks.finish(bytes, settings_.replace);
+      write_all(commands);
       write_users();
     } catch (const unreadable& wrong) {
       return refuse({exit_code::failed, in_plain(settings_.file) + ": " + wrong.what()});
@@ -90,31 +95,27 @@ private:
                    what + ": " + size_in_words(bytes) + " of " + size_in_words(file_.bytes().size()));
   }
 
-  /// All of it, before anything is written.
-  void look_at_file() {
+  /// Reads all of it, before anything is written. Returns the least memory that its keys take.
+  std::uint64_t look_at_file(key_commands& commands, dry_run& checks) {
     rdb_reader from{file_.bytes()};
-    if (const auto damage = damage_of(file_.bytes(), [&](std::uint64_t at) { tell("checking", at); }))
-      throw unreadable{*damage};
-    const auto limit = client_.ask({"CONFIG", "GET", "proto-max-bulk-len"});
-    if (limit.is_lost())
-      throw given_up{exit_code::unreachable, to_string(settings_.at) + ": " + server_error(limit.text)};
-    if (limit.what == resp_reply::kind::error && !limit.is_error("NOPERM"))
-      throw given_up{exit_code::failed, to_string(settings_.at) + ": " + server_error(limit.text)};
-    const auto most = limit.elements.size() == 2 ? strict_integer(limit.elements[1].text) : std::nullopt;
-    const auto argument_bytes = static_cast<std::size_t>(most.value_or(std::int64_t{32} << 20));
+    std::uint64_t bytes = 0;
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 1000 == 0)
-        tell("reading", from.read_bytes());
+        tell("checking", from.read_bytes());
+      if (key->has_expired(begun_at_))
+        continue;
+      const auto made = commands.make(from, *key, [&](const words& command) { checks.add(command); });
+      if (made.single)
+        checks.add(*made.single);
       databases_.insert(key->database);
-      if (key->database >= kv::databases::count)
-        throw unreadable{"it has a database " + std::to_string(key->database) + ", and a cluster has 0 to "
-                         + std::to_string(kv::databases::count - 1)};
-      if (const auto wrong = too_large(*key, argument_bytes); !wrong.empty())
-        throw unreadable{wrong};
+      bytes += made.bytes;
+    }
+    for (const auto& each : from.finish()) {
+      progress_.clear();
+      std::cerr << "troupe restore: " << each << '\n';
     }
     users_ = settings_.keys_only ? nullptr : from.saved_users();
-    if (from.has_functions())
-      std::cerr << "troupe restore: the file has functions, which Troupe does not; they are left out\n";
+    return bytes;
   }
 
   /// What is there stays there, unless its owner says otherwise.
@@ -135,12 +136,14 @@ private:
     }
   }
 
-  void look_at_users() {
+  void look_at_users(dry_run& checks) {
     if (!users_)
       return;
     const auto listed = client_.ask({"ACL", "LIST"});
     require_done(listed, "the backup has users (--keys-only leaves them out)");
     user_commands_ = user_commands(*users_, listed, settings_.access.user, settings_.replace);
+    for (const auto& each : user_commands_)
+      checks.add(each);
   }
 
   void write_users() {
@@ -151,29 +154,26 @@ private:
     }
   }
 
-  void write_all() {
+  void write_all(key_commands& commands) {
     client_.use(database_); // `look_at_server` has left another one selected.
     rdb_reader from{file_.bytes()};
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 100 == 0)
         tell("writing " + keys_in_words(written_), from.read_bytes());
+      if (key->has_expired(std::max(begun_at_, unix_milliseconds()))) {
+        ++expired_;
+        continue;
+      }
       if (key->database != database_) {
         send_batch();
         client_.use(database_ = key->database);
       }
-      if (key->deadline != 0 && key->deadline <= unix_milliseconds()) {
-        ++expired_;
+      auto single = write_if_large(commands, from, *key);
+      if (!single)
         continue;
-      }
-      if (!is_small(*key)) {
-        send_batch();
-        write_large(*key);
-        continue;
-      }
-      auto command = command_for(*key);
-      for (const auto& word : command)
+      for (const auto& word : *single)
         batch_bytes_ += word.size();
-      batch_.push_back(std::move(command));
+      batch_.push_back(std::move(*single));
       if (batch_.size() >= 500 || batch_bytes_ >= 4 * part_bytes)
         send_batch();
     }
@@ -192,50 +192,56 @@ private:
     batch_bytes_ = 0;
   }
 
-  void require_done(const resp_reply& answer, const std::string& about) {
-    if (answer.what == resp_reply::kind::error || answer.is_lost())
-      throw given_up{answer.is_lost()           ? exit_code::unreachable
-                         : is_no_leader(answer) ? exit_code::no_leader
-                                                : exit_code::failed,
-                     to_string(settings_.at) + ": " + about + ": " + server_error(answer.text)};
+  void require_done(const resp_reply& answer, const std::string& about) const {
+    backup::require_done(settings_.at, answer, about);
   }
 
-  /// Its parts may not be added twice: if one was not answered at once, the key is begun anew.
-  void write_large(const rdb_key& key) {
+  /// Returns the command of a small key, and writes a large one. Its parts may not be added twice: if one was not
+  /// answered at once, the key is begun anew.
+  std::optional<words> write_if_large(key_commands& commands, rdb_reader& from, const rdb_key& key) {
     constexpr int most_beginnings = 10;
-    has_begun_ = true;
     for (int beginning = 1;; ++beginning) {
-      auto last = resp_reply{};
-      each_command_for(key, [&](const words& command) {
-        last = client_.ask_once(command);
-        tell("writing " + keys_in_words(written_),
-             static_cast<std::uint64_t>(key.written.data() - file_.bytes().data()));
-        return last.what != resp_reply::kind::error && !last.is_lost();
-      });
-      const bool is_done = !last.is_lost() && !is_no_leader(last) && (beginning == 1 || has_all(key));
-      if (is_done || beginning == most_beginnings) {
-        require_done(last, "key " + shown(key.value.key()));
-        if (!is_done)
+      try {
+        auto made = commands.make(from, key, [&](const words& command) { send_part(command, key, from); });
+        if (made.single || made.is_empty)
+          return std::move(made.single);
+        if (beginning == 1 || has_all(key, made.list_length))
+          break;
+        if (beginning == most_beginnings)
           throw given_up{exit_code::failed,
-                         to_string(settings_.at) + ": key " + shown(std::string{key.value.key()})
+                         to_string(settings_.at) + ": key " + shown(key.name)
                              + ": the list has not the length that the file gives it"};
-        break;
+      } catch (const outcome_unknown& unknown) {
+        if (beginning == most_beginnings)
+          require_done(unknown.answer, "key " + shown(key.name));
       }
-      static_cast<void>(client_.ask({"EXISTS", std::string{key.value.key()}})); // Waits until there is a leader again.
+      // This waits until there is a leader again.
+      static_cast<void>(client_.ask({"DEL", commands.scratch().empty() ? key.name : commands.scratch()}));
     }
     ++written_;
+    return std::nullopt;
+  }
+
+  void send_part(const words& command, const rdb_key& key, const rdb_reader& from) {
+    has_begun_ = true;
+    tell("writing " + keys_in_words(written_), from.read_bytes());
+    const auto answer = client_.ask_once(command);
+    if (answer.is_lost() || is_no_leader(answer))
+      throw outcome_unknown{answer};
+    require_done(answer, "key " + shown(key.name));
   }
 
   /// A part of an earlier beginning may have come late, and a list takes it once more.
-  [[nodiscard]] bool has_all(const rdb_key& key) {
-    return key.value.what() != kv::kind::list
-        || client_.ask({"LLEN", std::string{key.value.key()}}).number == static_cast<std::int64_t>(key.value.size());
+  [[nodiscard]] bool has_all(const rdb_key& key, std::uint64_t list_length) {
+    return list_length == 0 || client_.ask({"LLEN", key.name}).number == static_cast<std::int64_t>(list_length)
+        || key.has_expired(unix_milliseconds());
   }
 
   const restore_settings& settings_;
   mapped_file file_;
   patient_client client_;
   progress_line progress_;
+  std::int64_t begun_at_ = unix_milliseconds();
   std::set<unsigned> databases_;
   unsigned database_ = 0;
   users::shared_table users_;

@@ -8,7 +8,11 @@
 #include "app/store/store.hpp"
 #include "messages/snapshot_content.hpp"
 
+#include <filesystem>
 #include <iostream>
+#include <map>
+#include <random>
+#include <set>
 
 namespace troupe {
 
@@ -19,21 +23,19 @@ using namespace backup;
 class store_loader {
 public:
   void load(std::string_view file, bool keys_only) {
-    const auto tell = [&](const std::string& what, std::uint64_t bytes) {
-      progress.show(std::chrono::steady_clock::now(),
-                    what + size_in_words(bytes) + " of " + size_in_words(file.size()));
-    };
+    std::random_device dice;
+    key_commands commands{{kv::max_answer_bytes, true}, std::uint64_t{dice()} << 32 | dice()};
     rdb_reader from{file};
-    if (const auto damage = damage_of(file, [&](std::uint64_t at) { tell("checking: ", at); }))
-      throw unreadable{*damage};
     call(0, {"FLUSHALL"}); // A snapshot stands for at least one entry.
     while (const auto key = from.next()) {
       if ((keys + expired) % 1000 == 0)
-        tell("reading: ", from.read_bytes());
-      add(*key);
+        progress.show(std::chrono::steady_clock::now(),
+                      "reading: " + size_in_words(from.read_bytes()) + " of " + size_in_words(file.size()));
+      add(commands, from, *key);
     }
-    if (from.has_functions())
-      std::cerr << "troupe restore: the file has functions, which Troupe does not; they are left out\n";
+    progress.clear();
+    for (const auto& each : from.finish())
+      std::cerr << "troupe restore: " << each << '\n';
     if (const auto saved = from.saved_users(); saved && !keys_only)
       for (const auto& [name, row] : saved->all()) {
         auto rules = saved->find(name).value_or(users::user{}).rules();
@@ -52,17 +54,15 @@ public:
   std::uint64_t user_count = 0;
 
 private:
-  void add(const rdb_key& key) {
-    if (key.database >= kv::databases::count)
-      throw unreadable{"it has a database " + std::to_string(key.database) + ", and a cluster has 0 to 15"};
-    if (const auto wrong = too_large(key, resp::client_limits{}.argument_bytes); !wrong.empty())
-      throw unreadable{wrong};
-    const bool is_over = key.deadline != 0 && key.deadline <= mark.time / 1000;
-    ++(is_over ? expired : keys);
-    if (!is_over && is_small(key))
-      call(key.database, command_for(key));
-    else if (!is_over)
-      each_command_for(key, [&](const words& each) { return call(key.database, each), true; });
+  void add(key_commands& commands, rdb_reader& from, const rdb_key& key) {
+    if (key.has_expired(mark.time / 1000)) {
+      ++expired;
+      return;
+    }
+    const auto made = commands.make(from, key, [&](const words& each) { call(key.database, each); });
+    if (made.single)
+      call(key.database, *made.single);
+    keys += made.is_empty ? 0 : 1;
   }
 
   void call(unsigned database, const words& arguments) {
@@ -84,6 +84,31 @@ private:
   }
 };
 
+/// Returns why the directories cannot be those of a new cluster; empty if they can.
+std::string why_not_members(file_system& files, const restore_settings& settings) {
+  if (settings.id + (settings.data_directories.size() - 1) < settings.id)
+    return "--id leaves no ids for the other members; give a smaller one";
+  std::set<std::filesystem::path> seen;
+  for (const auto& each : settings.data_directories) {
+    if (const auto why = why_not_new(files, each))
+      return in_plain(each, 400) + ' ' + *why;
+    if (!seen.insert(std::filesystem::weakly_canonical(std::filesystem::absolute(each)) / "").second)
+      return "--data names " + in_plain(each, 400) + " twice; each member needs its own directory";
+  }
+  return "";
+}
+
+void print_next_steps(const std::string& cluster, const std::map<peer_id, std::string>& members) {
+  std::string peers;
+  for (const auto& each : members)
+    peers += (peers.empty() ? "" : ",") + std::to_string(each.first.value()) + "=HOST:PORT";
+  std::cout << (members.size() == 1 ? "Start its node, and let others join it (troupe member add):\n"
+                                    : "Move each directory to its machine, and start all nodes:\n");
+  for (const auto& [id, directory] : members)
+    std::cout << "  troupe node --cluster " << cluster << " --id " << id.value() << " --peers " << peers
+              << " --client HOST:PORT --data " << in_plain(directory, 400) << '\n';
+}
+
 } // namespace
 
 exit_code restore_new_cluster(const restore_settings& settings) {
@@ -93,30 +118,34 @@ exit_code restore_new_cluster(const restore_settings& settings) {
     std::cerr << "troupe restore: " << why << ". No cluster was made\n";
     return code;
   };
-  const auto directory = in_plain(settings.data_directory, 400);
+  std::map<peer_id, std::string> members;
+  std::vector<peer_id> ids;
+  std::string directories;
+  for (const auto& each : settings.data_directories) {
+    members[ids.emplace_back(settings.id + ids.size())] = each;
+    directories += (directories.empty() ? "" : ", ") + in_plain(each, 400);
+  }
   try {
     const auto files = real_file_system();
     const mapped_file file{settings.file};
     if (!file.trouble().empty())
       return refuse(exit_code::usage, in_plain(settings.file) + ": " + file.trouble());
-    if (const auto why = why_not_new(*files, settings.data_directory))
-      return refuse(exit_code::usage, directory + ' ' + *why);
+    if (const auto why = why_not_members(*files, settings); !why.empty())
+      return refuse(exit_code::usage, why);
     loaded.load(file.bytes(), settings.keys_only);
-    loaded.progress.show(std::chrono::steady_clock::now(), "writing " + directory);
-    const peer_id id{settings.id};
-    snapshot_content content{encode(snapshot_head{configuration::of({id}), {}}), loaded.store.save()};
-    found_on_snapshot(*files, settings.data_directory, settings.cluster, id, loaded.mark, content);
+    loaded.progress.show(std::chrono::steady_clock::now(), "writing " + directories);
+    found_on_snapshot(*files, members, settings.cluster, loaded.mark, [&] {
+      return std::make_unique<snapshot_content>(encode(snapshot_head{configuration::of(ids), {}}), loaded.store.save());
+    });
   } catch (const unreadable& wrong) {
     return refuse(exit_code::failed, in_plain(settings.file) + ": " + wrong.what());
   } catch (const std::exception& failure) {
     return refuse(exit_code::failed, failure.what());
   }
   loaded.progress.clear();
-  std::cout << "restored to " << directory << "; keys: " << loaded.keys << ", expired by now: " << loaded.expired
-            << ", users: " << loaded.user_count
-            << "\nStart its node, and let others join it (troupe member add):\n  troupe node --cluster "
-            << settings.cluster << " --id " << settings.id << " --peers " << settings.id
-            << "=HOST:PORT --client HOST:PORT --data " << directory << '\n';
+  std::cout << "restored to " << directories << "; keys: " << loaded.keys << ", expired by now: " << loaded.expired
+            << ", users: " << loaded.user_count << '\n';
+  print_next_steps(settings.cluster, members);
   return exit_code::ok;
 }
 

@@ -53,12 +53,14 @@ std::vector<setting> restore_table() {
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).keys_only; }));
   table.front().required = false; // See `choose_target`.
   const std::string section = "A new cluster, instead of --at";
-  table.push_back(a_directory(named("data", section, "The data directory of its only node: empty, or not there yet."),
-                              [](program_options& options, std::string_view path) {
-                                std::get<restore_settings>(options).data_directory = path;
-                              }));
+  table.push_back(a_directory(
+      named("data", section, "The data directory of a member: empty, or not there yet. Give the flag once for each."),
+      [](program_options& options, std::string_view path) {
+        std::get<restore_settings>(options).data_directories.emplace_back(path);
+      }));
+  table.back().is_repeatable = true;
   table.push_back(
-      a_count(named("id", section, "That node's id."), 1, 1, ~std::uint64_t{0},
+      a_count(named("id", section, "The first member's id. The others count up from it."), 1, 1, ~std::uint64_t{0},
               [](program_options& options) -> std::uint64_t& { return std::get<restore_settings>(options).id; }));
   table.push_back(
       a_plain_name(named("cluster", section, "The cluster's name."), [](program_options& options) -> std::string& {

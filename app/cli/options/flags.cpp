@@ -119,7 +119,9 @@ private:
         continue;
       }
       const auto [first, is_new] = result_.values.emplace(of.name, *value);
-      if (!is_new && !of.is_secret) // A secret is refused even once, and not repeated.
+      if (!is_new && of.is_repeatable)
+        result_.repeats.emplace_back(&of, *value);
+      else if (!is_new && !of.is_secret) // A secret is refused even once, and not repeated.
         complain(of.flag() + ": given twice, as " + shown(first->second) + " and as " + shown(*value)
                  + "; give it once");
     }

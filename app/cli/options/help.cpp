@@ -211,10 +211,12 @@ examples
 constexpr std::string_view restore_about = R"(troupe restore - write the keys of a file into a running cluster, or a new one
 
 usage: troupe restore FILE --at HOST:PORT
-       troupe restore FILE --data DIR     founds a cluster of one node; others join it (troupe member add)
+       troupe restore FILE --data DIR [--data DIR]...     founds a cluster, with one member for each DIR
 
-FILE is one of `troupe backup`, or the dump.rdb of Redis or Valkey. All of it is read and checked before anything is written.
-Keys keep their deadlines: those whose time is over by now are left out. Clients see keys as they come, so let yours wait. Functions, which Troupe does not have, are left out, and said so.
+FILE is one of `troupe backup`, or the dump.rdb of Redis up to 8.8 or of Valkey. All of it is read and checked before anything
+is written. An append-only file is refused: `redis-cli --rdb dump.rdb` gets a whole file from a running Redis.
+Keys keep their deadlines: those whose time is over by now are left out, and so are functions. Clients see keys as they come, so
+let yours wait. Each run with --data founds a separate cluster: run it once, and move the directories to their machines.
 The users of a backup are written last. Those that the cluster has already stay, but for a `default` without password or limit.
 
 Exit code 3 if there is no leader, 4 if nothing answers.
@@ -222,6 +224,7 @@ Exit code 3 if there is no leader, 4 if nothing answers.
 examples
   troupe restore --at 127.0.0.1:7001 /backup/monday.rdb
   redis-cli -p 6379 save; troupe restore --at 127.0.0.1:7001 /var/lib/redis/dump.rdb
+  troupe restore /backup/monday.rdb --data /new/1 --data /new/2 --data /new/3
 )";
 
 // Text in lines of at most 100 columns, each behind `indent` spaces.

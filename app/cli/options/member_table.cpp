@@ -88,7 +88,7 @@ std::vector<std::string> choose_target(restore_settings& restore, const std::vec
     return {std::string{at == source::none ? "at: not set" : "at: stands beside data"}
             + "; give --at HOST:PORT for a running cluster, or --data DIR for a new one"};
   if (at < data)
-    restore.data_directory.clear();
+    restore.data_directories.clear();
   return {};
 }
 

@@ -113,6 +113,10 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
     return usage_error(program, unread);
 
   auto values = resolve(which, flags.values, variables.values, file.values, path);
+  for (const auto& [of, text] : flags.repeats)
+    values.push_back({of, source::flag, text, "", text, of});
+  if (flags.print_config && !flags.repeats.empty())
+    return usage_error(program, {"--print-config: a file cannot hold " + flags.repeats.front().first->flag() + " twice"});
   auto options = blank_options(which);
   std::vector<std::string> doubts;
   auto wrong = take_all(options, values, world, doubts);

@@ -174,8 +174,8 @@ struct backup_settings {
 struct restore_settings {
   endpoint at;
   std::string file;
-  std::string data_directory; ///< Instead of `at`: of a new cluster's only node,
-  std::uint64_t id = 1;       ///< which has this id.
+  std::vector<std::string> data_directories; ///< Instead of `at`: one for each member of a new cluster.
+  std::uint64_t id = 1;                      ///< Of the first member. The others count up from it.
   std::string cluster;
   bool replace = false; ///< Also where there are keys already.
   bool keys_only = false; ///< The users are left out.

@@ -50,6 +50,7 @@ struct setting {
   bool is_path = false;
   bool is_secret = false;     ///< It is taken to the letter, never shown, and refused as a flag.
   bool is_operand = false;    ///< Its value may stand without the flag.
+  bool is_repeatable = false; ///< Its flag may be given several times, and `take` receives each value.
   bool is_reloadable = false; ///< SIGHUP has a node take it from a file that has changed.
   /// Puts a value, as written, into the options of its verb, or says what is wrong with it.
   std::function<problem(program_options&, std::string_view)> take;

@@ -43,13 +43,14 @@ struct surroundings {
 /// What stood on the command line after the verb.
 struct collected_flags {
   written_values values;
+  std::vector<std::pair<const setting*, std::string>> repeats; ///< The further values of repeatable flags.
   std::string config; ///< Path given with --config; empty if none.
   bool print_config = false;
   bool help = false;
   std::vector<std::string> wrong;
 };
 
-/// Every flag may be given once; one that is unknown is told with the one it may have meant.
+/// A flag may be given once, unless it is repeatable; one that is unknown is told with the one it may have meant.
 [[nodiscard]] collected_flags collect_flags(verb which, const std::vector<std::string>& arguments);
 
 /// What the variables say.

@@ -2,6 +2,7 @@
 
 #include "app/cli/recover/data_copy.hpp"
 #include "messages/founding.hpp"
+#include "persistence/first_start.hpp"
 #include "persistence/given_up.hpp"
 #include "persistence/log_storage.hpp"
 
@@ -11,6 +12,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <list>
 #include <memory>
 #include <random>
 #include <stdexcept>
@@ -68,26 +70,63 @@ void give_to_owner_of(const std::string& model, const std::string& path) {
       give(each.path());
 }
 
-/// Writes a member of a cluster that these disks have founded.
-void write_draft(file_system& files, const std::string& directory, const new_cluster& what, peer_id node,
-                 const member_disks& disks) {
-  std::vector<peer_id> members;
+member_disks draw_disks(const std::map<peer_id, std::string>& members) {
+  std::random_device dice;
+  member_disks disks;
+  for (const auto& each : members)
+    disks[each.first] = draw_uuid(dice);
+  return disks;
+}
+
+std::vector<peer_id> ids_of(const member_disks& disks) {
+  std::vector<peer_id> ids;
   for (const auto& each : disks)
-    members.push_back(each.first);
-  data_directory draft{files, draft_in(directory), what.name, node, std::move(members), disks.at(node)};
-  before_given_up source{files};
-  copy_data(source, what.best, files, directory, draft.identity());
-  draft.remember_promise(what.best.promised_level); // Older releases could not read these data.
+    ids.push_back(each.first);
+  return ids;
+}
+
+/// Makes it the identity of a member of a cluster that these disks have founded.
+void remember_founding(data_directory& draft, const member_disks& disks) {
   draft.remember_log();
   draft.remember_standing({founding_step::agreed, disks});
   draft.remember_standing({founding_step::founded, disks});
 }
 
+void write_draft(file_system& files, const std::string& directory, const new_cluster& what, peer_id node,
+                 const member_disks& disks) {
+  data_directory draft{files, draft_in(directory), what.name, node, ids_of(disks), disks.at(node)};
+  before_given_up source{files};
+  copy_data(source, what.best, files, directory, draft.identity());
+  draft.remember_promise(what.best.promised_level); // Older releases could not read these data.
+  remember_founding(draft, disks);
+}
+
+/// Writes a log that has only this snapshot.
+void write_snapshot(file_system& files, const std::string& directory, const disk_identity& owner,
+                    const snapshot_mark& mark, chunk_source& content) {
+  log_storage log{files, directory + "/log", {std::size_t{16} << 20, false, owner}};
+  const auto sink = log.plan_snapshot(group_id{}, mark)();
+  for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
+    sink->append(chunk);
+  sink->finish();
+  log_write first{group_id{}, hard_state{mark.at.term, nobody}, std::nullopt, {}};
+  first.start = {mark.at, mark.time, mark.at.index};
+  bool is_done = false;
+  log.submit({first}, [&is_done] { is_done = true; });
+  if (!is_done)
+    throw io_error{"write all data to", directory, ENOSPC};
+}
+
+/// All that is written before a member has its identity.
+std::vector<std::string> draft_parts(const std::string& directory) {
+  return {draft_in(directory), directory + "/log", restored_mark(directory)};
+}
+
 /// Nothing is left of the drafts.
-void remove_drafts(const new_cluster& what) {
+void remove_drafts(const std::map<peer_id, std::string>& members) {
   std::error_code ignored;
-  for (const auto& each : what.members)
-    for (const auto& part : {draft_in(each.second), each.second + "/log"})
+  for (const auto& each : members)
+    for (const auto& part : draft_parts(each.second))
       std::filesystem::remove_all(part, ignored);
 }
 
@@ -124,44 +163,33 @@ std::optional<std::string> why_not_new(file_system& files, const std::string& di
   return "is not empty: name a directory that is empty or not there yet";
 }
 
-void found_on_snapshot(file_system& files, const std::string& directory, const std::string& cluster, peer_id node,
-                       const snapshot_mark& mark, chunk_source& content) {
-  std::random_device dice;
-  const member_disks disks{{node, draw_uuid(dice)}};
-  {
-    data_directory draft{files,  draft_in(directory), cluster, node,
-                         {node}, disks.at(node)}; // Locks out a second restore.
-    try {
-      log_storage log{files, directory + "/log", {std::size_t{16} << 20, false, draft.identity()}};
-      const auto sink = log.plan_snapshot(group_id{}, mark)();
-      for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
-        sink->append(chunk);
-      sink->finish();
-      log_write first{group_id{}, hard_state{mark.at.term, nobody}, std::nullopt, {}};
-      first.start = {mark.at, mark.time, mark.at.index};
-      bool is_done = false;
-      log.submit({first}, [&is_done] { is_done = true; });
-      if (!is_done)
-        throw io_error{"write all data to", directory, ENOSPC};
-      draft.remember_log();
-      draft.remember_standing({founding_step::agreed, disks});
-      draft.remember_standing({founding_step::founded, disks});
-    } catch (...) {
-      remove_drafts({{{node, directory}}, {}, {}, {}});
-      throw;
+void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
+                       const snapshot_mark& mark, const std::function<std::unique_ptr<chunk_source>()>& content) {
+  const auto disks = draw_disks(members);
+  std::map<peer_id, std::string> begun;
+  std::list<data_directory> drafts; // Their locks keep a second restore out.
+  try {
+    for (const auto& [id, directory] : members) {
+      auto& draft = drafts.emplace_back(files, draft_in(directory), cluster, id, ids_of(disks), disks.at(id));
+      begun.emplace(id, directory);
+      write_snapshot(files, directory, draft.identity(), mark, *content());
+      replace_durably(files, restored_mark(directory), "no node has started here yet\n");
+      remember_founding(draft, disks);
+      for (const auto& part : draft_parts(directory))
+        give_to_owner_of(directory, part);
     }
+  } catch (...) {
+    remove_drafts(begun);
+    throw;
   }
-  for (const auto& part : {draft_in(directory), directory + "/log"})
-    give_to_owner_of(directory, part);
-  finish(files, directory);
+  drafts.clear();
+  for (const auto& each : members)
+    finish(files, each.second);
 }
 
 std::vector<std::string> found_anew(file_system& files, const new_cluster& what) {
   const locked_directories locked{files, what.old};
-  std::random_device dice;
-  member_disks disks;
-  for (const auto& each : what.members)
-    disks[each.first] = draw_uuid(dice);
+  const auto disks = draw_disks(what.members);
   try {
     for (const auto& [id, directory] : what.members) {
       const auto is_there = files.exists(directory);
@@ -172,7 +200,7 @@ std::vector<std::string> found_anew(file_system& files, const new_cluster& what)
         give_to_owner_of(directory, part);
     }
   } catch (...) {
-    remove_drafts(what);
+    remove_drafts(what.members);
     throw;
   }
   try {

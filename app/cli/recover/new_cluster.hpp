@@ -15,7 +15,9 @@
 #include "troupe/storage.hpp"
 #include "troupe/types.hpp"
 
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -42,8 +44,9 @@ struct new_cluster {
 /// later.
 [[nodiscard]] std::vector<std::string> found_anew(file_system& files, const new_cluster& what);
 
-/// Founds a cluster of one node, whose state is that snapshot. No node starts on `directory` until all is durable.
-void found_on_snapshot(file_system& files, const std::string& directory, const std::string& cluster, peer_id node,
-                       const snapshot_mark& mark, chunk_source& content);
+/// Founds a cluster whose state is a snapshot. `members` has the directory of each, and `content` is called for each.
+/// No node starts on any directory until the data of all are durable. Each is marked for `check_first_start`.
+void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
+                       const snapshot_mark& mark, const std::function<std::unique_ptr<chunk_source>()>& content);
 
 } // namespace troupe

@@ -1,0 +1,125 @@
+#include "app/cli/backup/dry_run.hpp"
+
+#include "app/cli/backup/given_up.hpp"
+#include "app/cli/progress_line.hpp"
+#include "app/commands/call.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+#include <numeric>
+
+namespace troupe::backup {
+
+dry_run::dry_run(patient_client& client, endpoint at) : client_{client}, at_{std::move(at)} {
+  const auto limit = client_.ask({"CONFIG", "GET", "proto-max-bulk-len"});
+  if (!limit.is_error("NOPERM"))
+    require_done(at_, limit);
+  if (const auto most = limit.elements.size() == 2 ? strict_integer(limit.elements[1].text) : std::nullopt)
+    target_.argument_bytes = static_cast<std::size_t>(*most);
+  info_ = client_.ask({"INFO"}).text;
+  target_.has_merge = info_field("raft_feature_level") >= 2;
+}
+
+std::uint64_t dry_run::info_field(const std::string& name) const {
+  const auto at = info_.find('\n' + name + ':');
+  if (at == info_.npos)
+    return 0;
+  const auto value = std::string_view{info_}.substr(at + name.size() + 2);
+  return static_cast<std::uint64_t>(strict_integer(value.substr(0, value.find('\r'))).value_or(0));
+}
+
+void dry_run::add(const words& command) {
+  note_shape(command);
+  if (command[0] == "TROUPE") { // Even behind MULTI, it would raise the feature level.
+    if (auto& scratch = merged_[command[2]]; command[1] == "MERGE-FROM")
+      scratch = command[3];
+    return;
+  }
+  words bare{command[0], command[1]};
+  if (command[0] == "ACL")
+    bare.push_back(command[2]);
+  else
+    bare.resize(std::min<std::size_t>(command.size(), 4)); // Enough words for the arity of each.
+  if (!unchecked_.empty() && unchecked_.back() == bare)
+    return;
+  unchecked_bytes_ += bare[1].size();
+  unchecked_.push_back(std::move(bare));
+  if (unchecked_.size() >= 500 || unchecked_bytes_ >= part_bytes)
+    check_permissions();
+}
+
+void dry_run::note_shape(const words& command) {
+  std::array<std::size_t, 3> measures{command.size(), 0, 0};
+  for (const auto& each : command) {
+    measures[1] += each.size();
+    measures[2] = std::max(measures[2], each.size());
+  }
+  for (std::size_t i = 0; i < measures.size(); ++i)
+    if (auto& [most, lengths] = largest_[i]; measures[i] > most) {
+      most = measures[i];
+      lengths.clear();
+      for (const auto& each : command)
+        lengths.push_back(each.size());
+    }
+}
+
+void dry_run::finish(std::uint64_t bytes, bool replaces) {
+  check_permissions();
+  check_memory(bytes, replaces);
+  for (const auto& each : largest_)
+    check_shape(each.second);
+  check_merges();
+}
+
+void dry_run::check_permissions() {
+  if (unchecked_.empty())
+    return;
+  const auto answers = client_.queue_and_discard(unchecked_);
+  for (std::size_t i = 0; i < answers.size(); ++i)
+    if (const auto& command = unchecked_[i]; answers[i].is_error("NOPERM") || answers[i].is_error("OOM"))
+      require_done(at_, answers[i],
+                   command[0] == "ACL" ? "the backup has users (--keys-only leaves them out)"
+                                       : "key " + shown(command[1]));
+  unchecked_.clear();
+  unchecked_bytes_ = 0;
+}
+
+void dry_run::check_memory(std::uint64_t bytes, bool replaces) const {
+  const auto most = info_field("maxmemory");
+  const auto all = info_field("used_memory");
+  const auto used = replaces ? 0 : all - std::min(all, info_field("mem_not_counted_for_evict"));
+  if (most != 0 && used + bytes > most)
+    throw given_up{exit_code::failed,
+                   to_string(at_) + ": the keys need at least " + size_in_words(bytes) + ", and maxmemory leaves "
+                       + size_in_words(most - std::min(most, used)) + "; raise it on every node"};
+}
+
+/// No command is called xxx. So the node parses this one, and then refuses it.
+void dry_run::check_shape(const shape& lengths) {
+  if (lengths.empty())
+    return;
+  words padded;
+  for (const auto each : lengths)
+    padded.emplace_back(each, 'x');
+  const auto answer = client_.ask_once(padded);
+  if (answer.is_lost() || answer.text.starts_with("ERR Protocol error"))
+    throw given_up{exit_code::failed,
+                   to_string(at_) + ": the node does not take a command of " + std::to_string(lengths.size())
+                       + " arguments and " + size_in_words(std::reduce(lengths.begin(), lengths.end())) + " ("
+                       + server_error(answer.text) + "); raise its --max-args, --max-argument-size or --max-command-size"};
+}
+
+/// Merging an empty set changes nothing, and neither does merging from a key that is not there.
+void dry_run::check_merges() {
+  const auto nothing = commands::dump::payload_of({0, {}, kv::kind::set});
+  for (const auto& [key, scratch] : merged_) {
+    const auto about = "key " + shown(key) + " needs TROUPE MERGE, of release 0.3 and feature level 2";
+    require_done(at_, client_.ask({"TROUPE", "MERGE", key, nothing}), about);
+    if (scratch.empty())
+      continue;
+    if (const auto answer = client_.ask({"TROUPE", "MERGE-FROM", key, scratch}); answer.text != commands::no_such_key)
+      require_done(at_, answer, about);
+  }
+}
+
+} // namespace troupe::backup

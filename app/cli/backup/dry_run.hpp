@@ -1,0 +1,56 @@
+/// \file
+/// Finds out whether a node will accept all commands of a restore, and changes no key.
+#pragma once
+
+#include "app/cli/backup/key_commands.hpp"
+#include "app/cli/backup/patient_client.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe::backup {
+
+/// Checks permissions, size limits, `maxmemory` and the feature level. Every function throws `given_up` at a refusal.
+class dry_run {
+public:
+  /// Asks the node at `at` for its limits. `client` must outlive this object.
+  dry_run(patient_client& client, endpoint at);
+
+  [[nodiscard]] key_commands::target target() const { return target_; }
+
+  /// Takes note of a command that the restore will send.
+  void add(const words& command);
+
+  /// Ends the checks. The keys take at least `bytes` of memory, and may free others if the restore `replaces`.
+  /// Raises the feature level if a command needs that, once all other checks have passed.
+  void finish(std::uint64_t bytes, bool replaces);
+
+private:
+  /// The lengths of a command's words.
+  using shape = std::vector<std::size_t>;
+
+  void note_shape(const words& command);
+  void check_permissions();
+  void check_shape(const shape& lengths);
+  void check_memory(std::uint64_t bytes, bool replaces) const;
+  void check_merges();
+  /// Returns a number of INFO; 0 if the node has not reported it.
+  [[nodiscard]] std::uint64_t info_field(const std::string& name) const;
+
+  patient_client& client_;
+  endpoint at_;
+  key_commands::target target_;
+  std::string info_;
+  std::vector<words> unchecked_; ///< Commands without their values.
+  std::size_t unchecked_bytes_ = 0;
+  /// The commands with the most words, the most bytes and the longest word, each with that number.
+  std::array<std::pair<std::size_t, shape>, 3> largest_;
+  std::map<std::string, std::string> merged_; ///< The keys that need TROUPE MERGE, each with a scratch key or none.
+};
+
+} // namespace troupe::backup

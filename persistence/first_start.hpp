@@ -1,0 +1,22 @@
+/// \file
+/// The first start of a directory that `troupe restore` has written.
+///
+/// Each restore founds a cluster of its own. Restoring one backup on three machines would give three leaders, although
+/// the three nodes name each other as peers.
+#pragma once
+
+#include "persistence/data_directory.hpp"
+
+#include <string>
+#include <vector>
+
+namespace troupe {
+
+/// Returns the path of the file that marks a restored directory until a node has started on it.
+[[nodiscard]] std::string restored_mark(const std::string& directory);
+
+/// Throws `storage_error` if the directory has that mark, and one of the `named` peers is no member. Otherwise removes
+/// the mark, durably.
+void check_first_start(file_system& files, const data_directory& directory, const std::vector<peer_id>& named);
+
+} // namespace troupe
