@@ -1,9 +1,7 @@
 // Backups, from here to redis-server and back.
-#include "app/cli/backup/key_commands.hpp"
-#include "app/cli/backup/rdb_reader.hpp"
-#include "app/commands/rdb/rdb_writer.hpp"
 #include "app/store/open_backups.hpp"
 #include "tests/redis/oracle.hpp"
+#include "tests/redis/rdb_files.hpp"
 #include "tests/redis/replies.hpp"
 #include "tests/redis/state_machine.hpp"
 
@@ -12,15 +10,12 @@
 #include <algorithm>
 #include <fstream>
 #include <random>
-#include <sstream>
 #include <string>
 #include <vector>
 
 using namespace troupe::testing;
 
 namespace {
-
-namespace backup = troupe::backup;
 
 /// Has `asks` carry out what makes a key of every type, small and large ones, in two databases.
 template <class F>
@@ -114,34 +109,6 @@ std::string first_difference(const std::string& one, const std::string& other) {
   return one == other ? "" : shown(one.substr(begin, 200)) + "\n" + shown(other.substr(begin, 200));
 }
 
-std::string written(troupe::kv::databases& all) {
-  std::string file;
-  troupe::commands::rdb_writer writer{all};
-  for (auto piece = writer.next(); !piece.empty(); piece = writer.next()) {
-    CHECK(piece.size() <= troupe::commands::rdb_writer::piece_bytes);
-    file += piece;
-  }
-  return file;
-}
-
-/// As `troupe restore` writes the file's keys.
-void restore(const std::string& file, troupe::testing::state_machine& to) {
-  backup::rdb_reader from{file};
-  REQUIRE_FALSE(backup::damage_of(file, [](std::size_t) {}));
-  while (const auto key = from.next()) {
-    to.select(std::to_string(key->database));
-    const auto send = [&](const backup::words& command) {
-      const auto reply = to.ask(command);
-      CHECK_MESSAGE(!reply.starts_with('-'), reply);
-      return true;
-    };
-    if (backup::is_small(*key))
-      send(backup::command_for(*key));
-    else
-      backup::each_command_for(*key, send);
-  }
-}
-
 /// SELECT is the connection's, which the state machine does not know.
 auto asking(troupe::testing::state_machine& one) {
   return [&one](const std::vector<std::string>& words) {
@@ -157,22 +124,18 @@ auto asking(troupe::testing::state_machine& one) {
 TEST_CASE("a backup is loaded by redis-server, and what redis-server saves is restored, with the same values") {
   troupe::testing::state_machine ours{false, true};
   fill(1, asking(ours));
-  const auto file = written(ours.all());
+  const auto file = backup_of(ours.all());
 
   oracle redis;
   const auto ask_redis = [&](const std::vector<std::string>& words) { return redis.ask(words); };
-  const auto directory = text_of(elements_of(redis.ask({"CONFIG", "GET", "dir"})).at(1));
-  std::ofstream{directory + "/dump.rdb", std::ios::binary} << file;
+  std::ofstream{path_at(redis), std::ios::binary} << file;
   REQUIRE_EQ(redis.ask({"DEBUG", "RELOAD", "NOSAVE"}), "+OK\r\n");
   const auto wanted = contents_of(asking(ours));
   CHECK_EQ(first_difference(contents_of(ask_redis), wanted), "");
 
-  REQUIRE_EQ(redis.ask({"SAVE"}), "+OK\r\n");
-  std::ostringstream saved;
-  saved << std::ifstream{directory + "/dump.rdb", std::ios::binary}.rdbuf();
-  for (const auto& each : {file, saved.str()}) {
+  for (const auto& each : {file, saved_by(redis)}) {
     troupe::testing::state_machine anew{false, true};
-    restore(each, anew);
+    restore_file(each, anew);
     CHECK_EQ(first_difference(contents_of(asking(anew)), wanted), "");
   }
 }
@@ -180,7 +143,7 @@ TEST_CASE("a backup is loaded by redis-server, and what redis-server saves is re
 TEST_CASE("a backup shows one moment, whatever changes while it is written") {
   troupe::testing::state_machine ours{false, true};
   fill(2, asking(ours));
-  const auto wanted = written(ours.all());
+  const auto wanted = backup_of(ours.all());
   troupe::commands::rdb_writer writer{ours.all()};
   std::string file;
   std::uint64_t changes = 0;
@@ -231,19 +194,8 @@ TEST_CASE("a backup is dropped when nobody reads it for a minute, whatever the c
 TEST_CASE("what is no whole backup is refused with words") {
   troupe::testing::state_machine ours{false, true};
   fill(3, asking(ours));
-  const auto whole = written(ours.all());
-  const auto why = [](const std::string& file) -> std::string {
-    try {
-      backup::rdb_reader from{file};
-      if (const auto damage = backup::damage_of(file, [](std::size_t) {}))
-        return *damage;
-      while (from.next()) {
-      }
-    } catch (const backup::unreadable& wrong) {
-      return wrong.what();
-    }
-    return "";
-  };
+  const auto whole = backup_of(ours.all());
+  const auto why = refusal_of;
   CHECK_EQ(why(whole), "");
   const auto unsummed = whole.substr(0, whole.size() - 8) + std::string(8, '\0');
   CHECK_EQ(why("VALKEY080" + unsummed.substr(9)), ""); // As Valkey 9 begins its files.

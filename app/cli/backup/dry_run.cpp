@@ -18,6 +18,7 @@ dry_run::dry_run(patient_client& client, endpoint at) : client_{client}, at_{std
     target_.argument_bytes = static_cast<std::size_t>(*most);
   info_ = client_.ask({"INFO"}).text;
   target_.has_merge = info_field("raft_feature_level") >= 2;
+  has_only_strings_ = info_.find("\nraft_feature_level:0\r") != info_.npos;
 }
 
 std::uint64_t dry_run::info_field(const std::string& name) const {
@@ -29,6 +30,11 @@ std::uint64_t dry_run::info_field(const std::string& name) const {
 }
 
 void dry_run::add(const words& command) {
+  if (has_only_strings_ && (command[0] != "SET" || command.size() > 3))
+    throw given_up{exit_code::failed,
+                   to_string(at_)
+                       + ": a member runs release 0.1, so the cluster holds only strings without a deadline; "
+                       + "upgrade every node first"};
   note_shape(command);
   if (command[0] == "TROUPE") { // Even behind MULTI, it would raise the feature level.
     if (auto& scratch = merged_[command[2]]; command[1] == "MERGE-FROM")
@@ -106,7 +112,8 @@ void dry_run::check_shape(const shape& lengths) {
     throw given_up{exit_code::failed,
                    to_string(at_) + ": the node does not take a command of " + std::to_string(lengths.size())
                        + " arguments and " + size_in_words(std::reduce(lengths.begin(), lengths.end())) + " ("
-                       + server_error(answer.text) + "); raise its --max-args, --max-argument-size or --max-command-size"};
+                       + server_error(answer.text)
+                       + "); raise its --max-args, --max-argument-size or --max-command-size"};
 }
 
 /// Merging an empty set changes nothing, and neither does merging from a key that is not there.

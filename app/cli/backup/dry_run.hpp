@@ -46,7 +46,8 @@ private:
   endpoint at_;
   key_commands::target target_;
   std::string info_;
-  std::vector<words> unchecked_; ///< Commands without their values.
+  bool has_only_strings_ = false; ///< The cluster is at feature level 0.
+  std::vector<words> unchecked_;  ///< Commands without their values.
   std::size_t unchecked_bytes_ = 0;
   /// The commands with the most words, the most bytes and the longest word, each with that number.
   std::array<std::pair<std::size_t, shape>, 3> largest_;
