@@ -3,6 +3,7 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/tls/names.hpp"
+#include "persistence/first_start.hpp"
 #include "persistence/loss.hpp"
 #include "troupe/assert.hpp"
 
@@ -250,6 +251,7 @@ membership running_node::open_directory(file_system& files, node_options& option
   std::vector<peer_id> founders;
   for (const auto& [id, address] : options.peers)
     founders.push_back(id);
+  const auto named = founders;
   // Others may have joined while this node was away.
   if (noted && noted->founding == founding_step::founded && std::all_of(noted->members.begin(), noted->members.end(), is_named))
     founders = noted->members;
@@ -259,6 +261,7 @@ membership running_node::open_directory(file_system& files, node_options& option
                                                 options.fresh_uuid);
   if (options.ticket)
     take_ticket(*directory_, *options.ticket);
+  check_first_start(files, *directory_, named);
   auto members = directory_->changed_members();
   if (members.version == 0) {
     members.cluster_id = directory_->cluster_id();

@@ -114,6 +114,8 @@ void troupe_help(node_call& c) {
                       "JOIN ID SECRET",
                       ("MEMBER LIST | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID [HOST:PORT] "
                        "[LEARNER] | MOVE ID HOST:PORT"),
+                      "MERGE KEY PAYLOAD",
+                      "MERGE-FROM KEY LIST",
                       "READS LINEARIZABLE | STALE MILLISECONDS",
                       "STATUS",
                       "TRANSFER [ID]",
