@@ -112,8 +112,9 @@ key_commands::outcome key_commands::make(rdb_reader& from, const rdb_key& key, c
   if (key.name.size() > kv::max_answer_bytes)
     refuse_size(key, "a name", key.name.size(), kv::max_answer_bytes);
   if (key.name.size() > node_.argument_bytes)
-    throw unreadable{key.in_words() + " has a name of " + std::to_string(key.name.size()) + " bytes, and the node takes "
-                     + std::to_string(node_.argument_bytes) + "; raise its --max-argument-size"};
+    throw unreadable{key.in_words() + " has a name of " + std::to_string(key.name.size())
+                     + " bytes, and the node takes " + std::to_string(node_.argument_bytes)
+                     + "; raise its --max-argument-size"};
   if (auto made = try_make(from, key, send, !node_.has_merge))
     return std::move(*made);
   return try_make(from, key, send, false).value_or(outcome{});

@@ -181,7 +181,9 @@ void rdb_reader::read_mark(rdb_mark mark, reader& from) {
     break;
   case rdb_mark::sizes: skip_lengths(2); break;
   case rdb_mark::slot: skip_lengths(3); break;
-  case rdb_mark::deadline: key_.deadline = deadline_of(static_cast<std::int64_t>(number_at(from.bytes(8), 0, 8))); break;
+  case rdb_mark::deadline:
+    key_.deadline = deadline_of(static_cast<std::int64_t>(number_at(from.bytes(8), 0, 8)));
+    break;
   case rdb_mark::deadline_seconds:
     key_.deadline = deadline_of(static_cast<std::int64_t>(number_at(from.bytes(4), 0, 4)) * 1000);
     break;

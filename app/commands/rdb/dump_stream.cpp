@@ -274,7 +274,8 @@ public:
 
   /// Throws `refused` unless the entry is there, and no consumer has taken it.
   [[nodiscard]] delivery take(stream_id id) {
-    const auto behind = std::partition_point(marks_.begin(), marks_.end(), [&](const mark& each) { return each.id <= id; });
+    const auto behind =
+        std::partition_point(marks_.begin(), marks_.end(), [&](const mark& each) { return each.id <= id; });
     require(behind != marks_.begin());
     reader from{(behind - 1)->bytes, origin::file}; // The constructor has checked these bytes.
     for (auto place = static_cast<std::size_t>(behind - 1 - marks_.begin()) * stride; place < is_taken_.size(); ++place)

@@ -23,7 +23,8 @@ void merge_elements(kv::generation now, kv::sorted_set_value& into, const kv::so
 }
 
 void merge_elements(kv::generation now, kv::hash_value& into, const kv::hash_value& part) {
-  part.fields.walk([&](const kv::field_map::entry& each) { return into.fields.put(now, each.field, each.value), true; });
+  part.fields.walk(
+      [&](const kv::field_map::entry& each) { return into.fields.put(now, each.field, each.value), true; });
 }
 
 void merge_elements(kv::generation now, kv::stream_value& into, const kv::stream_value& part) {

@@ -53,8 +53,8 @@ private:
   const kv::record* large_ = nullptr;
   std::uint64_t written_ = 0;
   std::optional<dump::stream_writer> stream_; ///< Of the stream that is being written.
-  kv::piece_buffer text_;      ///< Written, and not yet given out.
-  std::uint64_t checksum_ = 0; ///< Of what was given out.
+  kv::piece_buffer text_;                     ///< Written, and not yet given out.
+  std::uint64_t checksum_ = 0;                ///< Of what was given out.
   bool has_ended_ = false;
 };
 
