@@ -3,6 +3,7 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/tls/names.hpp"
+#include "persistence/first_start.hpp"
 #include "persistence/loss.hpp"
 #include "troupe/assert.hpp"
 
@@ -185,7 +186,8 @@ void take_ticket(data_directory& directory, const join_ticket& ticket) {
 
 /// Only releases after the first give a cluster an id, or change its members.
 level_options levels_at_start(const data_directory& directory, const node_options& options) {
-  const bool may_have_first_release = directory.cluster_id() == 0 && directory.changed_members().version == 0;
+  const bool may_have_first_release =
+      directory.cluster_id() == 0 && directory.changed_members().version == 0 && options.peers.size() != 1;
   const bool wants_max = options.wants_max_feature_level || !directory.is_founded();
   return {{options.max_feature_level, directory.promised_level()},
           may_have_first_release ? 0u : 1u,
@@ -251,6 +253,7 @@ membership running_node::open_directory(file_system& files, node_options& option
   std::vector<peer_id> founders;
   for (const auto& [id, address] : options.peers)
     founders.push_back(id);
+  const auto named = founders;
   // Others may have joined while this node was away.
   if (noted && noted->founding == founding_step::founded && std::all_of(noted->members.begin(), noted->members.end(), is_named))
     founders = noted->members;
@@ -260,6 +263,7 @@ membership running_node::open_directory(file_system& files, node_options& option
                                                 options.fresh_uuid);
   if (options.ticket)
     take_ticket(*directory_, *options.ticket);
+  check_first_start(files, *directory_, named);
   auto members = directory_->changed_members();
   if (members.version == 0) {
     members.cluster_id = directory_->cluster_id();

@@ -25,7 +25,7 @@ constexpr std::size_t most_at_once = 256;
 
 /// Whether the applier has nothing to do at an entry of this kind. A kind of a later release is never skipped.
 [[nodiscard]] constexpr bool is_skipped(entry_kind kind) {
-  return kind == entry_kind::no_op || kind == entry_kind::configuration || kind == entry_kind::session;
+  return kind == entry_kind::no_op || kind == entry_kind::configuration;
 }
 
 /// Answers for one who awaits them.
@@ -70,6 +70,10 @@ public:
   [[nodiscard]] bool is_done() const { return run_ == runs_.size(); }
   [[nodiscard]] log_index last() const { return batches_.back().last(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  /// Returns the batch that holds the entry at `index`, which must be one of these.
+  [[nodiscard]] const entry_batch& batch_of(log_index index) const {
+    return *std::ranges::lower_bound(batches_, index, {}, &entry_batch::last);
+  }
 
   /// Applies the next portion at feature level `level`; must not be done.
   [[nodiscard]] answered_portion<Who> advance(state_machine& machine, feature_level level = 1) {
@@ -121,6 +125,7 @@ private:
   void add(command next, const Who* who) {
     if (TROUPE_MUTANT(canary) && next.index.value() % 10 == 0)
       next.content.remove_suffix(1);
+    next.is_awaited = who != nullptr;
     commands_.push_back(next);
     if (runs_.empty() || runs_.back().who != who || runs_.back().place)
       runs_.push_back({commands_.size() - 1, commands_.size(), who});

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include <iomanip>
+#include <algorithm>
 #include <sstream>
 
 namespace troupe {
@@ -41,7 +42,11 @@ std::optional<node_status> read_status(const std::string& json) try {
     status.leader_heard_ago_ms = read.at("leader_heard_ago_ms").get<std::uint64_t>();
   if (read.contains("feature_level"))
     status.level = read.at("feature_level").get<feature_level>();
-  status.may_go_back = read.value("promised_level", 1u) < read.value("supported_level", 1u);
+  status.promised_level = read.value("promised_level", 1u);
+  status.supported_level = read.value("supported_level", 1u);
+  status.time_ahead_ms = read.value("time_ahead_ms", std::int64_t{0});
+  for (const auto& each : read.value("clocks_off", nlohmann::json::array()))
+    status.clocks_off.emplace_back(peer_id{each.at("id").get<std::uint64_t>()}, each.at("ahead_ms").get<std::int64_t>());
   status.json = json;
   return status;
 } catch (const nlohmann::json::exception&) {
@@ -66,9 +71,14 @@ std::string status_table_text(const node_status& status) {
       << '\n';
   if (!status.members.empty())
     out << "members   " << status.members << '\n';
-  if (status.level)
-    out << "level     " << *status.level
-        << (status.may_go_back ? ": the upgrade is not finished; see troupe upgrade finish --help\n" : "\n");
+  if (status.level && status.waits_for.empty()) {
+    out << "level     " << *status.level;
+    if (status.promised_level > std::max<feature_level>(*status.level, 1))
+      out << ", rising to " << status.promised_level;
+    else if (status.promised_level < status.supported_level)
+      out << "; this node supports " << status.supported_level << ": see troupe upgrade finish --help";
+    out << '\n';
+  }
   if (status.leader_heard_ago_ms)
     out << "age       " << *status.leader_heard_ago_ms << " ms\n";
   if (!status.tls.empty())
@@ -77,6 +87,13 @@ std::string status_table_text(const node_status& status) {
     out << "warning   " << status.tls_warning << '\n';
   if (!status.waits_for.empty())
     out << "founded   not yet: " << status.waits_for << '\n';
+  for (const auto& [id, ahead] : status.clocks_off)
+    out << "clock     node " << id.value() << " is " << std::abs(ahead) << (ahead > 0 ? " ms ahead" : " ms behind")
+        << ": set its clock, and run NTP there\n";
+  if (status.time_ahead_ms > 0)
+    out << "time      " << status.time_ahead_ms << " ms ahead of the clocks, so keys expire too early; "
+        << (status.level < 2u ? "setting it back needs feature level 2: see troupe upgrade finish --help\n"
+                              : "it is being set back\n");
   if (status.is_disk_full)
     out << "disk      full: commands are refused, reads go on\n";
   if (!status.has_say)

@@ -2,6 +2,7 @@
 
 #include "app/protocol/reply.hpp"
 #include "app/protocol/resp3.hpp"
+#include "messages/mutant.hpp"
 
 namespace troupe::resp {
 
@@ -51,6 +52,7 @@ void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   slot.what = reply_queue::awaits::logged_read;
   --queries_;
   ++entries_;
+  repeats_queries_ = queries_ > 0 && !TROUPE_MUTANT(D7);
 }
 
 void pipeline::submit_unanswered(std::string_view entry) {
@@ -64,6 +66,8 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
   TROUPE_ASSERT(slot.what != awaits::nothing, "a request gets one reply");
   if (slot.what != awaits::pending_command)
     --(slot.what == awaits::query ? queries_ : entries_);
+  if (repeats_queries_) [[unlikely]]
+    repeats_queries_ = queries_ > 0;
   if (slot.values > 0) {
     auto bytes = reply.size();
     for (const auto& each : shared)
@@ -87,9 +91,9 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
     timer_.clear();
 }
 
-void pipeline::push(std::string_view message) {
+void pipeline::push(std::string_view message, reply_queue::shared_parts shared) {
   if (!client_.is_closing || !is_idle())
-    replies_.send(message);
+    replies_.send(message, shared);
 }
 
 void pipeline::send_invalidations() {
@@ -114,8 +118,8 @@ std::vector<std::string> tracked_keys(const client_request& request) {
   std::vector<std::string> keys;
   if (request.row.has(commands::readonly))
     if (const auto found = commands::find_keys(request.row.key_specs(), request.arguments))
-      for (const auto& each : *found)
-        keys.emplace_back(each.key);
+      for (const auto& each : std::span{*found}.first(std::min(found->size(), most_tracked_keys + 1)))
+        keys.emplace_back(each.key.substr(0, most_tracked_key_bytes + 1)); // Enough to show that a limit is exceeded.
   return keys;
 }
 

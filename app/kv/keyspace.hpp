@@ -26,7 +26,11 @@ namespace troupe::kv {
 /// The last entry that was applied.
 struct machine_clock {
   std::uint64_t index = 0;
-  std::int64_t now = 0; ///< The entry's log time, in milliseconds.
+  std::int64_t now = 0;    ///< The entry's log time minus `offset`, in milliseconds.
+  std::int64_t offset = 0; ///< In microseconds. See `state_machine::time_offset`.
+
+  /// Returns what `now` is at an entry of this log time.
+  [[nodiscard]] std::int64_t at(std::int64_t log_time) const { return (log_time - offset) / 1000; }
 };
 
 /// What holds for the command that is being executed. Nothing of it is replicated.
@@ -35,6 +39,8 @@ struct apply_context {
   /// The query met a key that is due by that clock, and not yet by the log. Only an entry can decide whether it is
   /// gone.
   mutable bool is_in_doubt = false;
+  unsigned level = 1;     ///< The entry's `command::level`.
+  bool is_awaited = true; ///< The entry's `command::is_awaited`.
   encoding_limits limits; ///< Of this node, or of the node that the command comes from.
   /// An uploaded argument of the command. If the command sets that very key and value, nothing is copied.
   const record* uploaded = nullptr;

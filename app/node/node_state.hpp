@@ -13,6 +13,8 @@
 #include "app/node/release_queue.hpp"
 #include "app/node/server_settings.hpp"
 #include "app/node/slow_log.hpp"
+#include "app/node/store_clock.hpp"
+#include "app/node/time_slice.hpp"
 #include "app/node/tracking.hpp"
 #include "app/store/store_statistics.hpp"
 #include "messages/membership.hpp"
@@ -38,6 +40,7 @@ struct traffic_statistics {
 struct client_pause {
   instant all_until;
   instant writes_until;
+  std::set<std::uint64_t> clients; ///< Those whose next command waits.
 };
 
 struct node_state {
@@ -76,6 +79,8 @@ struct node_state {
   // The server reads both clocks once for each of its steps.
   instant now;
   std::int64_t unix_microseconds = 0;
+  resp::store_clock store_clock;
+  std::int64_t store_time = 0; ///< By `store_clock`, in milliseconds since 1970.
 
   // The node and its cluster.
   commands::node_start home;     ///< The log names this node's clients by it.
@@ -83,6 +88,7 @@ struct node_state {
   std::string_view io = "epoll"; ///< How the event loop reads and writes sockets.
   feature_level level = 1;       ///< The feature level in force.
   bool has_peer = true;          ///< False once the peer has stopped.
+  bool is_stopping = false;      ///< The node reads no further commands.
   std::string waits_for;         ///< Why the cluster is not founded yet; empty once it is.
   membership members;            ///< As committed.
   bool may_have_remote_members = false;
@@ -94,6 +100,7 @@ struct node_state {
   std::set<std::uint64_t> monitors;               ///< The clients that sent MONITOR.
   std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>();
   client_pause paused;
+  time_slice slice;
   recent_requests requests;
   bool is_input_scarce = false; ///< The input of all clients takes over half of its bound.
 

@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-/// A committed command with what Raft knows about it. Equal on every replica.
+/// A committed command with what Raft knows about it. Equal on every replica, except for `is_awaited`.
 struct command {
   log_index index;
   term_number term;
@@ -27,6 +27,9 @@ struct command {
   std::string_view content; ///< Valid during the call only.
   /// The feature level at this place in the log. It is 1 before the first `level` entry, and never 0.
   feature_level level = 1;
+  /// False if this node drops the answer: another node replies to the client, or the log is being replayed.
+  /// The state machine may then add any answer, and skip work that changes nothing. The state must not depend on it.
+  bool is_awaited = true;
 
   TROUPE_RELEASED_FIELDS(index, term, leader_time, session, content)
 };
@@ -148,6 +151,16 @@ public:
   /// A hint: `query` will probably be called with these next. A large state can have the processor load what they need
   /// all at once. Must change nothing; the views are valid during the call only.
   virtual void prefetch_queries(std::span<const std::string_view> /*contents*/) const {}
+
+  /// A state machine that keeps wall time can have it set back, when a wrong clock has left log time ahead. Its time is
+  /// then `command::leader_time` minus this offset, in microseconds. The offset is replicated state, and begins at 0.
+  /// Return nothing if the time cannot be set back.
+  [[nodiscard]] virtual std::optional<std::int64_t> time_offset() const { return std::nullopt; }
+
+  /// Raises `time_offset` to `offset` at the entry `at`, which has no content. Called like `apply`, from feature level
+  /// 2 on. It may do a bounded part of the work, and keep the old offset. The leader then appends another such entry,
+  /// and takes no commands meanwhile.
+  virtual void set_time_back(const command& /*at*/, std::int64_t /*offset*/) {}
 };
 
 } // namespace troupe
