@@ -1,4 +1,5 @@
 // `troupe restore --data`: the file's keys go into a store in memory, whose snapshot founds the cluster.
+#include "actors/shell_word.hpp"
 #include "app/cli/backup/backup_command.hpp"
 #include "app/cli/backup/key_commands.hpp"
 #include "app/cli/backup/mapped_file.hpp"
@@ -106,7 +107,7 @@ void print_next_steps(const std::string& cluster, const std::map<peer_id, std::s
                                     : "Move each directory to its machine, and start all nodes:\n");
   for (const auto& [id, directory] : members)
     std::cout << "  troupe node --cluster " << cluster << " --id " << id.value() << " --peers " << peers
-              << " --client HOST:PORT --data " << in_plain(directory, 400) << '\n';
+              << " --client HOST:PORT --data " << shell_word(directory) << '\n';
 }
 
 } // namespace
