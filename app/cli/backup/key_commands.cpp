@@ -45,7 +45,7 @@ void walk_strings(const kv::record& value, F see) {
 [[noreturn]] void refuse_size(const rdb_key& key, std::string_view what, std::size_t bytes, std::size_t limit) {
   throw unreadable{key.in_words() + " has " + std::string{what} + " of " + std::to_string(bytes)
                    + " bytes, and Troupe holds at most " + std::to_string(limit >> 20)
-                   + " MiB; split or delete it in the source, save again, and restore that file"};
+                   + " MiB; split or delete it in a spare copy of the source, save again, and restore that file"};
 }
 
 /// Adds a part to the totals. Throws `unreadable` if one of its strings is too long.

@@ -202,7 +202,8 @@ void rdb_reader::read_mark(rdb_mark mark, reader& from) {
   case rdb_mark::key_metadata:
     refuse(file_.starts_with(valkey_magic)
                ? "it was saved during a slot migration; save again when that has ended, and restore that file"
-               : "a key has metadata of a module, which Troupe does not have; delete such keys in Redis, save again, "
+               : "a key has metadata of a module, which Troupe does not have; delete such keys in a spare copy of the "
+                 "source, save again, "
                  "and restore that file");
   case rdb_mark::end: break;
   }
@@ -222,7 +223,7 @@ void rdb_reader::read_remark(reader& from) {
 
 void rdb_reader::check_form() const {
   if (const auto why = why_unknown(form_, file_.starts_with(valkey_magic)); !why.empty())
-    refuse(key_.in_words() + ' ' + why + " in the source, save again, and restore that file");
+    refuse(key_.in_words() + ' ' + why + " in a spare copy of the source, save again, and restore that file");
 }
 
 /// Redis before 2.6 wrote none.
