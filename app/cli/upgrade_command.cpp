@@ -13,6 +13,8 @@ exit_code run_upgrade(const upgrade_settings& settings) {
     return code;
   };
   auto client = resp_client::connect(settings.at, settings.timeout, settings.access.credentials);
+  if (!client.is_open())
+    return fail(exit_code::unreachable, server_error(client.trouble()));
   if (const auto refused = log_in(client, settings.access, settings.timeout))
     return fail(refused->reached ? exit_code::failed : exit_code::unreachable, server_error(refused->why));
   const auto reply = client.call({"TROUPE", "FINISH-UPGRADE"}, settings.timeout);

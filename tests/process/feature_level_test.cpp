@@ -30,4 +30,10 @@ TEST_CASE("--max-feature-level keeps a cluster at level 1, and upgrade finish na
   CHECK(has_level(three, peer_id{2}, 1));
 }
 
+TEST_CASE("upgrade finish does not claim that the feature level may rise if nothing listens") {
+  real_cluster unstarted{1, {}};
+  const auto refused = run_to_end({"upgrade", "finish", "--at", to_string(unstarted.cluster.at(peer_id{1}).client)});
+  CHECK_MESSAGE(refused.err.ends_with("Connection refused\n"), refused.err);
+}
+
 } // namespace troupe
