@@ -219,6 +219,8 @@ void connection::receive_refusal(const operation_run& run, refusal why) {
 void connection::notify(const pending_command::event& what) {
   if (!pending_)
     return;
+  if (is_over()) // The output may be shut already, so an element that the command fetched now would be lost.
+    return close(std::string{dismissal_}, {});
   step_pending(what);
   resume();
   state_.status.reset();

@@ -121,7 +121,7 @@ SCENARIO("what a leader has refused goes to the next one, but never behind a lat
     CHECK(under_way.find(1, 0) != nullptr);
   }
   WHEN("the one between them was taken") {
-    CHECK(under_way.take_refused_before(3).size() == 1);
+    CHECK(under_way.take_refused_before(*under_way.find(3, 0)).size() == 1);
     under_way.erase(*under_way.find(3, 0));
     CHECK(under_way.take_refused().size() == 1);
   }

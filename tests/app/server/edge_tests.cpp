@@ -63,6 +63,20 @@ TEST_CASE("A node that stops still delivers the element that it is fetching") {
   CHECK(node.asks(worker, "") == "*2\r\n$1\r\nq\r\n$1\r\ne\r\n");
 }
 
+TEST_CASE("A node that stops fetches no element for a client whose output it has shut") {
+  fake_gateway node;
+  const auto worker = node.client_comes();
+  CHECK(node.asks(worker, "BLPOP q 0\r\n").empty());
+  node.asks(node.client_comes(), "RPUSH q e\r\n");
+  node.step(event::stop{});
+  REQUIRE(node.connections.at(worker).is_shut);
+  const auto submitted = node.batches.size();
+  for (const auto& each : std::exchange(node.news, {}))
+    node.step(each);
+  CHECK(node.asks(worker, "").empty());
+  CHECK(node.batches.size() == submitted);
+}
+
 TEST_CASE("ACL DELUSER is answered when the other nodes have confirmed it, or their leases have ended") {
   member_gateway node;
   const auto admin = node.client_comes();

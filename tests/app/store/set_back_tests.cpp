@@ -46,8 +46,8 @@ struct replica {
     return out.refused == refusal::uncertain ? "uncertain" : out.reply.value_or("waits");
   }
 
-  kv::store store;
-  log_index index;
+  kv::store store{};
+  log_index index{};
   std::int64_t log_ms = 20'000 * day_ms;
   feature_level level = 2;
 };
