@@ -15,6 +15,8 @@ namespace {
 constexpr std::string_view too_much_work =
     "ERR this command would cost far more than its arguments and the values of its keys; nothing was done; "
     "name each key once, or split the command";
+constexpr std::string_view too_long_transaction =
+    "ERR this transaction has scanned or copied more than 4 GiB; this command did nothing; split the transaction";
 
 template <class T>
 std::uint64_t work_of_rows(const kv::record& of) {
@@ -83,10 +85,17 @@ std::optional<std::string_view> call::string(std::string_view key) const {
   return found->value();
 }
 
+void call::spend_on(const kv::record& whole) const {
+  spend(1); // A refusal must come before the walk.
+  spend(work_of(whole));
+}
+
 // Measuring walks all values, so it waits until the free work is spent.
 void call::check_work() const {
   if (!is_work_limited())
     return;
+  if (is_work_forbidden_)
+    refuse(too_long_transaction);
   if (!std::exchange(has_measured_, true)) {
     for (const auto each : arguments)
       note_named(element_work + each.size());

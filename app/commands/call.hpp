@@ -114,6 +114,9 @@ public:
   static constexpr std::uint64_t element_work = 32;
   /// Turns the limit of `spend` on. `row` locates the command's keys.
   void limit_work(const command& row) { limited_row_ = &row; }
+  /// Makes `spend` refuse any work: the command's transaction has reached its limit.
+  void forbid_work() { is_work_forbidden_ = true, allowed_ = 0; }
+  [[nodiscard]] std::uint64_t spent() const { return spent_; }
   [[nodiscard]] bool is_work_limited() const { return limited_row_ != nullptr; }
   /// Counts work in bytes. Throws `refused` once that is far more than the arguments and the values of the keys.
   /// A handler whose cost can be a product of its inputs calls this, before it changes anything.
@@ -122,8 +125,9 @@ public:
       check_work();
   }
   void spend_on(std::string_view element) const { spend(element_work + element.size()); }
+  void spend_on(const kv::record& whole) const;
   /// Raises the limit for data that the command names otherwise than by a key.
-  void note_named(std::uint64_t bytes) const { allowed_ += work_factor * bytes; }
+  void note_named(std::uint64_t bytes) const { allowed_ += is_work_forbidden_ ? 0 : work_factor * bytes; }
 
 private:
   static constexpr std::uint64_t free_work = std::uint64_t{64} << 20;
@@ -132,6 +136,7 @@ private:
   void check_work() const;
 
   const command* limited_row_ = nullptr;
+  bool is_work_forbidden_ = false;
   mutable std::uint64_t spent_ = 0;
   mutable std::uint64_t allowed_ = free_work;
   mutable bool has_measured_ = false; ///< `allowed_` includes the arguments and the values of the keys.

@@ -42,6 +42,8 @@ struct apply_context {
   unsigned level = 1;     ///< The entry's `command::level`.
   bool is_awaited = true; ///< The entry's `command::is_awaited`.
   encoding_limits limits; ///< Of this node, or of the node that the command comes from.
+  /// Counts the work of a transaction's writes, as `call::spend` does. Null outside of one.
+  std::uint64_t* transaction_work = nullptr;
   /// An uploaded argument of the command. If the command sets that very key and value, nothing is copied.
   const record* uploaded = nullptr;
   /// The answers of the query, if they may share large values. Its reply is written to their `bytes`.

@@ -28,6 +28,20 @@ std::string words_of(const call_header& header) {
   return words;
 }
 
+/// Runs a write, and adds what it spends to `work`. Reads do not count, since most replicas skip them.
+void run_in_transaction(const command& row, call& present, std::uint64_t& work) {
+  constexpr std::uint64_t most_work = std::uint64_t{4} << 30;
+  if (work > most_work)
+    present.forbid_work();
+  try {
+    std::get<store_handler>(row.run)(present);
+  } catch (const refused&) {
+    work += present.spent();
+    throw;
+  }
+  work += present.spent();
+}
+
 } // namespace
 
 std::optional<call_header> header_of(std::string_view words) {
@@ -121,7 +135,10 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
                  may_wait};
     if (!is_entry || all.context().level >= limited_work_level)
       present.limit_work(row);
-    std::get<store_handler>(row.run)(present);
+    if (auto* work = all.context().transaction_work; work != nullptr && row.is_write()) [[unlikely]]
+      run_in_transaction(row, present, *work);
+    else
+      std::get<store_handler>(row.run)(present);
     if (const auto timeout = present.blocks_for())
       out.append(still_waits).append(std::to_string(*timeout)).append("\r\n");
   } catch (const refused& why) {

@@ -129,6 +129,8 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
   const bool runs_reads_apart = all.context().level >= limited_work_level;
   const bool is_awaited = all.context().is_awaited;
   all.context().is_awaited = is_awaited || !runs_reads_apart;
+  std::uint64_t work = 0;
+  all.context().transaction_work = runs_reads_apart ? &work : nullptr;
   const auto begin = out.size();
   read_replies reads;
   reply.array(static_cast<std::uint64_t>(steps.end() - commands));
@@ -146,6 +148,7 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
       reads.add(at, out.size() - at);
   }
   all.context().is_awaited = is_awaited;
+  all.context().transaction_work = nullptr;
   reads.fit(out, room_beside(out.size() - begin - reads.bytes()));
   return true;
 }

@@ -112,6 +112,20 @@ TEST_CASE("A reading that is received late moves log time in no direction") {
   CHECK(one.clock.error_of(peer_id{2}, one.now) == 0);
 }
 
+TEST_CASE("A stall between the readings of the two clocks never puts log time ahead") {
+  node one;
+  one.members = configuration::of({peer_id{1}});
+  one.reads(0);
+  REQUIRE(one.lead().is_set);
+  for (int i = 0; i < 10; ++i) {
+    one.pass(second / 5);
+    one.reads(-second / 5); // The wall clock was read before the stall.
+    CHECK(one.stamp() <= 0);
+    one.reads(0);
+    CHECK(one.stamp() == 0);
+  }
+}
+
 TEST_CASE("Log time that is a little ahead runs 1 % slow") {
   node one;
   one.last_time = one.true_time() + second / 10;

@@ -164,6 +164,7 @@ void linsert(call& c) {
     return c.reply.integer(0);
   std::uint64_t place = 0;
   const bool is_missing = found->items().walk(0, [&](std::string_view element) {
+    c.spend_on(element);
     const bool is_pivot = element == c[3];
     place += is_pivot ? 0 : 1;
     return !is_pivot;
@@ -184,10 +185,11 @@ struct search {
 };
 
 /// The places of elements that equal `wanted`, in the order in which they are met.
-std::vector<std::uint64_t> places_of(const list_value& list, std::string_view wanted, search how) {
+std::vector<std::uint64_t> places_of(const call& c, const list_value& list, std::string_view wanted, search how) {
   std::vector<std::uint64_t> places;
   std::uint64_t seen = 0;
   const auto look = [&](std::string_view element) {
+    c.spend_on(element);
     ++seen;
     if (element == wanted) {
       if (how.skipped > 0)
@@ -211,7 +213,7 @@ std::uint64_t size_of(std::int64_t number) {
 void lrem(call& c) {
   const auto count = c.integer(2);
   const auto* found = c.find<list_value>(c[1]);
-  auto places = found != nullptr ? places_of(*found, c[3], {.is_backwards = count < 0, .most = size_of(count)})
+  auto places = found != nullptr ? places_of(c, *found, c[3], {.is_backwards = count < 0, .most = size_of(count)})
                                  : std::vector<std::uint64_t>{};
   if (!places.empty()) {
     if (count < 0)
@@ -255,7 +257,7 @@ void lpos(call& c) {
   const auto* list = c.find<list_value>(c[1]);
   if (is_least && has_count)
     how.most = 0;
-  const auto places = list != nullptr ? places_of(*list, c[2], how) : std::vector<std::uint64_t>{};
+  const auto places = list != nullptr ? places_of(c, *list, c[2], how) : std::vector<std::uint64_t>{};
   if (has_count) {
     c.reply.array(places.size());
     for (const auto place : places) {

@@ -183,8 +183,10 @@ void tell_range(call& c, std::size_t i, range_options options, bool says_order, 
   if (is_stored) {
     sorted_set_value made;
     if (value != nullptr)
-      walk_range(*value, found, false,
-                 [&](const sorted_set_value::entry& each) { made.put(c.db.now(), each.member, each.score); });
+      walk_range(*value, found, false, [&](const sorted_set_value::entry& each) {
+        c.spend_on(each.member);
+        made.put(c.db.now(), each.member, each.score);
+      });
     c.put(c[1], std::move(made));
     return c.reply.integer(found.size());
   }

@@ -82,7 +82,7 @@ struct place {
   double distance; ///< In the reply's unit.
 };
 
-std::vector<place> places_in(const sorted_set_value& set, const area_search& wanted) {
+std::vector<place> places_in(const call& c, const sorted_set_value& set, const area_search& wanted) {
   std::vector<place> found;
   const auto is_enough = [&] { return wanted.takes_any && std::cmp_equal(found.size(), wanted.count); };
   for (const auto& range : geo::ranges_of(*wanted.where)) {
@@ -92,6 +92,7 @@ std::vector<place> places_in(const sorted_set_value& set, const area_search& wan
         [&](const sorted_set_value::entry& each) {
           if (each.score >= range.end)
             return false;
+          c.spend_on(each.member);
           const auto at = geo::position_of(each.score);
           if (const auto distance = wanted.where->distance_to(at))
             found.push_back({each.member, each.score, at, *distance / wanted.unit});
@@ -123,7 +124,7 @@ void store_places(call& c, const area_search& wanted, const std::vector<place>& 
 void carry_out(call& c, const area_search& wanted, const sorted_set_value* set) {
   if (wanted.takes_any && wanted.count == 0)
     call::refuse("ERR the ANY argument requires COUNT argument");
-  const auto found = set != nullptr ? places_in(*set, wanted) : std::vector<place>{};
+  const auto found = set != nullptr ? places_in(c, *set, wanted) : std::vector<place>{};
   if (wanted.store)
     return store_places(c, wanted, found);
   c.reply.array(found.size());

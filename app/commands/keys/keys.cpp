@@ -177,6 +177,7 @@ void copy(call& c) {
   const auto* found = c.db.find(c[1]);
   if (found == nullptr || (!replaces && to.find(c[2]) != nullptr))
     return c.reply.integer(0);
+  c.spend_on(*found);
   to.put_record(to.copy_of(*found, c[2]));
   c.reply.integer(1);
 }

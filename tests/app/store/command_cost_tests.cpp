@@ -110,6 +110,34 @@ TEST_CASE("From level 2 on, the reads of a transaction run at one replica, and t
   }
 }
 
+TEST_CASE("A transaction's writes may scan or copy 4 GiB in all") {
+  two_replicas two;
+  const std::string large(std::size_t{1} << 20, 'x');
+  two.write(with({"rpush", "list"}, {large}, 32));
+  two.write({"zadd", "zset", "1", "a"});
+  two.write({"geoadd", "places", "1", "1", "a"});
+  std::vector<line> lines(128, {"lrem", "list", "0", "missing"});
+  lines.insert(lines.end(),
+               {{"lrem", "list", "0", "missing"},
+                {"linsert", "list", "before", "missing", "x"},
+                {"copy", "zset", "to"},
+                {"zrangestore", "to", "zset", "0", "-1"},
+                {"zunionstore", "to", "1", "zset"},
+                {"geosearchstore", "to", "places", "frommember", "a", "byradius", "1", "km"},
+                {"incr", "counter"},
+                {"lpos", "list", "missing"}});
+  std::string expected = "*136\r\n";
+  for (int i = 0; i < 128; ++i)
+    expected += ":0\r\n";
+  for (int i = 0; i < 6; ++i)
+    expected += "-ERR this transaction has scanned or copied more than 4 GiB; this command did nothing; split the "
+                "transaction\r\n";
+  CHECK(two.apply(as_transaction(lines)) == expected + ":1\r\n$-1\r\n");
+  CHECK(two.write({"copy", "zset", "to"}) == ":1\r\n");
+  two.level = 1;
+  CHECK(two.apply(as_transaction(lines)).find("-ERR") == std::string::npos);
+}
+
 TEST_CASE("A command that costs the product of its inputs is refused by all replicas, and changes nothing") {
   two_replicas two;
   const std::string large(std::size_t{1} << 20, '0');
