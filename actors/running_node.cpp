@@ -279,7 +279,8 @@ membership running_node::open_directory(file_system& files, node_options& option
   for (const auto& [id, address] : options.peers)
     if (members.find(id) == nullptr)
       logs().warn("event=not_a_member peer={} why=\"listing a node in --peers does not add it\" "
-                  "remedy=\"if it is to join, run troupe member add {} {}\"",
+                  "remedy=\"if it is to join, run troupe member add {} {} --at CLIENT-ADDRESS-OF-A-MEMBER "
+                  "--ticket FILE\"",
                   id.value(), id.value(), to_string(address));
   if (is_named_alone && members.members.size() > 1)
     logs().warn("event=peers_outdated remedy=\"name the other members, too: with these peers an empty disk founds a second cluster\"");

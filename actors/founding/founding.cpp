@@ -200,7 +200,8 @@ std::string founding::trouble_with(peer_id member) const {
     if (words.standing.disks.contains(me_.self))
       return lists + ": give this node that cluster's list of peers";
     return lists + ": keep that cluster's data. To join it, stop this node, run troupe member add "
-        + std::to_string(me_.self.value()) + ' ' + members_.at(me_.self) + ", and start this node with the ticket";
+        + std::to_string(me_.self.value()) + ' ' + members_.at(me_.self)
+        + " --at CLIENT-ADDRESS-OF-A-MEMBER --ticket FILE, and start this node with the ticket";
   }
   if (!refusal.empty())
     return name + " refuses this node: " + refusal;

@@ -30,7 +30,7 @@ void follower::hear_leader(peer_id id) {
 void follower::append(const append_entries& request, append_reply reply) {
   auto& disk = peer_.disk;
   if (request.number != 0) // Others are made up, while a large message comes in.
-    peer_.clock.follow(request.times.log_time, request.times.clock_error, peer_.now);
+    peer_.clock.follow(request.about.term, request.times.log_time, request.times.clock_error, peer_.now);
   if (disk.is_congested() && !request.batches.empty()) { // The disk hangs. The leader goes back to what is durable.
     reply.last = disk.durable_last();
     return disk.send(reply);

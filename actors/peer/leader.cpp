@@ -64,9 +64,12 @@ bool leader::keep_time() {
   const auto time = peer_.clock.step({peer_.members(), peer_.log.last_time(), knows_offset, may_wait}, peer_.now);
   if (!time.offset || is_handing_over() || !has_room_at_quorum())
     return time.is_set;
-  if (std::exchange(offset_at_request_, peer_.clock.offset()) != peer_.clock.offset())
+  const bool is_repeat = std::exchange(offset_at_request_, peer_.clock.offset()) == peer_.clock.offset();
+  if (!is_repeat)
     peer_.counters.time_set_back += *time.offset - peer_.clock.offset();
-  append(single_entry(entry_kind::time_offset, encode_time_offset(*time.offset)));
+  offset_entries_ = is_repeat ? std::min(4 * offset_entries_, 64U) : 1; // Each removes some of the keys that are due.
+  for (unsigned i = 0; i < offset_entries_; ++i)
+    append(single_entry(entry_kind::time_offset, encode_time_offset(*time.offset)));
   sets_time_back_at_ = peer_.log.last_index();
   return false;
 }

@@ -107,6 +107,7 @@ private:
   instant began_at_ = peer_.now;
   log_index sets_time_back_at_;                   ///< Its last entry of kind `time_offset`,
   std::optional<std::int64_t> offset_at_request_; ///< and the offset that this was to raise.
+  unsigned offset_entries_ = 1;                   ///< How many such entries it appends at once.
   instant looks_at_ = peer_.now + peer_.options.times.heartbeat;
   instant asked_at_ = peer_.now;           ///< When the last entry or read came.
   log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.

@@ -4,11 +4,16 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 namespace troupe {
 
-void log_clock::follow(std::int64_t time, std::int64_t own_error, instant now) {
-  base_ = time != 0 ? std::optional{time - microseconds_at(now)} : std::nullopt;
+// A request may have lain in a socket, which makes its time seem behind. A leader's time can only run 1 % slow.
+void log_clock::follow(term_number term, std::int64_t time, std::int64_t own_error, instant now) {
+  const auto slowdown = take_slowdown(now);
+  const auto sample = time - microseconds_at(now);
+  const bool is_same_leader = std::exchange(followed_, term) == term && base_;
+  base_ = time != 0 ? std::optional{is_same_leader ? std::max(sample, *base_ - slowdown) : sample} : std::nullopt;
   own_error_ = own_error;
   ahead_ = 0;
 }
@@ -29,14 +34,12 @@ log_clock::output log_clock::step(const context& leader, instant now) {
   if (!base_ && !set(leader, now))
     return {false};
   correct(now);
-  if (!leader.knows_offset || !agreed_) {
-    ahead_ = 0;
+  const auto ahead = agreed_ ? *base_ - offset_.value_or(0) - agreed_->most : 0;
+  ahead_ = ahead > clock_tolerance && leader.knows_offset ? ahead : 0;
+  if (ahead <= clock_tolerance || !offset_)
     return {};
-  }
-  const auto ahead = *base_ - offset_.value_or(0) - agreed_->most;
-  ahead_ = ahead > clock_tolerance ? ahead : 0;
-  if (ahead_ == 0 || !offset_)
-    return {};
+  if (!leader.knows_offset)
+    return {false};
   return {true, *base_ - std::clamp(clocks.own(), std::min(agreed_->least, agreed_->most), agreed_->most)};
 }
 
@@ -51,11 +54,17 @@ bool log_clock::set(const context& leader, instant now) {
   return true;
 }
 
-// Log time jumps only to a time that a majority has certainly reached. Where it is ahead, it runs 1 % slow.
-void log_clock::correct(instant now) {
+// Returns 1 % of the time since the last call.
+std::int64_t log_clock::take_slowdown(instant now) {
   constexpr auto per_microsecond = std::chrono::microseconds{100};
   const auto allowed = (now - corrected_at_) / per_microsecond;
   corrected_at_ += allowed * per_microsecond;
+  return allowed;
+}
+
+// Log time jumps only to a time that a majority has certainly reached. Where it is ahead, it runs 1 % slow.
+void log_clock::correct(instant now) {
+  const auto allowed = take_slowdown(now);
   if (!agreed_)
     return;
   const auto offset = offset_.value_or(0);

@@ -30,7 +30,7 @@ public:
   /// The state machine has this offset, and can raise it.
   void note_offset(std::int64_t offset) { offset_ = offset; }
   /// A leader has sent its log time, and the error of this peer's clock. `time` is 0 if it has none.
-  void follow(std::int64_t time, std::int64_t own_error, instant now);
+  void follow(term_number term, std::int64_t time, std::int64_t own_error, instant now);
   void begin_term(std::int64_t last_time, instant now);
   /// Sets or corrects a leader's log time.
   [[nodiscard]] output step(const context& leader, instant now);
@@ -54,6 +54,7 @@ public:
 private:
   [[nodiscard]] bool set(const context& leader, instant now);
   void correct(instant now);
+  [[nodiscard]] std::int64_t take_slowdown(instant now);
 
   peer_id self_;
   bool has_wall_;
@@ -64,6 +65,7 @@ private:
   std::optional<std::int64_t> own_error_; ///< As a leader has sent it. Nothing while this peer leads.
   std::int64_t ahead_ = 0;
   instant corrected_at_{};
+  term_number followed_; ///< The term of the leader that `base_` is from.
 };
 
 } // namespace troupe

@@ -20,7 +20,7 @@ const member_clocks::reading* member_clocks::find(peer_id id, instant now) const
 
 std::optional<clock_range> member_clocks::of(peer_id id, instant now) const {
   if (id == self_)
-    return clock_range{own_, own_};
+    return own_;
   const auto* found = find(id, now);
   return found != nullptr ? found->range : std::nullopt;
 }
@@ -33,7 +33,7 @@ bool member_clocks::has_only_own(instant now) const {
 
 std::optional<clock_range> member_clocks::agreed(const configuration& members, instant now) const {
   if (has_only_own(now))
-    return clock_range{own_, own_};
+    return own_;
   const auto has_quorum = [&](peer_id anchor) {
     const auto centre = of(anchor, now);
     return centre && is_quorum(members, [&](peer_id id) {

@@ -35,12 +35,14 @@ public:
   /// A reading counts for `max_age`.
   member_clocks(peer_id self, duration max_age) : self_{self}, max_age_{max_age} {}
 
-  /// `wall` must have been read before `now`. A stall between the two then makes the clock seem behind, never ahead.
-  void note_own(std::int64_t wall, instant now) { own_ = wall - microseconds_at(now); }
+  /// This peer has read `wall` between `before` and `now`.
+  void note_own(std::int64_t wall, instant before, instant now) {
+    own_ = {wall - microseconds_at(now), wall - microseconds_at(before)};
+  }
   /// The member has read `wall` between `asked_at` and `now`. 0: its reply had no clock.
   void note(peer_id id, std::int64_t wall, instant asked_at, instant now);
 
-  [[nodiscard]] std::int64_t own() const { return own_; }
+  [[nodiscard]] std::int64_t own() const { return own_.least; }
   /// Returns nothing if the member has not reported a clock of late.
   [[nodiscard]] std::optional<clock_range> of(peer_id id, instant now) const;
   /// Returns the range that holds a majority's time, if a majority's clocks agree. A majority has reached `least`, and
@@ -60,7 +62,7 @@ private:
 
   peer_id self_;
   duration max_age_;
-  std::int64_t own_ = 0;
+  clock_range own_;
   std::map<peer_id, reading> readings_;
 };
 

@@ -105,9 +105,10 @@ public:
 private:
   peer_output step(auto&& event) {
     log_heard(parts_.self, event);
-    const auto wall = parts_.options.wall_clock ? parts_.options.wall_clock() : 0; // Before the monotonic clock.
+    const auto before = clock().now();
+    const auto wall = parts_.options.wall_clock ? parts_.options.wall_clock() : 0;
     const auto now = clock().now();
-    core_->set_wall_time(wall, now);
+    core_->set_wall_time(wall, before, now);
     auto out = core_->step(event, now);
     carry_out_all(out.actions);
     return out;

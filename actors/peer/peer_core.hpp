@@ -52,7 +52,7 @@ public:
   }
 
   /// The wall clock for the next steps, in microseconds since 1970. It must have been read before `now`.
-  void set_wall_time(std::int64_t wall, instant now) { raft_.set_wall_time(wall, now); }
+  void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
   [[nodiscard]] peer_state describe(instant now) const;
   [[nodiscard]] const membership& members() const { return state_.history.committed(); }

@@ -31,8 +31,10 @@ public:
     return finish_step();
   }
 
-  /// The wall clock for the next steps. It was read before `now`.
-  void set_wall_time(std::int64_t wall, instant now) { peer_.clock.clocks.note_own(peer_.wall_time = wall, now); }
+  /// The wall clock for the next steps. It was read between `before` and `now`.
+  void set_wall_time(std::int64_t wall, instant before, instant now) {
+    peer_.clock.clocks.note_own(peer_.wall_time = wall, before, now);
+  }
   /// See `log_clock::expect_offset`.
   void expect_time_offset() { peer_.clock.expect_offset(); }
   /// The state machine has applied the log up to `index`.

@@ -141,11 +141,11 @@ void list_commands(node_call& c) {
     if (!c.is(4, "all"))
       rows = commands_named(c.node.table, '@' + lower_case(c[4])).value_or(rows);
   } else if (filters_by("pattern")) {
-    if (commands::glob::is_too_long(c[4]))
+    const auto pattern = commands::glob::within_limits(lower_case(c[4]));
+    if (!pattern)
       return c.reply.error(commands::glob::too_long_error);
     rows = commands_named(c.node.table, "@all").value_or(rows);
-    const commands::glob pattern{lower_case(c[4])};
-    std::erase_if(rows, [&](const auto* row) { return !pattern.matches(row->name); });
+    std::erase_if(rows, [&](const auto* row) { return !pattern->matches(row->name); });
   } else if (!filters_by("module")) {
     return c.reply.error(syntax_error);
   }

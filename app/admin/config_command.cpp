@@ -17,6 +17,11 @@ constexpr std::string_view config_help_lines[] = {
 };
 
 void config_get(node_call& c) {
+  std::size_t bytes = 0;
+  for (const auto each : c.arguments.subspan(2))
+    bytes += each.size();
+  if (bytes > std::size_t{16} << 10)
+    return c.reply.error("ERR the patterns of one CONFIG GET may have 16 KiB in all; send fewer at a time");
   const auto shown = c.node.settings.matching(c.arguments.subspan(2));
   c.reply.map(shown.size());
   for (const auto& [name, value] : shown) {

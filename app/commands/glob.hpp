@@ -4,6 +4,8 @@
 
 #include <bitset>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,18 +17,15 @@ namespace troupe::commands {
 /// A match takes time in proportion to the text. Between two stars, each 64 places with `?` or `[` add one pass.
 class glob {
 public:
-  /// The limit for a client's pattern that has `?` or `[`.
-  static constexpr std::size_t most_wildcard_bytes = 1024;
   static constexpr std::string_view too_long_error =
-      "ERR a pattern with ? or [ may have 1024 bytes at most; use a shorter one, or only *";
-  [[nodiscard]] static bool is_too_long(std::string_view pattern) {
-    return pattern.size() > most_wildcard_bytes && pattern.find_first_of("?[") != std::string_view::npos;
-  }
+      "ERR a pattern may have 1024 of ? and [ at most, and 1024 bytes between two stars that enclose one";
+  /// Returns nothing if a client's pattern is beyond the limits of `too_long_error`.
+  [[nodiscard]] static std::optional<glob> within_limits(std::string_view pattern);
 
   explicit glob(std::string_view pattern);
 
   [[nodiscard]] bool matches(std::string_view text) const;
-  /// Returns an estimate of the bytes that `matches` reads of a text of `text_bytes`.
+  /// Returns an estimate of the steps that `matches` takes for a text of `text_bytes`, about a nanosecond each.
   [[nodiscard]] std::size_t work_for(std::size_t text_bytes) const;
 
 private:
@@ -35,22 +34,33 @@ private:
   /// What stands before, between or behind stars. It matches a fixed number of bytes.
   class segment {
   public:
-    void add(char byte);
+    void add(char byte) { literal_ += byte; }
     void add(const byte_set& bytes);
-    [[nodiscard]] std::size_t size() const { return literal_.size() + sets_.size(); }
+    [[nodiscard]] std::size_t size() const { return literal_.size(); }
+    [[nodiscard]] std::size_t wildcards() const { return wildcards_.size(); }
+    /// Returns the machine words that hold a bit for each place.
+    [[nodiscard]] std::size_t words() const { return (size() + 63) / 64; }
     /// `text` has at least `size` bytes.
     [[nodiscard]] bool begins(std::string_view text) const;
     /// Returns the position of the first match in `text`, or `npos`.
     [[nodiscard]] std::size_t find_in(std::string_view text) const;
 
   private:
-    [[nodiscard]] std::size_t find_in_long(std::string_view text) const;
+    struct wildcard {
+      std::uint32_t place;
+      std::uint32_t set; ///< Its position in `sets_`.
+    };
 
-    std::string literal_;        ///< While each place has one byte.
-    std::vector<byte_set> sets_; ///< Otherwise.
+    void build_table() const;
+
+    std::string literal_; ///< A byte for each place. That of a wildcard means nothing.
+    std::vector<wildcard> wildcards_;
+    std::vector<byte_set> sets_;
+    mutable std::vector<std::uint64_t> allowed_at_; ///< For each byte, the places that it matches. Built on demand.
   };
 
   std::vector<segment> segments_; ///< Stars stand between them. Only the first and the last may be empty.
+  std::size_t work_per_byte_ = 0; ///< Of the slowest segment between stars.
   bool matches_empty_;
   bool has_too_many_stars_ = false;
 };

@@ -7,9 +7,10 @@
 namespace troupe::commands {
 
 glob pattern_of(const call& c, std::size_t at) {
-  if (c.is_work_limited() && glob::is_too_long(c[at]))
+  auto made = c.is_work_limited() ? glob::within_limits(c[at]) : glob{c[at]};
+  if (!made)
     call::refuse(glob::too_long_error);
-  return glob{c[at]};
+  return std::move(*made);
 }
 
 std::uint64_t scan_cursor_of(const call& c, std::size_t at) {

@@ -29,7 +29,7 @@ public:
       return {};
     if (!answer->refused) {
       connection.node.access.update(users::read_answer(answer->reply).table, true);
-      connection.node.access.renew(asked_at_);
+      connection.node.access.renew(asked_at_, connection.node.now);
     }
     connection.prepared.has_asked_for_users = true;
     connection.prepared.users_refused = answer->refused;
@@ -38,6 +38,25 @@ public:
 
 private:
   instant asked_at_;
+};
+
+/// Waits for the node's own renewal of the users, but not beyond `until`.
+class renewal_wait final : public pending_command {
+public:
+  renewal_wait(instant now, instant until) : looks_at_{now + between_looks}, until_{until} {}
+
+  output step(const event& /*what*/, connection_state& connection) override {
+    looks_at_ = connection.node.now + between_looks;
+    return {.is_done = connection.node.access.is_confirmed() || connection.node.now >= until_};
+  }
+
+  [[nodiscard]] std::optional<instant> wakes_at() const override { return looks_at_; }
+
+private:
+  static constexpr auto between_looks = std::chrono::milliseconds{2};
+
+  instant looks_at_;
+  instant until_;
 };
 
 struct login_words {
@@ -55,12 +74,17 @@ std::optional<login_words> login_in(const connection_call& c) {
   return std::nullopt;
 }
 
-/// Returns whether a command waits until a leader confirms the users again. A cluster that has never had users asks
-/// only for what needs a leader anyway, so that stale reads and administration go on without one.
+/// Returns whether the command could do harm under users that have changed unnoticed.
+bool wants_renewal(const connection_call& c) {
+  return !c.connection.node.access.is_confirmed() && !c.row.has(harmless) && c.row.name != "multi"
+      && c.row.name != "discard";
+}
+
+/// Returns whether a command is refused unless a leader confirms the users again. A cluster that has never had users
+/// insists only for what needs a leader anyway, so that stale reads and administration go on without one.
 bool needs_renewal(const connection_call& c) {
   const auto& client = c.connection.client;
-  if (c.connection.node.access.is_confirmed() || c.row.has(harmless) || c.row.name == "multi"
-      || c.row.name == "discard")
+  if (!wants_renewal(c))
     return false;
   if (c.connection.node.access.table().version() > 0 || c.row.name == "exec")
     return true;
@@ -160,7 +184,7 @@ void log_in_by_default(connection_state& connection) {
 }
 
 std::optional<dispatch_result> authorize(const connection_call& c) {
-  const auto& node = c.connection.node;
+  auto& node = c.connection.node;
   const auto& client = c.connection.client;
   if ((!node.access.is_confirmed() || c.row.has(no_auth | shows_users)) && needs_users(c))
     if (auto result = await_users(c))
@@ -169,6 +193,9 @@ std::optional<dispatch_result> authorize(const connection_call& c) {
     return std::nullopt;
   if (!client.as.may)
     return deny(c, login_error(node, client));
+  if (wants_renewal(c) && !c.connection.prepared.has_asked_for_users) [[unlikely]]
+    if (const auto until = node.access.end_of_grace(node.now); node.now < until)
+      return dispatch_result::preparing(std::make_unique<renewal_wait>(node.now, until));
   if (const auto denied = client.as.may->check(c.row, c.arguments))
     return log_and_deny(c, *denied);
   if (c.row.has(audited))

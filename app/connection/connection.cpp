@@ -58,6 +58,18 @@ void connection::take_turn() {
   resume();
 }
 
+void connection::hang_up() {
+  has_hung_up_ = true;
+  if (is_sliced_)
+    resume();
+}
+
+/// A client may send commands and close at once. They cost no more than their bytes, up to a slow one of the node.
+bool connection::runs_beyond_slice() const {
+  const auto* last = state_.client.last_command;
+  return has_hung_up_ && (last == nullptr || last->runs_in_store() || last->has(fast));
+}
+
 void connection::run_commands() {
   const auto& client = state_.client;
   const auto& replies = state_.requests.replies();
@@ -73,7 +85,7 @@ void connection::run_commands() {
       if (!has_logged_in_ && replies.bytes() > stranger_bytes)
         break;
     }
-    if (slice.is_over() && parser_.held_bytes() > 0) [[unlikely]] {
+    if (slice.is_over() && parser_.held_bytes() > 0 && !runs_beyond_slice()) [[unlikely]] {
       is_sliced_ = true;
       break;
     }

@@ -28,6 +28,8 @@ public:
   void end_input() { state_.has_input_ended = true; }
   /// TLS has verified the client's certificate. This comes before the first bytes.
   void accept_certificate();
+  /// The client has hung up. Submits the commands that have only waited for a time slice.
+  void hang_up();
   /// The socket has written so many bytes of `output`.
   void written(std::size_t bytes);
 
@@ -105,6 +107,7 @@ private:
   static constexpr std::size_t stranger_bytes = 1024;
 
   void run_commands();
+  [[nodiscard]] bool runs_beyond_slice() const;
   [[nodiscard]] bool must_yield(std::size_t from) const;
   [[nodiscard]] bool run_command(command_words arguments);
   [[nodiscard]] const commands::command* find(std::string_view name);
@@ -125,6 +128,7 @@ private:
   bool has_waiting_command_ = false; ///< The parser may hold a command that has not run.
   bool is_sliced_ = false;           ///< Its commands have stopped with the time slice.
   bool has_logged_in_ = false;
+  bool has_hung_up_ = false;
   std::unique_ptr<pending_command> pending_;
   std::uint64_t pending_sequence_ = 0; ///< Of its slot, or `pipeline::preparation_sequence`.
   /// The last command that was found, and its spelling. Most clients send the same command again.

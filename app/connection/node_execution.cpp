@@ -31,7 +31,8 @@ std::string run_node_handler(connection_state& connection, const commands::comma
   const auto* status = connection.status.value_or(nullptr);
   if (row.has(needs_status) && status == nullptr)
     return error_reply(refusal_text(refusal::stopped, false));
-  if (arguments.size() > most_node_arguments)
+  // These take another command as their arguments, and walk it once.
+  if (arguments.size() > most_node_arguments && !row.name.starts_with("command|getkeys") && row.name != "acl|dryrun")
     return error_reply("ERR this command takes 16384 arguments at most; send fewer at a time");
   const auto own_limit = most_node_reply_bytes + entry_encoder::encoded_bytes(arguments);
   connection.publish_usage();

@@ -37,8 +37,10 @@ public:
       return {};
     }
     const auto present_status = std::exchange(connection.status, status_ ? &*status_ : nullptr);
-    for (; next_ < queued_.size() && !connection.node.slice.is_over(); ++next_)
-      run(queued_[next_], connection);
+    if (const auto& slice = connection.node.slice; !slice.is_over()) // It gets a whole slice, so that few are split.
+      for (const auto until = slice.turn_time() + time_slice::length;
+           next_ < queued_.size() && slice.turn_time() < until; ++next_)
+        run(queued_[next_], connection);
     connection.status = present_status;
     connection.is_pending_sliced = next_ < queued_.size();
     if (connection.is_pending_sliced)

@@ -1,7 +1,6 @@
 #include "app/connection/waiting_command.hpp"
 
 #include "app/kv/command.hpp"
-#include "app/store/waiting.hpp"
 
 namespace troupe::resp {
 
@@ -79,9 +78,7 @@ waiting_command::output waiting_command::advance(instant now) {
   if (is_queued_ && !end_ && deadline_ && now >= *deadline_)
     end_ = end_of_wait::timeout;
   // Below level 2 the store forgets a reply that nobody fetches, and would then take a repeat for a new command.
-  const bool may_be_forgotten =
-      level_ < 2 && now - began_ >= std::chrono::milliseconds{commands::waiting_clients::held_ms};
-  if (!is_queued_ && is_uncertain_ && may_be_forgotten && !commands::can_be_undone(call_))
+  if (!is_queued_ && is_uncertain_ && level_ < 2 && !commands::can_be_undone(call_))
     return {{}, {}, refusal::uncertain};
   const bool lost_an_answer = retry_at_.has_value();
   retry_at_.reset();

@@ -25,10 +25,18 @@ void access_control::update(const users::shared_table& table, bool is_confirmed)
   renewals_before_change_ = renewals_;
 }
 
-void access_control::renew(instant asked_at) {
+void access_control::renew(instant asked_at, instant now) {
   expires_at_ = std::max(expires_at_, asked_at + lease);
-  is_expired_ = is_renewal_due_ = false;
   ++renewals_;
+  if (now >= expires_at_) // The node has paused since it asked.
+    return;
+  is_expired_ = is_renewal_due_ = false;
+  grace_ends_at_.reset();
+}
+
+instant access_control::end_of_grace(instant now) {
+  grace_ends_at_ = grace_ends_at_.value_or(now + grace);
+  return *grace_ends_at_;
 }
 
 std::optional<users::user> access_control::find(std::string_view name, std::string_view requirepass) const {

@@ -42,6 +42,7 @@ struct login {
 class access_control {
 public:
   static constexpr auto lease = std::chrono::seconds{1};
+  static constexpr auto grace = std::chrono::milliseconds{250};
 
   /// `commands` must outlive this object.
   explicit access_control(const commands::command_table& commands) : commands_{&commands} {}
@@ -53,7 +54,9 @@ public:
   void update(const users::shared_table& table, bool is_confirmed);
 
   /// A leader has confirmed the users, in reply to a query sent at `asked_at`.
-  void renew(instant asked_at);
+  void renew(instant asked_at, instant now);
+  /// Returns until when a command waits for a renewal, if it may also run without one. The first call starts that time.
+  [[nodiscard]] instant end_of_grace(instant now);
   /// Call at each step. A node without other members misses no change.
   void expire(instant now, bool has_others) {
     is_expired_ = has_others && now >= expires_at_;
@@ -92,6 +95,7 @@ private:
   std::map<std::string, std::shared_ptr<const permissions>> permissions_; ///< A cache, by user name.
   std::uint64_t generation_ = 0;
   instant expires_at_{};
+  std::optional<instant> grace_ends_at_; ///< Until the next renewal.
   std::uint64_t renewals_ = 0;
   std::uint64_t renewals_before_change_ = 0; ///< When the generation last rose.
   bool is_expired_ = false;

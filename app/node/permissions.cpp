@@ -11,7 +11,7 @@ namespace {
 using commands::command;
 using commands::command_table;
 
-/// Limits the product of a command's keys and a user's patterns. In bytes compared: well under a second.
+/// Limits the product of a command's keys and a user's patterns. In steps of `glob`: well under a second.
 constexpr std::size_t most_check_work = std::size_t{64} << 20;
 constexpr std::size_t work_per_check = 8;
 
@@ -82,7 +82,8 @@ std::optional<denial> permissions::grant::check_keys(const command& row, command
   work += work_per_check * arguments.size();
   const auto used = commands::find_keys(row.key_specs(), arguments);
   if (!used)
-    return key_denial(""); // The arguments do not tell which keys the command means.
+    return key_denial("");        // The arguments do not tell which keys the command means.
+  auto last_allowed = keys.end(); // The keys of one command are mostly alike.
   for (const auto& one : *used) {
     const bool reads = (one.flags & flag::access) != 0;
     const bool writes = (one.flags & (flag::update | flag::insert | flag::remove)) != 0;
@@ -91,7 +92,9 @@ std::optional<denial> permissions::grant::check_keys(const command& row, command
       return work <= most_check_work && (each.reads || !reads) && (each.writes || !writes)
           && each.pattern.matches(one.key);
     };
-    if (std::none_of(keys.begin(), keys.end(), allows_key))
+    if (last_allowed == keys.end() || !allows_key(*last_allowed))
+      last_allowed = std::ranges::find_if(keys, allows_key);
+    if (last_allowed == keys.end())
       return key_denial(one.key);
   }
   if (row.name.starts_with("sort") && !reads_all_keys)

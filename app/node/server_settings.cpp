@@ -43,8 +43,6 @@ server_settings::pairs server_settings::matching(std::span<const std::string_vie
   const auto all = all_parameters();
   std::map<std::pair<std::size_t, bool>, std::string_view> names; // By parameter, and whether the name is its old one.
   for (const auto text : patterns) {
-    if (text.size() > commands::glob::most_wildcard_bytes) // No name is nearly as long.
-      continue;
     const commands::glob pattern{lower_case(text)};
     for (std::size_t i = 0; i < all.size(); ++i)
       for (const bool is_old : {false, true})

@@ -32,10 +32,11 @@ public:
     is_over_ = is_over_ || do_others_wait_ || is_late();
   }
   /// Reads the clock.
-  [[nodiscard]] bool is_late() const { return turn_time_ && turn_time_() - began_ >= length; }
+  [[nodiscard]] duration turn_time() const { return turn_time_ ? turn_time_() : duration{}; }
+  [[nodiscard]] bool is_late() const { return turn_time() - began_ >= length; }
 
   // The server serves its queue with a whole slice, however much of the turn other actors have used.
-  void begin_queue() { began_ = turn_time_ ? turn_time_() : duration{}; }
+  void begin_queue() { began_ = turn_time(); }
   void begin_quantum(bool do_others_wait) {
     is_over_ = false;
     do_others_wait_ = do_others_wait;

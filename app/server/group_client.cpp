@@ -45,8 +45,10 @@ void group_client::receive_own_answers(const request_batcher::delivery& delivere
   const auto& run = delivered.run;
   if (run.client == users_id) {
     node_.access.update(users::read_answer(delivered.answers.at(delivered.first)).table, true);
-    node_.access.renew(*users_asked_at_);
+    node_.access.renew(*users_asked_at_, node_.now);
     schedule_users_poll();
+    if (!node_.access.is_confirmed())
+      poll_users();
   } else if (run.client == memory_id) {
     node_.memory.end_entry();
   }

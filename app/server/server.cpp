@@ -197,6 +197,13 @@ void server::handle(event::input_ended, client_connection& from) {
   flush(from);
 }
 
+void server::handle(const event::hung_up& end, client_connection& one) {
+  one.core.hang_up();
+  clients_.hung_up(one, end.trouble);
+  if (group_.batcher().holds_any())
+    submit_soon();
+}
+
 void server::handle(const event::dismiss& order, client_connection& one) {
   one.core.dismiss(order.error);
   flush(one);

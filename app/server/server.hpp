@@ -70,7 +70,7 @@ private:
   void handle(const event::received& input, client_connection& from);
   void handle(event::written report, client_connection& to);
   void handle(event::input_ended, client_connection& from);
-  void handle(const event::hung_up& end, client_connection& one) { clients_.hung_up(one, end.trouble); }
+  void handle(const event::hung_up& end, client_connection& one);
   void handle(const event::dismiss& order, client_connection& one);
 
   // From the node.

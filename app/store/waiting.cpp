@@ -19,6 +19,8 @@ constexpr std::string_view unblocked_words = "UNBLOCKED client unblocked via CLI
 /// Replaces a reply whose receipt the node has confirmed. No client waits for this error.
 constexpr std::string_view received_reply = "-ERR the reply was received before, and is no longer kept\r\n";
 constexpr std::string_view too_large_words = "ERR the reply would exceed the limit of 48 MiB; nothing was taken";
+constexpr std::string_view no_room_words =
+    "BUSY replies of blocking commands exceed 256 MiB at this node; nothing was done, try again later";
 
 template <class Text>
 std::string as_words(const std::vector<Text>& arguments) {
@@ -63,7 +65,10 @@ bool waiting_clients::wait(kv::databases& all, std::string_view content, std::st
   }
   const auto read = call_of(call);
   std::string reply;
-  execute(all, read->header, read->arguments, true, reply, kv::max_answer_bytes, true);
+  if (has_no_room(all, who.home, call))
+    reply::append_error(reply, no_room_words);
+  else
+    execute(all, read->header, read->arguments, true, reply, kv::max_answer_bytes, true);
   out += reply;
   auto& one = all_[key];
   one.number = who.number;
@@ -145,6 +150,7 @@ void waiting_clients::answer(const client_key& who, client& one, std::string rep
   auto answered = client{};
   answered.number = one.number;
   answered.hash = one.hash;
+  answered.kept_bytes = one.kept_bytes;
   answered.reply = std::move(reply);
   std::swap(one, answered); // Assigning empty strings would not free the old strings' memory.
   note_change(who, one);
@@ -211,6 +217,7 @@ void waiting_clients::forget(kv::databases& all, clients::iterator who) {
   else if (one.now == phase::held)
     put_back(all, key, one);
   hash_ -= one.hash;
+  count_kept(key.first, one, 0);
   all_.erase(who);
 }
 
@@ -300,6 +307,8 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
   std::vector<std::string> undo;
   call present{read->arguments, all, key.first, reply_writer{reply, read->header.resp3, kv::max_answer_bytes}, 0};
   try {
+    if (has_no_room(all, who.first, one.call))
+      call::refuse(no_room_words);
     if (!commands::serve_from(present, key.second, undo))
       return;
   } catch (const refused& why) {
@@ -323,6 +332,20 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
   held_.emplace(one.due, who);
   changed_.push_back({who.first, who.second, one.number});
   note_change(who, one);
+}
+
+/// A pop moves its elements into the reply. The other commands copy them, so many clients can multiply one value.
+bool waiting_clients::has_no_room(kv::databases& all, const node_start& home, std::string_view call) const {
+  const auto kept = kept_bytes_.find(home);
+  return kept != kept_bytes_.end() && kept->second >= most_kept_bytes && all.context().level >= 2
+      && !can_be_undone(call);
+}
+
+void waiting_clients::count_kept(const node_start& home, client& one, std::size_t bytes) {
+  if (bytes == one.kept_bytes)
+    return;
+  if ((kept_bytes_[home] += bytes - std::exchange(one.kept_bytes, bytes)) == 0)
+    kept_bytes_.erase(home);
 }
 
 // -- snapshots --------------------------------------------------------------------------------------------------------
@@ -417,6 +440,7 @@ std::uint64_t waiting_clients::state_hash() const {
 }
 
 void waiting_clients::note_change(const client_key& who, client& one) {
+  count_kept(who.first, one, one.reply.size() >= large_reply_bytes ? one.reply.size() : 0);
   auto head = words_of(who, one);
   std::uint64_t words = 0;
   std::uint64_t sum = 0;

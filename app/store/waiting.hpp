@@ -27,6 +27,9 @@ public:
   /// waiting, and the elements go back. A node that still runs queues its clients again. From feature level 2 on, a
   /// command that cannot be undone keeps its reply instead, and XREAD goes on waiting.
   static constexpr std::int64_t held_ms = 2000;
+  /// The limit for the large replies that the state keeps for one node, from feature level 2 on. Beyond it, commands
+  /// that would copy a value into their reply are refused.
+  static constexpr std::size_t most_kept_bytes = std::size_t{256} << 20;
 
   /// Execute the content of `opcode::wait` and `opcode::end_wait`, and append one answer. Return false, and change
   /// nothing, if `content` is malformed.
@@ -80,6 +83,7 @@ private:
     kv::kind wants{};              ///< The type that these keys must have.
     bool reads_group = false;      ///< XREADGROUP, which also ends when its stream or group is deleted.
     std::uint64_t hash = 0;        ///< This client's share of `hash_`.
+    std::size_t kept_bytes = 0;    ///< Its share of `kept_bytes_`.
   };
   using clients = std::map<client_key, client>;
   [[nodiscard]] bool read_starts(std::string_view numbers);
@@ -107,11 +111,14 @@ private:
   [[nodiscard]] static std::string words_of(const client_key& who, const client& one);
   /// Updates the hash. Call when a client is new or its snapshot row has changed.
   void note_change(const client_key& who, client& one);
+  void count_kept(const node_start& home, client& one, std::size_t bytes);
+  [[nodiscard]] bool has_no_room(kv::databases& all, const node_start& home, std::string_view call) const;
 
   /// The starts of each node, the current start last. A late entry of an earlier start does nothing.
   std::map<std::uint64_t, std::vector<std::uint64_t>> starts_;
   clients all_;
-  std::uint64_t hash_ = 0; ///< The sum of all clients' hashes.
+  std::uint64_t hash_ = 0;                       ///< The sum of all clients' hashes.
+  std::map<node_start, std::size_t> kept_bytes_; ///< Of large replies.
   std::map<awaited_key, queue> queues_;
   std::set<std::pair<std::int64_t, client_key>> held_; ///< Sorted by when the elements go back.
   std::vector<waiter_id> changed_;

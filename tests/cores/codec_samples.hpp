@@ -132,7 +132,14 @@ inline std::optional<peer_message> decode(const encoded_message& message) {
 }
 
 inline encoded_message encode(const peer_message& message) {
-  return std::visit([](const auto& m) { return troupe::encode(m); }, message);
+  return std::visit(
+      [](const auto& m) {
+        if constexpr (requires { troupe::encode_with_times(m); })
+          return troupe::encode_with_times(m);
+        else
+          return troupe::encode(m);
+      },
+      message);
 }
 
 } // namespace troupe::testing

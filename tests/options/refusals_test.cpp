@@ -207,7 +207,8 @@ TEST_CASE("Every flag is given once, and with its value") {
         continue;
       const auto good = samples(of);
       const auto twice = refusal_of({name, of.flag() + "=" + good[0], of.flag() + "=" + good[1]});
-      must_say(twice, of.flag() + ": given twice, as \"" + good[0] + "\" and as \"" + good[1] + "\"; give it once");
+      if (!of.is_repeatable)
+        must_say(twice, of.flag() + ": given twice, as \"" + good[0] + "\" and as \"" + good[1] + "\"; give it once");
       CHECK(std::count(twice.begin(), twice.end(), '\n') == 2); // One fault, and that nothing was started.
       if (of.form == setting::shape::toggle)
         continue;

@@ -14,7 +14,7 @@ constexpr std::int64_t day = 86'400 * second;
 struct node {
   [[nodiscard]] std::int64_t true_time() const { return 20'000 * day + microseconds_at(now); }
   void pass(std::int64_t span) { now += std::chrono::microseconds{span}; }
-  void reads(std::int64_t ahead) { clock.clocks.note_own(true_time() + ahead, now); }
+  void reads(std::int64_t ahead) { clock.clocks.note_own(true_time() + ahead, now, now); }
   void receives(std::uint64_t id, std::int64_t ahead) { clock.clocks.note(peer_id{id}, true_time() + ahead, now, now); }
   void all_read(std::int64_t own, std::int64_t second_node, std::int64_t third_node) {
     reads(own);
@@ -78,13 +78,36 @@ TEST_CASE("A new leader whose clock is wrong starts from the voters' clocks") {
 
 TEST_CASE("A new leader goes on with its predecessor's log time while the clocks disagree") {
   node one;
-  one.clock.follow(one.true_time(), day, one.now);
+  one.clock.follow(term_number{1}, one.true_time(), day, one.now);
   CHECK(one.clock.error_of(peer_id{1}, one.now) == day);
   one.pass(5 * second);
   one.reads(day);
   one.receives(2, 0);
   one.lead();
   CHECK(one.stamp() == 0);
+}
+
+TEST_CASE("A heartbeat that is read late does not set a follower's log time back") {
+  node one;
+  const auto sent = one.true_time();
+  one.clock.follow(term_number{1}, sent, 0, one.now);
+  one.pass(5 * second);
+  one.clock.follow(term_number{1}, sent + second / 10, 0, one.now);
+  one.reads(0);
+  one.receives(3, day);
+  REQUIRE(one.lead().is_set);
+  CHECK(one.stamp() == -5 * second / 100);
+}
+
+TEST_CASE("A new leader takes no command while its predecessor's time is to be set back") {
+  node one;
+  one.clock.note_offset(0);
+  one.clock.follow(term_number{1}, one.true_time() + day, 0, one.now);
+  one.all_read(0, 0, 0);
+  one.knows_offset = false;
+  CHECK_FALSE(one.lead().is_set);
+  one.knows_offset = true;
+  CHECK(one.step().offset == day);
 }
 
 TEST_CASE("Log time follows the leader's clock if the others report none") {
@@ -112,15 +135,18 @@ TEST_CASE("A reading that is received late moves log time in no direction") {
   CHECK(one.clock.error_of(peer_id{2}, one.now) == 0);
 }
 
-TEST_CASE("A stall between the readings of the two clocks never puts log time ahead") {
+TEST_CASE("A stall between the readings of the two clocks moves no time") {
   node one;
+  one.clock.note_offset(0);
   one.members = configuration::of({peer_id{1}});
   one.reads(0);
   REQUIRE(one.lead().is_set);
   for (int i = 0; i < 10; ++i) {
-    one.pass(second / 5);
-    one.reads(-second / 5); // The wall clock was read before the stall.
-    CHECK(one.stamp() <= 0);
+    const auto before = one.now;
+    one.pass(i * second / 5);
+    one.clock.clocks.note_own(one.true_time() - i % 2 * i * second / 5, before, one.now); // Read before or behind it.
+    CHECK_FALSE(one.step().offset);
+    CHECK(one.stamp() == 0);
     one.reads(0);
     CHECK(one.stamp() == 0);
   }

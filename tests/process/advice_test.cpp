@@ -54,8 +54,9 @@ TEST_CASE("advice: a node that a longer --peers was to add names member add, and
   CHECK(words_after(contents(all.node(1).log), "run troupe ", "\"") == command);
 
   all.node(2).process.reset();
-  command.insert(command.end(), {"--ticket", all.tickets[2] = all.scratch / "ticket"});
-  const auto added = all.tool(1, command);
+  std::ranges::replace(command, std::string{"CLIENT-ADDRESS-OF-A-MEMBER"}, to_string(all.node(1).client));
+  std::ranges::replace(command, std::string{"FILE"}, all.tickets[2] = all.scratch / "ticket");
+  const auto added = run_to_end(command);
   require_end(added, 0, "is invited");
   CHECK(added.err == ""); // The founder lists both nodes already.
   auto start = words_after(added.out, "\n  troupe ");

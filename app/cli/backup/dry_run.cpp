@@ -96,7 +96,7 @@ void dry_run::check_memory(std::uint64_t bytes, bool replaces) const {
   const auto used = replaces ? 0 : all - std::min(all, info_field("mem_not_counted_for_evict"));
   if (most != 0 && used + bytes > most)
     throw given_up{exit_code::failed,
-                   to_string(at_) + ": the keys need at least " + size_in_words(bytes) + ", and maxmemory leaves "
+                   to_string(at_) + ": the keys need about " + size_in_words(bytes) + ", and maxmemory leaves "
                        + size_in_words(most - std::min(most, used)) + "; raise it on every node"};
 }
 
@@ -121,6 +121,9 @@ void dry_run::check_merges() {
   const auto nothing = commands::dump::payload_of({0, {}, kv::kind::set});
   for (const auto& [key, scratch] : merged_) {
     const auto about = "key " + shown(key) + " needs TROUPE MERGE, of release 0.3 and feature level 2";
+    if (info_field("raft_feature_level") == 1) // The command itself would raise it, and end the way back unasked.
+      throw given_up{exit_code::failed,
+                     to_string(at_) + ": " + about + "; first run troupe upgrade finish --at " + to_string(at_)};
     require_done(at_, client_.ask({"TROUPE", "MERGE", key, nothing}), about);
     if (scratch.empty())
       continue;

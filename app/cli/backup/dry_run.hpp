@@ -26,8 +26,7 @@ public:
   /// Takes note of a command that the restore will send.
   void add(const words& command);
 
-  /// Ends the checks. The keys take at least `bytes` of memory, and may free others if the restore `replaces`.
-  /// Raises the feature level if a command needs that, once all other checks have passed.
+  /// Ends the checks. The keys take about `bytes` of memory, and may free others if the restore `replaces`.
   void finish(std::uint64_t bytes, bool replaces);
 
 private:

@@ -1,5 +1,6 @@
 #include "app/cli/backup/key_commands.hpp"
 
+#include "app/commands/keys/memory_usage.hpp"
 #include "app/commands/rdb/merge.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/stream.hpp"
@@ -54,8 +55,8 @@ void count_part(const rdb_key& key, const kv::record& part, key_commands::outcom
   walk_strings(part, [&](std::string_view text) {
     if (text.size() > kv::max_answer_bytes)
       refuse_size(key, "a value", text.size(), kv::max_answer_bytes);
-    totals.bytes += text.size() + 1;
   });
+  totals.bytes += commands::memory_bytes_of(part);
 }
 
 /// Returns the commands of Redis that add a part's elements to the key. Returns none for a string or a stream.
@@ -123,9 +124,7 @@ key_commands::outcome key_commands::make(rdb_reader& from, const rdb_key& key, c
 /// Returns nothing, and has sent nothing, if `needs_whole_stream` and the key is a stream that RESTORE cannot make.
 std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, const rdb_key& key, const sender& send,
                                                             bool needs_whole_stream) try {
-  constexpr std::size_t least_key_overhead = 40;
   outcome totals;
-  totals.bytes = key.name.size() + least_key_overhead;
   bool has_begun = false;
   const auto take = [&](const kv::record& part) {
     if (needs_whole_stream && part.what() == kv::kind::stream)
@@ -135,7 +134,8 @@ std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, co
     send_part(key, part, send);
   };
   const auto bytes = std::min(part_bytes, node_.argument_bytes / 4);
-  const auto last = from.read_value({bytes, needs_whole_stream ? node_.argument_bytes : bytes,
+  // A payload names a stream's fields once for many entries, so it may be far smaller than the value.
+  const auto last = from.read_value({bytes, needs_whole_stream ? 8 * node_.argument_bytes : bytes,
                                      [&](const kv::record& part) { count_part(key, part, totals), take(part); }});
   count_part(key, last, totals);
   totals.is_empty = last.what() != kv::kind::string && last.what() != kv::kind::stream && last.size() == 0;

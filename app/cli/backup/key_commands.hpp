@@ -36,7 +36,7 @@ public:
     std::optional<words> single;
     bool is_empty = false;         ///< A collection without elements. It has no commands.
     std::uint64_t list_length = 0; ///< 0 for other types.
-    std::uint64_t bytes = 0;       ///< The least memory that the key takes in a node.
+    std::uint64_t bytes = 0;       ///< About the memory that the key takes in a node.
   };
 
   /// Receives the commands of a large key, in order. The first deletes the key. May throw.

@@ -95,7 +95,7 @@ private:
                    what + ": " + size_in_words(bytes) + " of " + size_in_words(file_.bytes().size()));
   }
 
-  /// Reads all of it, before anything is written. Returns the least memory that its keys take.
+  /// Reads all of it, before anything is written. Returns about the memory that its keys take.
   std::uint64_t look_at_file(key_commands& commands, dry_run& checks) {
     rdb_reader from{file_.bytes()};
     std::uint64_t bytes = 0;

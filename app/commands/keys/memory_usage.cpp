@@ -1,5 +1,7 @@
 // MEMORY USAGE, DEBUG OBJECT and DEBUG DIGEST: what the replica that is asked knows of its keys. The rows
 // of MEMORY and DEBUG themselves are in app/admin.
+#include "app/commands/keys/memory_usage.hpp"
+
 #include "app/commands/call.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/hash.hpp"
@@ -24,7 +26,9 @@ std::uint64_t rows_bytes(const kv::record& of) {
   return sum;
 }
 
-std::uint64_t bytes_of(const kv::record& one) {
+} // namespace
+
+std::uint64_t memory_bytes_of(const kv::record& one) {
   const auto head = sizeof(kv::record_block) + one.key().size() + allocation_bytes + place_bytes;
   switch (one.what()) {
   case kv::kind::string: return head + 2 * sizeof(std::uint64_t) + one.value().size();
@@ -39,6 +43,8 @@ std::uint64_t bytes_of(const kv::record& one) {
   return head;
 }
 
+namespace {
+
 void memory_usage(call& c) {
   for (std::size_t i = 3; i < c.size(); i += 2) {
     if (!c.is(i, "samples") || i + 1 == c.size())
@@ -48,7 +54,7 @@ void memory_usage(call& c) {
       call::refuse(count ? syntax_error : not_an_integer);
   }
   if (const auto* found = c.db.find(c[2]))
-    c.reply.integer(bytes_of(*found));
+    c.reply.integer(memory_bytes_of(*found));
   else
     c.reply.null();
 }
@@ -86,7 +92,7 @@ void debug_object(call& c) {
   constexpr std::size_t frame_bytes = 11; // The type, the version and the checksum.
   c.reply.status("Value at:0x0 refcount:1 encoding:"
                  + reply_text(c, std::array<std::string_view, 3>{"object", "encoding", c[2]}) + " serializedlength:"
-                 + std::to_string(dumped.size() > frame_bytes ? dumped.size() - frame_bytes : bytes_of(*found))
+                 + std::to_string(dumped.size() > frame_bytes ? dumped.size() - frame_bytes : memory_bytes_of(*found))
                  + " lru:0 lru_seconds_idle:0");
 }
 

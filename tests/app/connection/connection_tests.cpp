@@ -437,7 +437,7 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
         R"("snapshot":{"index":6,"bytes":700},"disk_full":false,"can_vote":true,"has_say":true,"longest_leader_silence_us":0,"followers":)"
         R"([{"id":1,"match":12,"lag":0,"connected":true,"can_vote":true,"has_say":true},)"
         R"({"id":3,"match":4,"lag":8,"connected":false,"can_vote":false,"has_say":false}],"waits_for":null,)"
-        R"("feature_level":1,"promised_level":1,"supported_level":1})"s;
+        R"("feature_level":1,"promised_level":1,"supported_level":1,"time_ahead_ms":0,"clocks_off":[]})"s;
     CHECK_EQ(node.hears(client), "+OK\r\n$" + std::to_string(json.size()) + "\r\n" + json + "\r\n+PONG\r\n");
   }
   GIVEN("no leader") {

@@ -115,6 +115,42 @@ TEST_CASE("A node that has missed a change of the users serves nobody by the old
   }
 }
 
+TEST_CASE("An answer that a paused node receives after the lease confirms no later command") {
+  member_gateway node;
+  const auto client = node.client_comes();
+  node.asks(client, "ACL SETUSER u on >pw ~* +@all\r\n");
+  CHECK(node.asks(client, "AUTH u pw\r\n") == "+OK\r\n");
+  node.passed += access_control::lease;
+  node.says(client, "SET early 1\r\n");
+  node.turn_ends();
+  const auto lookup = node.answered = node.batches.rbegin()->first;
+  const submission_answered answer{lookup, 0, carried_out(node.batches.at(lookup), node.store, 0, 0xffffffff)};
+  node.apply_elsewhere(users::set_user_entry("u", std::vector<std::string>{"-set"}));
+  node.passed += access_control::lease;
+  node.says(client, "SET late 1\r\n");
+  node.step(answer);
+  CHECK(node.asks(client, "").starts_with("+OK\r\n-NOPERM"));
+}
+
+TEST_CASE("A node's own commands wait for a cluster's first change of users, but not for long") {
+  member_gateway node;
+  const auto client = node.client_comes();
+  CHECK(node.asks(client, "SET k 1\r\n") == "+OK\r\n");
+  node.apply_elsewhere(users::set_user_entry("default", std::vector<std::string>{"-config"}));
+  node.passed += access_control::lease;
+  node.says(client, "CONFIG SET maxmemory 0\r\n");
+  CHECK(node.hears(client).empty());
+  SUBCASE("the leader answers") {
+    node.asks(node.client_comes(), "");
+    CHECK(node.after(2ms, client).starts_with("-NOPERM"));
+  }
+  SUBCASE("no leader does") {
+    node.passed += access_control::grace;
+    node.wakes();
+    CHECK(node.hears(client) == "+OK\r\n");
+  }
+}
+
 TEST_CASE("CONFIG SET requirepass is refused while the user default has passwords of its own") {
   fake_gateway node;
   const auto admin = node.client_comes();

@@ -67,8 +67,7 @@ std::uint64_t caching_client_of(fake_gateway& house, const words& options = {}) 
 
 constexpr std::string_view all_invalidated = ">2\r\n$10\r\ninvalidate\r\n_\r\n";
 
-// -- time
-// --------------------------------------------------------------------------------------------------------------
+// -- time ------------------------------------------------------------------------------------------------------------
 
 TEST_CASE("A pipeline of slow commands stops with its time slice, and takes turns with other clients") {
   slow_gateway house;
@@ -90,6 +89,32 @@ TEST_CASE("A pipeline of slow commands stops with its time slice, and takes turn
   }
   CHECK(replies == times(1000, ":1\r\n"));
   CHECK(turns < 200);
+}
+
+TEST_CASE("Commands that wait for a time slice run, though their client hangs up") {
+  slow_gateway house;
+  const auto id = house.client_comes();
+  house.says(house.client_comes(), times(100, "CLIENT ID\r\n"));
+  house.says(id, times(1000, "INCR n\r\n"));
+  house.hangs_up(id);
+  const auto other = house.client_comes();
+  for (int i = 0; i < 100; ++i)
+    house.next_turn();
+  house.asks(other, "");
+  CHECK(house.asks(other, "GET n\r\n") == "$4\r\n1000\r\n");
+}
+
+TEST_CASE("A few commands of the node in a transaction run together, though others wait") {
+  slow_gateway house;
+  const auto id = house.client_comes();
+  house.says(house.client_comes(), times(500, "CONFIG SET slowlog-max-len 2\r\n"));
+  house.says(id, "MULTI\r\nCONFIG SET slowlog-max-len 1\r\nCONFIG GET slowlog-max-len\r\nEXEC\r\n");
+  std::string replies;
+  for (int i = 0; i < 20; ++i) {
+    house.next_turn();
+    replies += house.asks(id, "");
+  }
+  CHECK(replies.ends_with("slowlog-max-len\r\n$1\r\n1\r\n"));
 }
 
 TEST_CASE("The node's commands in a transaction take many time slices, and one reply") {
@@ -210,7 +235,7 @@ TEST_CASE("No command of the table, with large arguments and beside 5,000 connec
       house.hangs_up(id);
       house.core.node().paused = {};
       house.hears(monitor);
-      house.hears(caching);
+      house.asks(caching, "");
       house.batches.clear();
     }
   const auto last = house.client_comes();
@@ -220,8 +245,7 @@ TEST_CASE("No command of the table, with large arguments and beside 5,000 connec
   CHECK(house.is_there(caching));
 }
 
-// -- what a node builds itself
-// -----------------------------------------------------------------------------------------
+// -- what a node builds itself ---------------------------------------------------------------------------------------
 
 TEST_CASE("Commands that the node executes have limits for arguments and replies") {
   fake_gateway house;
@@ -237,6 +261,13 @@ TEST_CASE("Commands that the node executes have limits for arguments and replies
       house.asks(id, "MULTI\r\n" + times(8, request(with({"COMMAND", "INFO"}, 4000, "client"))) + "EXEC\r\n");
   CHECK(replies.size() < kv::max_answer_bytes + 1024);
   CHECK(bool{replies.ends_with("-ERR the reply would exceed the limit of 48 MiB; ask for less\r\n")});
+}
+
+TEST_CASE("CONFIG GET limits its patterns, and COMMAND GETKEYS takes any command") {
+  fake_gateway house;
+  const auto id = house.client_comes();
+  CHECK(house.asks(id, request(with({"CONFIG", "GET"}, 17, times(200, "[a-z]")))).starts_with("-ERR the patterns"));
+  CHECK(house.asks(id, request(with({"COMMAND", "GETKEYS", "DEL"}, 20'000, "k"))).starts_with("*20000\r\n"));
 }
 
 TEST_CASE("Names, settings and prefixes have limits") {
@@ -264,12 +295,17 @@ TEST_CASE("A command is refused if its keys times the user's patterns are too ma
   for (int i = 0; i < 1000; ++i)
     rules.push_back("~" + std::to_string(i) + ":*");
   REQUIRE(house.asks(id, request(rules) + "AUTH app any\r\n") == "+OK\r\n+OK\r\n");
-  CHECK(house.asks(id, request(with({"EXISTS"}, 1000, "999:k"))) == ":0\r\n");
-  CHECK(house.asks(id, request(with({"EXISTS"}, 100'000, "999:k"))).starts_with("-ERR too many keys to check"));
+  auto keys = with({"EXISTS"}, 100'000, "999:k");
+  CHECK(house.asks(id, request(keys)) == ":0\r\n");
+  for (std::size_t i = 1; i < keys.size(); i += 2)
+    keys[i] = "998:k";
+  CHECK(house.asks(id, request(keys)).starts_with("-ERR too many keys to check"));
+  REQUIRE(house.asks(id, request({"ACL", "SETUSER", "app", "resetkeys", "~*" + std::string(600, '?') + "x*"}))
+          == "+OK\r\n");
+  CHECK(house.asks(id, request(with({"EXISTS"}, 8000, std::string(700, 'k') + 'x'))).starts_with("-ERR too many keys"));
 }
 
-// -- pushes
-// ------------------------------------------------------------------------------------------------------------
+// -- pushes ----------------------------------------------------------------------------------------------------------
 
 TEST_CASE("MONITOR cuts a long command, and monitors that do not read stay within the bound of all output") {
   auto limits = with_bounds(std::size_t{256} << 20, std::size_t{8} << 20);
@@ -336,8 +372,7 @@ TEST_CASE("The table of tracked keys has a limit in bytes, and shrinks in small 
   CHECK(table.keys() == count - invalidated);
 }
 
-// -- memory
-// ------------------------------------------------------------------------------------------------------------
+// -- memory ----------------------------------------------------------------------------------------------------------
 
 TEST_CASE("What a connection remembers between commands counts as its input") {
   fake_gateway house{with_bounds(100'000, std::size_t{1} << 30)};

@@ -76,7 +76,10 @@ TEST_CASE("A read in the log runs only at the replica that replies") {
   CHECK(two.apply(as_read({"keys", "*"})) == "*1\r\n$1\r\nk\r\n");
   CHECK(two.dropped == "$-1\r\n");
   CHECK(dump(two.replying) == dump(two.other));
-  CHECK_THROWS_AS(two.apply(as_read({"a-later-read"})), commands::unknown_entry);
+  const auto unknown = as_read({"a-later-read"});
+  const command entry{log_index{two.index + 1}, term_number{1}, 1000, 0, unknown, 1, false};
+  answer_list unused;
+  CHECK_THROWS_AS(static_cast<void>(two.other.apply({&entry, 1}, unused)), commands::unknown_entry);
 }
 
 TEST_CASE("Reads that change the state run at every replica") {
@@ -159,7 +162,7 @@ TEST_CASE("A command that costs the product of its inputs is refused by all repl
       with({"bitfield", large}, {"incrby", "u8", "0", "1"}, 1000),
       {"sort", "list", "by", "weight:*", "store", "to"},
       {"sort", "list", "by", large + "*", "store", "to"},
-      {"sort", "list", "get", large + "*", "store", "to"},
+      {"sort", "list", "get", large + "*", "alpha", "store", "to"},
       with(with({"xreadgroup", "group", "g", large, "streams"}, {"s"}, 1000), {"0"}, 1000),
   };
   const auto before = two.other.state_hash();
@@ -221,7 +224,10 @@ TEST_CASE("A pattern with wildcards has a limit, and one with only stars has non
   CHECK(ask({"keys"}, std::string(1999, 'k') + "*").starts_with("*1\r\n"));
   for (const auto& each : {line{"keys"}, line{"scan", "0", "match"}, line{"hscan", "h", "0", "match"},
                            line{"sscan", "s", "0", "match"}, line{"zscan", "z", "0", "match"}})
-    CHECK(ask(each, std::string(1025, '?')).starts_with("-ERR a pattern with ? or [ may have 1024 bytes"));
+    CHECK(ask(each, std::string(1025, '?')).starts_with("-ERR a pattern may have 1024 of ? and ["));
+  CHECK(ask({"keys"}, "?" + std::string(1998, 'k') + "*").starts_with("*1\r\n"));
+  CHECK(ask({"keys"}, "*?" + std::string(1023, 'k') + "*").starts_with("*1\r\n"));
+  CHECK(ask({"keys"}, "*?" + std::string(1024, 'k') + "*").starts_with("-ERR a pattern may"));
 }
 
 } // namespace troupe::testing::costs

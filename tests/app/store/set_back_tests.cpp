@@ -91,6 +91,20 @@ TEST_CASE("A held element keeps its remaining time when the time is set back") {
   CHECK(one.run({"LLEN", "q"}) == ":1\r\n");
 }
 
+TEST_CASE("One entry does not multiply a value beyond the limit of kept replies") {
+  replica one;
+  std::vector<resp::waiting_command> readers;
+  for (std::uint64_t client = 1; client <= 18; ++client)
+    readers.push_back(one.block(client, {"XREAD", "BLOCK", "0", "STREAMS", "s", "$"}));
+  one.run({"XADD", "s", "1-1", "field", std::string(std::size_t{16} << 20, 'x')});
+  for (std::size_t i = 0; i < readers.size(); ++i)
+    CHECK(one.resume(readers[i]).substr(0, 5) == (i < 16 ? "*1\r\n*" : "-BUSY"));
+  const resp::waiting_command late{{{2, 1}, 19, 1}, call_of({"XREAD", "BLOCK", "0", "STREAMS", "s", "0"}), {}, 2};
+  CHECK(one.apply(late.entry()).substr(0, 5) == "-BUSY");
+  one.apply(resp::receipt_of(readers.front().who()));
+  one.block(20, {"XREAD", "BLOCK", "0", "STREAMS", "s", "$"});
+}
+
 TEST_CASE("A blocking command runs once, though its node pauses for seconds") {
   for (const feature_level level : {1, 2}) {
     CAPTURE(level);
