@@ -101,7 +101,8 @@ bool needs_users(const connection_call& c) {
       return false;
     // The user, or its password, may have been made a moment ago through another node.
     const auto user = node.access.find(given->user, node.requirepass());
-    return !user || needs_renewal(c) || (user->needs_no_password && given->user == users::default_user)
+    return !user || (node.access.knows_users() && needs_renewal(c))
+        || (user->needs_no_password && given->user == users::default_user)
         || !node.access.log_in(given->user, given->password, client.who.origin, node.requirepass());
   }
   if (node.access.knows_users())

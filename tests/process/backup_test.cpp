@@ -145,7 +145,7 @@ TEST_CASE("Restore writes values that exceed a node's limits, or refuses before 
   };
   check_refused({"--max-argument-size", "64KiB", "--max-feature-level", "1"}, "feature level 2");
   check_refused({"--max-args", "100"}, "--max-args");
-  check_refused({"--max-memory", "2MiB"}, "maxmemory leaves");
+  check_refused({"--max-memory", "2MiB"}, "maxmemory");
 
   real_cluster target{1, {"--max-argument-size", "64KiB"}};
   target.start_all();

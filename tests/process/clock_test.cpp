@@ -71,7 +71,7 @@ TEST_CASE("A leader whose clock jumps ahead expires no key, and is named") {
   clocks.set(leader, "+1d");
   CHECK(logs(three, leader, "event=clock_off node=" + id));
   CHECK(three.info(leader).find("raft_clocks_off:" + id + "=86") != std::string::npos);
-  CHECK(three.status(leader, "text").out.find("clock     node " + id + " is 86") != std::string::npos);
+  CHECK(three.status(leader, "table").out.find("clock     node " + id + " is 86") != std::string::npos);
   REQUIRE(three.call(leader, {"SET", "during", "1", "EXAT", in_ten_minutes()}).is_ok());
   for (const auto& each : three.cluster.members()) {
     CHECK(three.get(each.id, "before") == "1");
@@ -110,7 +110,7 @@ TEST_CASE("Below feature level 2, a node whose time is ahead names the remedy") 
   real_cluster one{1, {"--max-feature-level", "1"}, clocks.program()};
   write_a_day_ahead(one, clocks);
   CHECK(logs(one, peer_id{1}, "event=log_time_ahead"));
-  CHECK(one.status(peer_id{1}, "text").out.find("upgrade finish") != std::string::npos);
+  CHECK(one.status(peer_id{1}, "table").out.find("setting it back needs feature level 2") != std::string::npos);
 }
 
 TEST_CASE("A follower that stood still does not take old heartbeats for a fresh state") {

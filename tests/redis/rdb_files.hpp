@@ -38,7 +38,10 @@ namespace troupe::testing {
 }
 
 [[nodiscard]] inline std::string saved_by(oracle& redis) {
-  REQUIRE_EQ(redis.ask({"SAVE"}), "+OK\r\n");
+  auto reply = redis.ask({"SAVE"});
+  while (reply.starts_with("-ERR Background save")) // redis-server notices within 100 ms that its child has ended.
+    reply = redis.ask({"SAVE"});
+  REQUIRE_EQ(reply, "+OK\r\n");
   return bytes_of_file(path_at(redis));
 }
 

@@ -16,6 +16,7 @@ struct member_gateway : fake_gateway {
     core.node().home.node = 1;
     for (const std::uint8_t id : {1, 2})
       core.node().members.members[peer_id{id}] = {.disk = uuid{{id}}, .votes = true};
+    core.node().access.renew(now(), now());
   }
 
   /// Lets time pass, and answers what the node has submitted by then.
