@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include <iomanip>
 #include <algorithm>
+#include <iomanip>
 #include <sstream>
 
 namespace troupe {
@@ -89,7 +89,7 @@ std::string status_table_text(const node_status& status) {
     out << "founded   not yet: " << status.waits_for << '\n';
   for (const auto& [id, ahead] : status.clocks_off)
     out << "clock     node " << id.value() << " is " << std::abs(ahead) << (ahead > 0 ? " ms ahead" : " ms behind")
-        << ": set its clock, and run NTP there\n";
+        << " by the cluster's time: check the clocks of all nodes, and run NTP\n";
   if (status.time_ahead_ms > 0)
     out << "time      " << status.time_ahead_ms << " ms ahead of the clocks, so keys expire too early; "
         << (status.level < 2u ? "setting it back needs feature level 2: see troupe upgrade finish --help\n"

@@ -72,6 +72,7 @@ std::string scenario_for(mutant awake) {
   switch (awake) {
   case mutant::E15: return "tests/mutants/after-a-failover.scenario";
   case mutant::S2: return "tests/mutants/snapshot-within-the-log.scenario";
+  case mutant::Q4: return "tests/mutants/late-refusal.scenario";
   case mutant::M1: return "stage/scenarios/change-in-a-new-term.scenario";
   default: return {};
   }

@@ -11,15 +11,17 @@ namespace {
 
 using namespace std::chrono_literals;
 
+/// The loader expands $LIB.
+constexpr const char* preload = "LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1'";
+
 /// The wall clocks of the nodes that are started through `program()`. Their monotonic clocks stay true.
 class wall_clocks {
 public:
   wall_clocks() {
-    // The third word is the node's id: troupe node --id N. The loader expands $LIB.
+    // The third word is the node's id: troupe node --id N.
     std::ofstream{program()} << "#!/bin/sh\nexport FAKETIME_TIMESTAMP_FILE=\"" << (files_ / "clock-") << "$3\"\n"
                              << "export FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1\n"
-                             << "LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1' exec \"" << troupe_program
-                             << "\" \"$@\"\n";
+                             << preload << " exec \"" << troupe_program << "\" \"$@\"\n";
     std::filesystem::permissions(program(), std::filesystem::perms::owner_all);
     for (const std::uint64_t id : {1, 2, 3})
       set(peer_id{id}, "+0");
@@ -111,6 +113,22 @@ TEST_CASE("Below feature level 2, a node whose time is ahead names the remedy") 
   write_a_day_ahead(one, clocks);
   CHECK(logs(one, peer_id{1}, "event=log_time_ahead"));
   CHECK(one.status(peer_id{1}, "table").out.find("setting it back needs feature level 2") != std::string::npos);
+}
+
+TEST_CASE("A restore keeps the keys that have expired only by the clock of its own machine") {
+  real_cluster one{1};
+  const peer_id self{1};
+  one.start_all();
+  one.set(self, "any", "1");
+  REQUIRE(one.call(self, {"SET", "session", "alice", "EX", "600"}).is_ok());
+  const auto at = to_string(one.cluster.at(self).client);
+  const auto file = one.scratch / "backup.rdb";
+  REQUIRE(run_to_end({"backup", "--at", at, file}).end.words() == "exit code 0");
+  REQUIRE(one.call(self, {"FLUSHALL"}).is_ok());
+  const auto restore = std::string{"FAKETIME=+1d FAKETIME_DONT_FAKE_MONOTONIC=1 "} + preload + " '" + troupe_program
+      + "' restore --at " + at + " '" + file + "'";
+  REQUIRE(std::system(restore.c_str()) == 0);
+  CHECK(one.get(self, "session") == "alice");
 }
 
 TEST_CASE("A follower that stood still does not take old heartbeats for a fresh state") {

@@ -8,6 +8,7 @@
 #include "app/cli/backup/restored_users.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
+#include "app/protocol/integer.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -49,6 +50,7 @@ public:
         throw given_up{exit_code::usage, in_plain(settings_.file) + ": " + file_.trouble()};
       const rdb_reader head{file_.bytes()}; // What is no RDB file needs no server.
       dry_run checks{client_, settings_.at};
+      look_at_clock();
       std::random_device dice;
       key_commands commands{checks.target(), std::uint64_t{dice()} << 32 | dice()};
       const auto bytes = look_at_file(commands, checks);
@@ -70,7 +72,7 @@ public:
       std::cout << "; users: " << user_commands_.size() << " restored, " << users_->all().size() - user_commands_.size()
                 << " kept as the cluster had them";
     if (users_ && users_->find(users::default_user)->needs_no_password)
-      std::cout << "\nthe backup has no password for default: each node has its own (--password-file)";
+      std::cout << "\nthe backup has no password for default: a node without --password-file admits everybody";
     std::cout << std::endl;
     return exit_code::ok;
   }
@@ -78,7 +80,7 @@ public:
 private:
   exit_code refuse(const given_up& why) {
     progress_.clear();
-    std::cerr << "troupe restore: " << why.words;
+    std::cerr << "troupe restore: " << why.words.substr(0, why.words.find_last_not_of('.') + 1);
     if (written_ > 0)
       std::cerr << ". " << keys_in_words(written_)
                 << " are written; once that is mended, run it again with --replace: it begins anew";
@@ -102,7 +104,7 @@ private:
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 1000 == 0)
         tell("checking", from.read_bytes());
-      if (key->has_expired(begun_at_))
+      if (key->has_expired(begun_at_ - ahead_))
         continue;
       const auto made = commands.make(from, *key, [&](const words& command) { checks.add(command); });
       if (made.single)
@@ -116,6 +118,13 @@ private:
     }
     users_ = settings_.keys_only ? nullptr : from.saved_users();
     return bytes;
+  }
+
+  /// A key is left out as expired only if the node agrees, since this machine's clock may be ahead.
+  void look_at_clock() {
+    const auto time = client_.ask({"TIME"});
+    if (const auto seconds = time.elements.empty() ? std::nullopt : strict_integer(time.elements.front().text))
+      ahead_ = std::max<std::int64_t>(0, unix_milliseconds() - (*seconds + 1) * 1000);
   }
 
   /// What is there stays there, unless its owner says otherwise.
@@ -160,7 +169,7 @@ private:
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 100 == 0)
         tell("writing " + keys_in_words(written_), from.read_bytes());
-      if (key->has_expired(std::max(begun_at_, unix_milliseconds()))) {
+      if (key->has_expired(std::max(begun_at_, unix_milliseconds()) - ahead_)) {
         ++expired_;
         continue;
       }
@@ -249,6 +258,7 @@ private:
   std::vector<words> batch_;
   std::size_t batch_bytes_ = 0;
   bool has_begun_ = false; ///< A write was sent, answered or not.
+  std::int64_t ahead_ = 0; ///< How far this machine's clock is ahead of the node's, in milliseconds.
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
 };

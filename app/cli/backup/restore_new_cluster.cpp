@@ -108,6 +108,8 @@ void print_next_steps(const std::string& cluster, const std::map<peer_id, std::s
   for (const auto& [id, directory] : members)
     std::cout << "  troupe node --cluster " << cluster << " --id " << id.value() << " --peers " << peers
               << " --client HOST:PORT --data " << shell_word(directory) << '\n';
+  std::cout
+      << "It starts at feature level 1. Unless it is to run release 0.2, raise that with troupe upgrade finish.\n";
 }
 
 } // namespace
