@@ -183,12 +183,16 @@ private:
     if (furthest == nullptr)
       return left;
     auto index = furthest->last_index();
+    auto time = std::int64_t{1} << 60;
     const auto apply = [&](const std::string& content) {
       answer_list answers;
-      const command one{log_index{++index}, term_number{1}, std::int64_t{1} << 60, 0, content};
+      const command one{log_index{++index}, term_number{1}, time, 0, content};
       static_cast<void>(furthest->apply({&one, 1}, answers));
       return elements_in(answers.bytes);
     };
+    // An element that goes back may be served to another worker, and is then held again.
+    for (std::size_t i = 0; i < workers_.size(); ++i, time += 2000 * commands::waiting_clients::held_ms)
+      apply(as_entry({"DBSIZE"}));
     for (unsigned i = 0; i < queues_; ++i)
       for (auto& each : apply(as_entry({"LRANGE", "q" + std::to_string(i), "0", "-1"})))
         left.insert(std::move(each));
