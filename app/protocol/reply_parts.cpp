@@ -14,9 +14,9 @@ std::size_t first_reply_bytes(std::string_view replies) {
     if (end == std::string_view::npos)
       return replies.size();
     const auto type = replies[at];
-    const auto count = strict_integer(replies.substr(at + 1, end - at - 1)).value_or(0);
+    const auto count = strict_integer(replies.substr(at + 1, end - at - 1)).value_or(-1);
     at = end + 2;
-    if (count <= 0)
+    if (count < 0)
       continue; // Nothing follows, or it is a line and no number.
     const auto held = static_cast<std::uint64_t>(count);
     if (type == '$' || type == '=' || type == '!')
