@@ -98,6 +98,7 @@ async function main([port, mode]) {
   client.on("error", (error) => console.error(`the connection is lost: ${error.message}`)); // It comes back by itself.
   await client.connect();
   const server = openShop(client).listen(0, "127.0.0.1");
+  server.keepAliveTimeout = 0; // On a busy machine, its end would race with the next request.
   await once(server, "listening");
   await (mode === "through-failures" ? throughFailures(server) : ordinaryDay(server, client));
   server.close();
