@@ -144,7 +144,7 @@ TEST_CASE("A stall between the readings of the two clocks moves no time") {
   for (int i = 0; i < 10; ++i) {
     const auto before = one.now;
     one.pass(i * second / 5);
-    one.clock.clocks.note_own(one.true_time() - i % 2 * i * second / 5, before, one.now); // Read before or behind it.
+    one.clock.clocks.note_own(one.true_time() - second / 5 * i * (i % 2), before, one.now); // Read before or behind it.
     CHECK_FALSE(one.step().offset);
     CHECK(one.stamp() == 0);
     one.reads(0);
