@@ -66,6 +66,7 @@ constexpr std::array rows{
     mutant_row{mutant::O3_again, "O3_again", "a node that is refused is in another life at each start", "-"},
     mutant_row{mutant::O3_late, "O3_late", "what a node said in its last life, heard late, is taken for a copy's", "-"},
     mutant_row{mutant::Z5, "Z5", "a leader sends without waiting for answers", "scylladb #11559"},
+    mutant_row{mutant::C4, "C4", "an ended client session begins again when the time is set back", "-"},
     mutant_row{mutant::D1, "D1", "a read takes a key for expired by its own node's clock: others see it again", "-"},
     mutant_row{mutant::D2, "D2", "of a transaction only the first command is carried out", "-"},
     mutant_row{mutant::D3, "D3", "a node lets keys expire by the latest clock it has met, not by the log's", "-"},

@@ -76,6 +76,7 @@ enum class mutant : std::uint8_t {
   O3_late,
   O3_again,
   Z5,
+  C4,
   D1,
   D2,
   D3,

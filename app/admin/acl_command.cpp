@@ -60,7 +60,7 @@ void list_categories(node_call& c) {
 
 void dry_run(node_call& c) {
   const auto who = user_named(c, c[2]);
-  const auto arguments = c.arguments.subspan(3);
+  const auto arguments = c.node.table.unwrap(c.arguments.subspan(3));
   const auto* row = c.node.table.find(arguments);
   if (!who)
     return c.reply.error("ERR User '" + std::string{c[2]} + "' not found");

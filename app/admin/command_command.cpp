@@ -156,7 +156,7 @@ void list_commands(node_call& c) {
 
 void get_keys(node_call& c) {
   const bool with_flags = c.is(1, "getkeysandflags");
-  const auto arguments = c.arguments.subspan(2);
+  const auto arguments = c.node.table.unwrap(c.arguments.subspan(2));
   const auto* row = c.node.table.find(arguments);
   if (row == nullptr || !row->subcommands.empty())
     return c.reply.error("ERR Invalid command specified");

@@ -80,6 +80,8 @@ enum : command_flags {
   unlisted = 1U << 26,     ///< A subcommand that ACL, COMMAND and statistics know only as its container.
   unsupported = 1U << 27,  ///< Always refused. It has a row so that clients and ACL rules find it.
   leaves_trace = 1U << 28, ///< A read that changes the state if it runs as an entry: see `databases::may_keep`.
+  local_reply = 1U << 29,  ///< Replicas may reply differently, so no session can store the reply.
+  wraps = 1U << 30,        ///< Another command follows its first `wrapper_words`. Keys and permissions are that one's.
 };
 
 /// Returns the bit of an ACL category. A name that is none does not compile in a row.
@@ -91,6 +93,8 @@ constexpr category_set category(std::string_view name) {
 }
 
 } // namespace row_words
+
+inline constexpr std::size_t wrapper_words = 4;
 
 struct command {
   std::string_view name = {}; ///< Lower case. A subcommand is `container|name`.

@@ -114,6 +114,12 @@ const command* command_table::find(command_words arguments) const {
   return nullptr;
 }
 
+command_words command_table::unwrap(command_words arguments) const {
+  const auto* row = find(arguments.front());
+  return row != nullptr && row->has(wraps) && row->takes(arguments.size()) ? arguments.subspan(wrapper_words)
+                                                                           : arguments;
+}
+
 const command& resolve(const command& named, command_words arguments) {
   if (arguments.size() < 2)
     return named;

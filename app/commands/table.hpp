@@ -27,6 +27,8 @@ public:
   [[nodiscard]] const command* find(std::string_view name) const;
   /// Finds the row that runs `arguments`, also of a subcommand whose container is not in this table.
   [[nodiscard]] const command* find(command_words arguments) const;
+  /// Returns the command that `arguments` wrap, or else `arguments`.
+  [[nodiscard]] command_words unwrap(command_words arguments) const;
 
 private:
   std::vector<command> rows_; ///< Commands, listed subcommands, unlisted ones; each part in order of names.

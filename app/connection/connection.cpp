@@ -2,6 +2,7 @@
 
 #include "app/connection/authorization.hpp"
 #include "app/connection/dispatch.hpp"
+#include "app/connection/once_command.hpp"
 #include "app/connection/upload_submission.hpp"
 #include "app/connection/waiting_command.hpp"
 #include "app/node/missing_commands.hpp"
@@ -217,7 +218,9 @@ void connection::receive_refusal(const operation_run& run, refusal why) {
     const auto sequence = run.first_sequence + i;
     const bool is_write = sequence != pipeline::preparation_sequence
         && state_.requests.replies().at(sequence).what == reply_queue::awaits::write;
-    const auto reply = error_reply(refusal_text(why, is_write, state_.node.waits_for));
+    const auto reply = is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once
+        ? error_reply(once_uncertain)
+        : error_reply(refusal_text(why, is_write, state_.node.waits_for));
     if (is_for_pending(sequence))
       step_pending(pending_command::answered{reply, why});
     else

@@ -62,6 +62,7 @@ struct connection_state {
 /// A command that is being dispatched. The number of its arguments is checked already.
 struct connection_call : client_request {
   connection_state& connection;
+  const connection_call* wrapper = nullptr; ///< The TROUPE.ONCE around the command, if there is one.
 
   [[nodiscard]] std::size_t size() const { return arguments.size(); }
   [[nodiscard]] std::string_view operator[](std::size_t i) const { return arguments[i]; }
@@ -105,6 +106,7 @@ struct connection_call : client_request {
 extern const command_group level_commands;
 extern const command_group maintenance_commands;
 extern const command_group member_commands;
+extern const command_group once_commands;
 extern const command_group reset_commands;
 extern const command_group transaction_commands;
 extern const command_group user_commands;

@@ -3,6 +3,7 @@
 #include "app/connection/authorization.hpp"
 #include "app/connection/level_commands.hpp"
 #include "app/connection/node_execution.hpp"
+#include "app/connection/once_command.hpp"
 #include "app/connection/store_submission.hpp"
 #include "app/connection/transaction_commands.hpp"
 #include "app/node/client_reports.hpp"
@@ -24,6 +25,8 @@ bool is_paused(const connection_call& c) {
 }
 
 dispatch_result run(connection_call& c) {
+  if (c.wrapper != nullptr) [[unlikely]]
+    return submit_once(c);
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
   if (c.connection.node.level < c.row.since)
@@ -53,7 +56,8 @@ const commands::command_table& all_commands() {
     std::vector groups{&acl_commands,        &basic_commands,       &client_commands,      &command_commands,
                        &config_commands,     &debug_commands,       &node_commands,        &script_commands,
                        &statistics_commands, &level_commands,       &maintenance_commands, &member_commands,
-                       &reset_commands,      &transaction_commands, &user_commands,        &wait_commands};
+                       &reset_commands,      &transaction_commands, &user_commands,        &wait_commands,
+                       &once_commands};
     groups.insert(groups.end(), commands::store_groups().begin(), commands::store_groups().end());
     return groups;
   }()};
@@ -61,6 +65,8 @@ const commands::command_table& all_commands() {
 }
 
 dispatch_result dispatch(connection_call& c) {
+  if (c.row.has(wraps)) [[unlikely]]
+    return std::get<commands::connection_handler>(c.row.run)(c);
   if (!c.row.takes(c.size()) || !c.row.subcommands.empty())
     if (const auto error = commands::check_arguments(c.row, c.arguments); !error.empty())
       return c.reject(error);

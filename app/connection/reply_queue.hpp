@@ -26,6 +26,7 @@ public:
     awaits what = awaits::nothing; ///< `nothing`: `text` is the reply.
     bool needs_resp3 = false;      ///< The answer comes in RESP2, and the client uses RESP3.
     bool is_muted = false;         ///< The client wants no reply.
+    bool is_once = false;          ///< The request is TROUPE.ONCE, so the client may repeat it.
     std::uint32_t values = 0;      ///< How many values of the store the reply may bring.
     std::string text;
     command_timer::mark mark;

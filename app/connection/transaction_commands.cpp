@@ -152,24 +152,7 @@ std::unique_ptr<pending_command> await_exec(connection_state& connection) {
 }
 
 dispatch_result exec(connection_call& c) {
-  auto& connection = c.connection;
-  auto& queued = connection.multi;
-  if (!queued.is_open() || queued.is_aborted()) {
-    const bool was_open = queued.is_open();
-    queued.close();
-    return c.error(was_open ? "EXECABORT Transaction discarded because of previous errors." : "ERR EXEC without MULTI");
-  }
-  if (queued.needs_status() && !connection.status) // The status lasts for one step, so nothing may postpone EXEC then.
-    return connection.requests.is_idle() ? fetch_status(connection) : dispatch_result::postponed();
-  const auto encode = [&](std::string& out) {
-    kv::append_opcode(out, kv::opcode::exec);
-    commands::append_transaction(out, connection.client.resp3, queued.watched(), queued.queued());
-  };
-  auto result = c.submit({.bytes = entry_bytes(queued), .values = 1}, encode, [&] { return await_exec(connection); });
-  connection.node.slice.spend(queued.memory_bytes());
-  if (result.is_consumed)
-    queued.close();
-  return result;
+  return submit_transaction(c, {});
 }
 
 dispatch_result watch(connection_call& c) {
@@ -236,6 +219,28 @@ constexpr commands::command reset_rows[] = {
 
 const command_group transaction_commands{"transactions", transaction_rows};
 const command_group reset_commands{"connection", reset_rows};
+
+dispatch_result submit_transaction(const connection_call& c, std::string_view head) {
+  auto& connection = c.connection;
+  auto& queued = connection.multi;
+  if (!queued.is_open() || queued.is_aborted()) {
+    const bool was_open = queued.is_open();
+    queued.close();
+    return c.error(was_open ? "EXECABORT Transaction discarded because of previous errors." : "ERR EXEC without MULTI");
+  }
+  if (queued.needs_status() && !connection.status) // The status lasts for one step, so nothing may postpone EXEC then.
+    return connection.requests.is_idle() ? fetch_status(connection) : dispatch_result::postponed();
+  const auto encode = [&](std::string& out) {
+    kv::append_opcode(out.append(head), kv::opcode::exec);
+    commands::append_transaction(out, connection.client.resp3, queued.watched(), queued.queued());
+  };
+  const operation_plan plan{.bytes = head.size() + entry_bytes(queued), .values = 1};
+  auto result = c.submit(plan, encode, [&] { return await_exec(connection); });
+  connection.node.slice.spend(queued.memory_bytes());
+  if (result.is_consumed)
+    queued.close();
+  return result;
+}
 
 dispatch_result queue_command(const connection_call& c) {
   auto& connection = c.connection;

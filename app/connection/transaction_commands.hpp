@@ -9,4 +9,7 @@ namespace troupe::resp {
 /// Adds a command to the open transaction, or aborts that with an error.
 [[nodiscard]] dispatch_result queue_command(const connection_call& c);
 
+/// Executes EXEC. Its entry begins with `head`, which names its session if it has one.
+[[nodiscard]] dispatch_result submit_transaction(const connection_call& c, std::string_view head);
+
 } // namespace troupe::resp

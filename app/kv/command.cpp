@@ -65,6 +65,7 @@ std::optional<opcode> command_reader::code() {
   case opcode::delete_users:
   case opcode::piece:
   case opcode::uploaded_call:
+  case opcode::once:
   case opcode::users:
   case opcode::get:
   case opcode::exists:

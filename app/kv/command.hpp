@@ -33,6 +33,7 @@ enum class opcode : std::uint8_t {
   delete_users = 15, ///< ACL DELUSER: see there.
   piece = 16,        ///< a piece of a large argument: see app/store/uploads.hpp.
   uploaded_call = 17, ///< the command that it belongs to: see there.
+  once = 18,          ///< a command or transaction of a client session: see app/store/sessions.hpp.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.
   strlen = 34, ///< key.

@@ -10,6 +10,9 @@
 //            | { head | key | bytes } per upload (see uploads.hpp); unchanged users before them are an empty argument
 //
 // A state whose time was set back begins with "TKV4", and has the offset as a sixth number of its `clock`.
+// One that has ever stored a session begins with "TKV5". It has the offset even if that is 0, and behind `clock`:
+//
+//     the highest end that was removed | { key | row } per session (see sessions.hpp) | an empty argument
 //
 // Numbers behind the magic are little-endian, those within arguments big-endian. Everything else is an argument of
 // command.hpp: length and bytes. The checksum is of the state hash and `clock`, which is one argument: last index, log
@@ -36,6 +39,7 @@ namespace {
 constexpr std::string_view old_magic = "TKV2";
 constexpr std::string_view snapshot_magic = "TKV3";
 constexpr std::string_view offset_magic = "TKV4";
+constexpr std::string_view sessions_magic = "TKV5";
 constexpr std::size_t number_bytes = 8;
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 
@@ -55,14 +59,14 @@ std::uint64_t number_at(std::string_view bytes) {
   throw std::runtime_error{std::string{"key-value snapshot: "} + why};
 }
 
-std::string clock_words(const shared_state& shared) {
+std::string clock_words(const shared_state& shared, bool has_offset) {
   std::string words;
   append_ordered(words, shared.clock.index);
   append_ordered(words, static_cast<std::uint64_t>(shared.clock.now));
   append_ordered(words, shared.expired_keys);
   append_ordered(words, shared.changes);
   append_ordered(words, shared.is_full ? 1 : 0);
-  if (shared.clock.offset != 0)
+  if (has_offset)
     append_ordered(words, static_cast<std::uint64_t>(shared.clock.offset));
   for (std::size_t bucket = 0; bucket < shared_state::buckets; ++bucket)
     if (shared.changed_at[bucket] != 0) {
@@ -89,7 +93,7 @@ void read_clock(shared_state& shared, std::string_view words, bool has_offset) {
   shared.changes = ordered_at(words.substr(3 * number_bytes));
   shared.is_full = ordered_at(words.substr(4 * number_bytes)) != 0;
   shared.clock.offset = has_offset ? static_cast<std::int64_t>(ordered_at(words.substr(5 * number_bytes))) : 0;
-  if (has_offset && (shared.clock.offset <= 0 || shared.clock.offset >= std::int64_t{1} << 62))
+  if (shared.clock.offset < 0 || shared.clock.offset >= std::int64_t{1} << 62)
     refuse("its time offset makes no sense");
   std::size_t next = 0;
   for (words.remove_prefix(numbers * number_bytes); !words.empty(); words.remove_prefix(place_bytes)) {
@@ -133,10 +137,15 @@ public:
       for (unsigned number = 1; number < databases::count; ++number)
         static_cast<void>(all.at(number).view()); // All are always of one generation, so that values can move.
     } else {
-      out() = all.clock().offset != 0 ? offset_magic : snapshot_magic;
-      const auto clock = clock_words(all.shared());
+      const auto magic = state.sessions.is_used() ? sessions_magic
+          : all.clock().offset != 0               ? offset_magic
+                                                  : snapshot_magic;
+      out() = magic;
+      const auto clock = clock_words(all.shared(), magic != snapshot_magic);
       append_number(out(), checksum_of(state.state_hash(), clock));
       append_argument(out(), clock);
+      if (magic == sessions_magic)
+        begin_sessions(state.sessions);
       for (unsigned number = 0; number < databases::count; ++number)
         views_.push_back(all.at(number).view());
       waiting_ = state.waiting.rows();
@@ -160,6 +169,10 @@ private:
       write_bytes();
       return true;
     }
+    if (session_walk_) {
+      write_session();
+      return true;
+    }
     if (row_ < rows_.size()) {
       write_items();
       return true;
@@ -178,6 +191,20 @@ private:
     if (!is_old_)
       append_argument(out(), {});
     return !is_old_;
+  }
+
+  void begin_sessions(commands::sessions& sessions) {
+    std::string removed_until;
+    append_ordered(removed_until, static_cast<std::uint64_t>(sessions.removed_until()));
+    append_argument(out(), removed_until);
+    sessions_ = sessions.view();
+    session_walk_.emplace(*sessions_.root);
+  }
+
+  void write_session() {
+    const auto* row = session_walk_->next();
+    append_argument(out(), row != nullptr ? row->key() : "");
+    row != nullptr ? write_string(row->value()) : session_walk_.reset();
   }
 
   bool write_waiting() {
@@ -249,7 +276,9 @@ private:
 
   bool is_old_;
   users::shared_table users_;
-  std::vector<trie_view> views_; ///< Of each database.
+  trie_view sessions_{};
+  std::optional<trie_walk> session_walk_; ///< Until all sessions are written.
+  std::vector<trie_view> views_;          ///< Of each database.
   std::size_t database_ = 0;
   std::optional<trie_walk> walk_;
   std::vector<sequence> rows_; ///< Of the entry that is being written.
@@ -385,10 +414,27 @@ void read_users_and_uploads(parts_of& parts, store_state& state) {
   }
 }
 
-void read_new(parts_of& parts, store_state& state, bool has_offset) {
+void read_sessions(parts_of& parts, commands::sessions& sessions) {
+  const auto removed_until = parts.argument();
+  if (removed_until.size() != number_bytes)
+    refuse("the end of its sessions makes no sense");
+  sessions.read_removed_until(static_cast<std::int64_t>(ordered_at(removed_until)));
+  key_order order;
+  for (std::string key{parts.argument()}; !key.empty(); key = parts.argument()) {
+    order.check(key);
+    if (!sessions.read_row(key, parts.argument()))
+      refuse("a session makes no sense");
+  }
+  if (!sessions.is_used())
+    refuse("its sessions are missing");
+}
+
+void read_new(parts_of& parts, store_state& state, std::string_view magic) {
   auto& made = state.all;
   const auto checksum = number_at(parts.bytes(number_bytes));
   const std::string clock{parts.argument()};
+  if (magic == sessions_magic)
+    read_sessions(parts, state.sessions);
   made.use_new_forms();
   std::optional<unsigned> database;
   key_order order;
@@ -415,7 +461,9 @@ void read_new(parts_of& parts, store_state& state, bool has_offset) {
     space.put_record(std::move(entry));
   }
   made.forget_changes();
-  read_clock(made.shared(), clock, has_offset);
+  read_clock(made.shared(), clock, magic != snapshot_magic);
+  if (magic == offset_magic && made.clock().offset == 0)
+    refuse("its time offset makes no sense");
   for (auto row = parts.argument(); !row.empty(); row = parts.argument())
     if (!state.waiting.read_row(made, row))
       refuse("a client that waits makes no sense");
@@ -433,10 +481,10 @@ store_state read_all_of(chunk_source& chunks, const commands::store_statistics* 
   const std::string begins{parts.bytes(snapshot_magic.size())};
   if (begins == old_magic)
     read_old(parts, made.all);
-  else if (begins == snapshot_magic || begins == offset_magic)
-    read_new(parts, made, begins == offset_magic);
+  else if (begins == snapshot_magic || begins == offset_magic || begins == sessions_magic)
+    read_new(parts, made, begins);
   else
-    refuse("does not begin with TKV2, TKV3 or TKV4");
+    refuse("does not begin with TKV2, TKV3, TKV4 or TKV5");
   return made;
 }
 

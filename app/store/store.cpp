@@ -20,10 +20,11 @@ constexpr std::string_view undecodable = "ERR command could not be decoded; noth
 
 /// One that has nothing else to do may remove more keys than other entries, in about a millisecond.
 constexpr std::uint64_t most_expired_by_tick = 2000;
+constexpr std::uint64_t most_sessions_ended_by_entry = 20;
 
 /// Returns whether release 0.1 cannot read entries with this code.
 bool is_new_form(opcode code) {
-  return code == opcode::ask || (code >= opcode::call && code <= opcode::uploaded_call);
+  return code == opcode::ask || (code >= opcode::call && code <= opcode::once);
 }
 
 } // namespace
@@ -44,6 +45,7 @@ inline void store::begin_entry(const command& entry) {
   all_.context().is_awaited = entry.is_awaited;
   state_.waiting.begin_entry(all_);
   state_.uploads.begin_entry(all_.clock().now);
+  state_.sessions.expire(all_.clock().now, most_sessions_ended_by_entry);
 }
 
 std::size_t store::apply(std::span<const command> commands, answer_list& answers) {
@@ -84,6 +86,7 @@ void store::set_time_back(const command& at, std::int64_t offset) {
     const auto step = all_.set_time_back(at.leader_time, offset);
     state_.waiting.set_time_back(step);
     state_.uploads.set_time_back(step);
+    state_.sessions.set_time_back(all_.clock().now);
     backups_.set_time_back(step);
   }
   if (notes_changes)
@@ -153,7 +156,7 @@ void store::report_events(bool is_new_state) {
 
 std::int64_t store_state::next_due() const {
   std::int64_t next = 0;
-  for (const auto due : {all.next_deadline(), waiting.next_due(), uploads.next_due()})
+  for (const auto due : {all.next_deadline(), waiting.next_due(), uploads.next_due(), sessions.next_due()})
     if (due != 0 && (next == 0 || due < next))
       next = due;
   return next;
@@ -223,12 +226,14 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::end_wait: return state_.waiting.end(all_, arguments.rest(), out);
   case opcode::piece: return state_.uploads.take_piece(all_, arguments.rest(), out);
   case opcode::uploaded_call: return state_.uploads.execute_call(all_, arguments.rest(), out);
+  case opcode::once: return state_.sessions.execute(all_, arguments.rest(), out);
   case opcode::set_user:
   case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), out);
   case opcode::tick:
     if (!arguments.ended())
       return false;
     all_.expire(most_expired_by_tick);
+    state_.sessions.expire(all_.clock().now, most_expired_by_tick);
     out += reply::ok;
     return true;
   case opcode::memory: {

@@ -5,6 +5,7 @@
 #include "app/store/key_changes.hpp"
 #include "app/store/open_backups.hpp"
 #include "app/store/replica_events.hpp"
+#include "app/store/sessions.hpp"
 #include "app/store/store_statistics.hpp"
 #include "app/store/uploads.hpp"
 #include "app/store/waiting.hpp"
@@ -29,9 +30,10 @@ struct store_state {
   commands::waiting_clients waiting;
   users::shared_table users = users::user_table::initial();
   commands::uploads uploads;
+  commands::sessions sessions;
 
   [[nodiscard]] std::uint64_t state_hash() const {
-    return all.state_hash() + waiting.state_hash() + users->state_hash() + uploads.state_hash();
+    return all.state_hash() + waiting.state_hash() + users->state_hash() + uploads.state_hash() + sessions.state_hash();
   }
   /// When an entry is wanted next; see `commands::entry_due`. 0: at no time.
   [[nodiscard]] std::int64_t next_due() const;
@@ -78,7 +80,7 @@ public:
 
   [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return all_.clock().offset; }
   /// Removes keys that are due, and raises the offset once none is left: no expired key returns. Held elements and
-  /// uploads keep their remaining time. Keys keep their deadlines.
+  /// uploads keep their remaining time. Keys and sessions keep their deadlines.
   void set_time_back(const command& at, std::int64_t offset) override;
 
   /// The last entry that was applied; 0: none.

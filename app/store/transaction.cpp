@@ -101,6 +101,23 @@ void append_transaction(std::string& out, bool resp3, std::span<const watched_ke
   }
 }
 
+std::optional<read_transaction> transaction_of(std::string_view content) {
+  auto parts = kv::command_reader{content};
+  const auto protocol = parts.next();
+  if (protocol != "2" && protocol != "3")
+    return std::nullopt;
+  read_transaction found{.resp3 = protocol == "3"};
+  while (const auto each = parts.next()) {
+    if (!makes_sense(*each))
+      return std::nullopt;
+    found.has_watched_keys = found.has_watched_keys || each->front() == of_watched;
+    found.has_answers = found.has_answers || each->front() == of_answered;
+    if (auto call = each->front() == of_call ? call_of(each->substr(1)) : std::nullopt)
+      found.calls.push_back(std::move(*call));
+  }
+  return parts.ended() ? std::optional{std::move(found)} : std::nullopt;
+}
+
 bool execute_transaction(kv::databases& all, std::string_view content, std::string& out) {
   auto parts = kv::command_reader{content};
   const auto protocol = parts.next();

@@ -3,11 +3,14 @@
 #pragma once
 
 #include "app/kv/databases.hpp"
+#include "app/store/execute.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::commands {
 
@@ -28,6 +31,16 @@ struct watched_key {
 /// Appends the content that follows the opcode.
 void append_transaction(std::string& out, bool resp3, std::span<const watched_key> watched,
                         std::span<const queued_command> commands);
+
+/// The decoded output of `append_transaction`.
+struct read_transaction {
+  bool resp3 = false;
+  bool has_watched_keys = false;
+  bool has_answers = false; ///< The node executes some of the commands.
+  std::vector<read_call> calls = {};
+};
+/// Returns nothing if `content` is malformed. Throws `unknown_entry`.
+[[nodiscard]] std::optional<read_transaction> transaction_of(std::string_view content);
 
 /// Executes what `append_transaction` wrote. Appends an array of replies, or a null array if a watched key has changed.
 /// Returns false, and changes nothing, if `content` is malformed.

@@ -87,6 +87,9 @@ inline void append_little(std::string& out, std::uint64_t number) {
   if (!is_old)
     static_cast<void>(parts.next()); // The clock.
   std::string all;
+  if (snapshot.starts_with("TKV5"))
+    for (auto of_sessions = detail::next(parts); !of_sessions.empty(); of_sessions = detail::next(parts))
+      kv::append_argument(all, of_sessions);
   while (!parts.ended()) {
     const auto head = is_old ? std::string_view{old_head} : detail::next(parts);
     if (head.empty())

@@ -110,10 +110,11 @@ void debug_digest_value(call& c) {
 
 // clang-format off
 constexpr command memory_usage_table[] = {
-    {.name = "memory|usage", .arity = -3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = memory_usage},
-    {.name = "debug|object", .arity = 3, .flags = unlisted, .run = debug_object},
-    {.name = "debug|digest", .arity = 2, .flags = unlisted, .run = debug_digest},
-    {.name = "debug|digest-value", .arity = -2, .flags = unlisted, .run = debug_digest_value},
+    {.name = "memory|usage", .arity = -3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)},
+     .run = memory_usage},
+    {.name = "debug|object", .arity = 3, .flags = unlisted | local_reply, .run = debug_object},
+    {.name = "debug|digest", .arity = 2, .flags = unlisted | local_reply, .run = debug_digest},
+    {.name = "debug|digest-value", .arity = -2, .flags = unlisted | local_reply, .run = debug_digest_value},
 };
 // clang-format on
 

@@ -85,11 +85,14 @@ void object_help(call& c) {
 // clang-format off
 constexpr command object_table[] = {
     {.name = "object", .arity = -2, .summary = "Show how Redis would keep a value"},
-    {.name = "object|encoding", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = encoding},
-    {.name = "object|freq", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = freq},
+    {.name = "object|encoding", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)},
+     .run = encoding},
+    {.name = "object|freq", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)}, .run = freq},
     {.name = "object|help", .arity = 2, .flags = loading | stale, .run = object_help},
-    {.name = "object|idletime", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = idletime},
-    {.name = "object|refcount", .arity = 3, .flags = readonly, .keys = {key_at(2, inspects)}, .run = refcount},
+    {.name = "object|idletime", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)},
+     .run = idletime},
+    {.name = "object|refcount", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)},
+     .run = refcount},
 };
 // clang-format on
 

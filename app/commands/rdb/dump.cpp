@@ -68,7 +68,7 @@ void restore(call& c) {
 
 // clang-format off
 constexpr command dump_table[] = {
-    {.name = "dump", .arity = 2, .flags = readonly, .keys = {key_at(1, reads)}, .run = dump_key,
+    {.name = "dump", .arity = 2, .flags = readonly | local_reply, .keys = {key_at(1, reads)}, .run = dump_key,
      .summary = "Get a value as bytes for RESTORE"},
     {.name = "restore", .arity = -4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = restore,
      .acl_add = category("dangerous"), .summary = "Make a key of what DUMP gave"},

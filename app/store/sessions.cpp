@@ -1,0 +1,226 @@
+#include "app/store/sessions.hpp"
+
+#include "app/commands/call.hpp"
+#include "app/kv/command.hpp"
+#include "app/kv/sequence.hpp"
+#include "app/store/execute.hpp"
+#include "app/store/transaction.hpp"
+#include "app/store/waiting_calls.hpp"
+#include "messages/mutant.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace troupe::commands {
+
+namespace {
+
+constexpr std::size_t u64_bytes = 8;
+constexpr std::size_t session_head_bytes = 2 * u64_bytes;
+
+constexpr std::string_view only_this_try = "; this try did not run, but an earlier one may have";
+constexpr std::string_view reply_lost =
+    "REPLYLOST the command ran, but its reply was over 1 MiB and is not stored; do not run it again";
+
+std::int64_t end_of_session(std::string_view key) {
+  return static_cast<std::int64_t>(kv::ordered_at(key));
+}
+
+bool is_session_key(std::string_view key) {
+  return key.size() >= u64_bytes + session_id_bytes && end_of_session(key) > 0;
+}
+
+std::uint64_t session_bytes(std::string_view key, std::string_view row) {
+  constexpr std::uint64_t overhead = 160;
+  return 2 * key.size() + row.size() + overhead;
+}
+
+/// The command or transaction that a session wraps.
+class wrapped_entry {
+public:
+  /// Returns nothing if `entry` is malformed. Throws `unknown_entry`.
+  static std::optional<wrapped_entry> read(std::string_view entry) {
+    kv::command_reader parts{entry};
+    const auto code = parts.code();
+    wrapped_entry made{code == kv::opcode::exec, parts.rest()};
+    if (code == kv::opcode::call) {
+      const auto call = call_of(made.content_);
+      if (!call)
+        return std::nullopt;
+      made.add(*call);
+      return made;
+    }
+    const auto queued = made.is_transaction_ ? transaction_of(made.content_) : std::nullopt;
+    if (!queued)
+      return std::nullopt;
+    made.hash_ = queued->resp3 ? 3 : 2;
+    if (queued->has_watched_keys || queued->has_answers)
+      made.error_ = queued->has_watched_keys
+          ? "ERR TROUPE.ONCE cannot wrap a transaction with WATCH; nothing was done"
+          : "ERR TROUPE.ONCE cannot wrap a transaction with a command that the node answers itself; nothing was done";
+    for (const auto& each : queued->calls)
+      made.add(each);
+    return made;
+  }
+
+  /// Returns the error if no session may run the entry; else an empty string.
+  [[nodiscard]] const std::string& error() const { return error_; }
+  /// Returns a hash of all that a retry repeats: words, database and protocol, but no seed.
+  [[nodiscard]] std::uint64_t hash() const { return hash_; }
+  [[nodiscard]] bool takes_memory() const { return takes_memory_; }
+
+  /// Reads run on every replica, because each stores the reply.
+  void execute(kv::databases& all, std::string& out) const {
+    const bool is_awaited = std::exchange(all.context().is_awaited, true);
+    static_cast<void>(is_transaction_ ? execute_transaction(all, content_, out)
+                                      : commands::execute(all, content_, true, out));
+    all.context().is_awaited = is_awaited;
+  }
+
+private:
+  wrapped_entry(bool is_transaction, std::string_view content) : is_transaction_{is_transaction}, content_{content} {}
+
+  void add(const read_call& call) {
+    const auto& row = command_of(call.arguments);
+    if (error_.empty())
+      error_ = why_not_once(row, call.arguments);
+    takes_memory_ = takes_memory_ || row.takes_memory();
+    hash_ = kv::entry_hash(hash_, 2U * call.header.database + (call.header.resp3 ? 1U : 0U), call.arguments.size());
+    add(lower_case(call.arguments.front()));
+    for (const auto each : std::span{call.arguments}.subspan(1))
+      add(each);
+  }
+  void add(std::string_view word) { hash_ = kv::entry_hash(hash_, kv::words_sum(word), word.size()); }
+
+  bool is_transaction_;
+  std::string_view content_;
+  std::string error_;
+  std::uint64_t hash_ = 0;
+  bool takes_memory_ = false;
+};
+
+/// Answers a number that is not above the last one in `row`.
+void answer_again(std::string_view row, std::uint64_t number, std::uint64_t hash, std::string& out) {
+  const auto last = kv::ordered_at(row);
+  if (number < last)
+    reply::append_error(out,
+                        "ERR number " + std::to_string(number) + " is below the session's last number, "
+                            + std::to_string(last).append(only_this_try));
+  else if (hash != kv::ordered_at(row.substr(u64_bytes)))
+    reply::append_error(out,
+                        "ERR the session has used number " + std::to_string(number)
+                            + " for another command, database or protocol; that one ran, and this one did not");
+  else if (row.size() == session_head_bytes)
+    reply::append_error(out, reply_lost);
+  else
+    out += row.substr(session_head_bytes);
+}
+
+} // namespace
+
+void append_once(std::string& out, const session_step& step) {
+  std::string head;
+  kv::append_ordered(head, step.number);
+  kv::append_ordered(head, static_cast<std::uint64_t>(step.end));
+  kv::append_opcode(out, kv::opcode::once);
+  kv::append_argument(out, head.append(step.id).append(step.user));
+}
+
+std::string why_not_once(const command& row, command_words arguments) {
+  const std::string_view why = !row.runs_in_store() ? "it is no command on data"
+      : row.has(local_reply)                        ? "its reply differs from node to node"
+      : row.has(blocking) && may_wait(arguments)    ? "it may block"
+                                                    : "";
+  if (why.empty())
+    return {};
+  auto name = upper_case(row.name);
+  std::replace(name.begin(), name.end(), '|', ' ');
+  return "ERR TROUPE.ONCE cannot wrap " + name.append(", because ").append(why) + "; nothing was done";
+}
+
+bool sessions::execute(kv::databases& all, std::string_view content, std::string& out) {
+  kv::command_reader parts{content};
+  const auto head = parts.next().value_or("");
+  const auto key = head.substr(std::min(head.size(), u64_bytes));
+  const auto wrapped = is_session_key(key) ? wrapped_entry::read(parts.rest()) : std::nullopt;
+  if (!wrapped)
+    return false;
+  const auto refuse = [&out](std::string_view error) {
+    reply::append_error(out, error);
+    return true;
+  };
+  if (!wrapped->error().empty())
+    return refuse(wrapped->error());
+  if (end_of_session(key) <= all.clock().now)
+    return refuse("SESSIONEXPIRED the session has ended: the cluster's time is "
+                  + std::to_string(all.clock().now).append(" ms").append(only_this_try));
+  const auto number = kv::ordered_at(head);
+  const auto known = rows_.find(key);
+  if (known && number <= kv::ordered_at(*known)) {
+    answer_again(*known, number, wrapped->hash(), out);
+    return true;
+  }
+  if (const auto error = known ? std::string{} : why_not_begun(end_of_session(key), all.clock().now); !error.empty())
+    return refuse(error);
+  if (all.shared().is_full && (wrapped->takes_memory() || bytes_ >= reserve_bytes))
+    return refuse(std::string{out_of_memory} + " The command has not run; retry it unchanged later");
+  const auto before = out.size();
+  wrapped->execute(all, out);
+  std::string row;
+  kv::append_ordered(row, number);
+  kv::append_ordered(row, wrapped->hash());
+  if (out.size() - before <= most_reply_bytes)
+    row.append(out, before);
+  put(key, row);
+  return true;
+}
+
+std::string sessions::why_not_begun(std::int64_t end, std::int64_t now) const {
+  if (end <= removed_until_ && !TROUPE_MUTANT(C4))
+    return "SESSIONEXPIRED the cluster's time was set back, and new sessions must end after "
+        + std::to_string(removed_until_).append(" ms").append(only_this_try);
+  if (end > now + longest_life)
+    return "ERR the session's end is over an hour ahead of the cluster's time, "
+        + std::to_string(now).append(" ms").append(only_this_try);
+  return {};
+}
+
+void sessions::put(std::string_view key, std::string_view row) {
+  if (const auto old = rows_.find(key))
+    bytes_ -= session_bytes(key, *old);
+  else
+    keys_.emplace(key);
+  bytes_ += session_bytes(key, row);
+  rows_.put(key, row);
+}
+
+void sessions::remove_first() {
+  const auto& key = *keys_.begin();
+  removed_until_ = std::max(removed_until_, end_of_session(key));
+  bytes_ -= session_bytes(key, rows_.find(key).value_or(""));
+  rows_.erase(key);
+  keys_.erase(keys_.begin());
+}
+
+// Without this bound, no session could begin for as long as the time has gone back.
+void sessions::set_time_back(std::int64_t now) {
+  removed_until_ = std::min(removed_until_, std::max<std::int64_t>(now, 0) + longest_life);
+}
+
+std::int64_t sessions::next_due() const {
+  return keys_.empty() ? 0 : end_of_session(*keys_.begin());
+}
+
+std::uint64_t sessions::state_hash() const {
+  return is_used() ? kv::entry_hash(static_cast<std::uint64_t>(removed_until_), rows_.state_hash(), keys_.size()) : 0;
+}
+
+bool sessions::read_row(std::string_view key, std::string_view row) {
+  if (!is_session_key(key) || row.size() < session_head_bytes)
+    return false;
+  put(key, row);
+  return true;
+}
+
+} // namespace troupe::commands
