@@ -103,6 +103,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   made.options = parts.options;
   made.levels = levels.options;
   made.promises = levels.promises;
+  made.session = levels.session;
   made.others = std::move(parts.others);
   made.replicators = parts.where.replicator;
   made.on_fatal = parts.on_fatal;

@@ -20,6 +20,7 @@ struct peer_troupe {
 struct level_parts {
   level_options options = {};
   promise_keeper promises = {};
+  session_id session = {}; ///< Numbers its clients' commands from level 2 on.
 };
 
 /// `make`, for those who want to see all of the peer's actors. Throws as `make` does. With `known`, the newest

@@ -335,7 +335,9 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   parts.machine = std::move(machine);
   parts.where = options.where;
   parts.on_fatal = [on_end](const std::string& words) { on_end({node_end::reason::failed, words}); };
-  troupe_ = make_peer(system_, std::move(parts), members, {levels_now, caf::actor_cast<promise_keeper>(keeper_)});
+  const session_id session{directory_->uuid(), directory_->boot(), directory_->start_ids().front()};
+  troupe_ =
+      make_peer(system_, std::move(parts), members, {levels_now, caf::actor_cast<promise_keeper>(keeper_), session});
 
   guard_ = system_.spawn(watch_over, troupe_.peer, on_end);
 

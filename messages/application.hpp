@@ -2,6 +2,7 @@
 /// What a peer says to its applier, and hears.
 #pragma once
 
+#include "messages/node_sessions.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/storage.hpp"
 
@@ -64,10 +65,23 @@ struct client_reply {
   std::variant<std::monostate, answer_list, refusal> what = {};
 };
 
+/// The commands of this node's session that have no answer yet: those from the number `first` on.
+struct awaited_commands {
+  session_id id;
+  std::uint64_t first = 0;
+};
+
+/// From the applier to its peer: answers to awaited commands of one batch, from the number `first` on.
+struct session_answers {
+  std::uint64_t first = 0;
+  answer_list answers;
+};
+
 /// The next committed entries.
 struct apply_entries {
   std::vector<entry_batch> batches;
   std::vector<awaiting> waiting; ///< In order of index.
+  awaited_commands own = {};
 };
 
 /// Queries, to be answered once `at` is applied.

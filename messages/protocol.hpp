@@ -198,7 +198,7 @@ using peer_actor =
                         caf::reacts_to<applied>, caf::reacts_to<state_view_taken>, caf::reacts_to<snapshot_written>,
                         caf::reacts_to<snapshot_checked>, caf::reacts_to<piece_read>, caf::reacts_to<piece_stored>,
                         caf::reacts_to<reception_failed>, caf::reacts_to<follower_heard>, caf::reacts_to<fetch_entries>,
-                        caf::reacts_to<fetch_piece>, caf::reacts_to<deadline_due>,
+                        caf::reacts_to<fetch_piece>, caf::reacts_to<deadline_due>, caf::reacts_to<session_answers>,
                         caf::reacts_to<flush_due>, caf::reacts_to<founding_news>, caf::reacts_to<lost_request>>;
 
 } // namespace troupe
@@ -245,6 +245,7 @@ TROUPE_LOCAL_MESSAGE(answer_queries)
 TROUPE_LOCAL_MESSAGE(apply_due)
 TROUPE_LOCAL_MESSAGE(held_due)
 TROUPE_LOCAL_MESSAGE(applied)
+TROUPE_LOCAL_MESSAGE(session_answers)
 TROUPE_LOCAL_MESSAGE(leader_news)
 TROUPE_LOCAL_MESSAGE(entries_fetched)
 TROUPE_LOCAL_MESSAGE(fetch_entries)

@@ -62,8 +62,10 @@ std::optional<snapshot_head> decode_sections(std::string_view bytes) {
     return std::nullopt;
   head.members = {take_peers(*members), take_peers(*members), take_peers(*members)};
   auto sessions = take_section(in, section::sessions);
-  if (!sessions || sessions->take<std::uint32_t>() != 0)
+  auto table = sessions ? session_table::decode(sessions->take_bytes(sessions->left())) : std::nullopt;
+  if (!table)
     return std::nullopt;
+  head.sessions = std::move(*table);
   auto removed = take_section(in, section::removed);
   if (!removed)
     return std::nullopt;
@@ -95,15 +97,13 @@ std::string encode(const snapshot_head& head) {
   put_peers(members, head.members.incoming);
   put_peers(members, head.members.outgoing);
   put_peers(members, head.members.learners);
-  std::string nothing;
-  wire_writer{nothing}.put(std::uint32_t{0});
   std::string removed;
   put_peers(removed, head.removed);
   std::string version;
   wire_writer{version}.put(head.level);
   std::string sections;
   put_section(sections, section::configuration, members);
-  put_section(sections, section::sessions, nothing);
+  put_section(sections, section::sessions, (TROUPE_MUTANT(C3) ? session_table{} : head.sessions).encode());
   if (!TROUPE_MUTANT(S8))
     put_section(sections, section::removed, removed);
   put_section(sections, section::level, version);

@@ -8,7 +8,8 @@
 ///     12  u32      bytes of the sections
 ///     16  sections, each: u8 type | u32 bytes | content; all of these, each once, in this order:
 ///           1  configuration: three lists (incoming, outgoing, learners), each u32 count | u64 peer...
-///           2  client sessions: u32 count, 0 while there are none
+///           2  node sessions: u32 count | rows, each: 16 bytes disk | u64 boot | u64 start id | u64 next number
+///              and, within a batch: 16 bytes disk | u64 term | u64 number of the next command | u32 commands left
 ///           3  removed members: u32 count | u64 peer...   (always 0: section 5 has them)
 ///           4  feature level: u32, 1 in content version 1
 ///           5  the members with disks and addresses (membership.hpp), only once there is a configuration entry
@@ -17,6 +18,7 @@
 #pragma once
 
 #include "messages/membership.hpp"
+#include "messages/node_sessions.hpp"
 #include "troupe/state_machine.hpp"
 #include "troupe/storage.hpp"
 
@@ -34,6 +36,7 @@ struct snapshot_head {
   std::vector<peer_id> removed;
   feature_level level = 1;
   std::optional<membership> changed_members = {};
+  session_table sessions = {};
   friend bool operator==(const snapshot_head&, const snapshot_head&) = default;
 };
 

@@ -2,6 +2,7 @@
 /// What a peer and its own actors say to each other about snapshots (paper §7).
 #pragma once
 
+#include "messages/node_sessions.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/state_machine.hpp"
 #include "troupe/storage.hpp"
@@ -76,6 +77,7 @@ struct state_built {
   std::shared_ptr<built_state> state;
   std::string trouble;
   feature_level level = 1; ///< Of the snapshot, if its head was read.
+  session_table sessions = {};
 };
 
 /// The view. `index` is the last entry in it. None, if a snapshot took the state's place before its turn came.
@@ -84,6 +86,7 @@ struct state_view_taken {
   log_index index;
   std::shared_ptr<state_view> view;
   feature_level level = 1; ///< In force at `index`.
+  session_table sessions = {};
 };
 
 /// A view is to become a snapshot.

@@ -60,16 +60,36 @@ void applier_core::answer(answered_portion<awaiting> portion) {
 // A service gets more only when it is through, so its mailbox never holds more than the peer hands on at a time.
 void applier_core::advance(entries& batch) {
   if (!batch.is_done()) {
-    auto portion = batch.advance(*machine_, level_);
-    portion.place ? execute(*portion.place) : answer(std::move(portion));
+    const auto place = batch.take_place();
+    place ? execute(*place) : apply_commands(batch);
   }
   if (batch.is_done() && out_.failure.empty())
     finish_front();
 }
 
+// A repeated command gets no answer. Its node is a replica too, and has the answer of the copy that ran.
+void applier_core::apply_commands(entries& batch) {
+  using verdict = session_table::verdict;
+  const auto next = sessions_.judge(batch.next_term());
+  const bool runs = next.what == verdict::next || next.what == verdict::unnumbered;
+  const bool is_own = next.what == verdict::next && next.id == own_.id && next.first + next.count > own_.first;
+  auto portion = runs ? batch.advance(*machine_, level_, next.count, is_own) : batch.skip(next.count);
+  sessions_.pass(next, portion.commands);
+  if (is_own) {
+    turn_.answer_bytes += portion.answers.size_bytes();
+    out_.to_peer.emplace_back(session_answers{next.first, std::move(portion.answers)});
+  } else if (runs) {
+    answer(std::move(portion));
+  } else if (next.what == verdict::gap && portion.who != nullptr) {
+    out_.replies.emplace_back(client_reply{*portion.who, refusal::no_leader}).who.offset = portion.offset;
+  }
+}
+
 // A node that skipped an unknown entry would diverge from those that know it.
 void applier_core::execute(const entry_view& entry) {
-  if (entry.kind == entry_kind::state_hash)
+  if (entry.kind == entry_kind::session && level_ >= 2)
+    open_header(entry);
+  else if (entry.kind == entry_kind::state_hash)
     compare_hashes(entry);
   else if (entry.kind == entry_kind::level)
     raise_level(entry);
@@ -78,6 +98,13 @@ void applier_core::execute(const entry_view& entry) {
   else
     fail("entry " + text(entry.index) + " is of kind " + text(static_cast<std::uint64_t>(entry.kind))
          + ", which this program does not know. Run a newer release");
+}
+
+void applier_core::open_header(const entry_view& entry) {
+  if (const auto header = decode_session_header(entry.content))
+    sessions_.open(*header, std::get<entries>(work_.front()).batch_of(entry.index).term());
+  else
+    fail("entry " + text(entry.index) + " holds a session that this program cannot read. Run a newer release");
 }
 
 void applier_core::raise_level(const entry_view& entry) {
@@ -129,7 +156,7 @@ void applier_core::compare_hashes(const entry_view& place) {
                                + "): it was damaged in memory, or the state machine is not deterministic. A restart "
                                  "builds it anew from snapshot and log"};
   if (const auto hash = machine_->state_hash())
-    hashes_.push_back({place.index, *hash});
+    hashes_.push_back({place.index, *hash ^ (sessions_.empty() ? 0 : crc32c(sessions_.encode()))});
   if (hashes_.size() > remembered)
     hashes_.pop_front();
 }
@@ -170,22 +197,23 @@ void applier_core::advance(queries& batch) {
 
 void applier_core::advance(take_state_view) {
   out_.to_peer.emplace_back(
-      state_view_taken{group_, TROUPE_MUTANT(P9) ? applied_.before() : applied_, machine_->save(), level_});
+      state_view_taken{group_, TROUPE_MUTANT(P9) ? applied_.before() : applied_, machine_->save(), level_, sessions_});
   work_.pop_front();
 }
 
 // The disk worker builds the state beside the present one. All work behind it waits.
 void applier_core::advance(const load_snapshot& request) {
-  if (!built_) {
+  if (!built_.state) {
     waits_ = !skip_to_newest_snapshot();
     if (waits_)
       out_.build = {group_, request.what, machine_};
     return;
   }
   if (!TROUPE_MUTANT(S7))
-    built_->take_place();
-  out_.old_state = std::exchange(built_, nullptr);
-  level_ = built_level_;
+    built_.state->take_place();
+  out_.old_state = std::exchange(built_.state, nullptr);
+  level_ = built_.level;
+  sessions_ = std::move(built_.sessions);
   hashes_.clear();
   if (const auto& at = request.what.at; service_)
     service_->gathered.emplace_back(
@@ -196,11 +224,10 @@ void applier_core::advance(const load_snapshot& request) {
 // The snapshot may have gone from the disk meanwhile. Then a later one is here, and stands for it.
 void applier_core::handle(state_built built) {
   waits_ = false;
-  built_level_ = built.level;
   if (built.level > supported_)
     fail("the snapshot " + unsupported_level(built.level, supported_));
   else if (built.trouble.empty())
-    built_ = std::move(built.state);
+    built_ = std::move(built);
   else if (!skip_to_newest_snapshot())
     fail("state machine: " + built.trouble);
 }
@@ -234,7 +261,7 @@ void applier_core::handle(stop_peer) {
     out_.replies.push_back({each.who, refusal::stopped});
   out_.to_peer.clear();
   machine_ = service_ = nullptr;
-  built_ = nullptr;
+  built_ = {};
 }
 
 } // namespace troupe

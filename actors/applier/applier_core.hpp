@@ -18,7 +18,7 @@ struct service_done {};
 
 struct applier_output {
   std::vector<client_reply> replies;
-  std::vector<std::variant<applied, state_view_taken>> to_peer;
+  std::vector<std::variant<applied, state_view_taken, session_answers>> to_peer;
   std::optional<build_state> build;       ///< The disk worker answers with `state_built`.
   std::shared_ptr<built_state> old_state; ///< To be freed elsewhere, because that takes time.
   std::vector<std::variant<applied_command, installed_snapshot>> to_service; ///< `service_done` is to follow.
@@ -55,6 +55,7 @@ private:
   using work = std::variant<entries, queries, load_snapshot, take_state_view>;
 
   void handle(apply_entries request) {
+    own_ = request.own;
     work_.emplace_back(entries{std::move(request.batches), std::move(request.waiting)});
   }
   void handle(answer_queries request);
@@ -68,11 +69,13 @@ private:
   void handle(stop_peer);
 
   void advance(entries& batch);
+  void apply_commands(entries& batch);
   void advance(queries& batch);
   void advance(const load_snapshot& request);
   void advance(take_state_view);
   void answer(answered_portion<awaiting> portion);
   void execute(const entry_view& entry);
+  void open_header(const entry_view& entry);
   void raise_level(const entry_view& entry);
   void set_time_back(const entry_view& entry);
   void compare_hashes(const entry_view& place);
@@ -86,11 +89,12 @@ private:
   std::shared_ptr<state_machine> machine_;
   std::size_t max_held_;
   feature_level supported_;
-  feature_level level_ = 1;       ///< In force behind the last entry that was executed.
-  feature_level built_level_ = 1; ///< Of `built_`.
+  feature_level level_ = 1; ///< In force behind the last entry that was executed.
+  session_table sessions_;
+  awaited_commands own_;
   std::deque<work> work_;
-  bool waits_ = false;                 ///< For the service, the disk worker, or its next turn.
-  std::shared_ptr<built_state> built_; ///< For the snapshot at the front of `work_`.
+  bool waits_ = false; ///< For the service, the disk worker, or its next turn.
+  state_built built_;  ///< For the snapshot at the front of `work_`.
   log_index applied_;
   std::deque<hashed_place> hashes_; ///< The newest few: the leader may speak of an earlier one than the last.
   std::multimap<log_index, answer_queries> held_;

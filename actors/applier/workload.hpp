@@ -34,8 +34,7 @@ struct answered_portion {
   const Who* who = nullptr; ///< Nobody of this node, if null.
   std::uint32_t offset = 0; ///< Of the first answer within the batch.
   answer_list answers;
-  /// Instead of answers: an entry that is for the applier itself.
-  std::optional<entry_view> place = {};
+  std::size_t commands = 0; ///< How many were applied or skipped.
 };
 
 /// Committed entries on their way through the state machine. `Who` has `first`, `count` and `offset`, as in
@@ -50,6 +49,8 @@ public:
     std::size_t who = 0;
     for (const auto& batch : batches_) {
       bytes_ += batch.size_bytes();
+      if (!commands_.empty() && commands_.back().term != batch.term())
+        ends_run_ = true; // A session header ends with its term.
       for (const auto entry : batch) {
         while (who < waiting_.size() && entry.index >= waiting_[who].first + waiting_[who].count)
           ++who;
@@ -58,7 +59,7 @@ public:
           add({entry.index, batch.term(), batch.leader_time(), 0, entry.content},
               is_awaited ? &waiting_[who] : nullptr);
         else if (!is_skipped(entry.kind))
-          runs_.push_back({commands_.size(), commands_.size(), nullptr, entry});
+          add(entry);
       }
     }
   }
@@ -75,28 +76,39 @@ public:
     return *std::ranges::lower_bound(batches_, index, {}, &entry_batch::last);
   }
 
-  /// Applies the next portion at feature level `level`; must not be done.
-  [[nodiscard]] answered_portion<Who> advance(state_machine& machine, feature_level level = 1) {
-    const auto& run = runs_[run_];
-    answered_portion<Who> portion;
-    portion.place = run.place;
-    if (run.place) {
-      ++run_;
-      return portion;
-    }
-    portion.who = run.who;
-    portion.offset = (run.who ? run.who->offset : 0) + static_cast<std::uint32_t>(next_ - run.begin);
-    const auto given = std::min(run.end - next_, most_at_once);
+  /// Returns the next entry if it is for the applier itself, and passes it. Must not be done.
+  [[nodiscard]] std::optional<entry_view> take_place() {
+    return runs_[run_].place ? runs_[run_++].place : std::nullopt;
+  }
+
+  // The next entry must be a command for these.
+
+  /// Returns the term of the next portion's commands.
+  [[nodiscard]] term_number next_term() const { return commands_[next_].term; }
+
+  /// Passes at most `most` commands without applying them. The portion has no answers.
+  [[nodiscard]] answered_portion<Who> skip(std::size_t most) {
+    auto portion = begin_portion();
+    end_portion(portion, std::min(runs_[run_].end - next_, most));
+    return portion;
+  }
+
+  /// Applies at most `most` commands at feature level `level`. With `is_awaited` their answers are needed in any case.
+  [[nodiscard]] answered_portion<Who> advance(state_machine& machine, feature_level level = 1,
+                                              std::size_t most = most_at_once, bool is_awaited = false) {
+    auto portion = begin_portion();
+    const auto given = std::min({runs_[run_].end - next_, most, most_at_once});
     portion.answers.ends.reserve(given);
     const auto commands = std::span{commands_}.subspan(next_, given);
-    for (auto& each : commands)
+    is_awaited = is_awaited || portion.who != nullptr;
+    for (auto& each : commands) {
       each.level = level;
+      each.is_awaited = is_awaited;
+    }
     const auto applied = machine.apply(commands, portion.answers);
     TROUPE_ASSERT(applied > 0 && applied <= given && applied == portion.answers.count(),
                   "a state machine answers each command it applies, once");
-    next_ += applied;
-    if (next_ == run.end)
-      ++run_;
+    end_portion(portion, applied);
     return portion;
   }
 
@@ -114,7 +126,7 @@ public:
   }
 
 private:
-  /// Commands awaited by the same one; or none, and a place between commands.
+  /// Commands of one term, awaited by the same one; or none, and a place between commands.
   struct run_of_commands {
     std::size_t begin = 0;
     std::size_t end = 0;
@@ -122,15 +134,31 @@ private:
     std::optional<entry_view> place = {};
   };
 
+  [[nodiscard]] answered_portion<Who> begin_portion() const {
+    const auto& run = runs_[run_];
+    return {run.who, (run.who ? run.who->offset : 0) + static_cast<std::uint32_t>(next_ - run.begin), {}};
+  }
+
+  void end_portion(answered_portion<Who>& portion, std::size_t commands) {
+    portion.commands = commands;
+    next_ += commands;
+    if (next_ == runs_[run_].end)
+      ++run_;
+  }
+
   void add(command next, const Who* who) {
     if (TROUPE_MUTANT(canary) && next.index.value() % 10 == 0)
       next.content.remove_suffix(1);
-    next.is_awaited = who != nullptr;
     commands_.push_back(next);
-    if (runs_.empty() || runs_.back().who != who || runs_.back().place)
+    if (std::exchange(ends_run_, false) || runs_.back().who != who)
       runs_.push_back({commands_.size() - 1, commands_.size(), who});
     else
       runs_.back().end = commands_.size();
+  }
+
+  void add(const entry_view& place) {
+    runs_.push_back({commands_.size(), commands_.size(), nullptr, place});
+    ends_run_ = true;
   }
 
   std::vector<entry_batch> batches_; ///< Keep what the commands point into.
@@ -140,6 +168,7 @@ private:
   std::size_t bytes_ = 0;
   std::size_t run_ = 0;
   std::size_t next_ = 0;
+  bool ends_run_ = true; ///< During construction: the next command begins a new run.
 };
 
 /// Queries on their way through the state machine. `Who` has `offset`.

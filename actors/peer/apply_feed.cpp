@@ -23,7 +23,7 @@ void apply_feed::apply(std::vector<entry_batch> batches) {
   for (const auto& batch : batches)
     backlog_bytes_ += batch.size_bytes();
   fed_ = batches.back().last();
-  peer_.emit(apply_entries{std::move(batches), requests_.take_up_to(fed_)});
+  peer_.emit(apply_entries{std::move(batches), requests_.take_up_to(fed_), session_.awaited()});
 }
 
 void apply_feed::install(const snapshot_mark& what) {
@@ -38,6 +38,7 @@ void apply_feed::handle(const applied& report) {
   applied_ = std::max(applied_, report.up_to);
   backlog_bytes_ -= report.bytes;
   requests_.note_applied(applied_);
+  session_.note_applied(applied_);
   feed();
 }
 

@@ -2,13 +2,14 @@
 /// Hands committed entries to the applier, and any entries to replicators. It reads back what is no longer in memory.
 #pragma once
 
-#include "actors/peer/client_requests.hpp"
+#include "actors/peer/node_session.hpp"
 
 namespace troupe {
 
 class apply_feed {
 public:
-  apply_feed(peer_context& peer, client_requests& requests) : peer_{peer}, requests_{requests} {}
+  apply_feed(peer_context& peer, client_requests& requests, node_session& session)
+      : peer_{peer}, requests_{requests}, session_{session} {}
 
   /// Hands on what is committed, in order, as far as `bounds::apply_backlog_bytes` allows.
   void feed();
@@ -26,6 +27,7 @@ private:
 
   peer_context& peer_;
   client_requests& requests_;
+  node_session& session_;
   const raft_log& log_ = peer_.state.log;
   log_index fed_;
   log_index applied_;

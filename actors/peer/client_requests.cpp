@@ -10,9 +10,16 @@ namespace troupe {
 
 namespace {
 
-/// Clients send commands. The other kinds of entries are Raft's own.
-bool is_of_clients(const entry_block& block) {
-  for (entry_iterator next{block.payload.view(), {}}; next != entry_iterator{}; ++next)
+/// Clients send commands, which their node may number. The other kinds of entries are Raft's own.
+bool is_of_clients(const client_batch& batch) {
+  entry_iterator next{batch.block.payload.view(), {}};
+  if (batch.what == operation::command && has_header(batch.block)) {
+    const auto header = decode_session_header((*next).content);
+    if (!header || header->count != batch.block.count - 1)
+      return false;
+    ++next;
+  }
+  for (; next != entry_iterator{}; ++next)
     if ((*next).kind != entry_kind::command)
       return false;
   return true;
@@ -55,7 +62,7 @@ void client_requests::handle(client_batch batch) {
 
 void client_requests::handle(const forward& request, const awaiting& who) {
   client_batch batch{who, request.what, request.block};
-  if (!peer_.core.is_stopped() && (asks_for_index(batch) || is_of_clients(batch.block)))
+  if (!peer_.core.is_stopped() && (asks_for_index(batch) || is_of_clients(batch)))
     if (const auto why = take_as_leader(std::move(batch)))
       refuse(who, *why);
 }
@@ -66,7 +73,7 @@ void client_requests::handle(const forward& request, const awaiting& who) {
 std::optional<refusal> client_requests::propose(const entry_block& block) {
   const auto& limits = options_.limits;
   const auto bytes = block.payload.size();
-  if (peer_.core.is_leader() && bytes <= limits.proposal_bytes
+  if (peer_.core.is_leader() && proposed_bytes(block) <= limits.proposal_bytes
       && !unapplied_.has_room(bytes, limits.uncommitted_bytes + limits.apply_backlog_bytes))
     return refusal::busy;
   const auto why = peer_.core.step(raft_event::propose{block}, peer_.now).refused;
@@ -79,12 +86,13 @@ std::optional<refusal> client_requests::take_as_leader(client_batch batch) {
   auto& who = batch.who;
   who.deadline = peer_.now + options_.client_deadline;
   if (batch.what == operation::command) {
-    who.first = peer_.state.log.last_index().next();
+    if (const auto why = propose(batch.block))
+      return why;
+    who.count -= has_header(batch.block) ? 1 : 0; // A header gets no answer.
+    who.first = log_index{peer_.state.log.last_index().value() - who.count + 1};
     who.term = peer_.state.term();
-    const auto why = propose(batch.block);
-    if (!why)
-      line_.push(std::move(who));
-    return why;
+    line_.push(std::move(who));
+    return std::nullopt;
   }
   if (batch.bytes() > options_.limits.proposal_bytes)
     return refusal::too_large;
@@ -186,6 +194,11 @@ void client_requests::offer_kept() {
     kept_bytes_ -= batch.bytes();
     offer(std::move(batch));
   }
+}
+
+bool client_requests::holds_commands() const {
+  const auto is_command = [](const client_batch& each) { return each.what == operation::command; };
+  return std::ranges::any_of(kept_, is_command) || std::ranges::any_of(forwarded_, is_command);
 }
 
 bool client_requests::waits_for_time(const client_batch& batch) {

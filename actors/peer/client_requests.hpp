@@ -14,7 +14,8 @@ namespace troupe {
 struct keep_operations {};
 
 /// Each batch ends exactly once, and batches take effect in their order. What a leader may have taken is never sent
-/// again. The follower's half is in client_requests_forwarding.cpp.
+/// again: from feature level 2 on, `node_session` takes this node's commands instead. The follower's half is in
+/// client_requests_forwarding.cpp.
 class client_requests {
 public:
   explicit client_requests(peer_context& peer);
@@ -35,6 +36,15 @@ public:
   /// The peer stops, and nobody will tell any more what became of anything.
   void close();
 
+  /// Appends a block to the log of this peer, or returns why it does not.
+  [[nodiscard]] std::optional<refusal> propose(const entry_block& block);
+  /// Returns whether commands of this node's clients wait for a leader or for its answer.
+  [[nodiscard]] bool holds_commands() const;
+  /// Returns when a batch that comes now is given up. That has passed if there was no leader for a whole deadline.
+  [[nodiscard]] instant deadline_of_new_batch() const {
+    return (peer_.state.leader != nobody ? peer_.now : led_until_) + options_.client_deadline;
+  }
+
   /// Who awaits the commands up to `index`. The applier answers them.
   [[nodiscard]] std::vector<awaiting> take_up_to(log_index index);
   /// A snapshot has the effect of the commands up to `index`, and not their answers.
@@ -49,7 +59,6 @@ public:
 private:
   void refuse(const awaiting& who, refusal why) { peer_.emit(client_reply{who, why}); }
   void refuse(const std::vector<awaiting>& all, refusal why);
-  [[nodiscard]] std::optional<refusal> propose(const entry_block& block);
   [[nodiscard]] std::optional<refusal> take_as_leader(client_batch batch);
   [[nodiscard]] client_batch take_read(std::uint64_t ticket);
   void offer(client_batch batch);

@@ -34,7 +34,7 @@ void leader::end(refusal why) {
 
 std::optional<refusal> leader::propose(entry_block block) {
   const auto& limits = peer_.options.limits;
-  if (block.payload.size() > limits.proposal_bytes)
+  if (proposed_bytes(block) > limits.proposal_bytes)
     return refusal::too_large;
   const bool is_over_bound =
       !uncommitted_.empty() && uncommitted_bytes_ + block.payload.size() > limits.uncommitted_bytes;

@@ -38,6 +38,7 @@ public:
             on<append_reply>(),
             on<follower_heard>(),
             on<applied>(),
+            on<session_answers>(),
             on<forward>(),
             on<forward_reply>(),
             on<request_vote>(),

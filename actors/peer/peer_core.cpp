@@ -6,7 +6,7 @@ namespace troupe {
 
 peer_core::peer_core(const peer_core_parts& parts, instant now)
     : raft_{parts.self, parts.group, parts.members, parts.recovered, parts.options}, peer_{raft_, state_, now},
-      snapshots_{peer_, parts.recovered, parts.has_state_views},
+      session_{peer_, requests_, parts.session}, snapshots_{peer_, parts.recovered, parts.has_state_views},
       is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels} {
   if (parts.levels.own.promised >= 2)
     raft_.expect_time_offset();
@@ -45,9 +45,10 @@ void peer_core::pass_on(raft_output& out) {
 
 // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
 peer_output peer_core::finish_step() {
+  session_.send();
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
-  const auto due = std::min({raft_.next_deadline(), requests_.deadline(), levels_.deadline(),
+  const auto due = std::min({raft_.next_deadline(), requests_.deadline(), session_.deadline(), levels_.deadline(),
                              changes_.is_empty() ? instant::max() : changes_due_});
   if (due < timer_due_) {
     timer_due_ = due;
@@ -76,6 +77,7 @@ void peer_core::handle(const deadline_due& timer) {
     return;
   run_raft(raft_event::tick{std::exchange(timer_due_, instant::max())});
   requests_.tick();
+  session_.tick();
   snapshots_.look();
   ask_for_changes();
   tick_levels();
@@ -92,8 +94,20 @@ void peer_core::handle(raft_event::begin event) {
 void peer_core::handle(raft_event::stop event) {
   run_raft(event);
   requests_.close();
+  session_.close();
   ask_for_changes();
   tick_levels();
+}
+
+// With a session, reads wait for the next leader as commands do.
+void peer_core::handle(client_batch&& batch) {
+  const bool has_session = session_.exists() && levels().in_force >= 2;
+  if (has_session)
+    requests_.handle(keep_operations{});
+  if (has_session && batch.what == operation::command)
+    session_.submit(std::move(batch));
+  else
+    requests_.handle(std::move(batch));
 }
 
 // -- links and replicators -------------------------------------------------------------------------------------------
@@ -156,6 +170,8 @@ void peer_core::handle(const forward& request) {
     return note_contact(from);
   const awaiting who{others_.at(from), request.number, request.block.count, {state_.group, state_.self, from, {}}};
   const auto first = first_entry(request.block);
+  if (first.kind == entry_kind::session && levels().own.promised < 2)
+    return; // Level 2 cannot be in force, so the entry would stop every applier.
   if (first.kind != entry_kind::configuration)
     return requests_.handle(request, who);
   if (const auto change = decode_change_request(first.content)) {
@@ -174,8 +190,9 @@ void peer_core::handle(forward_reply&& reply) {
   } else if (const auto asker = reply.number - change_numbers_; changes_.has(asker)) {
     const change_step unreached{.why = "the leader cannot be reached"};
     pass_on(changes_.step(asker, reply.refused != 0 ? unreached : decode_change_step(reply.answers)));
-  } else if (const auto entry = requests_.handle(std::move(reply))) {
-    run_raft(*entry);
+  } else if (!session_.handle(reply)) {
+    if (const auto entry = requests_.handle(std::move(reply)))
+      run_raft(*entry);
   }
 }
 

@@ -18,6 +18,7 @@ struct peer_core_parts {
   bool has_state_views = false; ///< Its state machine can be asked for snapshots. Otherwise a service offers them.
   bool is_state_hashed = false; ///< Its state machine has a checksum of its state.
   level_options levels = {};
+  session_id session = {};
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.
@@ -85,7 +86,8 @@ private:
   void handle(level_promised durable) { run_levels(durable); }
   void handle(level_asked asked);
 
-  void handle(client_batch&& batch) { requests_.handle(std::move(batch)); }
+  void handle(client_batch&& batch);
+  void handle(session_answers&& answers) { session_.handle(std::move(answers)); }
   void handle(const start& request) { peer_.out.started = requests_.handle(request); }
   void handle(keep_operations event) { requests_.handle(event); }
   void handle(const forward& request);
@@ -127,7 +129,8 @@ private:
   const raft_state& state_ = raft_.state();
   peer_context peer_;
   client_requests requests_{peer_};
-  apply_feed feed_{peer_, requests_};
+  node_session session_;
+  apply_feed feed_{peer_, requests_, session_};
   snapshot_schedule snapshots_;
   std::map<peer_id, actor_address> others_;
   std::map<peer_id, std::pair<term_number, std::uint32_t>> replicators_; ///< Each one's term and incarnation.

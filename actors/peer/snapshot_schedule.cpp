@@ -13,7 +13,7 @@ void snapshot_schedule::look() {
     ask_for_view();
   if (const auto offer = is_busy_ ? std::nullopt : std::exchange(offered_, {});
       offer && offer->index > newest().at.index)
-    write(offer->index, view_of(std::string{offer->state.view()}), 1); // A service has no node that promises.
+    handle(state_view_taken{{}, offer->index, view_of(std::string{offer->state.view()})}); // It is at level 1.
 }
 
 bool snapshot_schedule::ask_for_view() {
@@ -36,20 +36,21 @@ void snapshot_schedule::handle(const take_snapshot& offer) {
 }
 
 void snapshot_schedule::handle(const state_view_taken& taken) {
-  write(taken.index, taken.view, TROUPE_MUTANT(F2) ? 1 : taken.level);
-}
-
-void snapshot_schedule::write(log_index index, std::shared_ptr<state_view> view, feature_level level) {
   const auto& log = peer_.state.log;
-  is_busy_ =
-      view && index >= log.base().index && !peer_.core.is_stopped(); // A leader's snapshot may have come meanwhile.
+  const auto index = taken.index;
+  // A leader's snapshot may have come meanwhile.
+  is_busy_ = taken.view && index >= log.base().index && !peer_.core.is_stopped();
   if (!is_busy_)
     return;
   viewed_bytes_ = since_.bytes;
   const auto& members = peer_.state.history.at(index);
-  const snapshot_head head{members.ids(), {}, level, members.version > 0 ? std::optional{members} : std::nullopt};
-  peer_.emit(write_snapshot{
-      peer_.state.group, {{log.term_at(index), index}, log.last_time(), 0}, encode(head), std::move(view)});
+  const snapshot_head head{members.ids(),
+                           {},
+                           TROUPE_MUTANT(F2) ? 1 : taken.level,
+                           members.version > 0 ? std::optional{members} : std::nullopt,
+                           taken.sessions};
+  peer_.emit(
+      write_snapshot{peer_.state.group, {{log.term_at(index), index}, log.last_time(), 0}, encode(head), taken.view});
 }
 
 snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& report) {

@@ -42,7 +42,6 @@ private:
 
   [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
   bool ask_for_view();
-  void write(log_index index, std::shared_ptr<state_view> view, feature_level level);
   [[nodiscard]] compaction compact();
   [[nodiscard]] std::optional<log_index> oldest_being_sent();
 

@@ -273,6 +273,7 @@ private:
     try {
       snapshot_state state{m.read()};
       report.level = state.head().level;
+      report.sessions = state.head().sessions;
       report.state = m.job.what.machine->build(state);
     } catch (const std::exception& failure) {
       report.trouble = failure.what();

@@ -26,8 +26,8 @@ enum class entry_kind : std::uint8_t {
   command = 1,
   no_op = 2,         ///< Opens a leader's term (paper §8): what precedes it becomes committable at once.
   configuration = 3, ///< A change of membership (paper §6). It is alone in its batch.
-  session = 4,       ///< Client sessions (thesis 6.3); not yet produced.
-  state_hash = 5,    ///< A checksum of the state to compare by; not yet produced.
+  session = 4,       ///< Numbers the commands behind it (thesis 6.3). From feature level 2 on.
+  state_hash = 5,    ///< A checksum of the state to compare by.
   level = 6,         ///< Raises the feature level for all later entries.
   time_offset = 7,   ///< Sets the state machine's time back. From feature level 2 on.
 };

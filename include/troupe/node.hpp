@@ -128,8 +128,8 @@ public:
   node& operator=(const node&) = delete;
 
   /// Submits one command; any node forwards it to the leader. The outcome arrives within about
-  /// `options.client_deadline`. An answered command is durable on a majority and applied. The node never retries an
-  /// uncertain outcome: you must resolve it.
+  /// `options.client_deadline`. An answered command is durable on a majority and applied. From feature level 2 on, the
+  /// node retries it at each new leader until then, and it runs at most once. You must resolve an uncertain outcome.
   [[nodiscard]] std::future<outcome> submit(std::string command);
   /// The same with a callback. `then` is called once, on one of the node's threads. It may submit more, and must not
   /// block. If the node has stopped, `then` runs on the caller's thread before this returns.

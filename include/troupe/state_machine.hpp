@@ -23,7 +23,7 @@ struct command {
   log_index index;
   term_number term;
   std::int64_t leader_time; ///< Log time, microseconds; see `entry_batch::leader_time`.
-  std::uint64_t session;    ///< The client session it belongs to; 0 while there are none.
+  std::uint64_t session;    ///< Always 0. A node's repeated commands never reach the state machine.
   std::string_view content; ///< Valid during the call only.
   /// The feature level at this place in the log. It is 1 before the first `level` entry, and never 0.
   feature_level level = 1;

@@ -95,7 +95,8 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
       return hears(why);
     runtime.judge().fail("node " + std::to_string(id.value()) + " ended itself: " + why);
   };
-  life_.emplace(life{make_peer(runtime.system(), std::move(made_of), known, levels),
+  life_.emplace(life{make_peer(runtime.system(), std::move(made_of), known,
+                               {levels.options, levels.promises, disk->session()}),
                      caf::actor_cast<caf::strong_actor_ptr>(service), std::move(store)});
   network.put(self, caf::actor_cast<raft_actor>(life_->actors.peer));
   const auto adopt = [&](const auto& actor) { runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(actor), self); };

@@ -95,6 +95,7 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
   checker_.on_written = [this](peer_id id, const log_write& write) {
     if (write.truncate_from)
       marks_.hit(sometimes::conflicting_entries_cut_off);
+    sessions_.writes(write);
     trace_.fold(id.value() << 32 ^ write.append.size());
   };
   checker_.on_durable = [this](peer_id id, const log_write& write) { note_write(id, write); };
@@ -104,6 +105,7 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
   ledger_.on_each = [this](peer_id node, operation_id id, const command& what, std::string_view answer) {
     checker_.delivers(node, what.index, what.term, what.content);
     check_level(node, what);
+    sessions_.applies(node, {what.term, what.index});
     if (runtime_.judge().failed())
       return; // The story ends with what broke the promise.
     at(node).applied = what.index;

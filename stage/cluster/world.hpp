@@ -9,6 +9,7 @@
 #pragma once
 
 #include "stage/checkers/clock_checker.hpp"
+#include "stage/checkers/session_checker.hpp"
 #include "stage/cluster/clients.hpp"
 #include "stage/checkers/coverage.hpp"
 #include "stage/checkers/level_checker.hpp"
@@ -240,6 +241,7 @@ private:
   stage_links links_;
   safety_checker checker_;
   level_checker levels_{runtime_.judge()};
+  session_checker sessions_{runtime_.judge()};
   clock_checker clocks_;
   request_windows windows_;
   operation_ledger ledger_;

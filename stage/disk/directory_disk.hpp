@@ -23,6 +23,7 @@ public:
   /// Opens the directory, which counts as a boot, and the log. Throws `storage_error` if they cannot be trusted.
   [[nodiscard]] std::unique_ptr<two_step_storage> open() override;
   void lose_power(dice& chance) override;
+  [[nodiscard]] session_id session() const override { return {disk_, boot_, start_ids_.front()}; }
 
   /// Who the directory says it is, as peers hear it. Once it was opened.
   [[nodiscard]] const uuid& disk() const { return disk_; }

@@ -2,6 +2,7 @@
 /// Where a node of the simulator keeps what must survive its crashes.
 #pragma once
 
+#include "messages/node_sessions.hpp"
 #include "stage/disk/delayed_storage.hpp"
 
 #include <memory>
@@ -17,6 +18,8 @@ public:
   [[nodiscard]] virtual std::unique_ptr<two_step_storage> open() = 0;
   /// The power goes: of what was written and not synced, chance decides how much is left.
   virtual void lose_power(dice& chance) = 0;
+  /// Returns the session of the start that has opened it last. A disk without an identity has none.
+  [[nodiscard]] virtual session_id session() const { return {}; }
 };
 
 /// A disk without a format: for stories about many peers, and about everything but persistence.

@@ -10,7 +10,8 @@ TEST_CASE("The applier gets no more entries until it has reported its backlog") 
   options.limits.apply_backlog_bytes = 1000;
   leader_parts peer{options, 6, 600'000};
   client_requests requests{peer.context};
-  apply_feed feed{peer.context, requests};
+  node_session session{peer.context, requests, {}};
+  apply_feed feed{peer.context, requests, session};
   feed.feed();
   int turns = 0;
   for (applied report; report.up_to.value() < peer.leader.commit(); ++turns) {
@@ -33,7 +34,8 @@ SCENARIO("entries that have left memory are read back for a replicator") {
   leader_parts peer{options, 4, 100};
   peer.leader.core().trim_log();
   client_requests requests{peer.context};
-  apply_feed feed{peer.context, requests};
+  node_session session{peer.context, requests, {}};
+  apply_feed feed{peer.context, requests, session};
   feed.handle(fetch_entries{peer_id{3}, term_number{1}, 1, log_index{2}, 1000});
   const log_read read{{}, peer.only<read_log>().ticket, {batch(1, 2, {"x"})}};
   WHEN("they come") {

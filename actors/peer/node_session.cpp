@@ -1,0 +1,215 @@
+#include "actors/peer/node_session.hpp"
+
+#include "messages/mutant.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+namespace {
+
+constexpr auto pause_after_refusal = std::chrono::milliseconds{10};
+/// The session's forwards get a range of numbers that neither reads nor changes of members reach.
+constexpr std::uint64_t session_forwards = std::uint64_t{1} << 62;
+
+/// Returns the encoded entries without the first `count`.
+shared_bytes without_first_entries(const shared_bytes& entries, std::uint32_t count) {
+  std::size_t bytes = 0;
+  for (entry_iterator next{entries.view(), {}}; count > 0; --count, ++next)
+    bytes += entry_overhead_bytes + (*next).content.size();
+  return entries.part(bytes, entries.size() - bytes);
+}
+
+answer_list without_first_answers(const answer_list& answers, std::size_t count) {
+  answer_list rest;
+  for (auto i = count; i < answers.count(); ++i) {
+    answers.append_whole(i, rest.bytes);
+    rest.end_answer();
+  }
+  return rest;
+}
+
+} // namespace
+
+node_session::node_session(peer_context& peer, client_requests& requests, const session_id& id)
+    : peer_{peer}, requests_{requests}, id_{id}, forward_base_{requests.numbers_for_others() ^ session_forwards} {}
+
+void node_session::submit(client_batch batch) {
+  const auto refuse = [&](refusal why) { peer_.emit(client_reply{std::move(batch.who), why}); };
+  batch.who.count = batch.block.count;
+  batch.who.deadline = requests_.deadline_of_new_batch();
+  if (peer_.core.is_stopped())
+    return refuse(refusal::stopped);
+  if (batch.bytes() > options_.limits.proposal_bytes)
+    return refuse(refusal::too_large);
+  if (batch.who.deadline <= peer_.now)
+    return refuse(refusal::no_leader);
+  const bool is_proposed_now = peer_.core.is_leader() && unsent_ == 0; // A leader has bounds of its own.
+  if (!is_proposed_now && !open_.empty() && open_bytes_ + batch.bytes() > options_.limits.forwarded_bytes)
+    return refuse(refusal::busy);
+  if (open_.empty() && looks_at_ <= peer_.now)
+    looks_at_ = peer_.now + options_.times.heartbeat;
+  open_bytes_ += batch.bytes();
+  open_.push_back({std::move(batch.who), next_number_, std::move(batch.block.payload)});
+  next_number_ += batch.block.count;
+  ++unsent_;
+}
+
+// -- sending ---------------------------------------------------------------------------------------------------------
+
+void node_session::send() {
+  if (const leader_term present{peer_.state.leader, peer_.state.term()}; std::exchange(leader_, present) != present)
+    withdraw_copies();
+  if (unsent_ == 0 || leader_.first == nobody || peer_.now < retries_at_ || requests_.holds_commands())
+    return;
+  // A copy behind a refused one meets a gap. Sending again before it has come back would chase it for ever.
+  const auto first_unsent = [this] { return open_.end() - static_cast<std::ptrdiff_t>(unsent_); };
+  if (std::any_of(first_unsent(), open_.end(), [](const open_batch& each) { return each.is_sent; }))
+    return;
+  while (unsent_ > 0 && peer_.now >= retries_at_ && may_send(first_unsent()))
+    if (const auto why = send_copy(*first_unsent()))
+      handle_refusal(first_unsent(), *why);
+}
+
+// A batch that was given up leaves a gap. Only an `ack` passes it, so the batches before it must end first.
+bool node_session::may_send(position batch) const {
+  return batch == open_.begin() || std::prev(batch)->end() == batch->first;
+}
+
+std::optional<refusal> node_session::send_copy(open_batch& batch) {
+  auto& who = batch.who;
+  const auto rest = without_first_entries(batch.commands, who.offset - batch.omitted);
+  auto block = with_header({id_, batch.next(), who.count - who.offset, open_.front().next()}, rest.view());
+  open_bytes_ -= batch.commands.size() - rest.size();
+  batch.commands = block.payload.part(block.payload.size() - rest.size(), rest.size());
+  batch.omitted = who.offset;
+  if (leader_.first != peer_.state.self) {
+    const envelope about{peer_.state.group, peer_.state.self, leader_.first, {}};
+    peer_.emit(forward{about, forward_base_ + batch.next(), operation::command, std::move(block)});
+  } else if (const auto why = requests_.propose(block)) {
+    return why;
+  } else {
+    batch.last = peer_.state.log.last_position();
+  }
+  if (&batch == &open_.front())
+    answered_at_ = peer_.now;
+  if (!std::exchange(batch.is_accepted, true))
+    peer_.emit(client_reply{who});
+  batch.is_sent = true;
+  --unsent_;
+  return std::nullopt;
+}
+
+// A refusal describes one copy. The client receives it only if no other copy can have run.
+void node_session::handle_refusal(position batch, refusal why) {
+  batch->may_have_run = (batch->may_have_run && !TROUPE_MUTANT(C8)) || why == refusal::uncertain;
+  if (!batch->may_have_run && (why == refusal::busy || why == refusal::too_large))
+    give_up(batch, why);
+  else
+    retries_at_ = peer_.now + pause_after_refusal;
+}
+
+void node_session::withdraw_copies() {
+  for (auto& each : open_)
+    if (each.is_sent && !awaits_applier(each)) {
+      each.is_sent = false;
+      each.may_have_run = true;
+      ++unsent_;
+    }
+  retries_at_ = {};
+  answered_at_ = peer_.now;
+}
+
+// A committed command has no deadline at its leader, however long the state machine takes.
+bool node_session::awaits_applier(const open_batch& batch) const {
+  return applied_ < batch.last.index && batch.last.index <= peer_.state.commit && peer_.state.log.has(batch.last);
+}
+
+// -- answers ---------------------------------------------------------------------------------------------------------
+
+node_session::position node_session::find(std::uint64_t number) {
+  const auto found = std::ranges::upper_bound(open_, number, {}, &open_batch::end);
+  return found != open_.end() && found->first <= number ? found : open_.end();
+}
+
+bool node_session::handle(forward_reply& reply) {
+  const auto number = reply.number - forward_base_;
+  if (number >= next_number_)
+    return false;
+  if (reply.refused == 0) {
+    handle({number + reply.offset, {std::move(reply.answers), std::move(reply.ends)}});
+    return true;
+  }
+  // A leader may refuse a copy part by part. Only one of these replies must count for it.
+  const auto why = static_cast<refusal>(reply.refused);
+  const auto batch = find(number);
+  if (batch != open_.end() && batch->is_sent && number == batch->first + batch->omitted
+      && reply.about.from == leader_.first && (reply.offset == 0 || why == refusal::uncertain)) {
+    batch->is_sent = false;
+    ++unsent_;
+    handle_refusal(batch, why);
+  }
+  return true;
+}
+
+// Answers behind a missing one are dropped. The applier reports them again, unless a snapshot has replaced them.
+void node_session::handle(session_answers part) {
+  const auto batch = find(part.first);
+  const auto end = part.first + part.answers.count();
+  if (batch == open_.end() || part.first > batch->next() || end <= batch->next() || end > batch->end())
+    return;
+  if (part.first < batch->next())
+    part.answers = without_first_answers(part.answers, batch->next() - part.first);
+  peer_.emit(client_reply{batch->who, std::move(part.answers)});
+  answered_at_ = peer_.now;
+  batch->who.offset = static_cast<std::uint32_t>(end - batch->first);
+  if (end == batch->end())
+    erase(batch);
+}
+
+awaited_commands node_session::awaited() const {
+  return open_.empty() ? awaited_commands{} : awaited_commands{id_, open_.front().next()};
+}
+
+void node_session::note_applied(log_index index) {
+  applied_ = index;
+  if (peer_.core.is_leader())
+    retries_at_ = {}; // It may have waited for log time, or for room.
+}
+
+// -- time ------------------------------------------------------------------------------------------------------------
+
+instant node_session::deadline() const {
+  if (open_.empty())
+    return instant::max();
+  return retries_at_ > peer_.now ? std::min(looks_at_, retries_at_) : looks_at_;
+}
+
+void node_session::tick() {
+  looks_at_ = peer_.now + options_.times.heartbeat;
+  for (auto batch = open_.begin(); batch != open_.end() && batch->who.deadline <= peer_.now;)
+    batch = awaits_applier(*batch) ? std::next(batch) : give_up(batch, refusal::no_leader);
+  // A link that breaks loses what it carries, also while the leader stays.
+  if (!peer_.core.is_leader() && peer_.now - answered_at_ >= options_.times.election_timeout_max)
+    withdraw_copies();
+}
+
+void node_session::close() {
+  while (!open_.empty())
+    give_up(open_.begin(), refusal::stopped);
+}
+
+node_session::position node_session::give_up(position batch, refusal if_not_run) {
+  peer_.emit(client_reply{batch->who, batch->is_sent || batch->may_have_run ? refusal::uncertain : if_not_run});
+  if (!batch->is_accepted && batch->end() == next_number_)
+    next_number_ = batch->first; // Nobody has seen these numbers, so they need not leave a gap.
+  return erase(batch);
+}
+
+node_session::position node_session::erase(position batch) {
+  open_bytes_ -= batch->commands.size();
+  unsent_ -= batch->is_sent ? 0 : 1;
+  return open_.erase(batch);
+}
+
+} // namespace troupe

@@ -1,0 +1,77 @@
+/// \file
+/// The commands of this node's clients, from feature level 2 on (docs/decisions/0021-node-sessions.md).
+#pragma once
+
+#include "actors/peer/client_requests.hpp"
+#include "messages/node_sessions.hpp"
+
+#include <deque>
+
+namespace troupe {
+
+/// Numbers each command, and sends it to one leader after the other until it is answered or its deadline has passed.
+/// An answer comes from the leader or from this node's own applier, whichever is first.
+class node_session {
+public:
+  node_session(peer_context& peer, client_requests& requests, const session_id& id);
+
+  [[nodiscard]] bool exists() const { return id_.boot != 0; }
+
+  void submit(client_batch batch);
+  /// Returns whether the reply is for this session. It may then have moved the answers out.
+  [[nodiscard]] bool handle(forward_reply& reply);
+  void handle(session_answers part);
+  void note_applied(log_index index);
+  /// Follows a change of leader, and sends what may go now. Due at the end of each step.
+  void send();
+  void tick();
+  /// Ends every batch, because the peer stops.
+  void close();
+
+  /// Returns the commands whose answers this node's applier is to report.
+  [[nodiscard]] awaited_commands awaited() const;
+  [[nodiscard]] instant deadline() const;
+
+private:
+  /// Each sending of a batch is a *copy*. It holds the commands that were unanswered then.
+  struct open_batch {
+    awaiting who;              ///< `who.offset` counts the answered commands.
+    std::uint64_t first = 0;   ///< The number of the batch's first command.
+    shared_bytes commands;     ///< The entries of the latest copy,
+    std::uint32_t omitted = 0; ///< which leaves out so many.
+    bool is_accepted = false;
+    bool is_sent = false;      ///< The latest copy is under way.
+    bool may_have_run = false; ///< An earlier copy ended without a refusal.
+    log_position last = {};    ///< Where the latest copy ends, if this node appended it as leader.
+
+    [[nodiscard]] std::uint64_t next() const { return first + who.offset; }
+    [[nodiscard]] std::uint64_t end() const { return first + who.count; }
+  };
+  using position = std::deque<open_batch>::iterator;
+
+  [[nodiscard]] position find(std::uint64_t number);
+  [[nodiscard]] bool may_send(position batch) const;
+  [[nodiscard]] std::optional<refusal> send_copy(open_batch& batch);
+  void handle_refusal(position batch, refusal why);
+  void withdraw_copies();
+  [[nodiscard]] bool awaits_applier(const open_batch& batch) const;
+  position give_up(position batch, refusal if_not_run);
+  position erase(position batch);
+
+  peer_context& peer_;
+  client_requests& requests_;
+  const peer_options& options_ = peer_.state.options;
+  session_id id_;
+  std::uint64_t forward_base_; ///< A copy's `forward::number` is this plus the number of its first command.
+  std::uint64_t next_number_ = 1;
+  std::deque<open_batch> open_; ///< In the order of their numbers.
+  std::size_t open_bytes_ = 0;
+  std::size_t unsent_ = 0; ///< How many of them have no copy under way.
+  leader_term leader_;
+  log_index applied_;
+  instant retries_at_{};
+  instant answered_at_{}; ///< When an answer last came, or the oldest batch was last sent.
+  instant looks_at_{};
+};
+
+} // namespace troupe

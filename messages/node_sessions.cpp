@@ -1,0 +1,134 @@
+#include "messages/node_sessions.hpp"
+
+#include "messages/mutant.hpp"
+#include "messages/single_entry.hpp"
+#include "messages/wire.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+namespace {
+
+constexpr std::size_t session_entry_bytes = entry_overhead_bytes + 16 + 8 + 8 + 8 + 4 + 8;
+
+void put_session_disk(std::string& out, const uuid& disk) {
+  out.append(disk.bytes.begin(), disk.bytes.end());
+}
+
+uuid take_session_disk(wire_reader& in) {
+  uuid disk;
+  std::ranges::copy(in.take_bytes(disk.bytes.size()), disk.bytes.begin());
+  return disk;
+}
+
+void put_session_header(std::string& out, const session_header& header) {
+  put_session_disk(out, header.id.disk);
+  wire_writer{out}.put(header.id.boot).put(header.id.start).put(header.first).put(header.count).put(header.ack);
+}
+
+} // namespace
+
+std::string encode(const session_header& header) {
+  std::string content;
+  put_session_header(content, header);
+  return content;
+}
+
+std::optional<session_header> decode_session_header(std::string_view content) {
+  wire_reader in{content};
+  const session_header header{{take_session_disk(in), in.take<std::uint64_t>(), in.take<std::uint64_t>()},
+                              in.take<std::uint64_t>(),
+                              in.take<std::uint32_t>(),
+                              in.take<std::uint64_t>()};
+  const bool is_sound = header.id.boot > 0 && header.count > 0 && header.ack > 0 && header.ack <= header.first
+      && header.first + header.count > header.first;
+  return in.complete() && is_sound ? std::optional{header} : std::nullopt;
+}
+
+entry_block with_header(const session_header& header, std::string_view commands) {
+  entry_block_builder builder;
+  builder.payload().reserve(session_entry_bytes + commands.size());
+  builder.begin_entry(entry_kind::session);
+  put_session_header(builder.payload(), header);
+  builder.end_entry();
+  builder.payload() += commands;
+  return {header.count + 1, builder.take().payload};
+}
+
+bool has_header(const entry_block& block) {
+  return block.payload.size() >= session_entry_bytes && first_entry(block).kind == entry_kind::session;
+}
+
+std::size_t proposed_bytes(const entry_block& block) {
+  return block.payload.size() - (has_header(block) ? session_entry_bytes : 0);
+}
+
+void session_table::open(const session_header& header, term_number term) {
+  if (TROUPE_MUTANT(C5) && open_.left > 0 && open_.number == rows_.at(open_.disk).next)
+    rows_.at(open_.disk).next += open_.left;
+  const auto& id = header.id;
+  auto& known = rows_[id.disk];
+  const bool is_outdated = id.boot < known.boot;
+  open_ = {id.disk, term, is_outdated ? 0 : header.first, header.count};
+  if (is_outdated)
+    return;
+  if (id.boot != known.boot || id.start != known.start)
+    known = {id.boot, id.start};
+  known.next = std::max(known.next, header.ack);
+}
+
+session_table::stretch session_table::judge(term_number term) const {
+  if (open_.left == 0 || open_.term != term)
+    return {};
+  const auto& known = rows_.at(open_.disk);
+  if (open_.number == 0 || (open_.number > known.next && !TROUPE_MUTANT(C6)))
+    return {verdict::gap, open_.left};
+  if (open_.number < known.next)
+    return {verdict::repeated,
+            static_cast<std::uint32_t>(std::min<std::uint64_t>(open_.left, known.next - open_.number))};
+  return {verdict::next, open_.left, open_.number, {open_.disk, known.boot, known.start}};
+}
+
+void session_table::pass(const stretch& judged, std::size_t count) {
+  if (judged.what == verdict::unnumbered)
+    return;
+  open_.left -= static_cast<std::uint32_t>(count);
+  if (open_.number != 0)
+    open_.number += count;
+  if (judged.what == verdict::next)
+    rows_.at(open_.disk).next = open_.number;
+  if (open_.left == 0)
+    open_ = {};
+}
+
+std::string session_table::encode() const {
+  std::string bytes;
+  wire_writer out{bytes};
+  out.put(static_cast<std::uint32_t>(rows_.size()));
+  for (const auto& [disk, each] : rows_) {
+    put_session_disk(bytes, disk);
+    out.put(each.boot).put(each.start).put(each.next);
+  }
+  if (open_.left > 0 && !TROUPE_MUTANT(C3_open)) {
+    put_session_disk(bytes, open_.disk);
+    out.put(open_.term.value()).put(open_.number).put(open_.left);
+  }
+  return bytes;
+}
+
+std::optional<session_table> session_table::decode(std::string_view bytes) {
+  wire_reader in{bytes};
+  session_table table;
+  for (auto left = in.take<std::uint32_t>(); left > 0 && in.sound(); --left) {
+    const auto disk = take_session_disk(in);
+    table.rows_[disk] = {in.take<std::uint64_t>(), in.take<std::uint64_t>(), in.take<std::uint64_t>()};
+  }
+  if (in.left() > 0)
+    table.open_ = {take_session_disk(in), term_number{in.take<std::uint64_t>()}, in.take<std::uint64_t>(),
+                   in.take<std::uint32_t>()};
+  const bool is_sound = table.open_.left == 0 || table.rows_.contains(table.open_.disk);
+  return is_sound && table.encode() == bytes ? std::optional{std::move(table)} : std::nullopt;
+}
+
+} // namespace troupe

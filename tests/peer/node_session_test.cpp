@@ -1,0 +1,255 @@
+// What a node's session sends, and what its clients receive, while leaders change and replies are lost.
+#include "actors/peer/node_session.hpp"
+#include "tests/cores/lone_peer.hpp"
+
+namespace troupe::node_session_test {
+
+namespace {
+
+using namespace test;
+using lines = std::vector<std::string>;
+
+answer_list answers_of(std::string_view letters) {
+  answer_list all;
+  for (const auto letter : letters)
+    all.add(std::string(1, letter));
+  return all;
+}
+
+/// Node 1. Each command is one letter.
+class numbering_node {
+public:
+  explicit numbering_node(peer_options options = {}) : core_{1, 3, {}, std::move(options)} {
+    core_.on_output = [this](const raft_output& out) {
+      peer_.now = core_.now();
+      requests_.handle(out);
+    };
+    requests_.begin();
+    follow(2, 1);
+  }
+
+  void submit(std::string_view letters) {
+    entry_block_builder block;
+    for (const auto letter : letters)
+      block.add(entry_kind::command, std::string(1, letter));
+    session_.submit({{nullptr, ++submitted_}, operation::command, block.take()});
+    finish_step();
+  }
+  void follow(std::uint64_t id, std::uint64_t term) {
+    core_.hears(sends_entries(id, term, {}));
+    finish_step();
+  }
+  void lead() {
+    core_.forgets_what_it_said();
+    core_.becomes_leader();
+    finish_step();
+  }
+  void commit_all() {
+    core_.flushes();
+    core_.disk_catches_up();
+    core_.hears_of_follower(2, core_.last());
+  }
+  /// The leader stays, if it is another node.
+  void wait(duration span) {
+    for (const auto until = core_.now() + span; core_.now() < until;) {
+      core_.wait(10ms);
+      if (!core_.core().is_leader() && core_.state().leader != nobody)
+        core_.hears(sends_entries(core_.state().leader.value(), core_.term(), {}));
+      if (session_.deadline() <= core_.now())
+        session_.tick();
+      finish_step();
+    }
+  }
+  void refuse(std::size_t copy, refusal why, std::uint32_t offset = 0) {
+    auto reply = reply_to(copy, offset);
+    reply.refused = static_cast<std::uint8_t>(why);
+    CHECK(session_.handle(reply));
+    finish_step();
+  }
+  void answer(std::size_t copy, std::string_view letters, std::uint32_t offset = 0) {
+    auto reply = reply_to(copy, offset);
+    auto answers = answers_of(letters);
+    reply.answers = std::move(answers.bytes);
+    reply.ends = std::move(answers.ends);
+    CHECK(session_.handle(reply));
+    finish_step();
+  }
+  void apply(std::uint64_t first, std::string_view letters) {
+    session_.handle({first, answers_of(letters)});
+    finish_step();
+  }
+  void stop() {
+    session_.close();
+    finish_step();
+  }
+
+  /// Returns the copies since the last call, such as `to 2: 3 ack 1 cd`.
+  lines sent() { return std::exchange(sent_, {}); }
+  /// Returns the replies since the last call: batch, offset, and answers or refusal.
+  lines received() { return std::exchange(received_, {}); }
+  [[nodiscard]] std::uint64_t log_entries() const { return core_.last(); }
+
+private:
+  [[nodiscard]] forward_reply reply_to(std::size_t copy, std::uint32_t offset) const {
+    forward_reply reply;
+    reply.about = {{}, copies_.at(copy).about.to, peer_id{1}, {}};
+    reply.number = copies_.at(copy).number;
+    reply.offset = offset;
+    return reply;
+  }
+
+  void record(const forward& copy) {
+    entry_iterator next{copies_.emplace_back(copy).block.payload.view(), {}};
+    const auto header = decode_session_header((*next).content).value();
+    auto line = fact::of({}, "to ", copy.about.to, ": ", header.first, " ack ", header.ack, " ").what;
+    for (++next; next != entry_iterator{}; ++next)
+      line += (*next).content;
+    sent_.push_back(line);
+  }
+
+  void record(const client_reply& reply) {
+    const auto place = std::to_string(reply.who.number) + '@' + std::to_string(reply.who.offset) + ' ';
+    if (const auto* answers = std::get_if<answer_list>(&reply.what))
+      received_.push_back(place + answers->bytes);
+    else if (const auto* why = std::get_if<refusal>(&reply.what))
+      received_.push_back(place + std::string{names.at(static_cast<std::size_t>(*why))});
+  }
+
+  void finish_step() {
+    session_.send();
+    for (const auto& action : std::exchange(peer_.out.actions, {}))
+      if (const auto* message = std::get_if<peer_message>(&action))
+        record(std::get<forward>(*message));
+      else
+        record(std::get<client_reply>(action));
+  }
+
+  static constexpr std::array names{"", "no_leader", "busy", "too_large", "uncertain", "not_ready", "stopped"};
+
+  lone_peer core_;
+  peer_context peer_{core_.core(), core_.state(), core_.now()};
+  client_requests requests_{peer_};
+  node_session session_{peer_, requests_, {{}, 1, 1}};
+  std::uint64_t submitted_ = 0;
+  std::vector<forward> copies_;
+  lines sent_;
+  lines received_;
+};
+
+} // namespace
+
+TEST_CASE("A session sends what is unanswered to the next leader at once, in order") {
+  numbering_node node;
+  node.submit("ab");
+  node.submit("cd");
+  CHECK(node.sent() == lines{"to 2: 1 ack 1 ab", "to 2: 3 ack 1 cd"});
+  node.answer(0, "A");
+  node.follow(3, 2);
+  CHECK(node.sent() == lines{"to 3: 2 ack 2 b", "to 3: 3 ack 2 cd"});
+  node.answer(2, "B");
+  node.answer(3, "CD");
+  CHECK(node.received() == lines{"1@0 A", "1@1 B", "2@0 CD"});
+}
+
+TEST_CASE("A client receives each answer once, from the leader or from the node's own applier") {
+  numbering_node node;
+  node.submit("abcd");
+  node.answer(0, "D", 3); // The leader has skipped three repeated commands.
+  node.answer(0, "A");
+  node.apply(1, "ABC");
+  node.answer(0, "B", 1);
+  node.apply(4, "D");
+  node.apply(4, "D");
+  CHECK(node.received() == lines{"1@0 A", "1@1 BC", "1@3 D"});
+}
+
+TEST_CASE("A refused batch ends at once, and later ones go again when all copies have come back") {
+  numbering_node node;
+  for (const auto* letters : {"a", "b", "c", "d"})
+    node.submit(letters);
+  CHECK(node.sent().size() == 4);
+  node.refuse(1, refusal::busy);
+  CHECK(node.received() == lines{"2@0 busy"});
+  node.refuse(2, refusal::no_leader); // It has met the gap.
+  node.submit("e");
+  node.wait(50ms);
+  node.refuse(3, refusal::no_leader);
+  node.wait(50ms);
+  CHECK(node.sent().empty()); // No ack can pass the gap while the first batch is open.
+  node.answer(0, "A");
+  CHECK(node.sent() == lines{"to 2: 3 ack 3 c", "to 2: 4 ack 3 d", "to 2: 5 ack 3 e"});
+  CHECK(node.received() == lines{"1@0 A"});
+}
+
+TEST_CASE("I13: a refused retry does not hide that the first try may have run") {
+  numbering_node node;
+  node.submit("a");
+  node.follow(3, 2);
+  node.refuse(1, refusal::busy);
+  node.wait(20ms);
+  CHECK(node.sent().size() == 3);
+  node.refuse(2, refusal::busy);
+  CHECK(node.received().empty());
+  node.stop();
+  CHECK(node.received() == lines{"1@0 uncertain"});
+}
+
+TEST_CASE("I13: the refusal of a copy's second part does not count for the next copy") {
+  numbering_node node;
+  node.submit("ab");
+  node.refuse(0, refusal::no_leader);
+  node.wait(20ms);
+  CHECK(node.sent().size() == 2);
+  node.refuse(0, refusal::no_leader, 1);
+  node.stop();
+  CHECK(node.received() == lines{"1@0 uncertain"});
+}
+
+TEST_CASE("A batch whose every copy was refused has certainly not run") {
+  numbering_node node;
+  node.submit("a");
+  node.refuse(0, refusal::no_leader);
+  node.stop();
+  CHECK(node.received() == lines{"1@0 stopped"});
+}
+
+TEST_CASE("A session sends again what a link has lost, and gives up at the deadline") {
+  numbering_node node;
+  node.submit("a");
+  node.wait(900ms);
+  CHECK(node.sent().size() == 1);
+  node.wait(300ms);
+  CHECK(node.sent() == lines{"to 2: 1 ack 1 a"});
+  node.wait(4s);
+  CHECK(node.received() == lines{"1@0 uncertain"});
+  node.sent();
+  node.submit("b");
+  CHECK(node.sent() == lines{"to 2: 2 ack 2 b"});
+}
+
+TEST_CASE("A node that becomes leader appends its open batches, and awaits its applier beyond the deadline") {
+  numbering_node node;
+  node.submit("ab");
+  node.lead();
+  CHECK(node.log_entries() == 4);
+  node.commit_all();
+  node.wait(6s);
+  CHECK(node.received().empty());
+  node.apply(1, "AB");
+  CHECK(node.received() == lines{"1@0 AB"});
+}
+
+TEST_CASE("A session keeps to the bounds on a proposal and on forwarded bytes, without counting its header") {
+  peer_options options;
+  options.limits.proposal_bytes = 2 * (entry_overhead_bytes + 1);
+  options.limits.forwarded_bytes = options.limits.proposal_bytes;
+  numbering_node node{options};
+  node.submit("abc");
+  node.submit("ab");
+  node.submit("c");
+  CHECK(node.received() == lines{"1@0 too_large", "3@0 busy"});
+  node.lead();
+  CHECK(node.log_entries() == 4);
+}
+
+} // namespace troupe::node_session_test
