@@ -132,7 +132,10 @@ void sockets::wake() {
 }
 
 void sockets::wait(std::optional<instant> until) {
-  if (has_handshakes() || !closing_.empty() || !failed_.empty()) // Who hears of an end may have work for the loop.
+  if (!renewals_.empty())
+    renew_some();
+  // Who hears of an end may have work for the loop.
+  if (has_handshakes() || !renewals_.empty() || !closing_.empty() || !failed_.empty())
     until = instant{};
   close_waiting(turn_sockets);
   closes_left_ = turn_sockets;

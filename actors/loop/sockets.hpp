@@ -13,9 +13,9 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
 namespace troupe {
@@ -42,7 +42,8 @@ public:
   stream& listen(int descriptor, stream_owner& owner);
   /// Closes all sockets of `owner`.
   void close_all(const stream_owner& owner);
-  /// Gives reloaded credentials to the TLS streams of `owner`. Those that are no longer trusted end in the next turn.
+  /// Gives reloaded credentials to the TLS streams of `owner`. None encrypts or decrypts another byte before its
+  /// trust is checked. Each turn also checks `turn_renewals` streams, so idle ones that are no longer trusted end, too.
   void renew_tls(const stream_owner& owner, const tls::shared_credentials& mine);
 
   /// Waits until a socket has something to say, `wake` is called or `until` has come, and tells the owners.
@@ -68,6 +69,7 @@ public:
   static constexpr std::size_t turn_bytes = std::size_t{1} << 20;
   static constexpr std::size_t turn_sockets = 64;
   static constexpr std::size_t turn_sends = 256;
+  static constexpr std::size_t turn_renewals = 256;
   /// Well below an election timeout. With less, a leader with thousands of clients would write smaller batches.
   static constexpr duration priority_wait = std::chrono::milliseconds{20};
 
@@ -98,7 +100,14 @@ private:
     std::uint64_t stream_id;
     std::string bytes;
   };
+  struct renewal {
+    const stream_owner* owner;
+    tls::shared_credentials credentials;
+    std::uint64_t last_stream_id; ///< Later streams have their own credentials.
+  };
   [[nodiscard]] bool has_handshakes() const { return !handshakes_[0].empty() || !handshakes_[1].empty(); }
+  void renew_some();
+  void renew(stream& which);
   void queue_handshake(stream& from, std::string_view bytes);
   void run_handshakes();
   void decrypt(stream& from, std::string_view bytes);
@@ -112,6 +121,8 @@ private:
   std::vector<char> input_;
   std::string decrypted_;
   std::array<std::deque<handshake_step>, 2> handshakes_; ///< Of nodes and of clients: neither waits behind the other.
+  std::vector<renewal> renewals_;  ///< The newest of each owner, until all streams are checked.
+  std::uint64_t next_renewed_ = 0; ///< The id at which that check resumes.
   io_interface wanted_;
   std::optional<socket_calls> calls_;
   instant turn_began_;
@@ -121,7 +132,7 @@ private:
   std::optional<instant> priority_due_;  ///< While more sockets are ready than a turn takes.
   std::vector<stream*> batch_;           ///< The streams that are received from, or sent to, together.
   std::vector<socket_call> batch_calls_; ///< One for each of them.
-  std::unordered_map<std::uint64_t, std::unique_ptr<stream>> streams_;
+  std::map<std::uint64_t, std::unique_ptr<stream>> streams_;
   std::vector<stream*> flushed_;
   std::vector<stream*> failed_;                 ///< TLS or epoll has refused them: they end in the next turn.
   std::size_t closes_left_ = turn_sockets;      ///< So many more descriptors are closed immediately in this turn.

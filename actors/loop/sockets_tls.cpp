@@ -26,12 +26,28 @@ void stream::end_output() {
 }
 
 void sockets::renew_tls(const stream_owner& owner, const tls::shared_credentials& mine) {
-  for (const auto& [id, each] : streams_) {
-    if (each->owner_ != &owner || !each->tls_)
+  std::erase_if(renewals_, [&owner](const renewal& each) { return each.owner == &owner; });
+  renewals_.push_back({&owner, mine, last_id_});
+  next_renewed_ = 0;
+}
+
+void sockets::renew_some() {
+  auto at = streams_.lower_bound(next_renewed_);
+  for (std::size_t count = 0; at != streams_.end() && count < turn_renewals; ++at, ++count)
+    renew(*at->second);
+  if (at == streams_.end())
+    renewals_.clear();
+  else
+    next_renewed_ = at->first;
+}
+
+void sockets::renew(stream& which) {
+  for (const auto& each : renewals_) {
+    if (!which.tls_ || which.owner_ != each.owner || which.id_ > each.last_stream_id)
       continue;
-    each->tls_->renew(mine);
-    if (each->tls_->state() == tls::session::phase::failed)
-      failed_.push_back(each.get());
+    which.tls_->renew(each.credentials);
+    if (which.tls_->state() == tls::session::phase::failed)
+      failed_.push_back(&which);
   }
 }
 
@@ -61,6 +77,7 @@ void sockets::run_handshakes() {
 
 void sockets::decrypt(stream& from, std::string_view bytes) {
   using phase = tls::session::phase;
+  renew(from);
   decrypted_.clear();
   from.tls_->receive(bytes, decrypted_, from.output_);
   const auto state = from.tls_->state();
@@ -78,6 +95,7 @@ void sockets::decrypt(stream& from, std::string_view bytes) {
 }
 
 void sockets::encrypt(stream& to) {
+  renew(to);
   if (!to.tls_->can_send())
     return;
   to.tls_->send({to.plain_output_.data(), to.plain_output_.size()}, to.output_);

@@ -265,12 +265,14 @@ void session::end_output(std::vector<char>& wire) {
 }
 
 void session::renew(shared_credentials mine) {
+  if (mine == mine_)
+    return;
   mine_ = std::move(mine);
   if (can_send())
     check_trust();
 }
 
-/// Checks no signature again: a reload looks at thousands of connections in one turn.
+/// Checks no signature again: a reload looks at thousands of connections.
 void session::check_trust() {
   if (!rule_.needs_certificate)
     return;

@@ -152,24 +152,46 @@ void client_info(node_call& c) {
   c.reply.verbatim(describe_client(c.node, c.client) + '\n');
 }
 
+/// Visits the next clients. Returns whether none is left.
+bool kill_some(node_call& c, const client_filter& filter, client_walk& walk) {
+  auto at = c.node.clients.lower_bound(walk.next);
+  for (std::size_t visited = 0; at != c.node.clients.end() && at->first <= walk.last; ++at, ++visited) {
+    if (visited == time_slice::clients_per_step) {
+      walk.next = at->first;
+      return false;
+    }
+    auto& client = *at->second;
+    if (!client.fits(filter))
+      continue;
+    ++walk.matches;
+    if (&client == &c.client) {
+      walk.matches_caller = true;
+    } else {
+      client.is_killed = true;
+      c.actions.emplace_back(client_action::kill{client.who.id});
+    }
+  }
+  return true;
+}
+
 void client_kill(node_call& c) {
   const auto read = read_kill_filter(c.arguments.subspan(2), c.client.who.id);
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
-  if (read.filter.user && !c.node.access.table().all().contains(*read.filter.user))
-    return c.error_about("ERR No such user ", *read.filter.user);
-  std::size_t count = 0;
-  for (auto* client : clients_fitting(c.node, read.filter)) {
-    ++count;
-    if (client == &c.client) {
-      client->is_closing = true; // The client still receives this reply.
-    } else {
-      client->is_killed = true;
-      c.actions.emplace_back(client_action::kill{client->who.id});
-    }
-  }
+  const auto& filter = read.filter;
+  auto& walk = c.client.walk;
+  if (!walk && filter.user && !c.node.access.table().all().contains(*filter.user))
+    return c.error_about("ERR No such user ", *filter.user);
+  if (!walk)
+    walk = filter.ids.empty() ? client_walk{0, c.node.clients.rbegin()->first}
+                              : client_walk{*filter.ids.begin(), *filter.ids.rbegin()};
+  if (!kill_some(c, filter, *walk))
+    return;
+  const auto count = walk->matches;
+  c.client.is_closing = c.client.is_closing || walk->matches_caller; // The client still receives this reply.
+  walk.reset();
   if (c.size() > 3)
-    c.reply.integer(static_cast<std::uint64_t>(count));
+    c.reply.integer(count);
   else if (count == 0)
     c.reply.error("ERR No such client");
   else

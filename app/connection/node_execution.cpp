@@ -1,6 +1,7 @@
 #include "app/connection/node_execution.hpp"
 
 #include <algorithm>
+#include <vector>
 
 namespace troupe::resp {
 
@@ -17,12 +18,37 @@ public:
   }
 };
 
+/// Calls an unfinished handler again at each of the connection's turns, until it replies.
+class pending_walk final : public pending_command {
+public:
+  explicit pending_walk(const connection_call& c) : row_{c.row}, arguments_{c.arguments.begin(), c.arguments.end()} {}
+
+  output step(const event& what, connection_state& connection) override {
+    if (!std::holds_alternative<woken>(what))
+      return {};
+    const std::vector<std::string_view> arguments{arguments_.begin(), arguments_.end()};
+    auto reply = run_node_handler(connection, row_, arguments, false);
+    connection.is_pending_sliced = connection.client.walk.has_value();
+    return {.is_done = !connection.is_pending_sliced, .reply = std::move(reply)};
+  }
+
+private:
+  const commands::command& row_;
+  std::vector<std::string> arguments_;
+};
+
 } // namespace
 
 dispatch_result execute_at_node(connection_call& c) {
   if (c.row.has(needs_status) && !c.connection.status)
     return fetch_status(c.connection);
-  c.connection.requests.reply_to(c, run_node_handler(c.connection, c.row, c.arguments, false));
+  const auto reply = run_node_handler(c.connection, c.row, c.arguments, false);
+  if (c.connection.client.walk) [[unlikely]] {
+    c.connection.requests.reserve(c);
+    c.connection.is_pending_sliced = true;
+    return dispatch_result::awaiting(std::make_unique<pending_walk>(c));
+  }
+  c.connection.requests.reply_to(c, reply);
   return dispatch_result::done();
 }
 

@@ -39,8 +39,8 @@ public:
     const auto present_status = std::exchange(connection.status, status_ ? &*status_ : nullptr);
     if (const auto& slice = connection.node.slice; !slice.is_over()) // It gets a whole slice, so that few are split.
       for (const auto until = slice.turn_time() + time_slice::length;
-           next_ < queued_.size() && slice.turn_time() < until; ++next_)
-        run(queued_[next_], connection);
+           next_ < queued_.size() && slice.turn_time() < until && run(queued_[next_], connection);)
+        ++next_;
     connection.status = present_status;
     connection.is_pending_sliced = next_ < queued_.size();
     if (connection.is_pending_sliced)
@@ -55,18 +55,24 @@ private:
     rest_.remove_prefix(bytes);
   }
 
-  void run(const queued_node_command& queued, connection_state& connection) {
-    for (; position_ < queued.position; ++position_)
-      copy(first_reply_bytes(rest_));
-    rest_.remove_prefix(first_reply_bytes(rest_)); // The placeholder.
-    ++position_;
+  /// Returns false if the command is unfinished: see `client_state::walk`.
+  bool run(const queued_node_command& queued, connection_state& connection) {
+    if (!connection.client.walk) {
+      for (; position_ < queued.position; ++position_)
+        copy(first_reply_bytes(rest_));
+      rest_.remove_prefix(first_reply_bytes(rest_)); // The placeholder.
+      ++position_;
+    }
     const auto arguments = words_of(queued);
     const auto room = kv::max_answer_bytes - std::min(kv::max_answer_bytes, whole_.size() + rest_.size());
     const auto own = run_node_handler(connection, *queued.row, arguments, true, room);
+    if (connection.client.walk)
+      return false;
     whole_ += own.empty() ? reply::ok : own; // CLIENT REPLY OFF has no reply, and an array has no place for that.
     connection.pending_bytes += own.size();
     if (queued.row->has(audited))
       audit(connection, {*queued.row, arguments});
+    return true;
   }
 
   output finish(std::string reply, connection_state& connection) const {

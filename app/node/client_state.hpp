@@ -52,6 +52,14 @@ struct client_options {
   read_policy reads = {read_policy::kind::local}; ///< TROUPE READS.
 };
 
+/// How far CLIENT KILL has come. It takes several steps among many clients.
+struct client_walk {
+  std::uint64_t next = 0;
+  std::uint64_t last = 0; ///< Clients that connect meanwhile have higher ids, and are spared.
+  std::uint64_t matches = 0;
+  bool matches_caller = false;
+};
+
 struct client_state : client_options {
   explicit client_state(client_identity identity) : who{std::move(identity)}, last_active{who.since} {}
 
@@ -69,6 +77,8 @@ struct client_state : client_options {
   instant last_active;                             ///< The setting `timeout` counts from here.
   const commands::command* last_command = nullptr; ///< Null before the first one.
   client_usage usage;
+  /// Set while a node handler is unfinished. It has not replied, and is called again with the same arguments.
+  std::optional<client_walk> walk;
   bool is_closing = false; ///< No further command runs. The connection ends behind the open replies.
   bool is_killed = false;  ///< CLIENT KILL has chosen the client, and its connection is about to be closed.
 };

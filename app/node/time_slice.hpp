@@ -20,6 +20,8 @@ public:
   static constexpr std::size_t quantum = std::size_t{16} << 10;
   /// The work for a command or a message, beside its bytes.
   static constexpr std::size_t least_work = 64;
+  /// A walk over all connections visits this many between two readings of the clock.
+  static constexpr std::size_t clients_per_step = 256;
 
   /// `turn_time` returns how long the loop's turn has lasted. Without it no slice ends.
   explicit time_slice(std::function<duration()> turn_time = {}) : turn_time_{std::move(turn_time)} {}

@@ -10,12 +10,6 @@ namespace troupe::resp {
 
 namespace {
 
-/// How often idle clients are looked for, if the setting `timeout` is on.
-constexpr auto between_idle_checks = std::chrono::seconds{1};
-
-/// So many connections are flushed, or learn of new users, between two readings of the clock.
-constexpr std::size_t flushes_per_look = 256;
-
 constexpr std::string_view too_much_input =
     "BUSY too much input of all clients is waiting; what follows was not carried out, try again later";
 
@@ -56,7 +50,7 @@ void server::end_step() {
   }
   if (clients_.has_touched() || node_.tracked->is_over_limit())
     submit_soon();
-  if ((node_.slice.is_over() || !turns_.empty() || next_login_) && !std::exchange(is_turn_due_, true))
+  if ((node_.slice.is_over() || !turns_.empty() || sweeps_.is_unfinished()) && !std::exchange(is_turn_due_, true))
     out_.add(action::set_timer{{server_due::next_turn}, {}});
   if (const auto wake_up = timers_.next_wake_up(node_.now))
     out_.add(*wake_up);
@@ -82,7 +76,7 @@ void server::flush_touched() {
       auto* one = clients_.find(id);
       if (one == nullptr)
         continue;
-      is_late = is_late || (++flushed % flushes_per_look == 0 && node_.slice.is_late());
+      is_late = is_late || (++flushed % time_slice::clients_per_step == 0 && node_.slice.is_late());
       if (!is_late) {
         flush(*one);
       } else {
@@ -117,7 +111,7 @@ void server::take_turns() {
     flush(*one);
     limit_input();
   }
-  go_on_with_logins();
+  sweeps_.resume();
   node_.slice.end_queue(!turns_.empty());
 }
 
@@ -150,15 +144,6 @@ void server::submit() {
 void server::submit_soon() {
   if (!std::exchange(is_submit_due_, true))
     out_.add(action::set_timer{{server_due::submit}, {}});
-}
-
-/// Returns a copy, since clients may leave during a walk.
-std::vector<std::uint64_t> server::client_ids() const {
-  std::vector<std::uint64_t> ids;
-  ids.reserve(node_.clients.size());
-  for (const auto& [id, client] : node_.clients)
-    ids.push_back(id);
-  return ids;
 }
 
 void server::notify(std::uint64_t client, const pending_command::event& what) {
@@ -218,7 +203,7 @@ void server::handle(event::poll_users) {
 
 void server::handle(event::stop) {
   node_.is_stopping = true;
-  for (const auto id : client_ids())
+  for (const auto& [id, client] : node_.clients)
     clients_.touch(id)->core.end_input();
   flush_touched();
 }
@@ -245,7 +230,7 @@ void server::fire(const timers::timer& due) {
   case timer_kind::departure: return group_.repeat_departure(due.client);
   case timer_kind::users: return group_.poll_users();
   case timer_kind::memory: return group_.check_memory(clients_.input_bytes());
-  case timer_kind::idle: return close_idle();
+  case timer_kind::idle: return sweeps_.close_idle();
   case timer_kind::pause: return resume_paused();
   case timer_kind::queries:
   case timer_kind::commands: return; // The step ends by submitting.
@@ -268,20 +253,6 @@ void server::resume_paused() {
   const auto [first, last] = std::minmax(node_.paused.all_until, node_.paused.writes_until);
   if (last > node_.now)
     timers_.set(timer_kind::pause, first > node_.now ? first : last);
-}
-
-void server::close_idle() {
-  const auto timeout = node_.settings.now().idle_time;
-  if (timeout.count() == 0)
-    return;
-  for (const auto id : client_ids()) {
-    auto& one = *clients_.find(id);
-    const auto& client = one.core.client();
-    if (!one.has_last_reply && !client.usage.waits_for_elements && !node_.monitors.contains(id)
-        && node_.now - client.last_active > timeout)
-      clients_.close(one, "it said nothing for longer than the setting timeout allows");
-  }
-  timers_.set(timer_kind::idle, node_.now + between_idle_checks);
 }
 
 // -- the peer --------------------------------------------------------------------------------------------------------
@@ -348,27 +319,7 @@ void server::handle(event::peer_lost) {
 void server::update_logins() {
   if (group_.has_unreported_users())
     group_.poll_users();
-  if (!next_login_ && logins_generation_ != node_.access.generation())
-    go_on_with_logins();
-}
-
-/// Ends the connections of deleted users, over as many turns as that takes.
-/// A connection applies the users by itself before its next command.
-void server::go_on_with_logins() {
-  if (!next_login_ && std::exchange(logins_generation_, node_.access.generation()) == node_.access.generation())
-    return;
-  auto at = node_.clients.lower_bound(next_login_.value_or(0));
-  for (std::size_t count = 1; at != node_.clients.end(); ++at, ++count) {
-    if (count % flushes_per_look == 0 && node_.slice.is_late())
-      break;
-    clients_.touch(at->first)->core.update_login();
-  }
-  if (at != node_.clients.end())
-    next_login_ = at->first;
-  else if (std::exchange(logins_generation_, node_.access.generation()) != node_.access.generation())
-    next_login_ = 0; // The users have changed again meanwhile.
-  else
-    next_login_.reset();
+  sweeps_.update_logins();
 }
 
 // -- the replica -----------------------------------------------------------------------------------------------------
@@ -454,8 +405,7 @@ void server::execute(client_action::apply_settings, const client_identity&) {
   if (settings.now().max_memory != node_.memory.most())
     group_.check_memory(clients_.input_bytes());
   node_.tracked->limit_keys(static_cast<std::uint64_t>(strict_integer(settings.value_of("tracking-table-max-keys")).value_or(0)));
-  if (settings.now().idle_time.count() != 0)
-    timers_.set(timer_kind::idle, node_.now + between_idle_checks);
+  sweeps_.schedule_idle_check();
 }
 
 void server::execute(client_action::apply_pause, const client_identity&) {

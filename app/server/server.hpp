@@ -5,6 +5,7 @@
 #include "app/connection/dispatch.hpp"
 #include "app/server/client_log.hpp"
 #include "app/server/client_registry.hpp"
+#include "app/server/client_sweeps.hpp"
 #include "app/server/group_client.hpp"
 #include "app/server/server_events.hpp"
 #include "app/server/timers.hpp"
@@ -126,11 +127,8 @@ private:
   void deliver_status(const node_status* status);
   void invalidate(std::uint64_t client, const invalidation& what);
   void update_logins();
-  void go_on_with_logins();
   void fire(const timers::timer& due);
   void resume_paused();
-  void close_idle();
-  [[nodiscard]] std::vector<std::uint64_t> client_ids() const;
 
   server_limits limits_;
   const gauges& gauges_;
@@ -140,9 +138,8 @@ private:
   client_log log_{node_, out_};
   group_client group_{limits_, gauges_, node_, timers_, out_};
   client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
-  instant rate_counted_at_;             ///< When calls per second were last counted.
-  std::uint64_t logins_generation_ = 0; ///< The generation of users that all connections have applied.
-  std::optional<std::uint64_t> next_login_; ///< They have applied it up to this client, if not all have.
+  client_sweeps sweeps_{node_, clients_, timers_};
+  instant rate_counted_at_; ///< When calls per second were last counted.
   std::deque<waiting_turn> turns_;
   bool is_turn_due_ = false; ///< `server_due::next_turn` is on its way.
   bool is_submit_due_ = false;          ///< `server_due::submit` is on its way.

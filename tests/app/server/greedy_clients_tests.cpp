@@ -169,6 +169,61 @@ TEST_CASE("Thousands of connections of a deleted user end over several turns, an
   CHECK(ended() == 4000);
 }
 
+TEST_CASE("Thousands of idle clients are closed over several turns, but not one that sends a command meanwhile") {
+  slow_gateway house;
+  REQUIRE(house.asks(house.client_comes(), "CONFIG SET timeout 1\r\n") == "+OK\r\n");
+  for (int i = 0; i < 8000; ++i)
+    house.client_comes();
+  house.next_turn();
+  house.passed += std::chrono::seconds{2};
+  house.wakes();
+  REQUIRE(house.core.size() > 4000);
+  CHECK(house.core.size() < 8000);
+  house.says(house.last_client, "PING\r\n");
+  for (int i = 0; i < 10; ++i)
+    house.next_turn();
+  CHECK(house.core.size() == 1);
+  CHECK(house.hears(house.last_client) == "+PONG\r\n");
+  house.passed += std::chrono::seconds{2};
+  house.wakes();
+  CHECK(house.core.size() == 0);
+}
+
+TEST_CASE("CLIENT KILL walks thousands of clients over several turns, and spares those that connect meanwhile") {
+  struct row {
+    std::string commands;
+    std::string replies;
+    std::size_t clients_left;
+  };
+  const std::string queued = "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n";
+  for (const auto& each : std::vector<row>{
+           {"CLIENT KILL TYPE normal\r\nPING\r\n", ":8000\r\n+PONG\r\n", 2},
+           {"CLIENT KILL USER default SKIPME no\r\nPING\r\n", ":8001\r\n", 2}, // The caller's connection lingers.
+           {"CLIENT KILL ADDR 127.0.0.1:9\r\n", ":8000\r\n", 2},
+           {"CLIENT KILL 127.0.0.1:10\r\n", "-ERR No such client\r\n", 8002},
+           {"MULTI\r\nINCR n\r\nCLIENT KILL TYPE normal\r\nINCR n\r\nEXEC\r\n",
+            queued + "*3\r\n:1\r\n:8000\r\n:2\r\n", 2}}) {
+    CAPTURE(each.commands);
+    slow_gateway house;
+    const auto killer = house.client_comes();
+    for (int i = 0; i < 8000; ++i)
+      house.client_comes();
+    auto replies = house.asks(killer, each.commands);
+    CHECK(replies != each.replies);
+    CHECK(house.core.size() > 7000);
+    const auto newcomer = house.client_comes();
+    for (int i = 0; i < 40; ++i) {
+      const auto before = house.core.size();
+      house.next_turn();
+      CHECK(before - house.core.size() < 4000);
+      replies += house.hears(killer);
+    }
+    CHECK(replies == each.replies);
+    CHECK(house.core.size() == each.clients_left);
+    CHECK(house.is_there(newcomer));
+  }
+}
+
 /// Its clock is the processor time of this thread, which a busy machine does not raise.
 class timed_gateway : public fake_gateway {
 public:

@@ -1,0 +1,72 @@
+#include "app/server/client_sweeps.hpp"
+
+#include <chrono>
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr auto between_idle_checks = std::chrono::seconds{1};
+
+} // namespace
+
+/// Visits the clients in the order of their ids. Returns the next id if the slice ends first.
+/// `visit` may close the client that it is given, but no other.
+template <class Visit>
+std::optional<std::uint64_t> client_sweeps::walk(std::uint64_t from, Visit visit) {
+  auto at = node_.clients.lower_bound(from);
+  for (std::size_t count = 1; at != node_.clients.end(); ++count) {
+    if (count % time_slice::clients_per_step == 0 && node_.slice.is_late())
+      return at->first;
+    visit((at++)->first);
+  }
+  return std::nullopt;
+}
+
+void client_sweeps::resume() {
+  if (next_login_)
+    resume_logins();
+  else
+    update_logins();
+  if (next_idle_)
+    resume_idle();
+}
+
+void client_sweeps::update_logins() {
+  if (!next_login_ && std::exchange(logins_generation_, node_.access.generation()) != node_.access.generation())
+    resume_logins();
+}
+
+void client_sweeps::resume_logins() {
+  next_login_ = walk(next_login_.value_or(0), [this](std::uint64_t id) { clients_.touch(id)->core.update_login(); });
+  if (!next_login_ && std::exchange(logins_generation_, node_.access.generation()) != node_.access.generation())
+    next_login_ = 0; // The users have changed again meanwhile.
+}
+
+void client_sweeps::schedule_idle_check() {
+  if (node_.settings.now().idle_time.count() != 0)
+    timers_.set(timer_kind::idle, node_.now + between_idle_checks);
+}
+
+void client_sweeps::close_idle() {
+  if (!next_idle_)
+    resume_idle();
+}
+
+void client_sweeps::resume_idle() {
+  const auto timeout = node_.settings.now().idle_time;
+  if (timeout.count() == 0)
+    return next_idle_.reset();
+  next_idle_ = walk(next_idle_.value_or(0), [this, timeout](std::uint64_t id) {
+    auto& one = *clients_.find(id);
+    const auto& client = one.core.client();
+    if (!one.has_last_reply && !client.usage.waits_for_elements && !node_.monitors.contains(id)
+        && node_.now - client.last_active > timeout)
+      clients_.close(one, "it said nothing for longer than the setting timeout allows");
+  });
+  if (!next_idle_)
+    schedule_idle_check();
+}
+
+} // namespace troupe::resp
