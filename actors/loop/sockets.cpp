@@ -65,6 +65,11 @@ void stream::read(bool wanted) {
     home_->watch(*this);
 }
 
+void stream::read_little(bool is_limited) {
+  reads_little_ = is_limited;
+  home_->count_stranger(*this);
+}
+
 void stream::prioritize() {
   if (!is_closed_ && !std::exchange(has_priority_, true))
     home_->prioritized_.push_back(this);
@@ -196,6 +201,8 @@ void sockets::add_priority_events() {
 /// Lets go of the streams that are closed, wherever they are still listed.
 void sockets::forget_closed() {
   std::erase_if(failed_, [](const auto* each) { return each->is_closed_; });
+  for (const auto& each : closed_)
+    stranger_bytes_ -= std::exchange(each->stranger_bytes_, 0);
   std::erase_if(closed_, [](const auto& each) { return !each->is_flushing_; });
 }
 
@@ -342,6 +349,18 @@ void sockets::note_sent(stream& to, std::ptrdiff_t result) {
     to.sent_ = 0;
   }
   watch(to);
+  count_stranger(to);
+}
+
+/// A closed stream keeps its share until it is freed.
+void sockets::count_stranger(stream& which) {
+  if (which.is_closed_)
+    return;
+  std::size_t bytes = 0;
+  if (which.reads_little_ || (which.tls_ && which.tls_->is_opening()))
+    bytes = sizeof which + which.output_.capacity() + which.plain_output_.capacity()
+        + (which.tls_ ? which.tls_->memory_bytes() : 0);
+  stranger_bytes_ += bytes - std::exchange(which.stranger_bytes_, bytes);
 }
 
 void sockets::watch(stream& which) {

@@ -59,6 +59,9 @@ public:
   /// Returns the time since the last `wait` woke up.
   [[nodiscard]] duration turn_time() const { return std::chrono::steady_clock::now() - turn_began_; }
 
+  /// Returns the memory of the streams whose other end is unknown: during a TLS handshake, or with `read_little`.
+  [[nodiscard]] std::size_t stranger_bytes() const { return stranger_bytes_; }
+
   /// The interface in use, which is `epoll` where the kernel forbids io_uring.
   [[nodiscard]] io_interface interface() { return calls().interface(); }
 
@@ -87,6 +90,7 @@ private:
   void hear_received(stream& from, const socket_call& call);
   void note_sent(stream& to, std::ptrdiff_t result);
   void watch(stream& which);
+  void count_stranger(stream& which);
   void end(stream& which);
   void flush(stream& which);
   void close(stream& which);
@@ -118,6 +122,7 @@ private:
   int wake_;
   int spare_; ///< Given up for a moment when there are no descriptors left.
   std::uint64_t last_id_ = 0;
+  std::size_t stranger_bytes_ = 0;
   std::vector<char> input_;
   std::string decrypted_;
   std::array<std::deque<handshake_step>, 2> handshakes_; ///< Of nodes and of clients: neither waits behind the other.

@@ -17,6 +17,7 @@ constexpr auto handshake_time = std::chrono::milliseconds{1};
 
 void stream::start_tls(tls::shared_credentials mine, tls::peer_rule rule) {
   tls_ = std::make_unique<tls::session>(std::move(mine), std::move(rule), output_);
+  home_->count_stranger(*this);
   flush();
 }
 
@@ -54,6 +55,7 @@ void sockets::renew(stream& which) {
 /// A handshake takes a hundred times as long as a command. Thousands at once would hold up heartbeats, so they queue.
 void sockets::queue_handshake(stream& from, std::string_view bytes) {
   handshakes_[from.tls_->rule().is_between_nodes ? 0 : 1].push_back({from.id_, std::string{bytes}});
+  stranger_bytes_ += bytes.size();
   from.is_queued_ = true;
   watch(from);
 }
@@ -66,6 +68,7 @@ void sockets::run_handshakes() {
         continue;
       const auto next = std::move(queue.front());
       queue.pop_front();
+      stranger_bytes_ -= next.bytes.size();
       if (const auto found = streams_.find(next.stream_id); found != streams_.end()) {
         found->second->is_queued_ = false;
         watch(*found->second);
@@ -87,6 +90,7 @@ void sockets::decrypt(stream& from, std::string_view bytes) {
     from.tls_.reset();
     from.output_.swap(from.plain_output_);
   }
+  count_stranger(from);
   flush(from);
   if (!decrypted_.empty())
     from.owner_->hear_bytes(from, decrypted_);

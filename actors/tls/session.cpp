@@ -1,5 +1,6 @@
 #include "actors/tls/session.hpp"
 
+#include "actors/tls/memory.hpp"
 #include "actors/tls/pem.hpp"
 #include "troupe/assert.hpp"
 
@@ -139,6 +140,7 @@ session::~session() {
 }
 
 void session::begin() {
+  const memory_account account{openssl_bytes_};
   ERR_clear_error();
   ssl_ = SSL_new(mine_->context());
   auto* bio = ssl_ != nullptr ? BIO_new(callbacks::method()) : nullptr;
@@ -221,6 +223,7 @@ bool session::announces_large_hello(std::string_view bytes) {
 }
 
 void session::decrypt(std::string_view bytes, std::string& plain) {
+  const memory_account account{openssl_bytes_};
   if (phase_ == phase::handshake && !rule_.is_dialing && announces_large_hello(bytes))
     return fail("the ClientHello is longer than 8 KiB");
   input_ = bytes;
@@ -251,6 +254,7 @@ void session::decrypt(std::string_view bytes, std::string& plain) {
 
 void session::send(std::string_view plain, std::vector<char>& wire) {
   TROUPE_ASSERT(can_send(), "nothing is sent before the other end is known");
+  const memory_account account{openssl_bytes_};
   wire_ = &wire;
   data_bytes_ += plain.size();
   std::size_t count = 0;
@@ -259,6 +263,7 @@ void session::send(std::string_view plain, std::vector<char>& wire) {
 }
 
 void session::end_output(std::vector<char>& wire) {
+  const memory_account account{openssl_bytes_};
   wire_ = &wire;
   if (can_send() && (SSL_get_shutdown(ssl_) & SSL_SENT_SHUTDOWN) == 0 && SSL_shutdown(ssl_) < 0)
     ERR_clear_error();
@@ -270,6 +275,10 @@ void session::renew(shared_credentials mine) {
   mine_ = std::move(mine);
   if (can_send())
     check_trust();
+}
+
+std::size_t session::memory_bytes() const {
+  return sizeof *this + static_cast<std::size_t>(std::max<std::ptrdiff_t>(openssl_bytes_, 0));
 }
 
 /// Checks no signature again: a reload looks at thousands of connections.

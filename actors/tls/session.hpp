@@ -55,6 +55,8 @@ public:
   [[nodiscard]] const peer_rule& rule() const { return rule_; }
   /// The URIs of the other end's certificate, once it is open.
   [[nodiscard]] const uri_list& peer_uris() const { return peer_uris_; }
+  /// Returns the bytes that it holds. Those within OpenSSL are included only after `count_memory`.
+  [[nodiscard]] std::size_t memory_bytes() const;
 
 private:
   struct callbacks;
@@ -70,6 +72,7 @@ private:
   shared_credentials mine_;
   peer_rule rule_;
   ssl_st* ssl_ = nullptr; ///< Made when it is needed: a silent connection takes next to no memory.
+  std::ptrdiff_t openssl_bytes_ = 0;
   phase phase_ = phase::undecided;
   std::string first_bytes_;
   std::size_t handshake_bytes_ = 0;

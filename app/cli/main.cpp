@@ -1,4 +1,5 @@
 // The `troupe` program: from a command line to one of its verbs.
+#include "actors/tls/memory.hpp"
 #include "app/cli/backup/backup_command.hpp"
 #include "app/cli/bench/bench_command.hpp"
 #include "app/cli/cert/cert_command.hpp"
@@ -21,6 +22,7 @@ using namespace troupe;
 int main(int argc, char** argv) {
   // A client that hangs up must not end a node.
   std::signal(SIGPIPE, SIG_IGN);
+  tls::count_memory();
   const std::vector<std::string> arguments{argv + 1, argv + argc};
   auto parsed = parse_command_line(arguments, real_surroundings());
   if (auto end = std::get_if<early_end>(&parsed)) {

@@ -248,7 +248,8 @@ private:
 
   [[nodiscard]] std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t bound) const override {
     const auto begin = now();
-    return {resp::memory_in_use(bound), now() - begin};
+    const auto all = resp::memory_in_use(bound);
+    return {all - std::min<std::uint64_t>(all, loop().its_sockets().stranger_bytes()), now() - begin};
   }
 
   // --- The server's output. Sockets and actors answer later, never from within these calls. --------------------------

@@ -167,6 +167,7 @@ public:
   /// Returns how long the event loop's turn has lasted.
   [[nodiscard]] virtual duration turn_time() const { return {}; }
   /// Returns the bytes that the process takes up, to be compared with `bound`, and how long the measurement took.
+  /// Leaves out the sockets and TLS sessions of clients that have not logged in.
   [[nodiscard]] virtual std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const { return {}; }
 };
 

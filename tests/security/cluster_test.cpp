@@ -3,6 +3,10 @@
 #include "tests/security/certificates.hpp"
 #include "tests/security/checks.hpp"
 
+#include <arpa/inet.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 using namespace troupe;
 using namespace troupe::testing;
 using namespace std::chrono_literals;
@@ -182,6 +186,50 @@ TEST_CASE("large values and pipelines pass TLS, and redis-cli, redis-py and TLS 
   const auto old_tls = "echo QUIT | openssl s_client -quiet -tls1_2 -CAfile " + ca + " -connect ";
   CHECK(output_of(old_tls + to_string(two.node(1).client)).ends_with("+OK\r\n"));
   check_says(output_of(old_tls + to_string(two.node(1).peer)), "alert protocol version");
+}
+
+TEST_CASE("TLS clients that have not logged in neither use up max-memory nor raise it") {
+  secured_cluster one{1};
+  one.run_with_tls(1);
+  auto user = one.connect(1);
+  REQUIRE(one.ask(user, {"SET", "ballast", std::string(900'000, 'x')}).is_ok());
+  REQUIRE(one.ask(user, {"CONFIG", "SET", "requirepass", "word"}).is_ok());
+  const auto used_bytes = [&] {
+    const auto info = one.ask(user, {"INFO", "memory"}).text;
+    const auto field = [&](const std::string& name) { return std::stoll(info.substr(info.find(name) + name.size())); };
+    return field("used_memory:") - field("mem_not_counted_for_evict:");
+  };
+  const auto write_with_limit = [&](long long bytes) {
+    REQUIRE(one.ask(user, {"CONFIG", "SET", "maxmemory", std::to_string(bytes)}).is_ok());
+    return one.ask(user, {"SET", "k", "v"});
+  };
+  const auto before = used_bytes();
+
+  std::vector<resp_client> silent; // They are through the handshake.
+  std::vector<int> halfway;
+  const auto hello = tls_end{one.of_clients, tls::to_host("127.0.0.1")}.take();
+  const sockaddr_in address{AF_INET, htons(one.node(1).client.port), {htonl(INADDR_LOOPBACK)}, {}};
+  for (int i = 0; i < 200; ++i)
+    silent.push_back(one.connect(1));
+  for (int i = 0; i < 200; ++i) {
+    const int socket = halfway.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    REQUIRE(::connect(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0);
+    REQUIRE(::write(socket, hello.data(), hello.size()) == std::ssize(hello));
+    char first = 0;
+    REQUIRE(::read(socket, &first, 1) == 1);
+  }
+  constexpr long long margin = 1'000'000;
+  const bool is_malloc_measured = used_bytes() > before + 2 * margin; // A sanitizer has an allocator of its own.
+  WARN(is_malloc_measured);
+  if (is_malloc_measured) {
+    CHECK(write_with_limit(before + margin).text == "OK");
+    CHECK(write_with_limit(before - margin).is_error("OOM"));
+    for (auto& each : silent) // As users, they count.
+      REQUIRE(one.ask(each, {"AUTH", "word"}).is_ok());
+    CHECK(write_with_limit(before + margin).is_error("OOM"));
+  }
+  for (const int each : halfway)
+    ::close(each);
 }
 
 TEST_CASE("users count on all nodes, outlast a restart and a backup, and every tool logs in over TLS") {
