@@ -123,6 +123,7 @@ if(TARGET troupe_stage)
   target_compile_definitions(stories_tests PRIVATE TROUPE_SCENARIOS="${PROJECT_SOURCE_DIR}/stage/scenarios")
 endif()
 if(TARGET troupe)
+  troupe_tests(labs CAF LINK troupe_story_support troupe_app)
   # These start the program itself.
   foreach(name process clients programs hosts sim security)
     troupe_tests(${name} LINK troupe_app_cli nlohmann_json::nlohmann_json)

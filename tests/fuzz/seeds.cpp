@@ -217,6 +217,12 @@ std::string transaction() {
   return out;
 }
 
+std::string once(std::uint64_t number, const std::string& wrapped, std::int64_t end = 1'700'000'000'300) {
+  std::string out;
+  commands::append_once(out, {"default", "0123456789abcdef", end, number});
+  return out + wrapped;
+}
+
 /// The key-value machine's entries, one behind the other.
 class store_log {
 public:
@@ -315,6 +321,14 @@ void write_store(const std::filesystem::path& where) {
   out.add("snapshot-opened", "\7\2" + snapshot.substr(fuzz::opening_bytes));
 
   log.add("swaps", {call({"swapdb", "0", "3"}), ask({"exists", "l"}), call({"swapdb", "0", "3"})});
+
+  const std::vector<commands::queued_command> counts{{false, call_of({"incr", "o"})}, {false, call_of({"get", "o"})}};
+  std::string counting{static_cast<char>(kv::opcode::exec)};
+  commands::append_transaction(counting, false, {}, counts);
+  log.add("once",
+          {once(1, call({"incr", "o"})), once(1, call({"incr", "o"})), once(1, call({"del", "o"})), once(2, counting),
+           once(1, call({"incr", "o"})), once(3, transaction()), once(3, counting), once(1, counting, 1'700'000'600'000)});
+  out.add("snapshot-sessions", "\1\2" + log.snapshot());
 
   const std::pair<const char*, std::string> then[] = {
       {"s", call({"append", "r", "a"})},

@@ -7,6 +7,7 @@
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
 #include "stage/simulation.hpp"
+#include "tests/mutants/ended_session.hpp"
 #include "tests/mutants/known_seeds.hpp"
 
 #include <algorithm>
@@ -80,6 +81,11 @@ std::string scenario_for(mutant awake) {
 
 /// Plays the run that is meant for that mutant, whether or not it is awake.
 run_result play_with(mutant meant, std::uint64_t seed) {
+  if (meant == mutant::C4) {
+    run_result result;
+    result.violation = play_ended_sessions(seed);
+    return result;
+  }
   const auto path = scenario_for(meant);
   if (path.empty())
     return play(seed, run_for(meant, seed), clients_of);
@@ -97,7 +103,7 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     ::alarm(patience);
     auto result = play_with(awake, seed);
     for (const auto& row : all_mutants()) // The scenarios, too, must pass without their bugs.
-      if (awake == mutant::none && !result.violation && !scenario_for(row.what).empty())
+      if (awake == mutant::none && !result.violation && (row.what == mutant::C4 || !scenario_for(row.what).empty()))
         result = play_with(row.what, seed);
     if (result.violation) {
       std::printf("broken %s\n", result.violation->c_str());
