@@ -161,6 +161,76 @@ TEST_CASE("Restore writes values that exceed a node's limits, or refuses before 
   backup.check_whole(target, backup.one);
 }
 
+TEST_CASE("Restore succeeds at the least maxmemory that its check accepts, and a repeat needs little more") {
+  real_cluster source{1};
+  source.start_all();
+  const peer_id one{1};
+  std::vector<std::vector<std::string>> commands{{"SET", "text", std::string(2'000'000, 't')}};
+  for (int i = 0; i < 60'000; ++i) // Long names count twice if they have a deadline.
+    commands.push_back({"SET", std::to_string(i) + std::string(200, 'k'), "v", "EX", "100000"});
+  source.set(one, "text", "");
+  REQUIRE(resp_client::connect(source.cluster.at(one).client, 5s).call_all(commands, fault_patience).back().is_ok());
+  const auto file = source.scratch / "backup.rdb";
+  check_verdict(run_to_end({"backup", "--at", to_string(source.cluster.at(one).client), file}), 0, "60001 keys");
+
+  real_cluster target{1};
+  target.start_all();
+  const auto at = to_string(target.cluster.at(target.await_leader()).client);
+  const auto restore_with = [&](int megabytes) {
+    REQUIRE(target.call(one, {"CONFIG", "SET", "maxmemory", std::to_string(megabytes) + "mb"}).is_ok());
+    return run_to_end({"restore", file, "--at", at, "--replace"});
+  };
+  int limit = 20;
+  auto result = restore_with(limit);
+  for (; limit < 100 && has(result.err, "Nothing was written"); result = restore_with(limit += 3))
+    check_verdict(result, 1, "maxmemory");
+  CHECK(limit > 20);
+  check_verdict(result, 0, "restored 60001 keys");
+  CHECK_FALSE(has(contents(target.cluster.at(one).log), "event=memory_full"));
+  check_verdict(restore_with(limit + 25), 0, "restored 60001 keys");
+
+  // Keys of other names stay, and leave no room.
+  REQUIRE(target.call(one, {"FLUSHALL", "SYNC"}).is_ok());
+  for (int i = 0; i < 40; ++i)
+    target.set(one, "other-" + std::to_string(i), std::string(1'000'000, 'o'));
+  check_verdict(restore_with(limit), 1, "Nothing was written");
+}
+
+TEST_CASE("A restore that is stopped within a large key deletes that key, and says so") {
+  real_cluster one{1};
+  one.start_all();
+  const auto id = one.await_leader();
+  const auto at = to_string(one.cluster.at(id).client);
+  std::vector<std::string> pushing(50'000, "item");
+  pushing[0] = "RPUSH";
+  pushing[1] = "list";
+  auto other = resp_client::connect(one.cluster.at(id).client, 5s);
+  REQUIRE(other.call_all({40, pushing}, fault_patience).back().number > 1'000'000);
+  const auto file = one.scratch / "backup.rdb";
+  check_verdict(run_to_end({"backup", "--at", at, file}), 0, "1 key");
+  REQUIRE(one.call(id, {"DEL", "list"}).number == 1);
+
+  std::string why;
+  const auto restore = child_process::start(troupe_program, {"restore", file, "--at", at, "--timeout", "5s"},
+                                            one.scratch / "err", {}, why);
+  REQUIRE_MESSAGE(restore, why);
+  // Memory is full right behind the first of a thousand parts.
+  const auto replies = other.call_all({{"BLPOP", "list", "0"}, {"CONFIG", "SET", "maxmemory", "1"}}, fault_patience);
+  REQUIRE(replies.back().is_ok());
+  std::string cause = "OOM";
+  SUBCASE("by maxmemory") {}
+  SUBCASE("by Ctrl-C") {
+    restore->send_signal(SIGINT);
+    cause = "stopped by a signal";
+  }
+  const auto end = restore->wait(fault_patience);
+  REQUIRE(end);
+  const outcome stopped{*end, "", contents(one.scratch / "err")};
+  check_verdict(stopped, 1, cause);
+  check_verdict(stopped, 1, "was deleted, so no key is left in part");
+  CHECK(one.call(id, {"DBSIZE"}).number == 0);
+}
+
 TEST_CASE("Restore writes the directories of a whole cluster, and three separate restores do not start as one") {
   mixed_backup backup;
   real_cluster three{3};

@@ -69,9 +69,9 @@ void dry_run::note_shape(const words& command) {
     }
 }
 
-void dry_run::finish(std::uint64_t bytes, bool replaces) {
+void dry_run::finish(std::uint64_t bytes) {
   check_permissions();
-  check_memory(bytes, replaces);
+  check_memory(bytes);
   for (const auto& each : largest_)
     check_shape(each.second);
   check_merges();
@@ -90,14 +90,19 @@ void dry_run::check_permissions() {
   unchecked_bytes_ = 0;
 }
 
-void dry_run::check_memory(std::uint64_t bytes, bool replaces) const {
+/// A node that was full for a moment accepts writes again when a 64th of its limit is free.
+std::optional<std::uint64_t> dry_run::memory_room() const {
   const auto most = info_field("maxmemory");
   const auto all = info_field("used_memory");
-  const auto used = replaces ? 0 : all - std::min(all, info_field("mem_not_counted_for_evict"));
-  if (most != 0 && used + bytes > most)
+  const auto used = all - std::min(all, info_field("mem_not_counted_for_evict")) + most / 64;
+  return most == 0 ? std::nullopt : std::optional{most - std::min(most, used)};
+}
+
+void dry_run::check_memory(std::uint64_t bytes) const {
+  if (const auto room = memory_room(); room && bytes > *room)
     throw given_up{exit_code::failed,
-                   to_string(at_) + ": the keys need about " + size_in_words(bytes) + ", and maxmemory leaves "
-                       + size_in_words(most - std::min(most, used)) + "; raise it on every node"};
+                   to_string(at_) + ": the restore needs up to " + size_in_words(bytes) + ", and maxmemory leaves "
+                       + size_in_words(*room) + "; raise it on every node"};
 }
 
 /// No command is called xxx. So the node parses this one, and then refuses it.

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,8 +27,11 @@ public:
   /// Takes note of a command that the restore will send.
   void add(const words& command);
 
-  /// Ends the checks. The keys take about `bytes` of memory, and may free others if the restore `replaces`.
-  void finish(std::uint64_t bytes, bool replaces);
+  /// Returns how many bytes `maxmemory` leaves for the restore; nothing if the node has no limit.
+  [[nodiscard]] std::optional<std::uint64_t> memory_room() const;
+
+  /// Ends the checks. The restore makes a node's memory grow by `bytes` at most.
+  void finish(std::uint64_t bytes);
 
 private:
   /// The lengths of a command's words.
@@ -36,7 +40,7 @@ private:
   void note_shape(const words& command);
   void check_permissions();
   void check_shape(const shape& lengths);
-  void check_memory(std::uint64_t bytes, bool replaces) const;
+  void check_memory(std::uint64_t bytes) const;
   void check_merges();
   /// Returns a number of INFO; 0 if the node has not reported it.
   [[nodiscard]] std::uint64_t info_field(const std::string& name) const;

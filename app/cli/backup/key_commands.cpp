@@ -1,6 +1,5 @@
 #include "app/cli/backup/key_commands.hpp"
 
-#include "app/commands/keys/memory_usage.hpp"
 #include "app/commands/rdb/merge.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/stream.hpp"
@@ -50,13 +49,15 @@ void walk_strings(const kv::record& value, F see) {
 }
 
 /// Adds a part to the totals. Throws `unreadable` if one of its strings is too long.
-void count_part(const rdb_key& key, const kv::record& part, key_commands::outcome& totals) {
+void count_part(const rdb_key& key, const kv::record& part, key_commands::outcome& totals, key_bound& whole) {
   totals.list_length += part.what() == kv::kind::list ? part.size() : 0;
   walk_strings(part, [&](std::string_view text) {
     if (text.size() > kv::max_answer_bytes)
       refuse_size(key, "a value", text.size(), kv::max_answer_bytes);
   });
-  totals.bytes += commands::memory_bytes_of(part);
+  whole.add(part);
+  const auto before = std::exchange(totals.bytes, whole.bytes());
+  totals.largest_part = std::max(totals.largest_part, totals.bytes - std::min(totals.bytes, before));
 }
 
 /// Returns the commands of Redis that add a part's elements to the key. Returns none for a string or a stream.
@@ -125,6 +126,7 @@ key_commands::outcome key_commands::make(rdb_reader& from, const rdb_key& key, c
 std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, const rdb_key& key, const sender& send,
                                                             bool needs_whole_stream) try {
   outcome totals;
+  key_bound whole{key.name.size()};
   bool has_begun = false;
   const auto take = [&](const kv::record& part) {
     if (needs_whole_stream && part.what() == kv::kind::stream)
@@ -136,8 +138,8 @@ std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, co
   const auto bytes = std::min(part_bytes, node_.argument_bytes / 4);
   // A payload names a stream's fields once for many entries, so it may be far smaller than the value.
   const auto last = from.read_value({bytes, needs_whole_stream ? 8 * node_.argument_bytes : bytes,
-                                     [&](const kv::record& part) { count_part(key, part, totals), take(part); }});
-  count_part(key, last, totals);
+                                     [&](const kv::record& part) { count_part(key, part, totals, whole), take(part); }});
+  count_part(key, last, totals, whole);
   totals.is_empty = last.what() != kv::kind::string && last.what() != kv::kind::stream && last.size() == 0;
   if (!has_begun && !totals.is_empty)
     totals.single = single_command(key, last);

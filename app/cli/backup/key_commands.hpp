@@ -2,6 +2,7 @@
 /// The commands that make a key of a backup.
 #pragma once
 
+#include "app/cli/backup/memory_bound.hpp"
 #include "app/cli/backup/rdb_reader.hpp"
 
 #include <cstddef>
@@ -36,7 +37,8 @@ public:
     std::optional<words> single;
     bool is_empty = false;         ///< A collection without elements. It has no commands.
     std::uint64_t list_length = 0; ///< 0 for other types.
-    std::uint64_t bytes = 0;       ///< About the memory that the key takes in a node.
+    std::uint64_t bytes = 0;       ///< The most memory that the key takes in a node: see `key_bound`.
+    std::uint64_t largest_part = 0; ///< The same for its largest part.
   };
 
   /// Receives the commands of a large key, in order. The first deletes the key. May throw.

@@ -8,14 +8,18 @@
 #include "app/cli/backup/restored_users.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
+#include "app/cli/stop_signals.hpp"
 #include "app/protocol/integer.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <iostream>
+#include <map>
+#include <optional>
 #include <random>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -39,6 +43,15 @@ struct outcome_unknown {
   resp_reply answer;
 };
 
+/// A node's buffers for a restore: so much in any case, and so many copies of the largest part.
+constexpr std::uint64_t buffer_bytes = std::uint64_t{8} << 20;
+constexpr std::uint64_t part_copies = 4;
+
+/// Holds back SIGINT and SIGTERM while a key is incomplete.
+struct held_signals : stop_signals {
+  ~held_signals() { let_go(); }
+};
+
 class restore_run {
 public:
   explicit restore_run(const restore_settings& settings)
@@ -53,10 +66,12 @@ public:
       look_at_clock();
       std::random_device dice;
       key_commands commands{checks.target(), std::uint64_t{dice()} << 32 | dice()};
-      const auto bytes = look_at_file(commands, checks);
+      auto bytes = look_at_file(commands, checks);
       look_at_server();
       look_at_users(checks);
-      checks.finish(bytes, settings_.replace);
+      if (const auto room = checks.memory_room(); settings_.replace && room && bytes > *room)
+        bytes -= std::min(bytes, replaced_bytes(commands));
+      checks.finish(bytes);
       write_all(commands);
       write_users();
     } catch (const unreadable& wrong) {
@@ -80,7 +95,7 @@ public:
 private:
   exit_code refuse(const given_up& why) {
     progress_.clear();
-    std::cerr << "troupe restore: " << why.words.substr(0, why.words.find_last_not_of('.') + 1);
+    std::cerr << "troupe restore: " << why.words.substr(0, why.words.find_last_not_of('.') + 1) << partial_key_;
     if (written_ > 0)
       std::cerr << ". " << keys_in_words(written_)
                 << " are written; once that is mended, run it again with --replace: it begins anew";
@@ -97,10 +112,12 @@ private:
                    what + ": " + size_in_words(bytes) + " of " + size_in_words(file_.bytes().size()));
   }
 
-  /// Reads all of it, before anything is written. Returns about the memory that its keys take.
+  /// Reads all of it, before anything is written. Returns the most memory that a node needs for it.
   std::uint64_t look_at_file(key_commands& commands, dry_run& checks) {
     rdb_reader from{file_.bytes()};
     std::uint64_t bytes = 0;
+    std::uint64_t largest_part = 0;
+    std::map<unsigned, row_bound> deadlines;
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 1000 == 0)
         tell("checking", from.read_bytes());
@@ -111,13 +128,52 @@ private:
         checks.add(*made.single);
       databases_.insert(key->database);
       bytes += made.bytes;
+      largest_part = std::max(largest_part, made.largest_part);
+      if (key->deadline != 0)
+        deadlines[key->database].add(deadline_item_bytes(key->name.size()));
     }
+    for (const auto& [database, row] : deadlines)
+      bytes += row.bytes();
     for (const auto& each : from.finish()) {
       progress_.clear();
       std::cerr << "troupe restore: " << each << '\n';
     }
     users_ = settings_.keys_only ? nullptr : from.saved_users();
-    return bytes;
+    return bytes + buffer_bytes + part_copies * largest_part;
+  }
+
+  /// Returns the memory that replaced keys give back. None counts for more than its successor needs, because the keys
+  /// that grow may come first. A key counts for nothing if the user may not ask for its size.
+  std::uint64_t replaced_bytes(key_commands& commands) {
+    constexpr std::int64_t averaged_bytes = 32; // MEMORY USAGE includes averages for malloc and the trie.
+    std::uint64_t sum = 0;
+    std::vector<words> questions;
+    std::vector<std::uint64_t> needs;
+    std::size_t name_bytes = 0;
+    const auto ask = [&] {
+      const auto answers = questions.empty() ? std::vector<resp_reply>{} : client_.ask_all(questions);
+      for (std::size_t i = 0; i < answers.size(); ++i)
+        if (answers[i].what == resp_reply::kind::integer && answers[i].number > averaged_bytes)
+          sum += std::min(needs[i], static_cast<std::uint64_t>(answers[i].number - averaged_bytes));
+      questions.clear();
+      needs.clear();
+      name_bytes = 0;
+    };
+    rdb_reader from{file_.bytes()};
+    for (std::optional<unsigned> database; const auto key = from.next();) {
+      if (key->has_expired(begun_at_ - ahead_))
+        continue;
+      if (database != key->database || questions.size() >= 500 || name_bytes >= part_bytes) {
+        ask();
+        client_.use(*(database = key->database));
+        tell("checking replaced keys", from.read_bytes());
+      }
+      needs.push_back(commands.make(from, *key, [](const words&) {}).bytes);
+      questions.push_back({"MEMORY", "USAGE", key->name});
+      name_bytes += key->name.size();
+    }
+    ask();
+    return sum;
   }
 
   /// A key is left out as expired only if the node agrees, since this machine's clock may be ahead.
@@ -193,21 +249,55 @@ private:
     if (batch_.empty())
       return;
     has_begun_ = true;
-    const auto answers = client_.ask_all(batch_);
+    const auto until = std::chrono::steady_clock::now() + settings_.timeout;
+    const auto is_full = [](const resp_reply& each) { return each.is_error("OOM"); };
+    auto answers = client_.ask_all(batch_);
+    while (std::ranges::any_of(answers, is_full) && waits_for_memory(until))
+      answers = client_.ask_all(batch_);
+    written_ += static_cast<std::uint64_t>(std::ranges::count_if(answers, &resp_reply::is_ok));
     for (std::size_t i = 0; i < answers.size(); ++i)
       require_done(answers[i], "key " + shown(batch_[i][1]));
-    written_ += batch_.size();
     batch_.clear();
     batch_bytes_ = 0;
+  }
+
+  /// Pauses, and returns false once `until` has come. A snapshot or another client may fill memory only for a while.
+  bool waits_for_memory(instant until) {
+    progress_.show(std::chrono::steady_clock::now(), "waiting for room below maxmemory");
+    std::this_thread::sleep_for(std::chrono::milliseconds{100});
+    return std::chrono::steady_clock::now() < until;
   }
 
   void require_done(const resp_reply& answer, const std::string& about) const {
     backup::require_done(settings_.at, answer, about);
   }
 
-  /// Returns the command of a small key, and writes a large one. Its parts may not be added twice: if one was not
-  /// answered at once, the key is begun anew.
+  /// Returns the command of a small key, and writes a large one. If that fails, deletes what was written of it.
   std::optional<words> write_if_large(key_commands& commands, rdb_reader& from, const rdb_key& key) {
+    try {
+      auto single = write_parts(commands, from, key);
+      signals_.reset();
+      return single;
+    } catch (...) {
+      if (signals_) {
+        signals_.reset();
+        delete_partial(key, commands.scratch());
+      }
+      throw;
+    }
+  }
+
+  void delete_partial(const rdb_key& key, const std::string& scratch) {
+    const auto answer = client_.ask({"DEL", key.name});
+    const bool is_deleted = answer.what == resp_reply::kind::integer;
+    if (is_deleted && !scratch.empty())
+      static_cast<void>(client_.ask({"DEL", scratch})); // It also expires by itself.
+    partial_key_ = is_deleted ? ". The incomplete " + key.in_words() + " was deleted, so no key is left in part"
+                              : ". The " + key.in_words() + " may be incomplete, and could not be deleted";
+  }
+
+  /// A key's parts may not be added twice: if one was not answered at once, the key is begun anew.
+  std::optional<words> write_parts(key_commands& commands, rdb_reader& from, const rdb_key& key) {
     constexpr int most_beginnings = 10;
     for (int beginning = 1;; ++beginning) {
       try {
@@ -234,7 +324,15 @@ private:
   void send_part(const words& command, const rdb_key& key, const rdb_reader& from) {
     has_begun_ = true;
     tell("writing " + keys_in_words(written_), from.read_bytes());
-    const auto answer = client_.ask_once(command);
+    if (!signals_)
+      signals_.emplace();
+    const auto until = std::chrono::steady_clock::now() + settings_.timeout;
+    resp_reply answer;
+    do {
+      if (signals_->wait_for({}))
+        throw given_up{exit_code::failed, "stopped by a signal"};
+      answer = client_.ask_once(command);
+    } while (answer.is_error("OOM") && waits_for_memory(until));
     if (answer.is_lost() || is_no_leader(answer))
       throw outcome_unknown{answer};
     require_done(answer, "key " + shown(key.name));
@@ -257,6 +355,8 @@ private:
   std::vector<words> user_commands_;
   std::vector<words> batch_;
   std::size_t batch_bytes_ = 0;
+  std::optional<held_signals> signals_; ///< While a large key is being written.
+  std::string partial_key_;             ///< A sentence on the key at which the restore has stopped, if it was large.
   bool has_begun_ = false; ///< A write was sent, answered or not.
   std::int64_t ahead_ = 0; ///< How far this machine's clock is ahead of the node's, in milliseconds.
   std::uint64_t written_ = 0;
