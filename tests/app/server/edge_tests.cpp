@@ -152,6 +152,41 @@ TEST_CASE("A node's own commands wait for a cluster's first change of users, but
   }
 }
 
+TEST_CASE("A cut-off node serves stale reads only if it has never seen a change of users") {
+  for (const bool has_seen_users : {false, true}) {
+    CAPTURE(has_seen_users);
+    member_gateway node;
+    const auto client = node.client_comes();
+    if (has_seen_users)
+      REQUIRE(node.asks(client, "ACL SETUSER other\r\n") == "+OK\r\n");
+    REQUIRE(node.asks(client, "SET k 1\r\nTROUPE READS STALE 60000\r\n") == "+OK\r\n+OK\r\n");
+    node.apply_elsewhere(users::set_user_entry("default", std::vector<std::string>{"-get"}));
+    const auto without_leader = [&] {
+      node.turn_ends();
+      while (node.answered < node.batches.rbegin()->first)
+        if (node.batches.at(++node.answered).reads.what == read_policy::kind::stale)
+          node.answers(node.answered);
+        else
+          node.refuses(node.answered, refusal::no_leader);
+      return node.hears(client);
+    };
+    node.passed += access_control::lease;
+    node.says(client, "GET k\r\n");
+    if (has_seen_users) {
+      CHECK(without_leader().starts_with("-CLUSTERDOWN"));
+      continue;
+    }
+    CHECK(without_leader().empty());
+    node.passed += access_control::grace;
+    node.wakes();
+    CHECK(without_leader() == "$1\r\n1\r\n");
+    node.says(client, "SET k 2\r\n");
+    CHECK(without_leader().starts_with("-CLUSTERDOWN"));
+    node.asks(node.client_comes(), ""); // A leader replies.
+    CHECK(node.asks(client, "GET k\r\n").starts_with("-NOPERM"));
+  }
+}
+
 TEST_CASE("CONFIG SET requirepass is refused while the user default has passwords of its own") {
   fake_gateway node;
   const auto admin = node.client_comes();
