@@ -276,6 +276,13 @@ membership running_node::open_directory(file_system& files, node_options& option
     options.peers.emplace(id, parse_endpoint(one.address).value_or(endpoint{}));
   if (options.listen.host.empty())
     options.listen = options.peers.at(options.self);
+  if (const auto known = parse_endpoint(members.find(options.self)->address); known && members.version > 0) {
+    const auto& [host, port] = options.listen;
+    if (port != known->port || (host != known->host && host != "0.0.0.0" && host != "::"))
+      logs().warn("event=listens_elsewhere listen={0} address={1} remedy=\"unless {1} leads here, restart this node "
+                  "with --listen {1}\"",
+                  to_string(options.listen), to_string(*known));
+  }
   for (const auto& [id, address] : options.peers)
     if (members.find(id) == nullptr)
       logs().warn("event=not_a_member peer={} why=\"listing a node in --peers does not add it\" "

@@ -46,10 +46,13 @@ void config_set(node_call& c) {
         "ERR CONFIG SET failed (possibly related to argument 'requirepass') - the user default has its "
         "passwords from ACL SETUSER; replace them at all nodes with ACL SETUSER default resetpass "
         ">PASSWORD");
+  const auto password = c.node.requirepass();
   if (const auto wrong = c.node.settings.set(c.arguments.subspan(2)); !wrong.empty())
     return c.reply.error(wrong);
   if (const auto& replica = c.node.replica)
     replica->use_limits(c.node.settings.now().encodings);
+  if (c.node.requirepass() != password && c.node.members.members.size() > 1)
+    c.actions.emplace_back(client_action::log_own_password{});
   c.actions.emplace_back(client_action::apply_settings{});
   c.reply.ok();
 }

@@ -1,4 +1,5 @@
 // TROUPE MEMBER, JOIN and WAIT, and RedisRaft's RAFT.NODE and RAFT.CLUSTER.
+#include "actors/link/endpoint.hpp"
 #include "app/connection/connection_call.hpp"
 
 #include <algorithm>
@@ -55,6 +56,18 @@ dispatch_result ask_peer(const connection_call& c, prepared_change change) {
   return dispatch_result::awaiting(std::make_unique<pending_member_change>());
 }
 
+/// Returns whether `address` is where this node serves clients. It does not know that of the other members.
+bool is_own_client_address(const connection_state& connection, std::string_view address) {
+  const auto given = parse_endpoint(std::string{address});
+  const auto own = parse_endpoint(connection.client.who.local_address);
+  if (!given || !own || given->port != own->port)
+    return false;
+  if (own->host != "0.0.0.0" && own->host != "::")
+    return given->host == own->host;
+  const auto* self = connection.node.members.find(peer_id{connection.node.home.node});
+  return self != nullptr && parse_endpoint(self->address).value_or(endpoint{}).host == given->host;
+}
+
 /// `given` begins with the action.
 dispatch_result change_member(const connection_call& c, command_words given) {
   using kind = member_change::kind;
@@ -66,6 +79,11 @@ dispatch_result change_member(const connection_call& c, command_words given) {
   const auto count = given.size() - (stays_learner ? 1 : 0);
   if (found == actions.end() || count < 2 || count > (invites || what == kind::move ? 3 : 2))
     return reply_at_once(c, not_done("TROUPE MEMBER does not take these words; see TROUPE HELP"));
+  if (count == 3 && is_own_client_address(c.connection, given[2]))
+    return reply_at_once(c,
+                         not_done(std::string{given[2]}
+                                  + " is this node's address for clients; give an address for --listen, with a port of "
+                                    "its own"));
   auto change = prepare({what, id_in(given[1]), std::string{count == 3 ? given[2] : ""}, stays_learner},
                         c.connection.node.may_have_remote_members);
   return change.wrong.empty() ? ask_peer(c, std::move(change)) : reply_at_once(c, not_done(change.wrong));

@@ -53,6 +53,7 @@ struct log_message {
   std::string text;
 };
 struct log_failed_login {};
+struct log_own_password {}; ///< CONFIG SET has changed `requirepass`, and the other members keep theirs.
 struct audit {
   std::string user;
   std::string subcommand; ///< Refusals are throttled by it.
@@ -67,6 +68,7 @@ using client_actions = std::vector<
     std::variant<client_action::fetch_status, client_action::change_members, client_action::raise_level,
                  client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
                  client_action::kill, client_action::unblock, client_action::push, client_action::feed_monitors,
-                 client_action::log_message, client_action::log_failed_login, client_action::audit>>;
+                 client_action::log_message, client_action::log_failed_login, client_action::audit,
+                 client_action::log_own_password>>;
 
 } // namespace troupe::resp

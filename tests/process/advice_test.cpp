@@ -103,6 +103,37 @@ TEST_CASE("advice: two members swap their addresses with member move") {
   CHECK(all.ask(2, {"GET", "k"}).text == "v");
 }
 
+TEST_CASE("advice: a move to the client port is refused, and a node that restarts on its old address warns") {
+  growing_cluster all{1, {"--segment-size", "1MiB"}};
+  all.join(2, 1, {"add", "--learner"});
+  require_end(all.tool(1, {"member", "move", "1", to_string(all.node(1).client)}), 1, "address for clients");
+  const auto address = to_string(all.node(3).peer);
+  require_end(all.tool(1, {"member", "move", "1", address}), 0);
+  const auto has_logged = [&](const std::string& text) { return has(contents(all.node(1).log), text); };
+  REQUIRE(comes_true([&] { return has_logged("event=moved"); }));
+  all.set(peer_id{1}, "k", "v");
+  auto flags = all.cluster.flags(all.node(1));
+  SUBCASE("old address") {
+    all.run(1, flags);
+    CHECK(comes_true([&] { return has_logged("unless " + address + " leads here"); }));
+  }
+  SUBCASE("new address") {
+    flags.insert(flags.end(), {"--listen", address});
+    all.run(1, flags);
+    all.set(peer_id{1}, "k", "w");
+    CHECK_FALSE(has_logged("event=listens_elsewhere"));
+  }
+}
+
+TEST_CASE("advice: CONFIG SET requirepass warns in the log if the cluster has other members") {
+  growing_cluster all{1, {"--segment-size", "1MiB"}};
+  all.join(2, 1);
+  auto client = resp_client::connect(all.node(1).client, fault_patience);
+  REQUIRE(client.call({"CONFIG", "SET", "requirepass", "secret-word"}, fault_patience).is_ok());
+  CHECK(comes_true([&] { return has(contents(all.node(1).log), "event=password_of_one_node"); }));
+  CHECK_FALSE(has(contents(all.node(1).log), "secret-word"));
+}
+
 TEST_CASE("advice: at a terminal, member replace asks before it ends a healthy voter, and not about a stopped one") {
   growing_cluster all{3, {"--segment-size", "1MiB"}};
   all.await_all(1);
