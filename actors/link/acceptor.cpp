@@ -73,6 +73,7 @@ private:
         [this](const credentials_reloaded& m) { reload(m); },
         [this](const members_committed& m) { carry_out(checks_.step(m.members)); },
         [this](const level_state& m) { follow_levels(m); },
+        [this](const announce& m) { begin_announcing(m); },
         [this](stop_link) { stop(); },
     };
   }
@@ -82,6 +83,7 @@ private:
     local_ = nullptr;
     witness_ = nullptr;
     listener_ = nullptr;
+    program_ = nullptr;
     founding_.reset();
   }
 
@@ -178,6 +180,29 @@ private:
       return dismiss(link, {link_refusal::malformed, "malformed promise"});
     link.levels.promised = std::max(link.levels.promised, *level);
     report_levels(link.peer, link.disk, link.levels);
+  }
+
+  // --- Announcements -------------------------------------------------------------------------------------------------
+
+  void begin_announcing(const announce& m) {
+    options_.announced = m.own;
+    program_ = m.listener;
+    for (const auto& [id, dialer] : dialers_)
+      send(dialer, m.own);
+    report_announcements();
+  }
+
+  void receive_announcement(inward& link, const frame& came) {
+    const auto announced = decode_announcement(came.head);
+    if (link.version < levels_protocol_version || !announced || !came.tail.empty())
+      return dismiss(link, {link_refusal::malformed, "malformed announcement"});
+    announced_.members[link.peer] = {*announced, true};
+    report_announcements();
+  }
+
+  void report_announcements() {
+    if (program_)
+      send(program_, announced_);
   }
 
   // --- Certificates --------------------------------------------------------------------------------------------------
@@ -358,6 +383,7 @@ private:
     case link_frame::ping: return answer_ping(link, came);
     case link_frame::closing: return hear_closing(link, came);
     case link_frame::promise: return receive_promise(link, came);
+    case link_frame::announcement: return receive_announcement(link, came);
     default: return deliver(link, came);
     }
   }
@@ -449,6 +475,8 @@ private:
     link.disk = words.disk;
     versions_[words.from] = link.version = words.version;
     link.levels = words.levels;
+    if (link.version < levels_protocol_version && announced_.members.erase(link.peer) > 0) // It went back to 0.2.
+      report_announcements();
     tell_peer();
     report_levels(link.peer, link.disk, link.levels);
     link.parser.limit(frame_limit_bytes);
@@ -486,8 +514,13 @@ private:
 
   void leave(inward& link) {
     link.left = clock().now();
-    if (!std::exchange(link.leaving, true) && link.peer != nobody)
-      report_levels(link.peer, link.disk, link.levels);
+    if (std::exchange(link.leaving, true) || link.peer == nobody)
+      return;
+    report_levels(link.peer, link.disk, link.levels);
+    if (const auto found = announced_.members.find(link.peer); found != announced_.members.end()) {
+      found->second.is_connected = false;
+      report_announcements();
+    }
   }
 
   void deliver(inward& link, const frame& came) {
@@ -599,6 +632,8 @@ private:
   raft_actor local_;
   link_witness witness_;
   link_listener listener_;
+  announcements_listener program_; ///< Null until it sends `announce`.
+  announcements announced_;
   std::vector<int> sockets_;
   std::map<peer_id, std::uint16_t> versions_; ///< Of the protocol, as each member spoke it last.
   std::optional<founding_progress> founding_; ///< Until the cluster is founded.

@@ -85,6 +85,10 @@ private:
           options_.me.levels = m.own;
           report_promise();
         },
+        [this](const announcement& m) {
+          options_.announced = m;
+          send_announcement();
+        },
         [this](stop_link) { stop(); },
     };
   }
@@ -173,6 +177,13 @@ private:
       return;
     link_->promised = promised;
     link_->waiting.add({static_cast<message_type>(link_frame::promise), {}, encode_level(promised), {}});
+    feed_socket();
+  }
+
+  void send_announcement() {
+    if (progress_ != progress::up || link_->version < levels_protocol_version || !options_.announced)
+      return;
+    link_->waiting.add({static_cast<message_type>(link_frame::announcement), {}, encode(*options_.announced), {}});
     feed_socket();
   }
 
@@ -401,6 +412,7 @@ private:
     dials_again_ = tries_other_place_ = false;
     tell_witness(link_sight::outward_open, link_->boot);
     arm_timer(clock().now() + options_.ping_every);
+    send_announcement();
     report_promise();
   }
 

@@ -31,6 +31,15 @@ struct link_due {
 /// Ends an actor of a link; its sockets are shut, whatever waits in them.
 struct stop_link {};
 
+using announcements_listener = caf::typed_actor<caf::reacts_to<announcements>>;
+
+/// From the node's program to the acceptor. The other members receive `own`, and `listener` receives what they
+/// announce: now, and at each change.
+struct announce {
+  announcement own;
+  announcements_listener listener;
+};
+
 struct vouch_for;
 struct peer_noted;
 struct founding_progress;
@@ -41,7 +50,7 @@ using acceptor_actor =
     caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_progress>,
                      caf::reacts_to<open_to_peers>, caf::reacts_to<link_due>,
                      caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
-                     caf::reacts_to<level_state>, caf::reacts_to<stop_link>>;
+                     caf::reacts_to<level_state>, caf::reacts_to<announce>, caf::reacts_to<stop_link>>;
 
 /// The record of `peer` has changed: it is new, it has restarted, or an older copy of it was refused. The receiver
 /// makes the record durable and then sends `peer_noted` to `to`. Until then the node does not listen to that peer. So
@@ -119,7 +128,7 @@ using dialer_actor =
     raft_actor::extend<caf::reacts_to<ask_standing>, caf::reacts_to<begin_dialing>, caf::reacts_to<dialed_by_peer>, caf::reacts_to<vouched>,
                        caf::reacts_to<addresses_resolved>, caf::reacts_to<link_flush_due>, caf::reacts_to<link_due>,
                        caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
-                       caf::reacts_to<level_state>, caf::reacts_to<stop_link>>;
+                       caf::reacts_to<level_state>, caf::reacts_to<announcement>, caf::reacts_to<stop_link>>;
 
 /// Asks whether the node that answered a dialer has the expected id and disk.
 struct vouch_for {
@@ -136,6 +145,9 @@ struct vouch_for {
 } // namespace troupe
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::credentials_reloaded)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::announce)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::announcement)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::announcements)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_up)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_down)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_refused)

@@ -2,6 +2,7 @@
 /// How a node's links are identified, timed and bounded, and what they report. No CAF.
 #pragma once
 
+#include "actors/link/announcement.hpp"
 #include "actors/link/endpoint.hpp"
 #include "actors/link/hello.hpp"
 #include "actors/tls/credentials.hpp"
@@ -16,6 +17,7 @@ namespace troupe {
 /// Options of all links of one node.
 struct link_options {
   link_identity me;
+  std::optional<announcement> announced; ///< Nothing until the node's program sends `announce`.
   /// Where the node listens; the address others are told may differ.
   endpoint listen;
   /// Allows `listen` to be an address that other machines reach; see `check_exposure`.

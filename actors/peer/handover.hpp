@@ -8,10 +8,24 @@
 
 namespace troupe {
 
+struct leader_changed {
+  peer_id leader; ///< `nobody` if none is known.
+};
+
+using leader_listener = caf::typed_actor<caf::reacts_to<leader_changed>>;
+
+/// The listener receives the present leader, and then each change.
+struct watch_leader {
+  leader_listener listener;
+};
+
 /// A peer, as its node's program sees it.
-using governed_peer = caf::typed_actor<caf::replies_to<hand_over>::with<std::string>, caf::reacts_to<keep_operations>>;
+using governed_peer = caf::typed_actor<caf::replies_to<hand_over>::with<std::string>, caf::reacts_to<keep_operations>,
+                                       caf::reacts_to<watch_leader>>;
 
 } // namespace troupe
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::hand_over)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::keep_operations)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leader_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch_leader)

@@ -71,6 +71,7 @@ public:
             on<level_report>(),
             on<level_promised>(),
             [this](const watch_level& m) { send(level_listeners_.emplace_back(m.listener), core_->levels()); },
+            [this](const watch_leader& m) { send(leader_listener_ = m.listener, leader_changed{core_->leader()}); },
             [this](want_level m) {
               auto asker = level_askers_[++last_asker_] = make_response_promise<level_outcome>();
               step(level_asked{last_asker_, m.level});
@@ -99,6 +100,7 @@ public:
     askers_.clear();
     level_askers_.clear();
     level_listeners_.clear();
+    leader_listener_ = nullptr;
     watchers_ = {};
     parts_ = {};
   }
@@ -110,7 +112,10 @@ private:
     const auto wall = parts_.options.wall_clock ? parts_.options.wall_clock() : 0;
     const auto now = clock().now();
     core_->set_wall_time(wall, before, now);
+    const auto leader = core_->leader();
     auto out = core_->step(event, now);
+    if (core_->leader() != leader && leader_listener_)
+      send(leader_listener_, leader_changed{core_->leader()});
     carry_out_all(out.actions);
     return out;
   }
@@ -208,6 +213,7 @@ private:
   std::map<std::uint64_t, caf::typed_response_promise<change_outcome>> askers_;
   std::vector<level_listener> level_listeners_;
   std::map<std::uint64_t, caf::typed_response_promise<level_outcome>> level_askers_;
+  leader_listener leader_listener_;
   std::uint64_t last_asker_ = 0;
 };
 

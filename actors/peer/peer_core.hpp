@@ -58,6 +58,7 @@ public:
   [[nodiscard]] peer_state describe(instant now) const;
   [[nodiscard]] const membership& members() const { return state_.history.committed(); }
   [[nodiscard]] const level_state& levels() const { return levels_.state(); }
+  [[nodiscard]] peer_id leader() const { return state_.leader; }
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
 
 private:

@@ -71,8 +71,8 @@ void dry_run(node_call& c) {
   const auto denied = permissions{c.node.table, *who}.check(*row, arguments);
   if (!denied || row->has(no_auth))
     return c.reply.ok();
-  c.reply.bulk(denied->reason == "key" ? "This user has no permissions to access the '" + denied->object + "' key"
-                                       : "This user has no permissions to run the '" + denied->object + "' command");
+  c.reply.bulk(std::string{"This user has no permissions to "} + (denied->reason == "command" ? "run" : "access")
+               + " the '" + denied->object + "' " + std::string{denied->reason});
 }
 
 void generate_password(node_call& c) {

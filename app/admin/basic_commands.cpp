@@ -15,11 +15,13 @@ constexpr std::string_view wrong_password = "WRONGPASS invalid username-password
 
 void ping(node_call& c) {
   if (c.size() > 2)
-    c.reply.error(commands::wrong_arity("ping"));
-  else if (c.size() == 2)
-    c.reply.bulk(c[1]);
-  else
-    c.reply.status("PONG");
+    return c.reply.error(commands::wrong_arity("ping"));
+  if (!c.client.subscribed.empty() && !c.client.resp3) { // A subscriber expects only arrays.
+    c.reply.array(2);
+    c.reply.bulk("pong");
+    return c.reply.bulk(c.size() == 2 ? c[1] : "");
+  }
+  c.size() == 2 ? c.reply.bulk(c[1]) : c.reply.status("PONG");
 }
 
 void select_database(node_call& c) {

@@ -60,6 +60,7 @@ extern const command_group config_commands;
 extern const command_group debug_commands;
 extern const command_group node_commands;
 extern const command_group script_commands;
+extern const command_group sentinel_commands;
 extern const command_group statistics_commands;
 
 } // namespace troupe::resp

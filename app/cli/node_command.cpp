@@ -232,6 +232,8 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.most_clients = std::max(max_clients, raise_descriptor_limit(max_clients).rlim_max - other_descriptors);
   options.make_room = [](std::size_t clients) { raise_descriptor_limit(clients); };
   options.cluster = settings.cluster;
+  options.sentinel_name = settings.sentinel_name;
+  options.announced = settings.announced_client;
   if (!settings.ticket)
     for (const auto& each : settings.peers)
       options.listed_peers.push_back(each.id);
@@ -302,6 +304,7 @@ void reload_certificates(const node_settings& settings, const running_node& node
   running_node node{system, *files, options, store, end_node};
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;
+  for_clients.links = node.acceptor();
   for_clients.replica = statistics;
   for_clients.home = {settings.id.value(), options.peer.seed};
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);

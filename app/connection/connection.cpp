@@ -3,6 +3,7 @@
 #include "app/connection/authorization.hpp"
 #include "app/connection/dispatch.hpp"
 #include "app/connection/once_command.hpp"
+#include "app/connection/subscription_commands.hpp"
 #include "app/connection/upload_submission.hpp"
 #include "app/connection/waiting_command.hpp"
 #include "app/node/missing_commands.hpp"
@@ -29,6 +30,7 @@ connection::connection(client_identity who, node_state& node, const client_limit
 connection::~connection() {
   state_.node.clients.erase(state_.client.who.id);
   state_.node.monitors.erase(state_.client.who.id);
+  state_.node.subscribers.erase(state_.client.who.id);
   state_.node.paused.clients.erase(state_.client.who.id);
 }
 
@@ -324,6 +326,8 @@ void connection::update_login() {
     state_.multi.abort(); // Other rules allowed what is queued.
   if (what == change::deleted && !client.is_closing)
     close("its user was deleted", {});
+  if (what != change::none && !client.is_closing && !may_keep_subscriptions(client))
+    close("its user has lost a channel that it subscribed to", {});
 }
 
 void connection::dismiss(std::string_view error) {

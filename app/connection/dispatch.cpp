@@ -5,6 +5,7 @@
 #include "app/connection/node_execution.hpp"
 #include "app/connection/once_command.hpp"
 #include "app/connection/store_submission.hpp"
+#include "app/connection/subscription_commands.hpp"
 #include "app/connection/transaction_commands.hpp"
 #include "app/node/client_reports.hpp"
 
@@ -57,7 +58,7 @@ const commands::command_table& all_commands() {
                        &config_commands,     &debug_commands,       &node_commands,        &script_commands,
                        &statistics_commands, &level_commands,       &maintenance_commands, &member_commands,
                        &reset_commands,      &transaction_commands, &user_commands,        &wait_commands,
-                       &once_commands};
+                       &once_commands,       &sentinel_commands,    &subscription_commands};
     groups.insert(groups.end(), commands::store_groups().begin(), commands::store_groups().end());
     return groups;
   }()};
@@ -72,6 +73,9 @@ dispatch_result dispatch(connection_call& c) {
       return c.reject(error);
   if (auto refused = authorize(c))
     return std::move(*refused);
+  if (!c.connection.client.subscribed.empty()) [[unlikely]]
+    if (auto refused = restrict_subscriber(c))
+      return std::move(*refused);
   if (is_paused(c)) {
     c.connection.node.paused.clients.insert(c.connection.client.who.id);
     return dispatch_result::postponed();

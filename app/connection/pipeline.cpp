@@ -14,6 +14,14 @@ void pipeline::reply_to(const client_request& request, std::string_view text) {
 void pipeline::reply_error(std::string_view text) {
   node_.statistics.error(text);
   reply(error_reply(text));
+  close_if_cut_off(text);
+}
+
+/// A Sentinel client looks for the master only when its connection ends. One that reads stale has chosen this node.
+void pipeline::close_if_cut_off(std::string_view error) {
+  if (error.starts_with("CLUSTERDOWN") && node_.sentinel.is_cut_off(node_.now)
+      && client_.reads.what != read_policy::kind::stale)
+    client_.is_closing = true;
 }
 
 bool pipeline::admit(std::size_t bytes, bool is_write) {
@@ -76,6 +84,8 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
     batcher_.learn_value_bytes(bytes / slot.values);
   }
   timer_.finish(slot.mark, reply);
+  if (reply.starts_with('-')) [[unlikely]]
+    close_if_cut_off(reply.substr(1));
   bool is_sent = false;
   if (slot.needs_resp3 && (reply.starts_with('*') || reply.starts_with("$-"))) { // Only nulls differ.
     std::string converted;

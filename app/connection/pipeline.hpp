@@ -92,6 +92,7 @@ public:
 
 private:
   reply_queue::slot& reserve(const client_request& request, reply_queue::awaits what);
+  void close_if_cut_off(std::string_view error);
   void track(const client_request& request, bool is_read, std::string& content);
 
   node_state& node_;

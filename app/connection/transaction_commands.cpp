@@ -185,6 +185,7 @@ dispatch_result reset(connection_call& c) {
   auto& connection = c.connection;
   connection.multi.close();
   connection.node.monitors.erase(connection.client.who.id);
+  connection.node.subscribers.erase(connection.client.who.id);
   static_cast<client_options&>(connection.client) = {};
   log_in_by_default(connection);
   return c.reply("+RESET\r\n");

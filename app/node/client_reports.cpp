@@ -45,6 +45,7 @@ std::string describe_client(const node_state& node, const client_state& client) 
   const auto& usage = client.usage;
   std::string flags;
   flags += node.monitors.contains(who.id) ? "O" : "";
+  flags += client.subscribed.empty() ? "" : "P";
   flags += usage.queued_commands ? "x" : "";
   flags += usage.is_blocked ? "b" : "";
   flags += client.caching ? "t" : "";
@@ -54,7 +55,9 @@ std::string describe_client(const node_state& node, const client_state& client) 
   auto text = "id=" + std::to_string(who.id) + " addr=" + who.address + " laddr=" + who.local_address;
   text += " fd=" + std::to_string(who.id) + " name=" + client.name + " age=" + seconds_since(who.since);
   text += " idle=" + seconds_since(client.last_active) + " flags=" + (flags.empty() ? "N" : flags);
-  text += " db=" + std::to_string(client.database) + " sub=0 psub=0 ssub=0 multi=";
+  const auto patterns = client.subscribed.patterns();
+  text += " db=" + std::to_string(client.database) + " sub=" + std::to_string(client.subscribed.all().size() - patterns);
+  text += " psub=" + std::to_string(patterns) + " ssub=0 multi=";
   text += usage.queued_commands ? std::to_string(*usage.queued_commands) : "-1";
   text += " qbuf=" + std::to_string(usage.input_bytes);
   text += " qbuf-free=0 argv-mem=0 multi-mem=" + std::to_string(usage.queued_bytes);

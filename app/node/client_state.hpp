@@ -6,6 +6,7 @@
 #include "app/node/access_control.hpp"
 #include "app/node/caching_client.hpp"
 #include "app/node/client_filter.hpp"
+#include "app/node/subscriptions.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <cstdint>
@@ -31,7 +32,7 @@ struct client_usage {
   std::size_t open_replies = 0;
   std::optional<std::size_t> queued_commands; ///< Nothing outside MULTI.
   std::size_t queued_bytes = 0;
-  /// The memory of its transaction, watched keys, tracked prefixes and pending command.
+  /// The memory of its transaction, watched keys, tracked prefixes, subscriptions and pending command.
   std::size_t remembered_bytes = 0;
   bool is_blocked = false; ///< By a blocking command, WAIT or DEBUG SLEEP.
   bool waits_for_elements = false;
@@ -48,6 +49,7 @@ struct client_options {
   unsigned skip_countdown = 0; ///< CLIENT REPLY SKIP: 2 during that command, 1 during the next, which gets no reply.
   bool no_evict = false;
   login as;
+  subscriptions subscribed;
   std::unique_ptr<caching_client> caching;        ///< CLIENT TRACKING; null if it is off.
   read_policy reads = {read_policy::kind::local}; ///< TROUPE READS.
 };
@@ -70,7 +72,8 @@ struct client_state : client_options {
     return caching ? static_cast<std::int64_t>(caching->mode().redirect) : -1;
   }
   [[nodiscard]] bool fits(const client_filter& filter) const {
-    return !is_killed && filter.fits({who.id, who.address, who.local_address, client_type::normal, as.user});
+    const auto type = subscribed.empty() ? client_type::normal : client_type::pubsub;
+    return !is_killed && filter.fits({who.id, who.address, who.local_address, type, as.user});
   }
 
   client_identity who;

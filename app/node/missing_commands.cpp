@@ -17,11 +17,9 @@ constexpr missing_command missing[] = {
     {"lolwut", "Troupe draws nothing"},
     {"migrate", copy_keys},
     {"module", "Troupe loads no modules"},
-    {"psubscribe", no_channels},
     {"psync", by_raft},
     {"publish", no_channels},
     {"pubsub", no_channels},
-    {"punsubscribe", no_channels},
     {"replconf", by_raft},
     {"replicaof", by_raft},
     {"restore-asking", copy_keys},
@@ -29,10 +27,8 @@ constexpr missing_command missing[] = {
     {"slaveof", by_raft},
     {"spublish", no_channels},
     {"ssubscribe", no_channels},
-    {"subscribe", no_channels},
     {"sunsubscribe", no_channels},
     {"sync", by_raft},
-    {"unsubscribe", no_channels},
 };
 constexpr std::string_view of_redis_cluster[] = {"asking", "cluster", "readonly", "readwrite"};
 

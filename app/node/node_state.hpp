@@ -11,6 +11,7 @@
 #include "app/node/memory_watch.hpp"
 #include "app/node/recent_requests.hpp"
 #include "app/node/release_queue.hpp"
+#include "app/node/sentinel.hpp"
 #include "app/node/server_settings.hpp"
 #include "app/node/slow_log.hpp"
 #include "app/node/store_clock.hpp"
@@ -91,6 +92,7 @@ struct node_state {
   bool is_stopping = false;      ///< The node reads no further commands.
   std::string waits_for;         ///< Why the cluster is not founded yet; empty once it is.
   membership members;            ///< As committed.
+  resp::sentinel sentinel;
   bool may_have_remote_members = false;
   std::vector<peer_id> listed_peers;                         ///< The ids in its `--peers`; none if it has a ticket.
   std::shared_ptr<const commands::store_statistics> replica; ///< Of the node's own replica. May be null.
@@ -98,6 +100,7 @@ struct node_state {
   // Clients.
   std::map<std::uint64_t, client_state*> clients; ///< Each connection adds and removes its own.
   std::set<std::uint64_t> monitors;               ///< The clients that sent MONITOR.
+  std::set<std::uint64_t> subscribers;            ///< The clients that have subscriptions.
   std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>();
   client_pause paused;
   time_slice slice;

@@ -1,6 +1,7 @@
 #include "app/node/permissions.hpp"
 
 #include "app/node/missing_commands.hpp"
+#include "app/node/subscriptions.hpp"
 
 #include <algorithm>
 
@@ -37,6 +38,10 @@ std::optional<denial> check_sort_patterns(command_words arguments) {
   return std::nullopt;
 }
 
+bool subscribes(const command& row) {
+  return row.name == "subscribe" || row.name == "psubscribe";
+}
+
 } // namespace
 
 permissions::permissions(const command_table& table, const users::user& of) {
@@ -53,7 +58,12 @@ permissions::permissions(const command_table& table, const users::user& of) {
       made.reads_all_keys = made.reads_all_keys || (key.reads && key.pattern == "*");
     }
     made.has_all_keys = each.key_rules() == std::vector<std::string>{"~*"};
+    for (const auto& channel : each.channels)
+      made.channels.push_back({channel, commands::glob{channel}});
   }
+  const auto& first = grants_.front();
+  for (const auto& row : table.listed())
+    is_always_allowed_.push_back(first.has_all_keys && first.allowed[row.number] && !subscribes(row));
 }
 
 void permissions::grant::add(const command_table& table, std::string_view rule) {
@@ -102,13 +112,33 @@ std::optional<denial> permissions::grant::check_keys(const command& row, command
   return std::nullopt;
 }
 
+// As in Redis, a pattern must equal one of the rules.
+bool permissions::grant::allows_channel(std::string_view name, bool is_pattern) const {
+  return std::ranges::any_of(channels, [&](const channel_rule& rule) {
+    return rule.text == "*" || (is_pattern ? rule.text == name : rule.pattern.matches(name));
+  });
+}
+
+// The command itself refuses names beyond the limits of `subscriptions`, so those need no check.
+std::optional<denial> permissions::grant::check_channels(const command& row, command_words arguments) const {
+  for (const auto name : arguments.subspan(1, std::min(arguments.size() - 1, subscriptions::most)))
+    if (name.size() <= subscriptions::most_name_bytes && !allows_channel(name, row.name == "psubscribe"))
+      return denial{"channel", std::string{name},
+                    "NOPERM this user has no permissions to access one of the channels used as arguments"};
+  return std::nullopt;
+}
+
+bool permissions::allows_channel(std::string_view name, bool is_pattern) const {
+  return std::ranges::any_of(grants_, [&](const grant& each) { return each.allows_channel(name, is_pattern); });
+}
+
 std::optional<denial> permissions::check_selectors(const command& row, command_words arguments) const {
   std::optional<denial> denied;
   std::size_t work = 0;
   for (const auto& each : grants_) {
     if (!each.allows(row, arguments))
       continue;
-    denied = each.check_keys(row, arguments, work);
+    denied = subscribes(row) ? each.check_channels(row, arguments) : each.check_keys(row, arguments, work);
     if (!denied)
       return denied;
     if (work > most_check_work)

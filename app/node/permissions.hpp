@@ -17,8 +17,8 @@
 namespace troupe::resp {
 
 struct denial {
-  std::string_view reason; ///< As ACL LOG shows it: `command`, `key` or `auth`.
-  std::string object;      ///< The command's name, or the key.
+  std::string_view reason; ///< As ACL LOG shows it: `command`, `key`, `channel` or `auth`.
+  std::string object;      ///< The command's name, the key or the channel.
   std::string error;       ///< For the client.
 };
 
@@ -28,9 +28,11 @@ public:
 
   /// Returns nothing if the user may run the command.
   [[nodiscard]] std::optional<denial> check(const commands::command& row, command_words arguments) const {
-    const auto& first = grants_.front(); // Most users have one selector, with all keys.
-    return first.has_all_keys && first.allowed[row.number] ? std::nullopt : check_selectors(row, arguments);
+    return is_always_allowed_[row.number] ? std::nullopt : check_selectors(row, arguments);
   }
+
+  /// Returns whether any selector allows a subscription to this channel or pattern.
+  [[nodiscard]] bool allows_channel(std::string_view name, bool is_pattern) const;
 
   /// The same for users who differ in nothing but their passwords and flags.
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
@@ -41,10 +43,15 @@ private:
     bool reads;
     bool writes;
   };
+  struct channel_rule {
+    std::string text;
+    commands::glob pattern;
+  };
   struct grant {
     std::vector<bool> allowed;                                        ///< By the number of the row.
     std::vector<std::pair<std::size_t, std::string>> first_arguments; ///< `+select|1`
     std::vector<key_rule> keys;
+    std::vector<channel_rule> channels;
     bool has_all_keys = false;
     bool reads_all_keys = false;
 
@@ -53,11 +60,15 @@ private:
     /// Adds what the check costs to `work`, and denies the command once that is too much.
     [[nodiscard]] std::optional<denial> check_keys(const commands::command& row, command_words arguments,
                                                    std::size_t& work) const;
+    [[nodiscard]] bool allows_channel(std::string_view name, bool is_pattern) const;
+    [[nodiscard]] std::optional<denial> check_channels(const commands::command& row, command_words arguments) const;
   };
 
   [[nodiscard]] std::optional<denial> check_selectors(const commands::command& row, command_words arguments) const;
 
   std::vector<grant> grants_; ///< One for each selector.
+  /// By the number of the row: the first selector allows it with any arguments. Most users have no other selector.
+  std::vector<bool> is_always_allowed_;
   std::vector<std::string> rules_;
 };
 

@@ -4,7 +4,6 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/loop_actor.hpp"
-#include "actors/peer/handover.hpp"
 #include "app/node/process_memory.hpp"
 #include "app/server/server.hpp"
 
@@ -55,6 +54,9 @@ public:
     node.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
     node.listed_peers = options_.listed_peers;
     node.run_id = options_.run_id;
+    if (options_.announced.host.empty())
+      options_.announced = bound;
+    node.sentinel = {options_.sentinel_name, peer_id{options_.home.node}, {options_.announced, options_.run_id}};
   }
 
 private:
@@ -64,6 +66,9 @@ private:
     monitor(peer_);
     send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
     send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
+    send(caf::actor_cast<governed_peer>(peer_), watch_leader{caf::actor_cast<leader_listener>(this)});
+    if (const auto links = std::exchange(options_.links, nullptr))
+      send(links, announce{{options_.announced, options_.run_id}, caf::actor_cast<announcements_listener>(this)});
     set_down_handler([this](const caf::down_msg& m) { lose_peer(m.reason); });
     run(event::watch_memory{});
     run(event::poll_users{});
@@ -80,6 +85,8 @@ private:
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
         [this](const members_committed& m) { note_members(m.members); },
         [this](const level_state& m) { note_level(m.in_force); },
+        [this](leader_changed m) { run(event::leader_changed{m.leader}); },
+        [this](const announcements& m) { run(m); },
         [this](status_due) { look_at_question(); },
         [this](parted_due) { look_who_is_left(); },
         [this](part_from_clients) { return begin_parting(); },
@@ -420,6 +427,7 @@ private:
     peer_ = nullptr;
     accept_clients();
     run(event::peer_lost{});
+    run(event::leader_changed{nobody});
   }
 
   peer_actor peer_;

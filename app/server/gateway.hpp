@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link/dialer.hpp"
+#include "actors/peer/handover.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "actors/tls/names.hpp"
 #include "app/store/store_statistics.hpp"
@@ -40,6 +41,9 @@ struct gateway_options {
   /// Has the system make room for so many; may be empty.
   std::function<void(std::size_t)> make_room;
   std::string cluster; ///< Its name, for tickets.
+  std::string sentinel_name = "mymaster";
+  endpoint announced;   ///< Where Sentinel clients are sent. Without a host: the address that is bound.
+  acceptor_actor links; ///< They exchange that address with the other members. May be null.
   /// See `node_state::listed_peers`.
   std::vector<peer_id> listed_peers;
   /// Redis's settings that differ from its defaults: `requirepass`, `dir`, `enable-debug-command`.
@@ -81,6 +85,7 @@ using gateway_actor =
                          caf::reacts_to<replica_report>, caf::reacts_to<founding_news>,
                          caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
                          caf::reacts_to<members_committed>, caf::reacts_to<level_state>,
+                         caf::reacts_to<leader_changed>, caf::reacts_to<announcements>,
                          caf::reacts_to<parted_due>, caf::reacts_to<status_due>,
                          caf::replies_to<part_from_clients>::with<bool>>;
 

@@ -231,6 +231,7 @@ void server::fire(const timers::timer& due) {
   case timer_kind::users: return group_.poll_users();
   case timer_kind::memory: return group_.check_memory(clients_.input_bytes());
   case timer_kind::idle: return sweeps_.close_idle();
+  case timer_kind::no_master: return close_subscribers();
   case timer_kind::pause: return resume_paused();
   case timer_kind::queries:
   case timer_kind::commands: return; // The step ends by submitting.

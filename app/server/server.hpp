@@ -98,6 +98,13 @@ private:
   void handle(const commands::strings_dropped& dropped);
   void handle(commands::entry_due due) { group_.set_entry_due(due.unix_time); }
 
+  // Sentinel: see server_sentinel.cpp.
+  void handle(event::leader_changed change);
+  void handle(const announcements& others);
+  void update_master();
+  void publish(const sentinel_event& event);
+  void close_subscribers();
+
   // What connections want done.
   void execute(client_action::fetch_status, const client_identity& by);
   void execute(const client_action::change_members& order, const client_identity& by);

@@ -81,6 +81,9 @@ struct watch_memory {}; ///< From now on the leader writes to the log whether me
 struct poll_users {};   ///< The node asks for the users before any client needs them.
 struct no_status {};    ///< The peer did not report its status in time.
 struct peer_lost {};
+struct leader_changed {
+  peer_id leader; ///< `nobody` if none is known.
+};
 /// Another client is about to connect. The oldest that have not logged in are closed, if that makes room for it.
 struct make_room {
   std::size_t most_clients;

@@ -174,6 +174,20 @@ void add_identity(std::vector<setting>& table) {
                           [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
 
+void add_sentinel(std::vector<setting>& table) {
+  const std::string section = "Clients in Sentinel mode";
+  auto name = a_plain_name(named("sentinel-name", section,
+                                 "The master name that clients ask SENTINEL for. Give all nodes the same one."),
+                           [](program_options& options) -> std::string& { return node_of(options).sentinel_name; });
+  name.fallback = "mymaster";
+  table.push_back(std::move(name));
+  table.push_back(an_endpoint(
+      named("announce-client", section,
+            "The address at which clients reach this node, such as behind NAT or a container's port. SENTINEL names it. "
+            "Unless you set it: --client, with this node's host in --peers in place of 0.0.0.0 or [::]."),
+      1, [](program_options& options) -> endpoint& { return node_of(options).announced_client; }));
+}
+
 /// The default is no bound, which no size could say.
 setting max_memory(const std::string& section) {
   auto made = a_size(named("max-memory", section,
@@ -395,6 +409,7 @@ std::vector<setting> node_table() {
   add_storage(table);
   add_peer_bounds(table);
   add_client_access(table);
+  add_sentinel(table);
   add_client_bounds(table);
   auto level = a_choice(named("log-level", "Logging (to stderr)",
                               "What is worth a line. SIGHUP has it taken from a file that has changed."),

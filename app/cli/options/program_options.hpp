@@ -28,6 +28,8 @@ struct node_settings {
   std::vector<peer_address> peers; ///< Sorted by id; this node included.
   endpoint listen;                 ///< Where the peers' links are accepted.
   endpoint client;                 ///< Where Redis clients are accepted.
+  endpoint announced_client;       ///< Where Sentinel clients are sent. Without a host: `client`.
+  std::string sentinel_name;
   std::string data_directory;
   std::string cluster;
   std::optional<join_ticket> ticket;

@@ -1,0 +1,38 @@
+/// \file
+/// How a node's program tells the other members where it serves clients. No CAF, and nothing of it is durable.
+#pragma once
+
+#include "actors/link/endpoint.hpp"
+#include "troupe/types.hpp"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe {
+
+/// A node sends it on each of its links, once that link is up.
+struct announcement {
+  endpoint address;   ///< Where clients reach the node.
+  std::string run_id; ///< New at each start; at most 64 bytes.
+  friend bool operator==(const announcement&, const announcement&) = default;
+};
+
+struct announced_member {
+  announcement announced;
+  bool is_connected = false; ///< The link that brought the announcement is still open.
+  friend bool operator==(const announced_member&, const announced_member&) = default;
+};
+
+/// The other members that have announced themselves. Embedded nodes and those of release 0.2 never do.
+struct announcements {
+  std::map<peer_id, announced_member> members;
+};
+
+/// The head of a `link_frame::announcement`: the address as `HOST:PORT` and the run id, each as u16 length and text.
+[[nodiscard]] std::string encode(const announcement& own);
+/// Returns nothing for malformed input.
+[[nodiscard]] std::optional<announcement> decode_announcement(std::string_view head);
+
+} // namespace troupe
