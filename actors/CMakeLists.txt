@@ -1,4 +1,4 @@
-# Floor 3. These are CAF actors; every other file here belongs to a core and includes no CAF.
+# Floor 3. These are CAF actors; every other file here includes no CAF, and all but client/ belong to cores.
 # cmake/check_layers.cmake reads this list too.
 set(actors
     logging.cpp
@@ -18,12 +18,17 @@ set(actors
     founding/founder.cpp)
 
 file(GLOB cores CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp *.cpp)
-list(REMOVE_ITEM cores ${actors})
+file(GLOB client CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} client/*.cpp)
+list(REMOVE_ITEM cores ${actors} ${client})
 add_library(troupe_cores STATIC ${cores})
 target_link_libraries(troupe_cores PUBLIC troupe_messages OpenSSL::SSL PRIVATE URING::uring)
 # The kernel's headers that liburing includes define macros with common names.
 set_source_files_properties(loop/socket_calls.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_precompile_headers(troupe_cores REUSE_FROM troupe_messages)
+
+add_library(troupe_client STATIC ${client})
+target_link_libraries(troupe_client PUBLIC troupe_cores)
+target_precompile_headers(troupe_client REUSE_FROM troupe_messages)
 
 add_library(troupe_actors STATIC ${actors})
 target_link_libraries(troupe_actors PUBLIC troupe_cores troupe_persistence CAF::core spdlog::spdlog)
@@ -31,4 +36,4 @@ target_compile_definitions(troupe_actors PUBLIC CAF_ENABLE_TYPE_ID_CHECKS SPDLOG
 target_precompile_headers(troupe_actors PRIVATE <caf/all.hpp> <spdlog/spdlog.h>
                           ${PROJECT_SOURCE_DIR}/messages/protocol.hpp)
 # All files of each target share templates, and are compiled as one text.
-set_target_properties(troupe_cores troupe_actors PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+set_target_properties(troupe_cores troupe_client troupe_actors PROPERTIES UNITY_BUILD_BATCH_SIZE 0)

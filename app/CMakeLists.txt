@@ -33,7 +33,7 @@ target_compile_options(troupe_app_tools PRIVATE $<$<CONFIG:Release>:-O1>)
 target_link_libraries(troupe_app_tools PRIVATE CLI11::CLI11 tomlplusplus::tomlplusplus)
 set_target_properties(troupe_app_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 # Who links one file of a folder links all of them, and so needs what any of them needs.
-target_link_libraries(troupe_app_cli PRIVATE troupe_app_tools INTERFACE $<LINK_ONLY:troupe_stage>)
+target_link_libraries(troupe_app_cli PUBLIC troupe_client PRIVATE troupe_app_tools INTERFACE $<LINK_ONLY:troupe_stage>)
 troupe_unity_by_folder(troupe_app_cli)
 
 add_library(troupe_app STATIC ${actors})

@@ -3,7 +3,7 @@
 
 # One archive of the floors that users' programs link: all below stage/ and app/.
 add_library(troupe_library STATIC)
-foreach(floor messages persistence conformance cores actors)
+foreach(floor messages persistence conformance cores client actors)
   target_sources(troupe_library PRIVATE $<TARGET_OBJECTS:troupe_${floor}>)
 endforeach()
 set_target_properties(troupe_library PROPERTIES OUTPUT_NAME troupe EXPORT_NAME troupe LINKER_LANGUAGE CXX)

@@ -125,7 +125,7 @@ endif()
 if(TARGET troupe)
   troupe_tests(labs CAF LINK troupe_story_support troupe_app)
   # These start the program itself.
-  foreach(name process clients programs hosts sim security)
+  foreach(name process clients programs hosts sim security native_client)
     troupe_tests(${name} LINK troupe_app_cli nlohmann_json::nlohmann_json)
     if(TARGET ${name}_tests)
       target_compile_definitions(${name}_tests PRIVATE TROUPE_PROGRAM="$<TARGET_FILE:troupe>")

@@ -177,7 +177,8 @@ std::optional<change_request> decode_change_request(std::string_view bytes) {
                       log_index{in.take<std::uint64_t>()},
                       in.take<std::uint64_t>()};
   const bool is_sound = in.complete() && bytes.size() <= most_bytes
-      && (read.what == goal::catch_up || (read.what < goal::catch_up && read.id != nobody));
+      && (read.what == goal::catch_up || read.what == goal::transfer
+          || (read.what < goal::catch_up && read.id != nobody));
   return is_sound ? std::optional{std::move(read)} : std::nullopt;
 }
 

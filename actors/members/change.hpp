@@ -18,6 +18,7 @@ struct change_request {
     join,         ///< `disk` has shown the ticket of `id`.
     check_ticket, ///< Changes nothing: whether that ticket is good. Any member answers it.
     catch_up,     ///< Changes nothing: all members are connected and have the log up to `index`.
+    transfer,     ///< Changes no member: the leader hands over to `id`, or to any voter. Release 0.2 ignores it.
   };
 
   kind what = kind::catch_up;
@@ -27,7 +28,8 @@ struct change_request {
   std::string ticket_hash = {};
   uuid disk = {};
   log_index index = {};
-  std::uint64_t begun_with = 0; ///< The version of the last entry that was written for this request.
+  /// The version of the last entry that was written for this request. Of `transfer`: the term that is to end.
+  std::uint64_t begun_with = 0;
 };
 
 /// A disk has come with a good ticket. It dials all members again and again, so only the leader acts on this.

@@ -13,7 +13,7 @@ std::optional<change_outcome> answer_without_leader(const change_request& reques
   if (request.what == change_request::kind::replace && request.id == self)
     return change_outcome{{result::not_done, "a node cannot replace itself; ask another member"}};
   // An older leader would not answer.
-  const auto why = request.what == change_request::kind::catch_up
+  const auto why = request.what == change_request::kind::catch_up || request.what == change_request::kind::transfer
       ? ""
       : why_too_old(history.committed(), history.linked().too_old, request);
   if (why.empty() && history.linked().too_old.contains(leader))

@@ -36,6 +36,12 @@ std::string leader::why_not_now(const change_request& request) const {
 
 change_step leader::change_members(const change_request& request) {
   using kind = change_step::kind;
+  if (request.what == change_request::kind::transfer) {
+    // The request may come again, and must not depose the successor.
+    const bool is_done = request.id == nobody ? request.begun_with < peer_.term().value() : request.id == peer_.self;
+    const auto why = is_done ? "" : hand_over(request.id);
+    return {why.empty() ? kind::done : kind::refused, why};
+  }
   if (const auto why = why_not_now(request); !why.empty())
     return {kind::later, why};
   const auto& present = peer_.history.newest();

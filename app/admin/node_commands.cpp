@@ -3,7 +3,6 @@
 #include "app/admin/node_call.hpp"
 #include "app/protocol/integer.hpp"
 
-#include <algorithm>
 #include <string>
 
 namespace troupe::resp {
@@ -62,45 +61,6 @@ void troupe_status(node_call& c) {
   c.reply.bulk(status_json(c.status->peer, c.status->tls));
 }
 
-/// Returns why the node cannot hand over to `to`, or to anybody if that is `nobody`. Empty if it can.
-std::string why_no_handover(const peer_state& of, peer_id to) {
-  const auto name = [](peer_id id) { return "node " + std::to_string(id.value()); };
-  if (!of.is_leader)
-    return of.leader == nobody ? "CLUSTERDOWN no leader is known; nothing was done, try again in a moment"
-                               : "ERR " + name(of.leader) + " leads, not this one: ask that to hand over";
-  if (to == of.id)
-    return "ERR " + name(to) + " leads already";
-  const auto is_learner = [&](peer_id id) {
-    return std::any_of(of.members.begin(), of.members.end(),
-                       [&](const auto& each) { return each.id == id && each.role != member_role::voter; });
-  };
-  if (is_learner(to))
-    return "ERR " + name(to) + " is no voter; see troupe member list";
-  const auto is_meant = [&](const follower_state& each) { return to == nobody ? !is_learner(each.id) : each.id == to; };
-  if (std::none_of(of.followers.begin(), of.followers.end(), is_meant))
-    return to == nobody ? "ERR there is no other node that votes" : "ERR " + name(to) + " is no member";
-  std::string causes;
-  for (const auto& each : of.followers) {
-    if (!is_meant(each))
-      continue;
-    if (each.connected && each.has_say)
-      return {};
-    causes += name(each.id) + (each.connected ? " cannot lead until its log is repaired; " : " is not connected; ");
-  }
-  return "ERR " + causes + "nothing was done";
-}
-
-void troupe_transfer(node_call& c) {
-  const auto id = c.size() > 2 ? strict_integer(c[2]) : std::int64_t{0};
-  if (!id || (c.size() > 2 && *id <= 0))
-    return c.reply.error("ERR TROUPE TRANSFER takes the id of a member, or none for any that can lead");
-  const peer_id to{static_cast<std::uint64_t>(*id)};
-  if (const auto why = why_no_handover(c.status->peer, to); !why.empty())
-    return c.reply.error(why);
-  c.actions.emplace_back(client_action::hand_over{to});
-  c.reply.ok();
-}
-
 void troupe_reads(node_call& c) {
   constexpr std::int64_t most_age = 86'400'000;
   const auto age = c.size() == 4 && c.is(2, "stale") ? strict_integer(c[3]) : std::nullopt;
@@ -154,7 +114,6 @@ constexpr commands::command node_rows[] = {
     {.name = "troupe|help", .arity = 2, .flags = loading | stale, .run = troupe_help},
     {.name = "troupe|reads", .arity = -3, .flags = loading | stale | harmless | alone, .run = troupe_reads},
     {.name = "troupe|status", .arity = 2, .flags = loading | stale | harmless | needs_status, .run = troupe_status},
-    {.name = "troupe|transfer", .arity = -2, .flags = admin | audited | needs_status | alone, .run = troupe_transfer},
 };
 // clang-format on
 

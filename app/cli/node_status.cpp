@@ -110,20 +110,7 @@ std::string status_table_text(const node_status& status) {
   return out.str();
 }
 
-std::optional<no_status> log_in(resp_client& client, const server_access& access, duration timeout) {
-  if (access.login().empty())
-    return std::nullopt;
-  const auto reply = client.call(access.login(), timeout);
-  if (reply.what == resp_reply::kind::error && !reply.is_error("ERR")) // ERR: the server wants no password.
-    return no_status{true, reply.text};
-  if (!reply.is_lost())
-    return std::nullopt;
-  const auto* hint = "; a node that has had no leader since its start holds a login back: give a longer --timeout";
-  return no_status{false, reply.text + (reply.text == "no answer in time" ? hint : "")};
-}
-
-std::variant<node_status, no_status> ask_status(resp_client& client, duration timeout) {
-  auto reply = client.call({"TROUPE", "STATUS"}, timeout);
+std::variant<node_status, no_status> status_in(const resp_reply& reply) {
   if (reply.is_lost())
     return no_status{false, reply.text};
   if (reply.what == resp_reply::kind::error)
@@ -131,6 +118,10 @@ std::variant<node_status, no_status> ask_status(resp_client& client, duration ti
   if (auto status = read_status(reply.text))
     return std::move(*status);
   return no_status{true, "what answers there is not a troupe node"};
+}
+
+std::variant<node_status, no_status> ask_status(resp_client& client, duration timeout) {
+  return status_in(client.call({"TROUPE", "STATUS"}, timeout));
 }
 
 } // namespace troupe

@@ -2,7 +2,7 @@
 /// What a node says of itself through `TROUPE STATUS`, read back.
 #pragma once
 
-#include "app/cli/resp_client.hpp"
+#include "actors/client/resp_client.hpp"
 #include "app/cli/server_access.hpp"
 
 #include <optional>
@@ -58,10 +58,13 @@ struct node_status {
 struct no_status {
   bool reached = false; ///< Something answered, but not with a status.
   std::string why;
+
+  /// Returns whether the node is there, but this user may not see its status.
+  [[nodiscard]] bool is_forbidden() const { return why.starts_with("NOPERM"); }
 };
 
-/// Says the password, if there is one. Nothing if it was taken, or is not needed; else why not.
-[[nodiscard]] std::optional<no_status> log_in(resp_client& client, const server_access& access, duration timeout);
+/// Reads the reply to `TROUPE STATUS`.
+[[nodiscard]] std::variant<node_status, no_status> status_in(const resp_reply& reply);
 
 /// Asks the node at the other end of `client`.
 [[nodiscard]] std::variant<node_status, no_status> ask_status(resp_client& client, duration timeout);

@@ -1,6 +1,6 @@
 #include "app/cli/upgrade_command.hpp"
 
-#include "app/cli/node_status.hpp"
+#include "app/cli/tool_client.hpp"
 
 #include <iostream>
 #include <string>
@@ -8,16 +8,15 @@
 namespace troupe {
 
 exit_code run_upgrade(const upgrade_settings& settings) {
-  const auto fail = [&settings](exit_code code, const std::string& why) {
-    std::cerr << "troupe upgrade: " << to_string(settings.at) << ": " << why << '\n';
+  tool_client client{settings.at, settings.access, settings.timeout};
+  const auto fail = [&client](exit_code code, const std::string& why) {
+    std::cerr << "troupe upgrade: " << to_string(client.address()) << ": " << why << '\n';
     return code;
   };
-  auto client = resp_client::connect(settings.at, settings.timeout, settings.access.credentials);
-  if (!client.is_open())
-    return fail(exit_code::unreachable, server_error(client.trouble()));
-  if (const auto refused = log_in(client, settings.access, settings.timeout))
-    return fail(refused->reached ? exit_code::failed : exit_code::unreachable, server_error(refused->why));
-  const auto reply = client.call({"TROUPE", "FINISH-UPGRADE"}, settings.timeout);
+  const auto status = client.choose();
+  if (const auto* none = std::get_if<no_status>(&status); none != nullptr && !none->is_forbidden())
+    return fail(exit_code_of(*none), server_error(none->why));
+  const auto reply = client.call({"TROUPE", "FINISH-UPGRADE"});
   if (reply.is_lost())
     return fail(exit_code::unknown,
                 server_error(reply.text) + "; the level may rise, and it is safe to give the command again");

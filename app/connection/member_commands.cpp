@@ -1,6 +1,7 @@
-// TROUPE MEMBER, JOIN and WAIT, and RedisRaft's RAFT.NODE and RAFT.CLUSTER.
+// TROUPE MEMBER, JOIN, TRANSFER and WAIT, and RedisRaft's RAFT.NODE and RAFT.CLUSTER.
 #include "actors/link/endpoint.hpp"
 #include "app/connection/connection_call.hpp"
+#include "app/connection/node_execution.hpp"
 
 #include <algorithm>
 #include <array>
@@ -130,6 +131,53 @@ dispatch_result troupe_wait(connection_call& c) {
   return ask_peer(c, {{change_request::kind::catch_up}});
 }
 
+/// Returns why the leader cannot hand over to `to`, or to anybody if that is `nobody`. Empty if it can.
+std::string why_no_handover(const peer_state& of, peer_id to) {
+  if (of.leader == nobody)
+    return std::string{refusal_text(refusal::no_leader, true)};
+  if (to == of.leader)
+    return "ERR " + node_name(to) + " leads already";
+  const auto is_learner = [&](peer_id id) {
+    return std::any_of(of.members.begin(), of.members.end(),
+                       [&](const auto& each) { return each.id == id && each.role != member_role::voter; });
+  };
+  if (is_learner(to))
+    return "ERR " + node_name(to) + " is no voter; see troupe member list";
+  if (!of.is_leader) // The leader checks the rest.
+    return {};
+  const auto is_meant = [&](const follower_state& each) { return to == nobody ? !is_learner(each.id) : each.id == to; };
+  if (std::none_of(of.followers.begin(), of.followers.end(), is_meant))
+    return to == nobody ? "ERR there is no other node that votes" : "ERR " + node_name(to) + " is no member";
+  std::string causes;
+  for (const auto& each : of.followers) {
+    if (!is_meant(each))
+      continue;
+    if (each.connected && each.has_say)
+      return {};
+    causes +=
+        node_name(each.id) + (each.connected ? " cannot lead until its log is repaired; " : " is not connected; ");
+  }
+  return "ERR " + causes + "nothing was done";
+}
+
+/// Replies once the handover has begun. A follower forwards it like a change of members.
+dispatch_result troupe_transfer(connection_call& c) {
+  const auto to = c.size() > 2 ? id_in(c[2]) : nobody;
+  if (c.size() > 2 && to == nobody)
+    return reply_at_once(c, error_reply("ERR TROUPE TRANSFER takes the id of a member, or none for any that can lead"));
+  if (!c.connection.status)
+    return fetch_status(c.connection);
+  if (*c.connection.status == nullptr)
+    return reply_at_once(c, error_reply(refusal_text(refusal::stopped, true)));
+  const auto& peer = (*c.connection.status)->peer;
+  if (const auto why = why_no_handover(peer, to); !why.empty())
+    return reply_at_once(c, error_reply(why));
+  if (!peer.is_leader)
+    return ask_peer(c, {{.what = change_request::kind::transfer, .id = to, .begun_with = peer.term.value()}});
+  c.connection.actions.emplace_back(client_action::hand_over{to});
+  return reply_at_once(c, reply::ok);
+}
+
 dispatch_result raft_node(connection_call& c) {
   return change_member(c, c.arguments.subspan(1));
 }
@@ -164,6 +212,7 @@ constexpr commands::command member_rows[] = {
     {.name = "raft.node|remove", .arity = 3, .flags = admin | audited | alone, .run = raft_node},
     {.name = "troupe|join", .arity = 4, .flags = loading | stale | no_auth | alone, .run = troupe_join},
     {.name = "troupe|member", .arity = -3, .flags = admin | audited | alone, .run = troupe_member},
+    {.name = "troupe|transfer", .arity = -2, .flags = admin | audited | alone, .run = troupe_transfer},
     {.name = "troupe|wait", .arity = 2, .flags = loading | stale | alone, .run = troupe_wait},
 };
 // clang-format on

@@ -62,7 +62,7 @@ void client_sweeps::resume_idle() {
     auto& one = *clients_.find(id);
     const auto& client = one.core.client();
     if (!one.has_last_reply && !client.usage.waits_for_elements && !node_.monitors.contains(id)
-        && node_.now - client.last_active > timeout)
+        && client.subscribed.empty() && node_.now - client.last_active > timeout)
       clients_.close(one, "it said nothing for longer than the setting timeout allows");
   });
   if (!next_idle_)

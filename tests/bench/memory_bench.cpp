@@ -1,8 +1,8 @@
 // What data takes in memory, beside a redis-server of its own that is given the same: bytes per item, by the
 // allocator's figures and by Redis's used_memory. Prints; nothing here can fail. memory_bench [ITEMS], 1,000,000 by
 // default.
+#include "actors/client/resp_client.hpp"
 #include "app/cli/child_process.hpp"
-#include "app/cli/resp_client.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/store.hpp"
 

@@ -24,7 +24,7 @@ add_library(troupe_looked_at STATIC ${looked_at} ${server} ${PROJECT_SOURCE_DIR}
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
             ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/endpoint.cpp
-            ${PROJECT_SOURCE_DIR}/app/cli/resp_reply.cpp ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
+            ${PROJECT_SOURCE_DIR}/actors/client/resp_reply_reader.cpp ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(troupe_looked_at PUBLIC ${coverage})
 target_link_libraries(troupe_looked_at PUBLIC ISAL::isal OpenSSL::SSL)

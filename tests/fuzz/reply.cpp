@@ -1,5 +1,5 @@
-// Replies as `demo`, `status` and the tests read them from whoever answers. Input: u8 how to cut | the stream.
-#include "app/cli/resp_reply.hpp"
+// Replies as `troupe::client` and the tools read them from whoever answers. Input: u8 how to cut | the stream.
+#include "actors/client/resp_reply_reader.hpp"
 #include "tests/fuzz/input.hpp"
 #include "tests/fuzz/replies.hpp"
 

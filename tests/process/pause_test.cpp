@@ -1,6 +1,6 @@
 // SIGSTOP of the leader: it wakes up in a world that went on without it, and must not tell what it remembers.
 #include "app/cli/real_time.hpp"
-#include "app/cli/resp_reply.hpp"
+#include "actors/client/resp_reply_reader.hpp"
 #include "tests/clients/clients.hpp"
 #include "tests/process/chance.hpp"
 #include "tests/process/program.hpp"

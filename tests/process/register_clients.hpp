@@ -2,7 +2,7 @@
 /// Clients that read and write a few registers without end, and keep what they saw.
 #pragma once
 
-#include "app/cli/resp_client.hpp"
+#include "actors/client/resp_client.hpp"
 #include "tests/process/register_history.hpp"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "tests/process/program.hpp"
 
+#include "actors/client/resp_client.hpp"
 #include "app/cli/backup/patient_client.hpp"
-#include "app/cli/resp_client.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -146,7 +146,7 @@ TEST_CASE("What may not be carried out twice is asked again only if nothing was 
   canned_server server;
   std::thread says{
       [&] { server.say("-BUSY wait\r\n-CLUSTERDOWN nobody leads\r\n:3\r\n-UNCERTAIN who knows\r\n:4\r\n"); }};
-  backup::patient_client client{server.at(), {}, 20s};
+  backup::patient_client client{{server.at()}, {}, 20s};
   CHECK(client.ask_once({"RPUSH", "list", "item"}).number == 3);
   CHECK(client.ask_once({"RPUSH", "list", "item"}).is_error("UNCERTAIN"));
   says.join();

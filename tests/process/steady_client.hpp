@@ -2,7 +2,7 @@
 /// A client that must see no error.
 #pragma once
 
-#include "app/cli/resp_client.hpp"
+#include "actors/client/resp_client.hpp"
 #include "tests/support/patience.hpp"
 
 #include <atomic>

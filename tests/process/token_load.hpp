@@ -2,7 +2,7 @@
 /// Clients that write tokens without end, whatever happens to the nodes, and what becomes of the tokens.
 #pragma once
 
-#include "app/cli/resp_client.hpp"
+#include "actors/client/resp_client.hpp"
 #include "tests/process/token_ledger.hpp"
 
 #include <atomic>

@@ -38,11 +38,6 @@ TEST_CASE("Leadership goes round three nodes under load, and no client sees an e
       {"transfer", "--at", to_string(three.cluster.at(leader).client), "--to", std::to_string(leader.value())});
   CHECK(to_itself.end.words() == "exit code 1");
   CHECK_MESSAGE(to_itself.err.find("leads already") != std::string::npos, to_itself.err);
-  const auto at_follower =
-      run_to_end({"transfer", "--at", to_string(three.cluster.at(three.other_than(leader)).client)});
-  CHECK(at_follower.end.words() == "exit code 1");
-  CHECK_MESSAGE(at_follower.err.find("node " + std::to_string(leader.value()) + " leads") != std::string::npos,
-                at_follower.err);
 }
 
 TEST_CASE("While each node is restarted in turn, clients of the others see no error") {

@@ -2,7 +2,7 @@
 /// Measures for how long other work keeps a leader from its followers.
 #pragma once
 
-#include "app/cli/resp_client.hpp"
+#include "actors/client/resp_client.hpp"
 #include "tests/support/patience.hpp"
 
 #include <doctest/doctest.h>

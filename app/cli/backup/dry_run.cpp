@@ -10,7 +10,7 @@
 
 namespace troupe::backup {
 
-dry_run::dry_run(patient_client& client, endpoint at) : client_{client}, at_{std::move(at)} {
+dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at_{std::move(at)} {
   const auto limit = client_.ask({"CONFIG", "GET", "proto-max-bulk-len"});
   if (!limit.is_error("NOPERM"))
     require_done(at_, limit);

@@ -20,7 +20,7 @@ namespace troupe::backup {
 class dry_run {
 public:
   /// Asks the node at `at` for its limits. `client` must outlive this object.
-  dry_run(patient_client& client, endpoint at);
+  dry_run(patient_client& client, endpoint_list at);
 
   [[nodiscard]] key_commands::target target() const { return target_; }
 
@@ -46,7 +46,7 @@ private:
   [[nodiscard]] std::uint64_t info_field(const std::string& name) const;
 
   patient_client& client_;
-  endpoint at_;
+  endpoint_list at_;
   key_commands::target target_;
   std::string info_;
   bool has_only_strings_ = false; ///< The cluster is at feature level 0.

@@ -17,7 +17,7 @@ struct given_up {
 };
 
 /// Throws `given_up` if the node at `at` has replied with an error, or not at all. `about` may be empty.
-inline void require_done(const endpoint& at, const resp_reply& answer, const std::string& about = {}) {
+inline void require_done(const endpoint_list& at, const resp_reply& answer, const std::string& about = {}) {
   if (answer.what == resp_reply::kind::error || answer.is_lost())
     throw given_up{answer.is_lost()           ? exit_code::unreachable
                        : is_no_leader(answer) ? exit_code::no_leader

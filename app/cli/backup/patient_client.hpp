@@ -1,50 +1,65 @@
 /// \file
-/// A client that goes on when a cluster has no leader for a moment, or the connection is lost.
+/// The connection of `backup` and `restore`. It goes on when the cluster has no leader for a moment, or a node dies.
 #pragma once
 
-#include "actors/link/endpoint.hpp"
-#include "app/cli/resp_client.hpp"
-#include "app/cli/server_access.hpp"
+#include "app/cli/tool_client.hpp"
 
-#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace troupe::backup {
 
 /// The server knows no leader, or not what became of a command: asked again, it may well answer.
-[[nodiscard]] bool is_no_leader(const resp_reply& why);
+[[nodiscard]] inline bool is_no_leader(const resp_reply& why) {
+  return outcome_of(why) == try_outcome::refused || outcome_of(why) == try_outcome::uncertain;
+}
 
 /// Asks again for as long as `patience` allows: so only for what may be carried out twice.
 class patient_client {
 public:
-  patient_client(endpoint to, server_access access, duration patience);
+  patient_client(const endpoint_list& at, const server_access& access, duration patience)
+      : nodes_{connection_to(at, access, patience)}, patience_{patience} {}
 
   [[nodiscard]] resp_reply ask(const std::vector<std::string>& words) { return ask_all({words}).front(); }
   /// One answer for each command. Sends all of them again if one of them was not answered. The last answers are given
   /// if patience is over.
-  [[nodiscard]] std::vector<resp_reply> ask_all(const std::vector<std::vector<std::string>>& commands);
+  [[nodiscard]] std::vector<resp_reply> ask_all(const cluster_connection::command_list& commands) {
+    return nodes_.call(commands, policy(true), patience_).replies;
+  }
 
   /// For what may not be carried out twice: asks again only if it certainly was not.
-  [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words);
+  [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words) {
+    return nodes_.call({words}, policy(false), patience_).replies.front();
+  }
 
   /// Queues the commands behind MULTI and discards them, so that none runs. Returns the node's reply to each, or no
   /// replies if it refuses MULTI.
-  [[nodiscard]] std::vector<resp_reply> queue_and_discard(std::vector<std::vector<std::string>> commands);
+  [[nodiscard]] std::vector<resp_reply> queue_and_discard(cluster_connection::command_list commands) {
+    auto& connection = nodes_.present_connection();
+    if (!ask({"MULTI"}).is_ok()) {
+      connection.close();
+      return {};
+    }
+    commands.push_back({"DISCARD"});
+    auto answers = connection.call_all(commands, patience_); // Never on a new connection, where they would run.
+    if (!answers.back().is_ok())
+      connection.close();
+    answers.pop_back();
+    return answers;
+  }
 
   /// What is asked from now on is asked of this database.
-  void use(unsigned database);
+  void use(unsigned database) { nodes_.select(database); }
 
 private:
-  /// Empty, or why not.
-  std::optional<resp_reply> open(instant until);
+  /// A frozen node is not left behind with a command: it could delete a restored key when it wakes.
+  [[nodiscard]] retry_policy policy(bool repeats) const {
+    return {.repeats = repeats, .waits_for_nodes = nodes_.has_connected(), .leaves_slow_nodes = false};
+  }
 
-  endpoint to_;
-  server_access access_;
+  cluster_connection nodes_;
   duration patience_;
-  unsigned database_ = 0;
-  resp_client client_;
-  bool has_connected_ = false;
 };
 
 } // namespace troupe::backup

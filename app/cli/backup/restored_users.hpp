@@ -2,8 +2,8 @@
 /// Which users of a backup a restore writes, and in which order.
 #pragma once
 
-#include "app/cli/resp_reply.hpp"
 #include "app/users/user_table.hpp"
+#include "troupe/resp_reply.hpp"
 
 #include <algorithm>
 #include <set>

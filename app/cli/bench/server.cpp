@@ -1,8 +1,8 @@
 #include "app/cli/bench/server.hpp"
 
+#include "actors/client/resp_client.hpp"
 #include "app/cli/bench/error_counts.hpp"
 #include "app/cli/node_status.hpp"
-#include "app/cli/resp_client.hpp"
 
 #include <netdb.h>
 

@@ -1,7 +1,7 @@
 #include "app/cli/members/joining.hpp"
 
+#include "actors/client/resp_client.hpp"
 #include "actors/members/remedies.hpp"
-#include "app/cli/resp_client.hpp"
 #include "persistence/data_directory.hpp"
 
 #include <iostream>

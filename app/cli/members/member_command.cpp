@@ -4,7 +4,7 @@
 #include "actors/shell_word.hpp"
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/members/next_steps.hpp"
-#include "app/cli/node_status.hpp"
+#include "app/cli/tool_client.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -60,8 +60,8 @@ void print_members(const resp_reply& listed, peer_id leader, output_format forma
     std::cout << all.dump() << '\n';
 }
 
-exit_code tell_failure(const member_settings& settings, const resp_reply& answer) {
-  const auto at = to_string(settings.at) + ": ";
+exit_code tell_failure(const member_settings& settings, const endpoint& asked, const resp_reply& answer) {
+  const auto at = to_string(asked) + ": ";
   const auto text = server_error(answer.text);
   if (answer.is_lost())
     return settings.action == "list"
@@ -75,23 +75,23 @@ exit_code tell_failure(const member_settings& settings, const resp_reply& answer
 }
 
 /// Returns the members as rows of id, role, address and disk. None if the node does not list them.
-std::vector<resp_reply> member_rows(resp_client& client, duration timeout) {
-  auto rows = client.call({"TROUPE", "MEMBER", "LIST"}, timeout).elements;
+std::vector<resp_reply> member_rows(tool_client& client) {
+  auto rows = client.call({"TROUPE", "MEMBER", "LIST"}).elements;
   std::erase_if(rows, [](const auto& each) { return each.elements.size() < 4; });
   return rows;
 }
 
 /// At a terminal, asks before `replace` ends a voter that is not known to be down. Scripts are not asked.
-bool may_replace(resp_client& client, const member_settings& settings) {
+bool may_replace(tool_client& client, const member_settings& settings) {
   if (::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0)
     return true;
   const auto is_this_voter = [&](const resp_reply& row) {
     return row.elements[0].text == std::to_string(settings.id) && row.elements[1].text == "voter";
   };
-  if (std::ranges::none_of(member_rows(client, settings.timeout), is_this_voter))
+  if (std::ranges::none_of(member_rows(client), is_this_voter))
     return true;
   const auto name = node_name(peer_id{settings.id});
-  const auto caught_up = client.call({"TROUPE", "WAIT"}, settings.timeout); // The leader names a member that lags.
+  const auto caught_up = client.call({"TROUPE", "WAIT"}); // The leader names a member that lags.
   if (caught_up.text.starts_with("ERR not done: " + name + " is not connected"))
     return true;
   std::cerr << name << (caught_up.is_ok() ? " is a healthy voter" : " is a voter, and may be healthy")
@@ -102,8 +102,9 @@ bool may_replace(resp_client& client, const member_settings& settings) {
 }
 
 /// `status` is null if the user may not ask for it. What the node does not report follows from how the tool got in.
-member_setup setup_of(resp_client& client, const member_settings& settings, const node_status* status) {
+member_setup setup_of(tool_client& client, const member_settings& settings, const node_status* status) {
   member_setup setup;
+  setup.client = client.address();
   if (status != nullptr) {
     setup.id = status->id;
     const auto tls = nlohmann::json::parse(status->json).value("tls", nlohmann::json::object());
@@ -113,12 +114,11 @@ member_setup setup_of(resp_client& client, const member_settings& settings, cons
     setup.tls = setup.tls_clients = "require";
   }
   if (setup.tls_clients != "off") {
-    const auto setting = client.call({"CONFIG", "GET", "tls-auth-clients"}, settings.timeout).elements;
+    const auto setting = client.call({"CONFIG", "GET", "tls-auth-clients"}).elements;
     setup.wants_client_certificates =
         setting.size() == 2 ? setting[1].text == "yes" : !settings.access.files.certificate.empty();
   }
-  if (const auto peers = client.call({"TROUPE", "MEMBER", "PEERS"}, settings.timeout);
-      peers.what == resp_reply::kind::array) {
+  if (const auto peers = client.call({"TROUPE", "MEMBER", "PEERS"}); peers.what == resp_reply::kind::array) {
     setup.peers.emplace();
     for (const auto& each : peers.elements)
       setup.peers->emplace(std::strtoull(each.text.c_str(), nullptr, 10));
@@ -134,11 +134,11 @@ void print_invitation(std::ostream& out, const member_settings& settings, const 
   std::cerr << lone_founder_warning(asked, members);
 }
 
-void print_move(resp_client& client, const member_settings& settings) {
+void print_move(tool_client& client, const member_settings& settings) {
   const auto address = to_string(settings.address);
   std::cout << "done: node " << settings.id << " is at " << address << "; restart it with --listen "
             << shell_word(address) << std::endl;
-  for (const auto& row : member_rows(client, settings.timeout))
+  for (const auto& row : member_rows(client))
     if (row.elements[2].text == address && row.elements[0].text != std::to_string(settings.id))
       std::cerr << "warning: node " << in_plain(row.elements[0].text)
                 << " has that address, too; move one of the two before you restart any node\n";
@@ -151,24 +151,21 @@ exit_code run_member(const member_settings& settings) {
   if (invites(settings) && !settings.ticket_file.empty() && settings.ticket_file != "-"
       && !file.emplace(settings.ticket_file).trouble().empty())
     return end_with(exit_code::failed, "not done: " + file->trouble());
-  auto client = resp_client::connect(settings.at, settings.timeout, settings.access.credentials);
-  const auto refused =
-      client.is_open() ? log_in(client, settings.access, settings.timeout) : no_status{false, client.trouble()};
-  if (refused)
-    return end_with(refused->reached ? exit_code::failed : exit_code::unreachable,
-                    "not done: " + to_string(settings.at) + ": " + server_error(refused->why));
+  tool_client client{settings.at, settings.access, settings.timeout};
   // If what listens there does not even answer this, the change is certainly not made.
-  const auto status = ask_status(client, settings.timeout);
-  if (const auto* none = std::get_if<no_status>(&status); none != nullptr && !none->why.starts_with("NOPERM"))
+  const auto status = client.choose([&](const node_status& each) {
+    return (settings.action != "replace" && settings.action != "remove") || each.id.value() != settings.id;
+  });
+  if (const auto* none = std::get_if<no_status>(&status); none != nullptr && !none->is_forbidden())
     return end_with(none->reached ? exit_code::failed : exit_code::unreachable,
-                    "not done: " + to_string(settings.at) + ": " + server_error(none->why)
-                        + (none->reached ? "" : "; --at takes a member's client address"));
+                    "not done: " + to_string(client.address()) + ": " + server_error(none->why)
+                        + (none->reached || !client.has_connected() ? "" : "; --at takes a member's client address"));
   const auto* known = std::get_if<node_status>(&status);
   if (settings.action == "replace" && !may_replace(client, settings))
     return end_with(exit_code::failed, "not done: the replacement was not confirmed");
-  const auto answer = client.call(command_of(settings), settings.timeout);
+  const auto answer = client.call(command_of(settings));
   if (answer.is_lost() || answer.what == resp_reply::kind::error)
-    return tell_failure(settings, answer);
+    return tell_failure(settings, client.address(), answer);
   if (settings.action == "list") {
     print_members(answer, known != nullptr ? known->leader : nobody, settings.output);
   } else if (settings.action == "move") {

@@ -17,7 +17,7 @@ bool is_remote(const member_record& member) {
 /// A node's certificate is no client's, and the operator's loopback address leads nowhere on another machine.
 bool can_reach_client_port(const member_settings& settings, const member_setup& asked, const membership& members) {
   const auto* invited = members.find(peer_id{settings.id});
-  return !asked.wants_client_certificates && !(is_loopback(settings.at) && invited != nullptr && is_remote(*invited));
+  return !asked.wants_client_certificates && !(is_loopback(asked.client) && invited != nullptr && is_remote(*invited));
 }
 
 std::string tls_flags(const member_setup& asked) {
@@ -38,7 +38,7 @@ std::string tls_flags(const member_setup& asked) {
 std::string start_command(const member_settings& settings, const member_setup& asked, const membership& members) {
   std::string command = "troupe node";
   if (can_reach_client_port(settings, asked, members))
-    command += " --join " + shell_word(to_string(settings.at));
+    command += " --join " + shell_word(to_string(asked.client));
   const bool has_file = !settings.ticket_file.empty() && settings.ticket_file != "-";
   command += " --ticket " + (has_file ? shell_word(settings.ticket_file) : "FILE") + " --client HOST:PORT --data DIR";
   command += tls_flags(asked);

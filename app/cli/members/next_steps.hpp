@@ -17,6 +17,7 @@ struct member_setup {
   std::string tls_clients = "off";
   bool wants_client_certificates = false;
   std::optional<std::set<peer_id>> peers = {}; ///< Its `--peers`; empty if it has a ticket. Nothing if unknown.
+  endpoint client = {};                        ///< The address in `--at` that led to it.
 };
 
 /// Returns the command that starts the invited node. Words in capitals are for the operator to fill in.

@@ -14,10 +14,8 @@ template <class Settings>
 std::vector<setting> common_table(const std::string& about_file, const std::string& about_time) {
   const std::string section = "Settings";
   std::vector<setting> table;
-  auto at = an_endpoint(named("at", section, "The client address of any node of the cluster."), 1,
-                        [](program_options& options) -> endpoint& { return std::get<Settings>(options).at; });
-  at.required = true;
-  table.push_back(std::move(at));
+  table.push_back(node_addresses(
+      section, [](program_options& options) -> endpoint_list& { return std::get<Settings>(options).at; }));
   auto file =
       a_file(named("file", section, about_file + " FILE may also stand without its flag."), "/backup/monday.rdb",
              [](program_options& options, std::string_view path) { std::get<Settings>(options).file = path; });

@@ -103,17 +103,19 @@ Prints what the node knows of itself, entries by their index; the same numbers a
   can_vote   shown as no while the node's damaged log waits for its repair
 A leader lists each follower: match is the last entry it is known to have, and lag how many it lacks.
 
+With several addresses in --at, it shows the first node that knows a leader.
 Exit code 3 if the node knows no leader, 4 if it does not answer, 1 if --wait has waited in vain.
 
 examples
   troupe status --at 127.0.0.1:7001
-  troupe status --at 127.0.0.1:7001 --output json
+  troupe status --at 127.0.0.1:7001,127.0.0.1:7002 --output json
 )";
 
 constexpr std::string_view transfer_about = R"(troupe transfer - have another node lead
 
 The node that leads finishes what it has taken, and hands over to a member that has everything. Clients of all nodes wait for
 some milliseconds, and see no error. If nobody takes over, it goes on. A node that is stopped by SIGTERM does the same first.
+Any node forwards the request to its leader. While a node runs release 0.2, --at must include the leader.
 
 Exit code 1 if it was refused or nobody took over, 3 if there is no leader, 4 if nothing answers.
 
@@ -196,7 +198,7 @@ examples
 
 constexpr std::string_view backup_about = R"(troupe backup - copy all keys of a serving cluster into a file
 
-usage: troupe backup --at HOST:PORT FILE
+usage: troupe backup --at HOST:PORT[,...] FILE
 
 The copy has every write that was acknowledged before it began, of all databases, and nothing that came after it was taken.
 Clients go on meanwhile. The file is an RDB file of version 10: `troupe restore` reads it, and so do Redis from 7.0 on and
@@ -212,7 +214,7 @@ examples
 
 constexpr std::string_view restore_about = R"(troupe restore - write the keys of a file into a running cluster, or a new one
 
-usage: troupe restore FILE --at HOST:PORT
+usage: troupe restore FILE --at HOST:PORT[,...]
        troupe restore FILE --data DIR [--data DIR]...     founds a cluster, with one member for each DIR
 
 FILE is one of `troupe backup`, or the dump.rdb of Redis up to 8.8 or of Valkey. All of it is read and checked before anything

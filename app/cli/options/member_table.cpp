@@ -43,9 +43,8 @@ std::vector<setting> member_table() {
       an_endpoint(named("address", section, "Where other nodes reach it. That is not its address for clients."), 1,
                   [](program_options& options) -> endpoint& { return member_of(options).address; }),
       false));
-  table.push_back(an_endpoint(named("at", section, "The client address of any member."), 1,
-                              [](program_options& options) -> endpoint& { return member_of(options).at; }));
-  table.back().required = true;
+  table.push_back(
+      node_addresses(section, [](program_options& options) -> endpoint_list& { return member_of(options).at; }));
   table.push_back(a_toggle(named("learner", section, "add, replace: it gets no vote until promote."),
                            [](program_options& options) -> bool& { return member_of(options).stays_learner; }));
   table.push_back(a_file(

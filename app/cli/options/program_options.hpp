@@ -72,7 +72,7 @@ enum class output_format { table, json };
 
 /// `troupe status`.
 struct status_settings {
-  endpoint at;
+  endpoint_list at;
   output_format output = output_format::table;
   duration timeout{};
   server_access access;
@@ -86,7 +86,7 @@ struct member_settings {
   endpoint address;
   bool stays_learner = false;
   std::string ticket_file;
-  endpoint at;
+  endpoint_list at;
   output_format output = output_format::table;
   duration timeout{};
   server_access access;
@@ -151,7 +151,7 @@ struct bench_settings {
 
 /// `troupe transfer`.
 struct transfer_settings {
-  endpoint at;
+  endpoint_list at;
   std::uint64_t to = 0; ///< 0: any member that can lead.
   duration timeout{};
   server_access access;
@@ -159,14 +159,14 @@ struct transfer_settings {
 
 /// `troupe upgrade finish`.
 struct upgrade_settings {
-  endpoint at;
+  endpoint_list at;
   duration timeout{};
   server_access access;
 };
 
 /// `troupe backup`.
 struct backup_settings {
-  endpoint at;
+  endpoint_list at;
   std::string file; ///< `-`: stdout.
   duration timeout{};
   server_access access;
@@ -174,7 +174,7 @@ struct backup_settings {
 
 /// `troupe restore`.
 struct restore_settings {
-  endpoint at;
+  endpoint_list at;
   std::string file;
   std::vector<std::string> data_directories; ///< Instead of `at`: one for each member of a new cluster.
   std::uint64_t id = 1;                      ///< Of the first member. The others count up from it.

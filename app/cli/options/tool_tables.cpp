@@ -51,10 +51,7 @@ std::vector<setting> demo_table() {
 std::vector<setting> status_table() {
   const std::string section = "Settings";
   std::vector<setting> table;
-  auto at = an_endpoint(named("at", section, "The client address of the node to ask."), 1,
-                        [](program_options& options) -> endpoint& { return status_of(options).at; });
-  at.required = true;
-  table.push_back(std::move(at));
+  table.push_back(node_addresses(section, [](program_options& options) -> endpoint_list& { return status_of(options).at; }));
   table.push_back(a_choice(named("output", section, "How to print the answer."), {"table", "json"}, "table",
                            [](program_options& options, std::string_view word) {
                              status_of(options).output = word == "json" ? output_format::json : output_format::table;
@@ -70,10 +67,7 @@ std::vector<setting> status_table() {
 std::vector<setting> transfer_table() {
   const std::string section = "Settings";
   std::vector<setting> table;
-  auto at = an_endpoint(named("at", section, "The client address of the node that leads."), 1,
-                        [](program_options& options) -> endpoint& { return transfer_of(options).at; });
-  at.required = true;
-  table.push_back(std::move(at));
+  table.push_back(node_addresses(section, [](program_options& options) -> endpoint_list& { return transfer_of(options).at; }));
   auto to = a_count(named("to", section, "The id of the member that is to lead. By default any that can."), std::nullopt, 1,
                     ~std::uint64_t{0}, [](program_options& options) -> std::uint64_t& { return transfer_of(options).to; });
   to.required = false;
@@ -89,9 +83,8 @@ std::vector<setting> upgrade_table() {
   std::vector<setting> table;
   table.push_back(a_choice(named("action", section, "What to do."), {"finish"}, "", [](program_options&, std::string_view) {}));
   table.back().is_operand = table.back().required = true;
-  table.push_back(an_endpoint(named("at", section, "The client address of any member."), 1,
-                              [](program_options& options) -> endpoint& { return std::get<upgrade_settings>(options).at; }));
-  table.back().required = true;
+  table.push_back(node_addresses(
+      section, [](program_options& options) -> endpoint_list& { return std::get<upgrade_settings>(options).at; }));
   table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 30s, 1ms, 600s,
                              [](program_options& options) -> duration& { return std::get<upgrade_settings>(options).timeout; }));
   add_server_access(table);

@@ -101,6 +101,26 @@ setting an_endpoint(setting base, std::uint16_t least_port, place<endpoint> wher
   return base;
 }
 
+setting node_addresses(std::string section, place<endpoint_list> where) {
+  auto base = named("at", std::move(section),
+                    "The client address of any node. Several may be given, with commas: if one fails, the next is tried.");
+  base.required = true;
+  base.value_name = "HOST:PORT";
+  base.accepted = "HOST:PORT with a port from 1 to 65535, or several with commas, such as 127.0.0.1:7001,[::1]:7002";
+  base.take = [where = std::move(where)](program_options& options, std::string_view text) -> problem {
+    endpoint_list addresses;
+    for (std::size_t at = 0; at <= text.size();) {
+      const auto one = text.substr(at, text.find(',', at) - at);
+      if (auto wrong = take_endpoint(one, 1, addresses.emplace_back()))
+        return one == text ? wrong : "has " + shown(std::string{one}) + " in it, which " + *wrong;
+      at += one.size() + 1;
+    }
+    where(options) = std::move(addresses);
+    return std::nullopt;
+  };
+  return base;
+}
+
 namespace {
 
 setting a_path(setting base, std::function<void(program_options&, std::string_view)> put) {

@@ -27,6 +27,9 @@ using place = std::function<T&(program_options&)>;
 /// An address; `least_port` is 0 where the system may pick the port.
 [[nodiscard]] setting an_endpoint(setting base, std::uint16_t least_port, place<endpoint> where);
 
+/// The required `--at`: one or several client addresses, with commas between them.
+[[nodiscard]] setting node_addresses(std::string section, place<endpoint_list> where);
+
 /// One of a few words.
 [[nodiscard]] setting a_choice(setting base, std::vector<std::string> words, std::string fallback,
                                std::function<void(program_options&, std::string_view)> put);

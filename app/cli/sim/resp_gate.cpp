@@ -1,6 +1,6 @@
 #include "app/cli/sim/resp_gate.hpp"
 
-#include "app/cli/resp_reply.hpp"
+#include "actors/client/resp_reply_reader.hpp"
 #include "app/cli/sim/resp_gateway.hpp"
 #include "app/cli/sim/resp_words.hpp"
 #include "stage/report/transcript.hpp"

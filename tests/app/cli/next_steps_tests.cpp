@@ -21,7 +21,11 @@ membership founder_and_invited(const std::string& host) {
 TEST_CASE("The command for a new node has the flags without which it would not start or join") {
   member_settings add;
   add.id = 2;
-  add.at = {"127.0.0.1", 7001};
+  endpoint at{"127.0.0.1", 7001};
+  const auto start_command = [&](const member_settings& settings, member_setup asked, const membership& members) {
+    asked.client = at;
+    return troupe::start_command(settings, asked, members);
+  };
   const auto local = founder_and_invited("127.0.0.1");
   const auto remote = founder_and_invited("10.0.0.1");
   const std::string usual = "--ticket FILE --client HOST:PORT --data DIR";
@@ -35,7 +39,7 @@ TEST_CASE("The command for a new node has the flags without which it would not s
         == "troupe node " + usual + certificates + " --tls-ca CA --tls allow --insecure");
   CHECK(start_command(add, {one, "off", "require"}, remote)
         == "troupe node " + usual + certificates + " --tls off --tls-clients require --insecure");
-  add.at = {"10.0.0.1", 7001};
+  at = {"10.0.0.1", 7001};
   add.ticket_file = "my ticket";
   add.access.password = "hush";
   CHECK(start_command(add, {one, "require", "off"}, remote)

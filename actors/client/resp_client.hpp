@@ -1,11 +1,11 @@
 /// \file
-/// A small Redis client: one connection, blocking, every wait with an end. What `demo`, `status` and the tests speak to
-/// a node with.
+/// A small Redis client: one connection, blocking, every wait with an end. `troupe::client` is built on it, and `demo`
+/// and the tests use it directly.
 #pragma once
 
+#include "actors/client/resp_reply_reader.hpp"
 #include "actors/link/endpoint.hpp"
 #include "actors/tls/session.hpp"
-#include "app/cli/resp_reply.hpp"
 #include "troupe/types.hpp"
 
 #include <string>

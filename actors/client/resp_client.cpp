@@ -1,6 +1,4 @@
-#include "app/cli/resp_client.hpp"
-
-#include "app/cli/real_time.hpp"
+#include "actors/client/resp_client.hpp"
 
 #include <netdb.h>
 #include <netinet/in.h>
@@ -17,6 +15,10 @@
 namespace troupe {
 
 namespace {
+
+instant now() {
+  return instant::clock::now();
+}
 
 std::string encode(const std::vector<std::string>& words) {
   auto result = "*" + std::to_string(words.size()) + "\r\n";

@@ -1,0 +1,49 @@
+/// \file
+/// How `status`, `member`, `transfer` and `upgrade` choose a node from `--at`, and talk to it.
+#pragma once
+
+#include "actors/client/cluster_connection.hpp"
+#include "app/cli/node_status.hpp"
+#include "app/cli/options/exit_code.hpp"
+#include "app/cli/server_access.hpp"
+
+#include <functional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace troupe {
+
+/// Returns a connection to any node of `at`. With several, each gets a share of `timeout` for its first reply.
+/// The subcommands never wrap a command in `TROUPE.ONCE`: it would raise the feature level, and 0.2 lacks it.
+[[nodiscard]] cluster_connection connection_to(const endpoint_list& at, const server_access& access, duration timeout);
+
+/// Returns how a subcommand ends that has found no usable node.
+[[nodiscard]] exit_code exit_code_of(const no_status& none);
+
+class tool_client {
+public:
+  tool_client(const endpoint_list& at, const server_access& access, duration timeout);
+
+  /// Asks the nodes in turn for their status, and stays with the first that knows a leader and `is_preferred`.
+  /// Failing that, it takes the one with the most useful reply. Returns that node's status.
+  [[nodiscard]] std::variant<node_status, no_status>
+  choose(const std::function<bool(const node_status&)>& is_preferred = {});
+
+  /// Sends `command` once, to the chosen node.
+  [[nodiscard]] resp_reply call(const std::vector<std::string>& command);
+
+  /// Sends `command` to the nodes in turn, until one replies or `deadline` has come. It must be harmless to repeat.
+  [[nodiscard]] cluster_connection::result call_any(const std::vector<std::string>& command, instant deadline);
+
+  /// Returns the address of the chosen node.
+  [[nodiscard]] const endpoint& address() const { return nodes_.addresses()[nodes_.position()]; }
+  [[nodiscard]] bool has_connected() const { return nodes_.has_connected(); }
+
+private:
+  cluster_connection nodes_;
+  duration timeout_;
+  bool logs_in_;
+};
+
+} // namespace troupe
