@@ -126,8 +126,8 @@ private:
   std::vector<char> input_;
   std::string decrypted_;
   std::array<std::deque<handshake_step>, 2> handshakes_; ///< Of nodes and of clients: neither waits behind the other.
-  std::vector<renewal> renewals_;  ///< The newest of each owner, until all streams are checked.
-  std::uint64_t next_renewed_ = 0; ///< The id at which that check resumes.
+  std::vector<renewal> renewals_;                        ///< The newest of each owner, until all streams are checked.
+  std::uint64_t next_renewed_ = 0;                       ///< The id at which that check resumes.
   io_interface wanted_;
   std::optional<socket_calls> calls_;
   instant turn_began_;

@@ -40,8 +40,8 @@ struct connection_state {
     client.usage.open_replies = replies.size();
     client.usage.queued_commands = multi.is_open() ? std::optional{multi.queued().size()} : std::nullopt;
     client.usage.queued_bytes = multi.bytes();
-    client.usage.remembered_bytes =
-        multi.memory_bytes() + pending_bytes + client.subscribed.bytes() + (client.caching ? client.caching->bytes() : 0);
+    client.usage.remembered_bytes = multi.memory_bytes() + pending_bytes + client.subscribed.bytes()
+        + (client.caching ? client.caching->bytes() : 0);
   }
 
   node_state& node;

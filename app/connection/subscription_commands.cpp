@@ -37,7 +37,7 @@ std::string why_not_subscribed(const connection_call& c) {
       return std::string{too_many_subscriptions};
     if (!is_sentinel_subscription(name, is_for_patterns(c)))
       return "ERR '" + std::string{c.row.name} + "' is not supported for '" + std::string{name}
-          + "': there is no publish and subscribe yet, except for Sentinel's events such as +switch-master";
+      + "': there is no publish and subscribe yet, except for Sentinel's events such as +switch-master";
   }
   return {};
 }

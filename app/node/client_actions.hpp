@@ -64,11 +64,11 @@ struct audit {
 } // namespace client_action
 
 /// The server executes them in order, before the connection's next command.
-using client_actions = std::vector<
-    std::variant<client_action::fetch_status, client_action::change_members, client_action::raise_level,
-                 client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
-                 client_action::kill, client_action::unblock, client_action::push, client_action::feed_monitors,
-                 client_action::log_message, client_action::log_failed_login, client_action::audit,
-                 client_action::log_own_password>>;
+using client_actions =
+    std::vector<std::variant<client_action::fetch_status, client_action::change_members, client_action::raise_level,
+                             client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
+                             client_action::kill, client_action::unblock, client_action::push,
+                             client_action::feed_monitors, client_action::log_message, client_action::log_failed_login,
+                             client_action::audit, client_action::log_own_password>>;
 
 } // namespace troupe::resp

@@ -56,7 +56,8 @@ std::string describe_client(const node_state& node, const client_state& client) 
   text += " fd=" + std::to_string(who.id) + " name=" + client.name + " age=" + seconds_since(who.since);
   text += " idle=" + seconds_since(client.last_active) + " flags=" + (flags.empty() ? "N" : flags);
   const auto patterns = client.subscribed.patterns();
-  text += " db=" + std::to_string(client.database) + " sub=" + std::to_string(client.subscribed.all().size() - patterns);
+  text +=
+      " db=" + std::to_string(client.database) + " sub=" + std::to_string(client.subscribed.all().size() - patterns);
   text += " psub=" + std::to_string(patterns) + " ssub=0 multi=";
   text += usage.queued_commands ? std::to_string(*usage.queued_commands) : "-1";
   text += " qbuf=" + std::to_string(usage.input_bytes);

@@ -53,7 +53,8 @@ void subscriptions::remove(std::string_view name, bool is_pattern) {
 }
 
 bool subscriptions::contains(std::string_view name, bool is_pattern) const {
-  return std::ranges::any_of(all_, [&](const auto& each) { return each.is_pattern == is_pattern && each.name == name; });
+  return std::ranges::any_of(all_,
+                             [&](const auto& each) { return each.is_pattern == is_pattern && each.name == name; });
 }
 
 std::size_t subscriptions::patterns() const {

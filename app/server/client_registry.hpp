@@ -107,7 +107,9 @@ public:
   /// Returns how many clients wait for elements.
   [[nodiscard]] std::size_t blocked() const { return blocked_; }
   /// Returns the memory for commands that have not run yet, and for clients that have not logged in.
-  [[nodiscard]] std::size_t input_bytes() const { return input_.sum() + stranger_bytes_ + strangers_.size() * sizeof(client_connection); }
+  [[nodiscard]] std::size_t input_bytes() const {
+    return input_.sum() + stranger_bytes_ + strangers_.size() * sizeof(client_connection);
+  }
 
 private:
   void write_output(client_connection& one);

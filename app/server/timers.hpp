@@ -22,9 +22,9 @@ enum class timer_kind : std::uint8_t {
   queries,   ///< A small batch has waited long enough.
   commands,
   no_master, ///< The node has had no leader for `sentinel::patience`.
-  memory, ///< The memory in use is measured.
-  idle,   ///< Idle clients are closed.
-  pause,  ///< CLIENT PAUSE may be over.
+  memory,    ///< The memory in use is measured.
+  idle,      ///< Idle clients are closed.
+  pause,     ///< CLIENT PAUSE may be over.
 };
 
 class timers {

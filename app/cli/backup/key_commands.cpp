@@ -137,8 +137,9 @@ std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, co
   };
   const auto bytes = std::min(part_bytes, node_.argument_bytes / 4);
   // A payload names a stream's fields once for many entries, so it may be far smaller than the value.
-  const auto last = from.read_value({bytes, needs_whole_stream ? 8 * node_.argument_bytes : bytes,
-                                     [&](const kv::record& part) { count_part(key, part, totals, whole), take(part); }});
+  const auto last =
+      from.read_value({bytes, needs_whole_stream ? 8 * node_.argument_bytes : bytes,
+                       [&](const kv::record& part) { count_part(key, part, totals, whole), take(part); }});
   count_part(key, last, totals, whole);
   totals.is_empty = last.what() != kv::kind::string && last.what() != kv::kind::stream && last.size() == 0;
   if (!has_begun && !totals.is_empty)

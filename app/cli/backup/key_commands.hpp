@@ -35,9 +35,9 @@ public:
   struct outcome {
     /// The only command of a small key. It was not sent, and may run twice.
     std::optional<words> single;
-    bool is_empty = false;         ///< A collection without elements. It has no commands.
-    std::uint64_t list_length = 0; ///< 0 for other types.
-    std::uint64_t bytes = 0;       ///< The most memory that the key takes in a node: see `key_bound`.
+    bool is_empty = false;          ///< A collection without elements. It has no commands.
+    std::uint64_t list_length = 0;  ///< 0 for other types.
+    std::uint64_t bytes = 0;        ///< The most memory that the key takes in a node: see `key_bound`.
     std::uint64_t largest_part = 0; ///< The same for its largest part.
   };
 

@@ -357,8 +357,8 @@ private:
   std::size_t batch_bytes_ = 0;
   std::optional<held_signals> signals_; ///< While a large key is being written.
   std::string partial_key_;             ///< A sentence on the key at which the restore has stopped, if it was large.
-  bool has_begun_ = false; ///< A write was sent, answered or not.
-  std::int64_t ahead_ = 0; ///< How far this machine's clock is ahead of the node's, in milliseconds.
+  bool has_begun_ = false;              ///< A write was sent, answered or not.
+  std::int64_t ahead_ = 0;              ///< How far this machine's clock is ahead of the node's, in milliseconds.
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
 };

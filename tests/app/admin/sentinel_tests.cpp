@@ -51,8 +51,22 @@ struct first_of_three : fake_gateway {
 };
 
 std::vector<std::string> master_record(const std::string& flags) {
-  return {"name",  "mymaster", "ip",         "10.0.0.2", "port",   "7002", "runid", "two", "flags", flags, "num-slaves",
-          "0",     "num-other-sentinels", "2", "quorum", "2"};
+  return {"name",
+          "mymaster",
+          "ip",
+          "10.0.0.2",
+          "port",
+          "7002",
+          "runid",
+          "two",
+          "flags",
+          flags,
+          "num-slaves",
+          "0",
+          "num-other-sentinels",
+          "2",
+          "quorum",
+          "2"};
 }
 
 } // namespace
@@ -66,7 +80,8 @@ TEST_CASE("SENTINEL names the leader and the other nodes, in RESP2 and RESP3") {
   node.ask("HELLO 3");
   CHECK(node.ask("SENTINEL MASTER mymaster") == bulks("%8", master_record("master")));
   CHECK(node.ask("SENTINEL SENTINELS mymaster")
-        == "*2\r\n" + bulks("%5", {"name", "two", "ip", "10.0.0.2", "port", "7002", "runid", "two", "flags", "sentinel"})
+        == "*2\r\n"
+            + bulks("%5", {"name", "two", "ip", "10.0.0.2", "port", "7002", "runid", "two", "flags", "sentinel"})
             + bulks("%5", {"name", "three", "ip", "host3", "port", "7003", "runid", "three", "flags", "sentinel"}));
   node.core.node().members.members.erase(peer_id{3});
   CHECK(node.ask("SENTINEL SENTINELS mymaster").starts_with("*1\r\n"));
@@ -122,7 +137,8 @@ TEST_CASE("Sentinel's subscribers receive each change of the master once") {
   node.lead(3);
   node.step(node.others);
   CHECK(node.hears(node.client)
-        == bulks("*3", {"message", "+switch-master", moved}) + bulks("*4", {"pmessage", "+sw*", "+switch-master", moved}));
+        == bulks("*3", {"message", "+switch-master", moved})
+            + bulks("*4", {"pmessage", "+sw*", "+switch-master", moved}));
   CHECK(node.hears(modern) == bulks(">4", {"pmessage", "[-+]sdown", "+sdown", "master mymaster 10.0.0.2 7002"}));
 
   CHECK(node.ask("UNSUBSCRIBE\r\nPUNSUBSCRIBE +sw*\r\nUNSUBSCRIBE")

@@ -201,8 +201,8 @@ TEST_CASE("CLIENT KILL walks thousands of clients over several turns, and spares
            {"CLIENT KILL USER default SKIPME no\r\nPING\r\n", ":8001\r\n", 2}, // The caller's connection lingers.
            {"CLIENT KILL ADDR 127.0.0.1:9\r\n", ":8000\r\n", 2},
            {"CLIENT KILL 127.0.0.1:10\r\n", "-ERR No such client\r\n", 8002},
-           {"MULTI\r\nINCR n\r\nCLIENT KILL TYPE normal\r\nINCR n\r\nEXEC\r\n",
-            queued + "*3\r\n:1\r\n:8000\r\n:2\r\n", 2}}) {
+           {"MULTI\r\nINCR n\r\nCLIENT KILL TYPE normal\r\nINCR n\r\nEXEC\r\n", queued + "*3\r\n:1\r\n:8000\r\n:2\r\n",
+            2}}) {
     CAPTURE(each.commands);
     slow_gateway house;
     const auto killer = house.client_comes();
