@@ -241,7 +241,10 @@ TEST_CASE("A connection that allows stale reads is answered without a leader, wi
   const auto leader = all.await_leader();
   const auto follower = all.other_than(leader);
   all.set(leader, "k", "v");
-  REQUIRE(all.get(follower, "k") == "v");
+  REQUIRE(comes_true([&] { // A read confirms the follower only if it already has all that is committed.
+    const auto commit = all.await_status(follower).commit;
+    return all.get(follower, "k") == "v" && all.await_status(follower).commit == commit;
+  }));
   REQUIRE(comes_true([&] { return all.status(follower, "table").out.find("\nage ") != std::string::npos; }));
   all.cluster.kill_hard(all.other_than(leader, follower));
   all.cluster.kill_hard(leader);
