@@ -220,9 +220,12 @@ void connection::receive_refusal(const operation_run& run, refusal why) {
     const auto sequence = run.first_sequence + i;
     const bool is_write = sequence != pipeline::preparation_sequence
         && state_.requests.replies().at(sequence).what == reply_queue::awaits::write;
-    const auto reply = is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once
-        ? error_reply(once_uncertain)
-        : error_reply(refusal_text(why, is_write, state_.node.waits_for));
+    auto text = refusal_text(why, is_write, state_.node.waits_for);
+    if (is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once)
+      text = once_uncertain;
+    else if (is_write && why == refusal::uncertain && state_.node.level < 2)
+      text += "; after troupe upgrade finish, nodes retry at the next leader";
+    const auto reply = error_reply(text);
     if (is_for_pending(sequence))
       step_pending(pending_command::answered{reply, why});
     else

@@ -29,6 +29,13 @@ string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type_upper)
 troupe_example_builds(foreign_world)
 troupe_example_builds(counter)
 troupe_example_builds(bank)
+troupe_example_builds(client)
+
+add_test(NAME "installed: the client example counts in a demo cluster"
+         COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/visits_counts.sh ${installed_prefix}/bin/troupe
+                 ${CMAKE_CURRENT_BINARY_DIR}/client/visits)
+set_tests_properties("installed: the client example counts in a demo cluster"
+                     PROPERTIES FIXTURES_REQUIRED client_program TIMEOUT 120 LABELS installed)
 
 # The library taken into another project's build. It compiles the library once more, with the quickest flags.
 function(troupe_embedded way name)
