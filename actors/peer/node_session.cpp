@@ -58,8 +58,10 @@ void node_session::submit(client_batch batch) {
 // -- sending ---------------------------------------------------------------------------------------------------------
 
 void node_session::send() {
-  if (const leader_term present{peer_.state.leader, peer_.state.term()}; std::exchange(leader_, present) != present)
+  if (const leader_term present{peer_.state.leader, peer_.state.term()}; std::exchange(leader_, present) != present) {
     withdraw_copies();
+    patience_ = options_.times.election_timeout_max;
+  }
   if (unsent_ == 0 || leader_.first == nobody || peer_.now < retries_at_ || requests_.holds_commands())
     return;
   // A copy behind a refused one meets a gap. Sending again before it has come back would chase it for ever.
@@ -92,7 +94,7 @@ std::optional<refusal> node_session::send_copy(open_batch& batch) {
     batch.last = peer_.state.log.last_position();
   }
   if (&batch == &open_.front())
-    answered_at_ = peer_.now;
+    silence_ = {peer_.now};
   if (!std::exchange(batch.is_accepted, true))
     peer_.emit(client_reply{who});
   batch.is_sent = true;
@@ -117,7 +119,21 @@ void node_session::withdraw_copies() {
       ++unsent_;
     }
   retries_at_ = {};
-  answered_at_ = peer_.now;
+  silence_ = {peer_.now};
+}
+
+// A link that breaks loses what it carries, also while the leader stays. But a slow cluster must not get more work.
+// A copy that has arrived is in the log by now, and the applier will answer it.
+void node_session::resend_if_lost() {
+  if (open_.size() == unsent_ || peer_.core.is_leader() || peer_.now - silence_.since < patience_)
+    return;
+  const auto last = peer_.state.log.last_index();
+  silence_.log_end = std::min(silence_.log_end.value_or(last), last);
+  if (applied_ < *silence_.log_end)
+    return;
+  withdraw_copies();
+  patience_ = std::min<duration>(2 * patience_, options_.client_deadline / 2);
+  patience_ = std::max<duration>(patience_, options_.times.election_timeout_max);
 }
 
 // A committed command has no deadline at its leader, however long the state machine takes.
@@ -161,7 +177,8 @@ void node_session::handle(session_answers part) {
   if (part.first < batch->next())
     part.answers = without_first_answers(part.answers, batch->next() - part.first);
   peer_.emit(client_reply{batch->who, std::move(part.answers)});
-  answered_at_ = peer_.now;
+  silence_ = {peer_.now};
+  patience_ = options_.times.election_timeout_max;
   batch->who.offset = static_cast<std::uint32_t>(end - batch->first);
   if (end == batch->end())
     erase(batch);
@@ -189,9 +206,7 @@ void node_session::tick() {
   looks_at_ = peer_.now + options_.times.heartbeat;
   for (auto batch = open_.begin(); batch != open_.end() && batch->who.deadline <= peer_.now;)
     batch = awaits_applier(*batch) ? std::next(batch) : give_up(batch, refusal::no_leader);
-  // A link that breaks loses what it carries, also while the leader stays.
-  if (!peer_.core.is_leader() && peer_.now - answered_at_ >= options_.times.election_timeout_max)
-    withdraw_copies();
+  resend_if_lost();
 }
 
 void node_session::close() {

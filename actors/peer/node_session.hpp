@@ -54,6 +54,7 @@ private:
   [[nodiscard]] std::optional<refusal> send_copy(open_batch& batch);
   void handle_refusal(position batch, refusal why);
   void withdraw_copies();
+  void resend_if_lost();
   [[nodiscard]] bool awaits_applier(const open_batch& batch) const;
   position give_up(position batch, refusal if_not_run);
   position erase(position batch);
@@ -70,8 +71,14 @@ private:
   leader_term leader_;
   log_index applied_;
   instant retries_at_{};
-  instant answered_at_{}; ///< When an answer last came, or the oldest batch was last sent.
   instant looks_at_{};
+
+  /// The wait for the next answer. It begins anew with each answer, and when the oldest batch is sent.
+  struct silence {
+    instant since{};
+    std::optional<log_index> log_end = {}; ///< Where the log ended when the wait had lasted for `patience_`.
+  } silence_;
+  duration patience_ = options_.times.election_timeout_max; ///< Doubles with each copy that gets no answer.
 };
 
 } // namespace troupe

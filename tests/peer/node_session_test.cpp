@@ -41,7 +41,9 @@ public:
   }
   void lead() {
     core_.forgets_what_it_said();
-    core_.becomes_leader();
+    for (int timeouts = 0; timeouts < 2 && !core_.core().is_leader(); ++timeouts)
+      core_.becomes_leader();
+    REQUIRE(core_.core().is_leader());
     finish_step();
   }
   void commit_all() {
@@ -78,6 +80,11 @@ public:
     session_.handle({first, answers_of(letters)});
     finish_step();
   }
+  void receive_entry() {
+    core_.hears(sends_entries(2, 1, {}, {batch(1, 1, {"x"})}));
+    finish_step();
+  }
+  void note_applied() { session_.note_applied(log_index{core_.last()}); }
   void stop() {
     session_.close();
     finish_step();
@@ -225,6 +232,19 @@ TEST_CASE("A session sends again what a link has lost, and gives up at the deadl
   node.sent();
   node.submit("b");
   CHECK(node.sent() == lines{"to 2: 2 ack 2 b"});
+}
+
+TEST_CASE("A session sends no further copy while its applier is behind, and ever fewer to a silent leader") {
+  peer_options options;
+  options.client_deadline = 60s;
+  numbering_node node{options};
+  node.submit("a");
+  node.receive_entry();
+  node.wait(4s);
+  CHECK(node.sent().size() == 1);
+  node.note_applied();
+  node.wait(15s);
+  CHECK(node.sent().size() == 4); // At once, and after 2, 4 and 8 more seconds.
 }
 
 TEST_CASE("A node that becomes leader appends its open batches, and awaits its applier beyond the deadline") {

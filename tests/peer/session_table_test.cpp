@@ -103,7 +103,7 @@ TEST_CASE("I13: of overlapping copies, each command runs once") {
 TEST_CASE("I13: commands behind a gap are refused, until an ack passes the gap") {
   replica one;
   one.apply({one.append(copy_of(theirs, "a"))});
-  const awaiting follower{.number = 9, .count = 2, .first = one.next.next()};
+  const awaiting follower{.address = nullptr, .number = 9, .count = 2, .first = one.next.next()};
   one.apply({one.append(copy_of(theirs, "cd", 2))}, {follower});
   CHECK(one.machine->ran == "a");
   REQUIRE(one.replies.size() == 1);
