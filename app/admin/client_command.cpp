@@ -63,19 +63,25 @@ bool is_plain(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= '!' && c <= '~'; });
 }
 
-/// Returns the clients that fit, in the order of their ids.
-std::vector<client_state*> clients_fitting(const node_state& node, const client_filter& filter) {
-  std::vector<client_state*> found;
-  const auto add = [&](client_state* client) {
-    if (client != nullptr && client->fits(filter))
-      found.push_back(client);
-  };
-  for (const auto id : filter.ids)
-    add(node.find_client(id));
-  if (filter.ids.empty())
-    for (const auto& [id, client] : node.clients)
-      add(client);
-  return found;
+/// Returns a walk over the clients that `filter` may fit.
+client_walk walk_for(const node_state& node, const client_filter& filter) {
+  return filter.ids.empty() ? client_walk{0, node.clients.rbegin()->first}
+                            : client_walk{*filter.ids.begin(), *filter.ids.rbegin()};
+}
+
+/// Passes the next clients that fit to `visit`. Returns whether none is left.
+template <class Visit>
+bool walk_on(const node_state& node, const client_filter& filter, client_walk& walk, Visit visit) {
+  auto at = node.clients.lower_bound(walk.next);
+  for (std::size_t visited = 0; at != node.clients.end() && at->first <= walk.last; ++at, ++visited) {
+    if (visited == time_slice::clients_per_step) {
+      walk.next = at->first;
+      return false;
+    }
+    if (at->second->fits(filter))
+      visit(*at->second);
+  }
+  return true;
 }
 
 void set_name(node_call& c) {
@@ -140,38 +146,19 @@ void client_list(node_call& c) {
   const auto read = read_list_filter(c.arguments.subspan(2));
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
-  std::string lines;
-  for (const auto* client : clients_fitting(c.node, read.filter)) {
-    lines += describe_client(c.node, *client) + '\n';
-    c.reply.require_room(lines.size());
-  }
-  c.reply.verbatim(lines);
+  auto walk = c.client.walk ? *std::exchange(c.client.walk, std::nullopt) : walk_for(c.node, read.filter);
+  const bool is_whole = walk_on(c.node, read.filter, walk, [&](const client_state& client) {
+    walk.lines += describe_client(c.node, client) + '\n';
+    c.reply.require_room(walk.lines.size());
+  });
+  if (is_whole)
+    c.reply.verbatim(walk.lines);
+  else
+    c.client.walk = std::move(walk);
 }
 
 void client_info(node_call& c) {
   c.reply.verbatim(describe_client(c.node, c.client) + '\n');
-}
-
-/// Visits the next clients. Returns whether none is left.
-bool kill_some(node_call& c, const client_filter& filter, client_walk& walk) {
-  auto at = c.node.clients.lower_bound(walk.next);
-  for (std::size_t visited = 0; at != c.node.clients.end() && at->first <= walk.last; ++at, ++visited) {
-    if (visited == time_slice::clients_per_step) {
-      walk.next = at->first;
-      return false;
-    }
-    auto& client = *at->second;
-    if (!client.fits(filter))
-      continue;
-    ++walk.matches;
-    if (&client == &c.client) {
-      walk.matches_caller = true;
-    } else {
-      client.is_killed = true;
-      c.actions.emplace_back(client_action::kill{client.who.id});
-    }
-  }
-  return true;
 }
 
 void client_kill(node_call& c) {
@@ -183,9 +170,17 @@ void client_kill(node_call& c) {
   if (!walk && filter.user && !c.node.access.table().all().contains(*filter.user))
     return c.error_about("ERR No such user ", *filter.user);
   if (!walk)
-    walk = filter.ids.empty() ? client_walk{0, c.node.clients.rbegin()->first}
-                              : client_walk{*filter.ids.begin(), *filter.ids.rbegin()};
-  if (!kill_some(c, filter, *walk))
+    walk = walk_for(c.node, filter);
+  const bool is_whole = walk_on(c.node, filter, *walk, [&](client_state& client) {
+    ++walk->matches;
+    if (&client == &c.client) {
+      walk->matches_caller = true;
+    } else {
+      client.is_killed = true;
+      c.actions.emplace_back(client_action::kill{client.who.id});
+    }
+  });
+  if (!is_whole)
     return;
   const auto count = walk->matches;
   c.client.is_closing = c.client.is_closing || walk->matches_caller; // The client still receives this reply.

@@ -54,12 +54,13 @@ struct client_options {
   read_policy reads = {read_policy::kind::local}; ///< TROUPE READS.
 };
 
-/// How far CLIENT KILL has come. It takes several steps among many clients.
+/// How far CLIENT KILL or LIST has come. It takes several steps among many clients.
 struct client_walk {
   std::uint64_t next = 0;
   std::uint64_t last = 0; ///< Clients that connect meanwhile have higher ids, and are spared.
   std::uint64_t matches = 0;
   bool matches_caller = false;
+  std::string lines = {}; ///< Of CLIENT LIST.
 };
 
 struct client_state : client_options {

@@ -224,6 +224,20 @@ TEST_CASE("CLIENT KILL walks thousands of clients over several turns, and spares
   }
 }
 
+TEST_CASE("CLIENT LIST walks thousands of clients over several turns, and lists each once") {
+  slow_gateway house;
+  const auto asker = house.client_comes();
+  for (int i = 0; i < 3000; ++i)
+    house.client_comes();
+  auto reply = house.asks(asker, "CLIENT LIST\r\n");
+  CHECK(reply.empty());
+  for (int i = 0; i < 40; ++i) {
+    house.next_turn();
+    reply += house.hears(asker);
+  }
+  CHECK(std::ranges::count(reply, '\n') == 3001 + 2);
+}
+
 /// Its clock is the processor time of this thread, which a busy machine does not raise.
 class timed_gateway : public fake_gateway {
 public:
