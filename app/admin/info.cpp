@@ -98,6 +98,7 @@ void memory(const info_writer& to) {
   to.none({"used_memory_lua", "used_memory_scripts", "number_of_cached_scripts", "number_of_functions",
            "number_of_libraries"});
   to.line("mem_not_counted_for_evict", to.node.log_window_bytes);
+  to.line("mem_client_sessions", to.node.replica ? to.node.replica->session_bytes() : 0);
   to.bytes("maxmemory", to.node.settings.now().max_memory);
   to.line("maxmemory_policy", to.node.settings.value_of("maxmemory-policy"));
   to.real("allocator_frag_ratio", fraction(seen.held, seen.used));

@@ -224,7 +224,7 @@ void connection::receive_refusal(const operation_run& run, refusal why) {
     if (is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once)
       text = once_uncertain;
     else if (is_write && why == refusal::uncertain && state_.node.level < 2)
-      text += "; after troupe upgrade finish, nodes retry at the next leader";
+      text += "; nodes retry by themselves from feature level 2 on: see troupe upgrade finish";
     const auto reply = error_reply(text);
     if (is_for_pending(sequence))
       step_pending(pending_command::answered{reply, why});

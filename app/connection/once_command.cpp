@@ -92,6 +92,14 @@ dispatch_result submit_once(const connection_call& c) {
     return wrapper.reject("ERR a session's end is a Unix time in milliseconds, as an integer; nothing was done");
   if (!number || *number < 0)
     return wrapper.reject("ERR a command's number in its session is an integer from 0 up; nothing was done");
+  if (connection.multi.is_aborted())
+    return c.error("EXECABORT Transaction discarded because of previous errors; this try did not run, but an earlier "
+                   "one may have");
+  // A wrapped read runs on every replica, and its reply takes memory. The right to read is not enough for that.
+  const bool writes = c.row.name == "exec" ? connection.multi.has_writes() : c.row.is_write();
+  if (!writes && connection.client.as.may->check(wrapper.row, wrapper.arguments))
+    return wrapper.reject("NOPERM TROUPE.ONCE needs the permission +troupe.once to wrap only reads; nothing was done, "
+                          "send them unwrapped");
   if (const auto& needs = c.row.since > wrapper.row.since ? c : wrapper; connection.node.level < needs.row.since)
     return require_level(needs);
   std::string head;

@@ -61,6 +61,8 @@ public:
   /// Returns whether a session was ever stored. Until then, snapshots and the state hash omit sessions.
   [[nodiscard]] bool is_used() const { return !keys_.empty() || removed_until_ != 0; }
   [[nodiscard]] std::uint64_t state_hash() const;
+  /// Returns an estimate of the memory that all sessions take.
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
   // For snapshots.
   [[nodiscard]] kv::trie_view view() { return rows_.view(); }

@@ -97,7 +97,7 @@ void store::set_time_back(const command& at, std::int64_t offset) {
 void store::end_entries() {
   all_.context().dropped = nullptr;
   if (listeners_.statistics)
-    listeners_.statistics->note(all_, state_.uploads.bytes());
+    listeners_.statistics->note(all_, state_.uploads.bytes(), state_.sessions.bytes());
   if (!backups_.is_empty())
     backups_.drop_idle(all_.clock().now);
   report_events(false);
@@ -129,7 +129,7 @@ void store::note_changes(const std::optional<commands::author>& by) {
 
 void store::report_new_state() {
   if (listeners_.statistics)
-    listeners_.statistics->note(all_, state_.uploads.bytes());
+    listeners_.statistics->note(all_, state_.uploads.bytes(), state_.sessions.bytes());
   report_events(true);
 }
 

@@ -40,6 +40,8 @@ public:
   [[nodiscard]] bool has_new_forms() const { return has_new_forms_.load(std::memory_order_relaxed); }
   /// The memory of large values that are under way (uploads.hpp).
   [[nodiscard]] std::uint64_t upload_bytes() const { return upload_bytes_.load(std::memory_order_relaxed); }
+  /// An estimate of the memory for client sessions (sessions.hpp).
+  [[nodiscard]] std::uint64_t session_bytes() const { return session_bytes_.load(std::memory_order_relaxed); }
 
   /// The last entry that is applied, or an earlier one: whatever is read from now on sees it.
   [[nodiscard]] std::uint64_t applied() const { return applied_.load(std::memory_order_relaxed); }
@@ -62,7 +64,8 @@ public:
     return {at(0), at(1), at(2), at(3), at(4)};
   }
 
-  void note(const kv::databases& all, std::uint64_t upload_bytes) {
+  void note(const kv::databases& all, std::uint64_t upload_bytes, std::uint64_t session_bytes) {
+    session_bytes_.store(session_bytes, std::memory_order_relaxed);
     has_new_forms_.store(all.has_new_forms(), std::memory_order_relaxed);
     upload_bytes_.store(upload_bytes, std::memory_order_relaxed);
     for (unsigned number = 0; number < kv::databases::count; ++number) {
@@ -83,6 +86,7 @@ private:
   std::atomic<bool> is_full_{false};
   std::atomic<bool> has_new_forms_{false};
   std::atomic<std::uint64_t> upload_bytes_{0};
+  std::atomic<std::uint64_t> session_bytes_{0};
   std::atomic<std::uint64_t> applied_{0};
   mutable std::atomic<bool> are_wanted_{false};
   mutable std::array<std::atomic<std::uint64_t>, 5> limits_;

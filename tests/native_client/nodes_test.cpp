@@ -80,6 +80,7 @@ TEST_CASE("client: it uses TLS, logs in as a user, and reports a wrong password 
   CHECK(app.write({"INCR", "app:n"}, fault_patience).number == 1);
   CHECK(app.write({"INCR", "other"}, fault_patience).is_error("NOPERM"));
   CHECK(app.read({"INFO", "keyspace"}, fault_patience).text.find("db3:keys=1") != std::string::npos);
+  CHECK(app.read({"INFO", "memory"}, fault_patience).text.find("mem_client_sessions:2") != std::string::npos);
   config.password = "wrong";
   CHECK(client{config}.write({"INCR", "app:n"}, duration::max()).is_error("WRONGPASS"));
   config.certificates.ca = testing::test_authority{}.write(scratch / "stranger", ca.client()).ca;

@@ -102,7 +102,7 @@ TEST_CASE("client: a write goes to the next address unchanged, and the next writ
     }
     REQUIRE(working.stop().size() == 2);
     auto first = working.stop()[0];
-    CHECK(failing.stop() == std::vector{first});
+    CHECK(failing.stop() == std::vector<words>{first});
     CHECK(first == words{"TROUPE.ONCE", first.at(1), first.at(2), "1", "INCR", "n"});
     CHECK(first[1].size() == 16);
     first[3] = "2";

@@ -211,8 +211,8 @@ TEST_CASE("A restore that is stopped within a large key deletes that key, and sa
   REQUIRE(one.call(id, {"DEL", "list"}).number == 1);
 
   std::string why;
-  const auto restore = child_process::start(troupe_program, {"restore", file, "--at", at, "--timeout", "5s"},
-                                            one.scratch / "err", {}, why);
+  auto restore = child_process::start(troupe_program, {"restore", file, "--at", at, "--timeout", "5s"},
+                                      one.scratch / "err", {}, why);
   REQUIRE_MESSAGE(restore, why);
   // Memory is full right behind the first of a thousand parts.
   const auto replies = other.call_all({{"BLPOP", "list", "0"}, {"CONFIG", "SET", "maxmemory", "1"}}, fault_patience);

@@ -91,7 +91,8 @@ TEST_CASE("ONCE: a refused transaction ends, and runs nothing") {
       {"MULTI\r\nINCR n\r\nOBJECT ENCODING n\r\n" + once(1, "EXEC"), "differs from node to node"},
       {"MULTI\r\nINCR n\r\nBLPOP l 0\r\n" + once(1, "EXEC"), "may block"},
       {"MULTI\r\nINCR n\r\nTROUPE.ONCE short 600000 1 EXEC", "id is 16 random bytes"},
-      {"MULTI\r\n" + once(1, "INCR n\r\nEXEC"), "can only wrap EXEC; nothing was done\r\n-EXECABORT"}};
+      {"MULTI\r\n" + once(1, "INCR n\r\nEXEC"), "can only wrap EXEC; nothing was done\r\n-EXECABORT"},
+      {"MULTI\r\nINCR n\r\nINCR\r\n" + once(1, "EXEC"), "previous errors; this try did not run, but an earlier"}};
   for (const auto& [lines, cause] : refused) {
     const auto replies = node.ask(lines);
     CHECK_MESSAGE(replies.find(cause) != replies.npos, replies);
@@ -113,6 +114,17 @@ TEST_CASE("ONCE: permissions and keys are those of the wrapped command, and each
   CHECK(node.ask(once(1, "INCR m")).starts_with("-NOPERM"));
   CHECK(node.ask(once(1, "DEL n")).starts_with("-NOPERM"));
   CHECK(node.ask(once(1, "INCR n")) == ":2\r\n");
+}
+
+TEST_CASE("ONCE: a user who may only read stores no session, and does not raise the feature level") {
+  fake_gateway house;
+  const auto client = house.client_comes();
+  REQUIRE(house.asks(client, "ACL SETUSER reader on >pw ~* +@read +@transaction\r\n") == "+OK\r\n");
+  REQUIRE(house.asks(client, "AUTH reader pw\r\n") == "+OK\r\n");
+  CHECK(house.asks(client, once(1, "GET n\r\n")).starts_with("-NOPERM"));
+  CHECK(house.asks(client, "MULTI\r\nGET n\r\n" + once(1, "EXEC\r\n")).starts_with("+OK\r\n+QUEUED\r\n-NOPERM"));
+  CHECK(house.wanted_levels.empty());
+  CHECK(house.asks(client, "GET n\r\n") == "$-1\r\n");
 }
 
 TEST_CASE("ONCE: a write waits while writes are paused") {

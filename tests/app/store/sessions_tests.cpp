@@ -85,8 +85,8 @@ TEST_CASE("ONCE: a repeated number gets the stored reply, also an error, and a h
 TEST_CASE("ONCE: a retry may bring another seed") {
   replica one;
   one.apply(call({"SADD", "s", "a", "b", "c", "d"}));
-  const auto popped = one.once(1, call({"SPOP", "s"}, {0, false, 1}));
-  CHECK(one.once(1, call({"SPOP", "s"}, {0, false, 2})) == popped);
+  const auto popped = one.once(1, call({"SPOP", "s"}, {0, false, 1, 0, {}}));
+  CHECK(one.once(1, call({"SPOP", "s"}, {0, false, 2, 0, {}})) == popped);
   CHECK(one.apply(call({"SCARD", "s"})) == ":3\r\n");
 }
 
@@ -94,8 +94,8 @@ TEST_CASE("ONCE: a reused number and a number that goes back are refused, and th
   replica one;
   one.once(5, incr);
   const auto hash = one.store.state_hash();
-  for (const auto& other : {call({"INCR", "m"}), call({"DECR", "n"}), call({"INCR", "n"}, {1}),
-                            call({"INCR", "n"}, {0, true}), transaction({{"INCR", "n"}})})
+  for (const auto& other : {call({"INCR", "m"}), call({"DECR", "n"}), call({"INCR", "n"}, {1, false, {}, 0, {}}),
+                            call({"INCR", "n"}, {0, true, {}, 0, {}}), transaction({{"INCR", "n"}})})
     CHECK(is_error(one.once(5, other), "-ERR the session has used number 5", "this one did not"));
   CHECK(is_error(one.once(4, incr), "-ERR number 4 is below the session's last number, 5", "did not run"));
   CHECK(one.store.state_hash() == hash);
