@@ -52,9 +52,18 @@ std::variant<node_status, no_status> tool_client::choose(const std::function<boo
   std::size_t chosen = 0;
   std::string failures;
   bool is_login_slow = false;
-  for (std::size_t i = 0; i < count && most_useful != usefulness::preferred; ++i) {
+  // A short first round passes a frozen node soon. The full one follows only if no node has replied.
+  constexpr duration short_try = std::chrono::seconds{2};
+  const auto share = share_of(timeout_, count);
+  const std::size_t short_tries = count > 1 && share > 2 * short_try ? count : 0;
+  for (std::size_t tries = 0; tries < short_tries + count && most_useful != usefulness::preferred; ++tries) {
+    const auto i = tries % count;
+    if (tries == count && most_useful != usefulness::silent)
+      break;
+    if (i == 0)
+      failures.clear();
     nodes_.move_to(i);
-    const auto deadline = now() + share_of(timeout_, count);
+    const auto deadline = now() + (short_tries == 0 ? share : tries < count ? short_try : share - short_try);
     const auto tried = nodes_.try_once({{"TROUPE", "STATUS"}}, {deadline, deadline});
     const auto& reply = tried.replies.front();
     auto status = status_in(reply);
