@@ -70,6 +70,7 @@ void troupe_reads(node_call& c) {
     c.client.reads = {read_policy::kind::local};
   else
     return c.reply.error("ERR TROUPE READS takes LINEARIZABLE, or STALE and 0 to 86400000 milliseconds");
+  c.client.has_chosen_reads = true;
   c.reply.ok();
 }
 

@@ -17,10 +17,9 @@ void pipeline::reply_error(std::string_view text) {
   close_if_cut_off(text);
 }
 
-/// A Sentinel client looks for the master only when its connection ends. One that reads stale has chosen this node.
+/// A Sentinel client looks for the master only when its connection ends.
 void pipeline::close_if_cut_off(std::string_view error) {
-  if (error.starts_with("CLUSTERDOWN") && node_.sentinel.is_cut_off(node_.now)
-      && client_.reads.what != read_policy::kind::stale)
+  if (error.starts_with("CLUSTERDOWN") && node_.sentinel.is_cut_off(node_.now) && !client_.has_chosen_reads)
     client_.is_closing = true;
 }
 

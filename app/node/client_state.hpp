@@ -52,6 +52,7 @@ struct client_options {
   subscriptions subscribed;
   std::unique_ptr<caching_client> caching;        ///< CLIENT TRACKING; null if it is off.
   read_policy reads = {read_policy::kind::local}; ///< TROUPE READS.
+  bool has_chosen_reads = false;                  ///< It has sent TROUPE READS, so it wants this very node.
 };
 
 /// How far CLIENT KILL or LIST has come. It takes several steps among many clients.
