@@ -15,6 +15,9 @@ namespace troupe::resp {
 
 namespace {
 
+constexpr std::string_view bad_number =
+    "ERR a command's number in its session is an integer from 0 up, and follows the end; nothing was done";
+
 /// Returns the bytes of an id, which a client sends as they are or as hexadecimal digits.
 std::optional<std::string> session_id(std::string_view word) {
   if (word.size() == commands::session_id_bytes)
@@ -46,7 +49,7 @@ dispatch_result dispatch_wrapped(const connection_call& c) {
   const auto arguments = c.arguments.subspan(commands::wrapper_words);
   const auto* named = c.connection.node.table.find(arguments.front());
   if (named == nullptr)
-    return c.reject(unknown_command(arguments));
+    return c.reject(strict_integer(c[3]) ? unknown_command(arguments) : std::string{bad_number});
   const auto& row = commands::resolve(*named, arguments);
   if (const auto error = commands::check_arguments(row, arguments); !error.empty())
     return c.reject(error);
@@ -91,7 +94,7 @@ dispatch_result submit_once(const connection_call& c) {
   if (!end || *end <= 0)
     return wrapper.reject("ERR a session's end is a Unix time in milliseconds, as an integer; nothing was done");
   if (!number || *number < 0)
-    return wrapper.reject("ERR a command's number in its session is an integer from 0 up; nothing was done");
+    return wrapper.reject(bad_number);
   if (connection.multi.is_aborted())
     return c.error("EXECABORT Transaction discarded because of previous errors; this try did not run, but an earlier "
                    "one may have");

@@ -153,8 +153,9 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   if (!wrapped->error().empty())
     return refuse(wrapped->error());
   if (end_of_session(key) <= all.clock().now)
-    return refuse("SESSIONEXPIRED the session has ended: the cluster's time is "
-                  + std::to_string(all.clock().now).append(" ms").append(only_this_try));
+    return refuse("SESSIONEXPIRED the session has ended at " + std::to_string(end_of_session(key))
+                  + " ms, and the cluster's time is " + std::to_string(all.clock().now) + " ms"
+                  + std::string{only_this_try});
   const auto number = kv::ordered_at(head);
   const auto known = rows_.find(key);
   if (known && number <= kv::ordered_at(*known)) {

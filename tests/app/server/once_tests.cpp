@@ -52,6 +52,7 @@ TEST_CASE("ONCE: malformed arguments and commands that it cannot wrap are refuse
       {"TROUPE.ONCE -031323334353637383961626364656f 600000 1 INCR n", "id is 16 random bytes"},
       {"TROUPE.ONCE 0123456789abcdef soon 1 INCR n", "end is a Unix time"},
       {"TROUPE.ONCE 0123456789abcdef 0 1 INCR n", "end is a Unix time"},
+      {"TROUPE.ONCE 0123456789abcdef 600000 INCR n", "follows the end"},
       {"TROUPE.ONCE 0123456789abcdef 600000 -1 INCR n", "integer from 0 up"},
       {"TROUPE.ONCE 0123456789abcdef 600000 99999999999999999999 INCR n", "integer from 0 up"},
       {once(1, "BLPOP l 0"), "may block"},
