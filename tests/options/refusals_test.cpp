@@ -50,7 +50,7 @@ std::vector<std::string> bad_samples(const setting& of) {
     return {"", "a,", "a:7001", "a b", "URI:troupe://a/node/2", "fe80::1%eth0"};
   if (of.name == "user")
     return {"", "two words"};
-  if (of.name == "cluster" || of.name == "name")
+  if (of.name == "cluster" || of.name == "name" || of.name == "sentinel-name")
     return {"", "two words", "a/b", "a,b", "\"quoted", "\x1b[31mred", std::string(65, 'a'), "caf\xc3\xa9"};
   if (of.name == "log-level")
     return {"", "INFO", "verbose", "error ", "1"};

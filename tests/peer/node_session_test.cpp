@@ -41,8 +41,8 @@ public:
   }
   void lead() {
     core_.forgets_what_it_said();
-    for (int timeouts = 0; timeouts < 2 && !core_.core().is_leader(); ++timeouts)
-      core_.becomes_leader();
+    core_.disk_catches_up();
+    core_.becomes_leader();
     REQUIRE(core_.core().is_leader());
     finish_step();
   }

@@ -3,6 +3,8 @@
 #include "tests/process/freeze.hpp"
 #include "tests/programs/running_program.hpp"
 
+#include <fstream>
+
 namespace troupe::sentinel_tests {
 
 namespace {
@@ -117,7 +119,9 @@ TEST_CASE("Sentinel: redis-py, redis-rb, ioredis and node-redis go on when their
 
 TEST_CASE("Sentinel: they do so with a password, too") {
   NEEDS_NPM_PACKAGES();
-  watched_cluster three{{"--requirepass", "secret"}, "secret"};
+  const scratch_directory secrets;
+  std::ofstream{secrets / "password"} << "secret\n";
+  watched_cluster three{{"--password-file", secrets / "password"}, "secret"};
   CHECK(three.call(peer_id{1}, {"SENTINEL", "MASTERS"}).is_error("NOAUTH"));
   CHECK(three.call(peer_id{1}, {"SUBSCRIBE", "+switch-master"}).is_error("NOAUTH"));
   count_while_masters_are_killed(three);

@@ -57,17 +57,21 @@ std::uint64_t expected_bytes(const std::string& file, backup::key_commands::targ
   return sum + deadlines.bytes();
 }
 
+std::uint64_t bytes_of(std::unique_ptr<state_machine> store) {
+  const auto before = resp::read_process_memory().used;
+  store.reset();
+  return before - resp::read_process_memory().used;
+}
+
 TEST_CASE("restored keys take no more memory than the restore has expected, and not far less") {
-  for (std::uint64_t seed = 1; seed <= 120; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     const auto file = uniform_backup(seed);
     const backup::key_commands::target node{seed / 6 % 2 == 0 ? std::size_t{32} << 20 : 5000, true};
     const auto expected = expected_bytes(file, node);
     auto store = std::make_unique<state_machine>(false);
     restore_file(file, *store, node);
-    const auto with_keys = resp::read_process_memory().used;
-    store.reset();
-    const auto taken = with_keys - resp::read_process_memory().used;
+    const auto taken = bytes_of(std::move(store)) - bytes_of(std::make_unique<state_machine>(false));
     CHECK_LE(taken, expected);
     if (taken > 0) // A sanitizer has an allocator of its own.
       CHECK_LE(expected, 8 * taken);

@@ -33,6 +33,8 @@ struct first_of_three : fake_gateway {
     lead(2);
   }
 
+  /// A node without other members needs no leader to confirm its users.
+  void forget_members() { core.node().members.members.clear(); }
   void lead(std::uint64_t id) { step(event::leader_changed{peer_id{id}}); }
   std::string ask(const std::string& line) { return asks(client, line + "\r\n"); }
   std::string master() { return ask("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"); }
@@ -160,8 +162,11 @@ TEST_CASE("Sentinel's events do not overtake earlier replies") {
 
 TEST_CASE("A subscriber may send other commands only in RESP3, and is never idle") {
   first_of_three node;
+  node.forget_members();
   const auto modern = node.client_comes();
-  node.asks(modern, "CONFIG SET timeout 1\r\nHELLO 3\r\nSUBSCRIBE +sdown\r\n");
+  REQUIRE(node.ask("CONFIG SET timeout 1") == "+OK\r\n");
+  REQUIRE(node.asks(modern, "HELLO 3\r\n").starts_with('%'));
+  REQUIRE(node.asks(modern, "SUBSCRIBE +sdown\r\n") == confirmation("subscribe", "+sdown", 1, '>'));
   node.ask("SUBSCRIBE +sdown\r\nPSUBSCRIBE *");
   CHECK(node.ask("GET k").starts_with("-ERR Can't execute 'get': only (P|S)SUBSCRIBE"));
   CHECK(node.ask("PING\r\nPING a") == bulks("*2", {"pong", ""}) + bulks("*2", {"pong", "a"}));
@@ -194,8 +199,9 @@ TEST_CASE("Subscriptions to ordinary channels are refused, and so are too many")
 
 TEST_CASE("Subscriptions follow their user's channel rules") {
   first_of_three node;
+  node.forget_members();
   const auto admin = node.client_comes();
-  node.asks(admin, "ACL SETUSER app on nopass ~* +@connection +@pubsub &+switch*\r\n");
+  REQUIRE(node.asks(admin, "ACL SETUSER app on nopass ~* +@connection +@pubsub &+switch*\r\n") == "+OK\r\n");
   REQUIRE(node.ask("AUTH app x") == "+OK\r\n");
   CHECK(node.master().starts_with("*2"));
   for (const auto* line : {"SUBSCRIBE +switch-master +sdown", "PSUBSCRIBE +switch-m*"})

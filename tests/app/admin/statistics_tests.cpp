@@ -59,7 +59,7 @@ TEST_CASE("INFO tells the sections that were asked for, the usual ones, or all")
   all.begin_entry(1, 1000);
   all.at(0).put("a", "1");
   all.at(2).put("b", "1");
-  figures->note(all, 0);
+  figures->note(all, 0, 0);
   records.replica = figures;
   CHECK(info_text(status, records, "keyspace ", 0)
         == "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\ndb2:keys=1,expires=0,avg_ttl=0\r\n");
