@@ -34,6 +34,7 @@ class Session {
 }
 
 async function main([count, ...addresses]) {
+  if (!(count > 0) || addresses.length === 0) throw new Error("usage: node once.js COUNT HOST:PORT...");
   const session = new Session(addresses);
   for (let i = 0; i < Number(count); ++i) console.log(await session.write("INCR", "counted by ioredis"));
   session.close();

@@ -30,6 +30,8 @@ class Session:
                         or isinstance(error, redis.exceptions.ClusterDownError)):
                     raise
                 cause = error
+            except redis.AuthenticationError:
+                raise
             except (redis.ConnectionError, redis.TimeoutError) as error:
                 cause = error
             if time.monotonic() > give_up:
@@ -39,6 +41,8 @@ class Session:
 
 
 if __name__ == "__main__":
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
     session = Session(sys.argv[2:])
     for _ in range(int(sys.argv[1])):
         print(session.write("INCR", "counted by redis-py"), flush=True)
