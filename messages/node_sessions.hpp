@@ -19,7 +19,7 @@ struct session_id {
   uuid disk;
   std::uint64_t boot = 0;  ///< 0: the peer has no session.
   std::uint64_t start = 0; ///< The start id. It differs if a copy of the disk repeats a boot.
-  friend auto operator<=>(const session_id&, const session_id&) = default;
+  friend auto operator<=>(const session_id&, const session_id&) = default; // NOLINT(modernize-use-nullptr)
 };
 
 /// The content of an entry of kind `session`. It numbers the `count` commands behind it, from `first` on.

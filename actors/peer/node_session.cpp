@@ -74,7 +74,7 @@ void node_session::send() {
 }
 
 // A batch that was given up leaves a gap. Only an `ack` passes it, so the batches before it must end first.
-bool node_session::may_send(position batch) const {
+bool node_session::may_send(const position& batch) const {
   return batch == open_.begin() || std::prev(batch)->end() == batch->first;
 }
 
@@ -103,7 +103,7 @@ std::optional<refusal> node_session::send_copy(open_batch& batch) {
 }
 
 // A refusal describes one copy. The client receives it only if no other copy can have run.
-void node_session::handle_refusal(position batch, refusal why) {
+void node_session::handle_refusal(const position& batch, refusal why) {
   batch->may_have_run = (batch->may_have_run && !TROUPE_MUTANT(C8)) || why == refusal::uncertain;
   if (!batch->may_have_run && (why == refusal::busy || why == refusal::too_large))
     give_up(batch, why);
@@ -214,14 +214,14 @@ void node_session::close() {
     give_up(open_.begin(), refusal::stopped);
 }
 
-node_session::position node_session::give_up(position batch, refusal if_not_run) {
+node_session::position node_session::give_up(const position& batch, refusal if_not_run) {
   peer_.emit(client_reply{batch->who, batch->is_sent || batch->may_have_run ? refusal::uncertain : if_not_run});
   if (!batch->is_accepted && batch->end() == next_number_)
     next_number_ = batch->first; // Nobody has seen these numbers, so they need not leave a gap.
   return erase(batch);
 }
 
-node_session::position node_session::erase(position batch) {
+node_session::position node_session::erase(const position& batch) {
   open_bytes_ -= batch->commands.size();
   unsent_ -= batch->is_sent ? 0 : 1;
   return open_.erase(batch);

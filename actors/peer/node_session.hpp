@@ -50,14 +50,14 @@ private:
   using position = std::deque<open_batch>::iterator;
 
   [[nodiscard]] position find(std::uint64_t number);
-  [[nodiscard]] bool may_send(position batch) const;
+  [[nodiscard]] bool may_send(const position& batch) const;
   [[nodiscard]] std::optional<refusal> send_copy(open_batch& batch);
-  void handle_refusal(position batch, refusal why);
+  void handle_refusal(const position& batch, refusal why);
   void withdraw_copies();
   void resend_if_lost();
   [[nodiscard]] bool awaits_applier(const open_batch& batch) const;
-  position give_up(position batch, refusal if_not_run);
-  position erase(position batch);
+  position give_up(const position& batch, refusal if_not_run);
+  position erase(const position& batch);
 
   peer_context& peer_;
   client_requests& requests_;

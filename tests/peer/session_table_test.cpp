@@ -48,7 +48,7 @@ struct replica {
   replica() { apply({append(single_entry(entry_kind::level, encode_level(2)))}); }
 
   entry_batch append(entry_block block) {
-    const auto batch = entry_batch::stamp(std::move(block), term, next, 0);
+    auto batch = entry_batch::stamp(std::move(block), term, next, 0);
     next = batch.last().next();
     return batch;
   }
