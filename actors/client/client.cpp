@@ -75,6 +75,7 @@ resp_reply client::write(const std::vector<std::string>& command, duration timeo
   if (auto refused = refusal_of(command))
     return std::move(*refused);
   auto& session = parts_->session;
+  // The cluster compares a session's end with real time, and ids must differ between processes.
   if (const auto now = std::chrono::system_clock::now(); !session || !session->is_fresh(now)) {
     std::random_device dice;
     session.emplace(draw_uuid(dice), now);
