@@ -126,6 +126,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
                         made.recovered.last > log_index{});
   }
   made.is_state_hashed = parts.machine && parts.machine->state_hash().has_value();
+  made.machine = parts.machine;
   made.has_state_views = bool{parts.machine};
   // A service says when, and means it (the course's Snapshot()).
   if (parts.service && made.options.snapshots == snapshot_policy{}) {

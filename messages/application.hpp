@@ -99,9 +99,29 @@ struct load_snapshot {
 /// Answered by `state_view_taken`.
 struct take_state_view {};
 
-using applier_request = std::variant<apply_entries, answer_queries, load_snapshot, take_state_view>;
+/// A leader's block with requests, and the place that it will have in the log. Answered by `evaluation_begun`, and then
+/// by `entries_evaluated`.
+struct evaluate_entries {
+  std::uint64_t epoch = 0;              ///< While it stays the same, the log has taken all earlier results.
+  std::vector<entry_batch> uncommitted; ///< The log behind the last `apply_entries`.
+  entry_block block;
+  log_position first;
+  std::int64_t leader_time = 0;
+  duration time_limit{};
+  std::size_t proposal_bytes = 0;
+};
 
-/// An applier's timers: its next turn has come, or a query has waited long.
+/// The applier has caught up, and calls `state_machine::evaluate` next.
+struct evaluation_begun {};
+
+/// The entries that replace the first ones of the block. Empty if the applier has dropped the work.
+struct entries_evaluated {
+  entry_block block;
+};
+
+using applier_request = std::variant<apply_entries, answer_queries, load_snapshot, take_state_view, evaluate_entries>;
+
+/// An applier's timers: its next turn has come, or a query or the tip has waited long.
 struct apply_due {};
 struct held_due {};
 

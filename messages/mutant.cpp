@@ -84,6 +84,15 @@ constexpr std::array rows{
     mutant_row{mutant::F1, "F1", "the level entry precedes a member's promise", "-"},
     mutant_row{mutant::F2, "F2", "a snapshot omits the feature level", "-"},
     mutant_row{mutant::F3, "F3", "a new member joins before it has promised the level", "-"},
+    mutant_row{mutant::V1, "V1", "the tip shares the store's generation", "-"},
+    mutant_row{mutant::V2, "V2", "the tip lacks blocked clients", "-"},
+    mutant_row{mutant::V3, "V3", "the tip runs a repeated command", "-"},
+    mutant_row{mutant::V4, "V4", "the tip outlives an aborted script", "-"},
+    mutant_row{mutant::V5, "V5", "the tip outlives its term", "-"},
+    mutant_row{mutant::V6, "V6", "an evaluated entry gets a later time", "-"},
+    mutant_row{mutant::V7, "V7", "a proposal passes an evaluation", "-"},
+    mutant_row{mutant::V8, "V8", "the effects of a script get another seed", "-"},
+    mutant_row{mutant::V9, "V9", "the effects of a script omit PFCOUNT", "-"},
 };
 
 } // namespace

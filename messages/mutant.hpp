@@ -94,6 +94,15 @@ enum class mutant : std::uint8_t {
   F1,
   F2,
   F3,
+  V1,
+  V2,
+  V3,
+  V4,
+  V5,
+  V6,
+  V7,
+  V8,
+  V9,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

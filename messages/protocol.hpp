@@ -164,7 +164,7 @@ using disk_worker_actor =
 using applier_actor =
     caf::typed_actor<caf::reacts_to<apply_entries>, caf::reacts_to<answer_queries>, caf::reacts_to<load_snapshot>,
                      caf::reacts_to<take_state_view>, caf::reacts_to<state_built>, caf::reacts_to<apply_due>,
-                     caf::reacts_to<held_due>>;
+                     caf::reacts_to<held_due>, caf::reacts_to<evaluate_entries>>;
 
 using founding_watcher = caf::typed_actor<caf::reacts_to<founding_news>>;
 
@@ -199,7 +199,8 @@ using peer_actor =
                         caf::reacts_to<snapshot_checked>, caf::reacts_to<piece_read>, caf::reacts_to<piece_stored>,
                         caf::reacts_to<reception_failed>, caf::reacts_to<follower_heard>, caf::reacts_to<fetch_entries>,
                         caf::reacts_to<fetch_piece>, caf::reacts_to<deadline_due>, caf::reacts_to<session_answers>,
-                        caf::reacts_to<flush_due>, caf::reacts_to<founding_news>, caf::reacts_to<lost_request>>;
+                        caf::reacts_to<flush_due>, caf::reacts_to<founding_news>, caf::reacts_to<lost_request>,
+                        caf::reacts_to<evaluation_begun>, caf::reacts_to<entries_evaluated>>;
 
 } // namespace troupe
 
@@ -244,6 +245,9 @@ TROUPE_LOCAL_MESSAGE(apply_entries)
 TROUPE_LOCAL_MESSAGE(answer_queries)
 TROUPE_LOCAL_MESSAGE(apply_due)
 TROUPE_LOCAL_MESSAGE(held_due)
+TROUPE_LOCAL_MESSAGE(evaluate_entries)
+TROUPE_LOCAL_MESSAGE(evaluation_begun)
+TROUPE_LOCAL_MESSAGE(entries_evaluated)
 TROUPE_LOCAL_MESSAGE(applied)
 TROUPE_LOCAL_MESSAGE(session_answers)
 TROUPE_LOCAL_MESSAGE(leader_news)

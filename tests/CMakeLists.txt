@@ -34,7 +34,7 @@ function(troupe_tests name)
   if(name MATCHES "^(app|persistence|process|redis|loop|options|clients|links)$")
     troupe_unity_by_folder(${name}_tests)
   endif()
-  if(name STREQUAL security)
+  if(name MATCHES "^(security|lua)$")
     set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF) # The library and the tests both have an `outcome`.
   endif()
   if(NOT name MATCHES "^(persistence|stories)$")
@@ -81,6 +81,7 @@ if(TARGET troupe_app_cli)
   target_compile_definitions(redis_tests PRIVATE TROUPE_REDIS_COMMANDS="${CMAKE_CURRENT_SOURCE_DIR}/redis")
   # The others share names with these.
   set_source_files_properties(redis/backup_files_tests.cpp redis/server_replies_tests.cpp redis/three_nodes.cpp
+                              redis/scripts_tests.cpp
                               PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()
 if(TARGET troupe_app_cli)
@@ -125,7 +126,7 @@ endif()
 if(TARGET troupe)
   troupe_tests(labs CAF LINK troupe_story_support troupe_app)
   # These start the program itself.
-  foreach(name process clients programs hosts sim security native_client)
+  foreach(name process clients programs hosts sim security native_client lua)
     troupe_tests(${name} LINK troupe_app_cli nlohmann_json::nlohmann_json)
     if(TARGET ${name}_tests)
       target_compile_definitions(${name}_tests PRIVATE TROUPE_PROGRAM="$<TARGET_FILE:troupe>")

@@ -35,6 +35,7 @@ public:
             from_peer<answer_queries>(),
             from_peer<load_snapshot>(),
             from_peer<take_state_view>(),
+            from_peer<evaluate_entries>(),
             [this](state_built& m) { step(std::move(m)); },
             [this](apply_due m) { step(m); },
             [this](held_due m) { step(m); }};

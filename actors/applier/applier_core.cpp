@@ -140,6 +140,10 @@ void applier_core::finish_front() {
   const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
   const auto offset = level_ >= 2 ? machine_->time_offset() : std::nullopt;
   out_.to_peer.emplace_back(applied{group_, applied_, batch != nullptr ? batch->bytes() : 0, hashed, level_, offset});
+  if (tip_ && batch != nullptr) {
+    tip_->add(batch->batches());
+    drop_old_tip();
+  }
   work_.pop_front();
   while (!held_.empty() && held_.begin()->first <= applied_)
     handle(std::move(held_.extract(held_.begin()).mapped()));
@@ -170,8 +174,7 @@ void applier_core::handle(answer_queries request) {
   } else if (held_.size() >= max_held_) {
     out_.replies.push_back({request.who, refusal::busy});
   } else {
-    if (!std::exchange(is_held_timer_set_, true))
-      out_.held_due_at = request.who.deadline;
+    wake_at(request.who.deadline);
     held_.emplace(request.at, request);
   }
 }
@@ -185,12 +188,51 @@ void applier_core::handle(held_due) {
       out_.held_due_at = std::min(each.who.deadline, out_.held_due_at.value_or(instant::max()));
   std::erase_if(held_, [this](const auto& each) { return each.second.who.deadline <= now_; });
   is_held_timer_set_ = !held_.empty();
+  drop_old_tip();
+}
+
+void applier_core::wake_at(instant due) {
+  if (!std::exchange(is_held_timer_set_, true))
+    out_.held_due_at = due;
 }
 
 void applier_core::advance(queries& batch) {
   answer(batch.advance(*machine_));
   if (batch.is_done())
     work_.pop_front();
+}
+
+// -- requests --------------------------------------------------------------------------------------------------------
+
+// Each call does one step that may take long, so that the next one knows the time.
+void applier_core::advance(evaluation_workload& block) {
+  const auto& asked = block.asked;
+  if (!std::exchange(block.has_tip, true)) {
+    if (tip_ && (tip_->ends_at() <= now_ || (tip_->epoch() != asked.epoch && !TROUPE_MUTANT(V5))))
+      tip_.reset();
+    if (!tip_)
+      tip_.emplace(*machine_, tip::origin{applied_, level_, sessions_, asked.epoch}, now_);
+    tip_->add(asked.uncommitted);
+  } else if (!block.began_at) {
+    if (tip_->catch_up(now_))
+      return;
+    block.began_at = now_;
+    out_.to_peer.emplace_back(evaluation_begun{});
+  } else if (block.advance(*tip_, now_)) {
+    out_.to_peer.emplace_back(entries_evaluated{block.done.take()});
+    work_.pop_front();
+    if (tip_->is_spoiled())
+      tip_.reset();
+    drop_old_tip();
+  }
+}
+
+// A tip keeps replaced values in memory, so it must also end while no entries come.
+void applier_core::drop_old_tip() {
+  const auto* block = work_.empty() ? nullptr : std::get_if<evaluation_workload>(&work_.front());
+  if (!tip_ || (block != nullptr && block->has_tip))
+    return;
+  tip_->ends_at() <= now_ ? tip_.reset() : wake_at(tip_->ends_at());
 }
 
 // -- snapshots -------------------------------------------------------------------------------------------------------
@@ -203,6 +245,7 @@ void applier_core::advance(take_state_view) {
 
 // The disk worker builds the state beside the present one. All work behind it waits.
 void applier_core::advance(const load_snapshot& request) {
+  tip_.reset();
   if (!built_.state) {
     waits_ = !skip_to_newest_snapshot();
     if (waits_)
@@ -250,6 +293,8 @@ void applier_core::abandon_front(refusal for_queries) {
     out_.replies.push_back({reads->unanswered(), for_queries});
   } else if (std::holds_alternative<take_state_view>(work_.front())) {
     out_.to_peer.emplace_back(state_view_taken{group_, {}, nullptr});
+  } else if (std::holds_alternative<evaluation_workload>(work_.front())) {
+    out_.to_peer.emplace_back(entries_evaluated{});
   }
   work_.pop_front();
 }
@@ -260,6 +305,7 @@ void applier_core::handle(stop_peer) {
   for (const auto& [index, each] : std::exchange(held_, {}))
     out_.replies.push_back({each.who, refusal::stopped});
   out_.to_peer.clear();
+  tip_.reset();
   machine_ = service_ = nullptr;
   built_ = {};
 }

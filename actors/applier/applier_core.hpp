@@ -2,6 +2,7 @@
 /// Applies committed entries and answers queries, in the order of their arrival.
 #pragma once
 
+#include "actors/applier/tip.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
 #include "messages/snapshots.hpp"
@@ -18,7 +19,7 @@ struct service_done {};
 
 struct applier_output {
   std::vector<client_reply> replies;
-  std::vector<std::variant<applied, state_view_taken, session_answers>> to_peer;
+  std::vector<std::variant<applied, state_view_taken, session_answers, evaluation_begun, entries_evaluated>> to_peer;
   std::optional<build_state> build;       ///< The disk worker answers with `state_built`.
   std::shared_ptr<built_state> old_state; ///< To be freed elsewhere, because that takes time.
   std::vector<std::variant<applied_command, installed_snapshot>> to_service; ///< `service_done` is to follow.
@@ -52,7 +53,7 @@ private:
   class service_machine;
   using entries = entries_workload<awaiting>;
   using queries = query_workload<awaiting>;
-  using work = std::variant<entries, queries, load_snapshot, take_state_view>;
+  using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload>;
 
   void handle(apply_entries request) {
     own_ = request.own;
@@ -61,6 +62,7 @@ private:
   void handle(answer_queries request);
   void handle(load_snapshot request) { work_.emplace_back(request); }
   void handle(take_state_view request) { work_.emplace_back(request); }
+  void handle(evaluate_entries request) { work_.emplace_back(evaluation_workload{std::move(request)}); }
   void handle(state_built built);
   void handle(service_done);
   void handle(apply_due) { waits_ = false; }
@@ -73,6 +75,9 @@ private:
   void advance(queries& batch);
   void advance(const load_snapshot& request);
   void advance(take_state_view);
+  void advance(evaluation_workload& block);
+  void drop_old_tip();
+  void wake_at(instant due);
   void answer(answered_portion<awaiting> portion);
   void execute(const entry_view& entry);
   void open_header(const entry_view& entry);
@@ -92,6 +97,7 @@ private:
   feature_level level_ = 1; ///< In force behind the last entry that was executed.
   session_table sessions_;
   awaited_commands own_;
+  std::optional<tip> tip_; ///< Only at a leader that has just evaluated requests.
   std::deque<work> work_;
   bool waits_ = false; ///< For the service, the disk worker, or its next turn.
   state_built built_;  ///< For the snapshot at the front of `work_`.

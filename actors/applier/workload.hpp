@@ -71,6 +71,7 @@ public:
   [[nodiscard]] bool is_done() const { return run_ == runs_.size(); }
   [[nodiscard]] log_index last() const { return batches_.back().last(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] const std::vector<entry_batch>& batches() const { return batches_; }
   /// Returns the batch that holds the entry at `index`, which must be one of these.
   [[nodiscard]] const entry_batch& batch_of(log_index index) const {
     return *std::ranges::lower_bound(batches_, index, {}, &entry_batch::last);

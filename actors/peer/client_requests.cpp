@@ -25,6 +25,13 @@ bool is_of_clients(const client_batch& batch) {
   return true;
 }
 
+bool holds_requests(const state_machine& machine, const entry_block& block) {
+  for (entry_iterator next{block.payload.view(), {}}; next != entry_iterator{}; ++next)
+    if (const auto entry = *next; entry.kind == entry_kind::command && machine.needs_evaluation(entry.content))
+      return true;
+  return false;
+}
+
 /// A follower asks for the read index with a query of one empty entry.
 bool asks_for_index(const client_batch& batch) {
   return batch.who.is_forwarded() && batch.what == operation::query
@@ -44,7 +51,7 @@ void client_requests::refuse(const std::vector<awaiting>& all, refusal why) {
 
 start_reply client_requests::handle(const start& request) {
   const auto why = propose(single_entry(entry_kind::command, request.command.view()));
-  return {why ? log_index{} : peer_.state.log.last_index(), peer_.state.term(), !why, why};
+  return {why ? log_index{} : last_accepted(), peer_.state.term(), !why, why};
 }
 
 void client_requests::handle(client_batch batch) {
@@ -76,9 +83,10 @@ std::optional<refusal> client_requests::propose(const entry_block& block) {
   if (peer_.core.is_leader() && proposed_bytes(block) <= limits.proposal_bytes
       && !unapplied_.has_room(bytes, limits.uncommitted_bytes + limits.apply_backlog_bytes))
     return refusal::busy;
-  const auto why = peer_.core.step(raft_event::propose{block}, peer_.now).refused;
+  const bool has_requests = peer_.machine && holds_requests(*peer_.machine, block);
+  const auto why = peer_.core.step(raft_event::propose{block, has_requests}, peer_.now).refused;
   if (!why)
-    unapplied_.accept(peer_.state.log.last_index(), bytes);
+    unapplied_.accept(last_accepted(), bytes);
   return why;
 }
 
@@ -89,7 +97,7 @@ std::optional<refusal> client_requests::take_as_leader(client_batch batch) {
     if (const auto why = propose(batch.block))
       return why;
     who.count -= has_header(batch.block) ? 1 : 0; // A header gets no answer.
-    who.first = log_index{peer_.state.log.last_index().value() - who.count + 1};
+    who.first = last_accepted().next() - who.count;
     who.term = peer_.state.term();
     line_.push(std::move(who));
     return std::nullopt;

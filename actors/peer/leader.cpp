@@ -32,18 +32,28 @@ void leader::end(refusal why) {
 
 // -- commands and reads ----------------------------------------------------------------------------------------------
 
-std::optional<refusal> leader::propose(entry_block block) {
+std::optional<refusal> leader::propose(entry_block block, bool has_requests) {
   const auto& limits = peer_.options.limits;
   if (proposed_bytes(block) > limits.proposal_bytes)
     return refusal::too_large;
-  const bool is_over_bound =
-      !uncommitted_.empty() && uncommitted_bytes_ + block.payload.size() > limits.uncommitted_bytes;
+  const auto open_bytes = uncommitted_bytes_ + held_.bytes();
+  const bool is_over_bound = open_bytes > 0 && open_bytes + block.payload.size() > limits.uncommitted_bytes;
   if ((is_over_bound && !TROUPE_MUTANT(R8)) || !has_room_at_quorum())
     return refusal::busy;
   if (!keep_time())
     return refusal::no_leader;
-  append(std::move(block));
+  append(std::move(block), has_requests);
   return std::nullopt;
+}
+
+void leader::handle(const raft_event::evaluated& event) {
+  const auto present = [this] { return peer_.clock.stamp(peer_.log.last_time(), peer_.now); };
+  held_.drop(event.block.count);
+  append_at(event.block, TROUPE_MUTANT(V6) ? present() : std::max(event.leader_time, peer_.log.last_time()));
+  while (!held_.empty() && !held_.has_requests_first() && has_room_for(held_.front())) {
+    append_at(held_.front(), present());
+    held_.drop(held_.front().count);
+  }
 }
 
 // Otherwise clients would wait for as long as disks are full. With no full disk, `tick` notices a lost quorum.
@@ -70,12 +80,19 @@ bool leader::keep_time() {
   offset_entries_ = is_repeat ? std::min(4 * offset_entries_, 64U) : 1; // Each removes some of the keys that are due.
   for (unsigned i = 0; i < offset_entries_; ++i)
     append(single_entry(entry_kind::time_offset, encode_time_offset(*time.offset)));
-  sets_time_back_at_ = peer_.log.last_index();
+  sets_time_back_at_ = last_accepted();
   return false;
 }
 
-void leader::append(entry_block block) {
-  const auto time = peer_.clock.stamp(peer_.log.last_time(), peer_.now);
+// A request is evaluated for one place in the log, so nothing may pass it.
+void leader::append(entry_block block, bool has_requests) {
+  if (has_requests || (!held_.empty() && !TROUPE_MUTANT(V7)))
+    held_.push(std::move(block), has_requests);
+  else
+    append_at(std::move(block), peer_.clock.stamp(peer_.log.last_time(), peer_.now));
+}
+
+void leader::append_at(entry_block block, std::int64_t time) {
   const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time);
   uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), batch.size_bytes()).second;
   peer_.append(batch);

@@ -2,6 +2,7 @@
 /// The leader takes commands and reads, and commits what a quorum has (paper §5.3, §5.4).
 #pragma once
 
+#include "actors/peer/held_blocks.hpp"
 #include "actors/peer/quorum.hpp"
 #include "actors/peer/raft_state.hpp"
 
@@ -33,7 +34,8 @@ public:
   /// Fails the reads that wait. It is the last call.
   void end(refusal why);
 
-  [[nodiscard]] std::optional<refusal> propose(entry_block block);
+  [[nodiscard]] std::optional<refusal> propose(entry_block block, bool has_requests = false);
+  void handle(const raft_event::evaluated& event);
   [[nodiscard]] std::optional<refusal> read(const raft_event::read& request);
   void flush();
   /// Sets or corrects log time. Returns false while commands must wait for that.
@@ -57,6 +59,13 @@ public:
 
   [[nodiscard]] const std::map<peer_id, follower_progress>& followers() const { return followers_; }
   [[nodiscard]] bool is_current(peer_id id, term_number term, std::uint32_t incarnation) const;
+  [[nodiscard]] const held_blocks& held() const { return held_; }
+  /// Returns whether a held block may enter the log now. Effects can be larger than the requests that were accepted.
+  [[nodiscard]] bool has_room_for(const entry_block& block) const {
+    return uncommitted_.empty() || uncommitted_bytes_ + block.payload.size() <= peer_.options.limits.uncommitted_bytes;
+  }
+  /// Returns the index of the last entry that it has accepted, in the log or held back.
+  [[nodiscard]] log_index last_accepted() const { return peer_.log.last_index() + held_.count(); }
   [[nodiscard]] bool wants_flush() const { return !peer_.disk.unwritten().empty() || reads_.has_fresh(); }
   /// It takes nothing new then.
   [[nodiscard]] bool is_handing_over() const { return transfer_ || !peer_.members().is_voter(peer_.self); }
@@ -81,7 +90,8 @@ private:
   [[nodiscard]] T at_quorum(T follower_progress::*field, T own) const {
     return quorum_value(peer_.members(), [&](peer_id id) { return id == peer_.self ? own : followers_.at(id).*field; });
   }
-  void append(entry_block block);
+  void append(entry_block block, bool has_requests = false);
+  void append_at(entry_block block, std::int64_t time);
   void confirm_reads();
   [[nodiscard]] bool is_connected(const follower_progress& one) const;
   [[nodiscard]] bool is_idle() const;
@@ -102,6 +112,7 @@ private:
   log_index before_term_ = peer_.log.last_index();            ///< Entries behind it are of the leader's own term.
   std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each such batch.
   std::size_t uncommitted_bytes_ = 0;
+  held_blocks held_;
   read_index reads_;
   std::uint64_t acknowledged_round_ = 0; ///< The newest read round that a quorum has echoed.
   instant began_at_ = peer_.now;

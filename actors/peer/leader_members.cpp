@@ -21,7 +21,7 @@ std::string leader::why_not_now(const change_request& request) const {
   if (peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty())
     return "a change of members is under way, and no majority has it yet";
   if (request.what != change_request::kind::catch_up)
-    return {};
+    return held_.empty() ? "" : "the leader is evaluating requests"; // A configuration counts from its `append` on.
   for (const auto& [id, one] : peer_.history.newest().members) {
     if (one.is_invited())
       return node_name(id) + " is invited, and has not joined yet";
@@ -81,7 +81,8 @@ void leader::append_configuration(const membership& next) {
 /// What a leader does unasked: it ends a joint configuration, leaves if it is removed, and promotes learners.
 next_role leader::advance_change() {
   const auto& present = peer_.history.newest();
-  if (present.version == 0 || peer_.commit < peer_.history.newest_index() || peer_.commit <= before_term_)
+  if (present.version == 0 || peer_.commit < peer_.history.newest_index() || peer_.commit <= before_term_
+      || !held_.empty())
     return {};
   const auto& learners = peer_.members().learners;
   const auto ready =

@@ -46,7 +46,7 @@ void leader::advance_transfer() {
     peer_.warn("event=handover_failed why=\"nobody took over in time\"");
     transfer_.reset();
   }
-  if (!transfer_ || peer_.commit != peer_.log.last_index() || reads_.size() > 0)
+  if (!transfer_ || peer_.commit != last_accepted() || reads_.size() > 0)
     return;
   auto& [wanted, until, asked, asked_at] = *transfer_;
   const auto next = std::max(successor(wanted, true, asked), successor(wanted)); // Another one than the last time.

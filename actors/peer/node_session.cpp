@@ -91,7 +91,7 @@ std::optional<refusal> node_session::send_copy(open_batch& batch) {
   } else if (const auto why = requests_.propose(block)) {
     return why;
   } else {
-    batch.last = peer_.state.log.last_position();
+    batch.last = {peer_.state.term(), requests_.last_accepted()};
   }
   if (&batch == &open_.front())
     silence_ = {peer_.now};

@@ -41,6 +41,8 @@ public:
             on<session_answers>(),
             on<forward>(),
             on<forward_reply>(),
+            on<evaluation_begun>(),
+            on<entries_evaluated>(),
             on<request_vote>(),
             on<vote_reply>(),
             on<install_snapshot>(),
@@ -157,6 +159,7 @@ private:
       send(each, levels);
   }
   void carry_out(const fact& line) { log_fact(parts_.self, parts_.group, line); }
+  void carry_out(const fatal_error& error) { parts_.on_fatal(error.words); }
   void carry_out(const membership& members) {
     for (const auto& each : watchers_)
       if (each)

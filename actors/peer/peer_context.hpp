@@ -39,10 +39,15 @@ struct make_promise {
   feature_level level;
 };
 
+/// The node cannot go on.
+struct fatal_error {
+  std::string words;
+};
+
 /// A `membership` says that this configuration is committed. A `flush` is to come back behind what is in the mailbox.
 using peer_action = std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply,
                                  start_replicator, stop_replicator, to_replicator, set_timer, raft_event::flush,
-                                 membership, change_ended, make_promise, level_state, level_reply, fact>;
+                                 membership, change_ended, make_promise, level_state, level_reply, fact, fatal_error>;
 
 struct peer_output {
   std::vector<peer_action> actions; ///< To be carried out in this order.
@@ -55,6 +60,7 @@ struct peer_context {
   const raft_state& state = core.state();
   instant now{};
   peer_output out = {};
+  std::shared_ptr<const state_machine> machine = {}; ///< Only for `needs_evaluation`. May be null.
 
   void emit(auto action) {
     out.actions.reserve(4);

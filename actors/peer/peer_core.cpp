@@ -8,6 +8,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
     : raft_{parts.self, parts.group, parts.members, parts.recovered, parts.options}, peer_{raft_, state_, now},
       session_{peer_, requests_, parts.session}, snapshots_{peer_, parts.recovered, parts.has_state_views},
       is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels} {
+  peer_.machine = parts.machine;
   if (parts.levels.own.promised >= 2)
     raft_.expect_time_offset();
 }
@@ -46,6 +47,8 @@ void peer_core::pass_on(raft_output& out) {
 // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
 peer_output peer_core::finish_step() {
   session_.send();
+  while (const auto entries = evaluations_.advance(feed_.fed_index()))
+    run_raft(*entries);
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
   const auto due = std::min({raft_.next_deadline(), requests_.deadline(), session_.deadline(), levels_.deadline(),
@@ -75,7 +78,9 @@ void peer_core::handle(raft_event::flush event) {
 void peer_core::handle(const deadline_due& timer) {
   if (timer.epoch != timer_epoch_)
     return;
-  run_raft(raft_event::tick{std::exchange(timer_due_, instant::max())});
+  const auto due = std::exchange(timer_due_, instant::max());
+  run_raft(raft_event::tick{due});
+  watch_evaluation(std::max(peer_.now - due, duration::zero()));
   requests_.tick();
   session_.tick();
   snapshots_.look();
@@ -292,6 +297,13 @@ void peer_core::handle(const applied& report) {
     hash_due_ = report.up_to + every;
     run_raft(raft_event::propose{single_entry(entry_kind::state_hash, encode(hashed_))});
   }
+}
+
+// A node whose applier is stuck answers nobody.
+void peer_core::watch_evaluation(duration late) {
+  evaluations_.tick(late);
+  if (evaluations_.is_stuck() && raft_.is_leader() && !raft_.is_handing_over())
+    run_raft(hand_over{nobody});
 }
 
 void peer_core::handle(const take_snapshot& offer) {

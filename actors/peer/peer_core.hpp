@@ -4,6 +4,7 @@
 
 #include "actors/peer/apply_feed.hpp"
 #include "actors/peer/clock_warnings.hpp"
+#include "actors/peer/evaluations.hpp"
 #include "actors/peer/snapshot_schedule.hpp"
 #include "messages/founding.hpp"
 
@@ -19,6 +20,7 @@ struct peer_core_parts {
   bool is_state_hashed = false; ///< Its state machine has a checksum of its state.
   level_options levels = {};
   session_id session = {};
+  std::shared_ptr<const state_machine> machine = {}; ///< Tells which commands need evaluation. Null: none does.
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.
@@ -100,6 +102,9 @@ private:
   void handle(const fetch_entries& request) { feed_.handle(request); }
   void handle(const log_read& read) { feed_.handle(read); }
   void handle(const applied& report);
+  void handle(evaluation_begun event) { evaluations_.handle(event); }
+  void handle(entries_evaluated&& result) { evaluations_.handle(std::move(result)); }
+  void watch_evaluation(duration late);
 
   void handle(const take_snapshot& offer);
   void handle(const state_view_taken& taken) { snapshots_.handle(taken); }
@@ -132,6 +137,7 @@ private:
   client_requests requests_{peer_};
   node_session session_;
   apply_feed feed_{peer_, requests_, session_};
+  evaluations evaluations_{peer_};
   snapshot_schedule snapshots_;
   std::map<peer_id, actor_address> others_;
   std::map<peer_id, std::pair<term_number, std::uint32_t>> replicators_; ///< Each one's term and incarnation.

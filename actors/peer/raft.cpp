@@ -257,13 +257,18 @@ void raft::handle(raft_event::check_time) {
     peer_.out.refused = refusal::no_leader;
 }
 
+void raft::handle(const raft_event::evaluated& event) {
+  if (is_leader())
+    leading()->handle(event);
+}
+
 void raft::handle(raft_event::restart_replicator event) {
   if (is_leader())
     leading()->restart_replicator(event.follower);
 }
 
 void raft::handle_always(const raft_event::propose& event) {
-  peer_.out.refused = serves() ? leading()->propose(event.block) : why_not_served();
+  peer_.out.refused = serves() ? leading()->propose(event.block, event.has_requests) : why_not_served();
 }
 
 void raft::handle_always(const raft_event::read& event) {

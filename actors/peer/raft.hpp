@@ -82,6 +82,7 @@ private:
   void handle(raft_event::tick event);
   void handle(raft_event::flush);
   void handle(raft_event::check_time);
+  void handle(const raft_event::evaluated& event);
   void handle(raft_event::committed event);
   void handle(raft_event::compact event);
   void handle(raft_event::restart_replicator event);

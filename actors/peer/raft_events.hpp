@@ -23,6 +23,12 @@ struct tick {
 /// Commands enter the leader's log at once. They reach disk and followers with the next `flush`.
 struct propose {
   entry_block block;
+  bool has_requests = false; ///< The leader holds it back, with all later blocks, until `evaluated` replaces it.
+};
+/// Replaces the first entries of the first held block, and appends them with this log time.
+struct evaluated {
+  entry_block block;
+  std::int64_t leader_time = 0;
 };
 /// Asks whether the leader's log time is ready for commands. `refused` is set if it is not.
 struct check_time {};

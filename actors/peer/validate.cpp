@@ -38,6 +38,8 @@ std::string validate(const peer_options& options) {
                    times.election_timeout_min);
   if (options.client_deadline <= none)
     return must_be("client_deadline", options.client_deadline, "more than", "nothing", none);
+  if (options.evaluation_limit <= none)
+    return must_be("evaluation_limit", options.evaluation_limit, "more than", "nothing", none);
   if (limits.request_bytes == 0 || limits.request_entries == 0 || limits.in_flight_bytes == 0
       || limits.in_flight_entries == 0 || limits.in_flight_requests == 0)
     return "limits.request_* and limits.in_flight_* must be at least 1: nothing could ever be replicated";

@@ -95,8 +95,12 @@ void memory(const info_writer& to) {
   to.line("allocator_active", seen.held);
   to.line("allocator_resident", seen.resident);
   to.bytes("total_system_memory", seen.machine);
-  to.none({"used_memory_lua", "used_memory_scripts", "number_of_cached_scripts", "number_of_functions",
-           "number_of_libraries"});
+  to.none({"used_memory_lua"});
+  const auto scripts = to.node.replica ? to.node.replica->scripts() : std::array<std::uint64_t, 4>{};
+  to.line("used_memory_scripts", scripts[0]);
+  to.line("number_of_cached_scripts", scripts[1]);
+  to.line("number_of_functions", scripts[2]);
+  to.line("number_of_libraries", scripts[3]);
   to.line("mem_not_counted_for_evict", to.node.log_window_bytes);
   to.line("mem_client_sessions", to.node.replica ? to.node.replica->session_bytes() : 0);
   to.bytes("maxmemory", to.node.settings.now().max_memory);

@@ -1,77 +1,55 @@
-// FUNCTION and SCRIPT, with the replies of a server that has no functions or scripts and accepts none.
+// The containers SCRIPT and FUNCTION, and their subcommands that the node answers. app/commands/scripts has the others.
 #include "app/admin/node_call.hpp"
-
-#include <algorithm>
 
 namespace troupe::resp {
 
 namespace {
 
-constexpr std::string_view no_scripts =
-    "ERR Troupe runs no scripts; WATCH, MULTI and EXEC carry out commands together; nothing was done";
-constexpr std::string_view none_runs = "NOTBUSY No scripts in execution right now.";
-
 constexpr std::string_view function_help_lines[] = {
-    "FLUSH [ASYNC|SYNC]",
-    "    Return OK: there are no functions.",
-    "LIST [LIBRARYNAME PATTERN] [WITHCODE]",
-    "    Return an empty list.",
+    "LOAD [REPLACE] <code>",
+    "    Add a library of functions, and return its name.",
+    "DELETE <library>",
+    "    Remove a library.",
+    "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
+    "    Return the libraries and their functions.",
     "STATS",
-    "    Return that no function is running.",
+    "    Return how many libraries and functions there are.",
+    "KILL",
+    "    End the function that runs, and undo its writes. Only the leader runs functions.",
+    "FLUSH [ASYNC|SYNC]",
+    "    Remove all libraries.",
+    "DUMP",
+    "    Return all libraries as a payload for RESTORE.",
+    "RESTORE <payload> [FLUSH|APPEND|REPLACE]",
+    "    Add the libraries of a payload. With APPEND, the default, no name may be taken.",
 };
 constexpr std::string_view script_help_lines[] = {
+    "DEBUG NO",
+    "    Return OK. There is no debugger.",
     "EXISTS <sha1> [<sha1> ...]",
-    "    Return 0 for each: there are no scripts.",
+    "    Return for each script whether it is cached.",
     "FLUSH [ASYNC|SYNC]",
-    "    Return OK: there are no scripts.",
+    "    Empty the cache of scripts, on all nodes.",
+    "KILL",
+    "    End the script that runs, and undo its writes. Only the leader runs scripts.",
+    "LOAD <script>",
+    "    Cache a script on all nodes, and return its SHA-1.",
 };
 
-/// Returns whether FLUSH has no option, or one of its two.
-bool is_flush(const node_call& c) {
-  return c.size() == 2 || (c.size() == 3 && (c.is(2, "async") || c.is(2, "sync")));
-}
-
-void list_functions(node_call& c) {
-  for (std::size_t i = 2; i < c.size(); ++i)
-    if (c.is(i, "libraryname") && ++i == c.size())
-      return c.reply.error("ERR library name argument was not given");
-    else if (i < c.size() && !c.is(i, "withcode") && !c.is(i - 1, "libraryname"))
-      return c.reply.error(std::string{"ERR Unknown argument "}.append(c[i]));
-  c.reply.array(0);
-}
-
-void function_stats(node_call& c) {
-  c.reply.map(2);
-  c.reply.bulk("running_script");
-  c.reply.null();
-  c.reply.bulk("engines");
-  c.reply.map(0);
-}
-
-void refuse_script(node_call& c) {
-  c.reply.error(no_scripts);
-}
-
 void kill_script(node_call& c) {
-  c.reply.error(none_runs);
+  if (c.node.replica && c.node.replica->kill_script())
+    c.reply.ok();
+  else
+    c.reply.error("NOTBUSY No scripts in execution right now.");
 }
 
-void delete_function(node_call& c) {
-  c.reply.error("ERR Library not found");
-}
-
-void flush_functions(node_call& c) {
-  is_flush(c) ? c.reply.ok() : c.reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
-}
-
-void flush_scripts(node_call& c) {
-  is_flush(c) ? c.reply.ok() : c.reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-}
-
-void script_exists(node_call& c) {
-  c.reply.array(c.size() - 2);
-  for (std::size_t i = 2; i < c.size(); ++i)
-    c.reply.integer(0);
+void debug_scripts(node_call& c) {
+  if (c.is(2, "no"))
+    c.reply.ok();
+  else if (c.is(2, "yes") || c.is(2, "sync"))
+    c.reply.error("ERR Troupe has no Lua debugger; debug the script with redis-server, or use redis.log");
+  else
+    c.reply.error("ERR Use SCRIPT DEBUG YES/SYNC/NO");
 }
 
 void function_help(node_call& c) {
@@ -84,38 +62,13 @@ void script_help(node_call& c) {
 
 // clang-format off
 constexpr commands::command script_rows[] = {
-    {.name = "eval", .arity = -3, .flags = noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
-     .keys = {counted_keys(2, modifies)}, .run = refuse_script, .summary = "Refused"},
-    {.name = "eval_ro", .arity = -3,
-     .flags = readonly | noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
-     .keys = {counted_keys(2, reads)}, .run = refuse_script, .acl_remove = category("read"), .summary = "Refused"},
-    {.name = "evalsha", .arity = -3, .flags = noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
-     .keys = {counted_keys(2, modifies)}, .run = refuse_script, .summary = "Refused"},
-    {.name = "evalsha_ro", .arity = -3,
-     .flags = readonly | noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
-     .keys = {counted_keys(2, reads)}, .run = refuse_script, .acl_remove = category("read"), .summary = "Refused"},
-    {.name = "fcall", .arity = -3, .flags = noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
-     .keys = {counted_keys(2, modifies)}, .run = refuse_script, .summary = "Refused"},
-    {.name = "fcall_ro", .arity = -3,
-     .flags = readonly | noscript | stale | skip_monitor | no_mandatory_keys | unsupported,
-     .keys = {counted_keys(2, reads)}, .run = refuse_script, .acl_remove = category("read"), .summary = "Refused"},
-    {.name = "function", .arity = -2, .flags = unsupported, .summary = "Return that there are no functions"},
-    {.name = "function|delete", .arity = 3, .flags = write | noscript, .run = delete_function},
-    {.name = "function|dump", .arity = 2, .flags = noscript, .run = refuse_script},
-    {.name = "function|flush", .arity = -2, .flags = write | noscript, .run = flush_functions},
+    {.name = "function", .arity = -2, .summary = "Load, list and remove libraries of functions"},
     {.name = "function|help", .arity = 2, .flags = loading | stale, .run = function_help},
-    {.name = "function|kill", .arity = 2, .flags = noscript | allow_busy, .run = kill_script},
-    {.name = "function|list", .arity = -2, .flags = noscript, .run = list_functions},
-    {.name = "function|load", .arity = -3, .flags = write | denyoom | noscript, .run = refuse_script},
-    {.name = "function|restore", .arity = -3, .flags = write | denyoom | noscript, .run = refuse_script},
-    {.name = "function|stats", .arity = 2, .flags = noscript | allow_busy, .run = function_stats},
-    {.name = "script", .arity = -2, .flags = unsupported, .summary = "Return that there are no scripts"},
-    {.name = "script|debug", .arity = 3, .flags = noscript, .run = refuse_script},
-    {.name = "script|exists", .arity = -3, .flags = noscript, .run = script_exists},
-    {.name = "script|flush", .arity = -2, .flags = noscript, .run = flush_scripts},
+    {.name = "function|kill", .arity = 2, .flags = noscript | allow_busy | harmless, .run = kill_script},
+    {.name = "script", .arity = -2, .summary = "Cache scripts, and end one that runs"},
+    {.name = "script|debug", .arity = 3, .flags = noscript, .run = debug_scripts},
     {.name = "script|help", .arity = 2, .flags = loading | stale, .run = script_help},
-    {.name = "script|kill", .arity = 2, .flags = noscript | allow_busy, .run = kill_script},
-    {.name = "script|load", .arity = 3, .flags = noscript | stale, .run = refuse_script},
+    {.name = "script|kill", .arity = 2, .flags = noscript | allow_busy | harmless, .run = kill_script},
 };
 // clang-format on
 

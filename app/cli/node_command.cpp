@@ -5,6 +5,8 @@
 #include "actors/loop/event_loop.hpp"
 #include "actors/peer/handover.hpp"
 #include "actors/running_node.hpp"
+#include "app/connection/dispatch.hpp"
+#include "app/scripts/lua_engine.hpp"
 #include "app/store/store.hpp"
 #include "app/cli/members/joining.hpp"
 #include "app/cli/options/reload.hpp"
@@ -53,6 +55,12 @@ void set_up_logging(const std::string& level) {
   logger->set_pattern("time=%Y-%m-%dT%H:%M:%S.%fZ level=%l %v", spdlog::pattern_time_type::utc);
   logger->set_level(spdlog::level::from_str(level));
   log_to(std::move(logger));
+}
+
+// `level` is one of redis.log's, from LOG_DEBUG to LOG_WARNING.
+void log_for_script(int level, std::string_view text) {
+  const auto weight = level < 2 ? spdlog::level::debug : level == 2 ? spdlog::level::info : spdlog::level::warn;
+  logs().log(weight, "event=script_log text={}", in_log_quotes(text.substr(0, 4096)));
 }
 
 // The last line on stderr. Written past the queue of the log: nothing may come between it and the end.
@@ -299,8 +307,9 @@ void reload_certificates(const node_settings& settings, const running_node& node
   const auto relay = resp::spawn_replica_relay(system);
   const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(relay)};
   const auto statistics = std::make_shared<commands::store_statistics>();
+  const auto scripts = scripts::make_lua_engine(resp::all_commands(), {.replica = statistics, .log = log_for_script});
   const auto store = std::make_shared<kv::store>(kv::store_listeners{
-      .statistics = statistics, .notify = resp::notifier_of(relay), .shares_values = true});
+      .statistics = statistics, .notify = resp::notifier_of(relay), .shares_values = true, .scripts = scripts});
   running_node node{system, *files, options, store, end_node};
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;

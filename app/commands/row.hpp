@@ -78,7 +78,7 @@ enum : command_flags {
   alone = 1U << 24,        ///< Refused behind MULTI.
   debugging = 1U << 25,    ///< Needs `enable-debug-command`.
   unlisted = 1U << 26,     ///< A subcommand that ACL, COMMAND and statistics know only as its container.
-  unsupported = 1U << 27,  ///< Always refused. It has a row so that clients and ACL rules find it.
+  evaluated = 1U << 27,    ///< Needs Lua. The leader runs it, and the log carries its effects.
   leaves_trace = 1U << 28, ///< A read that changes the state if it runs as an entry: see `databases::may_keep`.
   local_reply = 1U << 29,  ///< Replicas may reply differently, so no session can store the reply.
   wraps = 1U << 30,        ///< Another command follows its first `wrapper_words`. Keys and permissions are that one's.

@@ -67,5 +67,6 @@ extern const command_group sorting_commands;
 extern const command_group object_commands;
 extern const command_group dump_commands;
 extern const command_group inspection_commands;
+extern const command_group scripting_commands;
 
 } // namespace troupe::commands

@@ -6,6 +6,7 @@
 #include "app/connection/subscription_commands.hpp"
 #include "app/connection/upload_submission.hpp"
 #include "app/connection/waiting_command.hpp"
+#include "app/node/client_reports.hpp"
 #include "app/node/missing_commands.hpp"
 
 #include <algorithm>
@@ -206,6 +207,10 @@ bool connection::repeat_query(std::uint64_t sequence, const request_batcher::del
 }
 
 void connection::receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared) {
+  if (answer.starts_with('?')) [[unlikely]]
+    if (const auto denied = commands::take_denial(answer))
+      log_denial(state_.node, state_.client, {denied->reason, std::string{denied->object}, {}}, state_.client.as.user,
+                 "lua");
   if (const auto query = commands::query_for_log(answer); query && sequence != pipeline::preparation_sequence
       && state_.requests.replies().at(sequence).what == reply_queue::awaits::query)
     state_.requests.resubmit(sequence, *query);

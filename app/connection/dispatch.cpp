@@ -25,13 +25,27 @@ bool is_paused(const connection_call& c) {
       && (c.row.name == "exec" ? multi.has_writes() : !multi.is_open() && c.row.is_write());
 }
 
+/// Below feature level 2 there are no scripts. Listing or flushing them must not end the way back to release 0.2.
+dispatch_result require_level_or_answer(const connection_call& c) {
+  if (c.row.group != "scripting" || c.row.has(evaluated) || c.connection.node.promised >= c.row.since)
+    return require_level(c);
+  kv::databases empty;
+  std::string reply;
+  commands::call_header header;
+  header.resp3 = c.connection.client.resp3;
+  commands::execute(empty, c.row, header, c.arguments, true, reply, most_node_reply_bytes);
+  c.connection.node.slice.spend(time_slice::quantum);
+  c.connection.requests.reply_to(c, reply);
+  return dispatch_result::done();
+}
+
 dispatch_result run(connection_call& c) {
   if (c.wrapper != nullptr) [[unlikely]]
     return submit_once(c);
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
   if (c.connection.node.level < c.row.since)
-    return require_level(c);
+    return require_level_or_answer(c);
   if (c.row.runs_in_store())
     return submit_to_store(c);
   if (const auto* handler = std::get_if<commands::connection_handler>(&c.row.run))
@@ -45,7 +59,7 @@ void report(const connection_call& c) {
   // EXEC logs the node commands that it runs.
   if (c.row.has(audited) && (!connection.multi.is_open() || c.row.runs_in_store()))
     audit(connection, c);
-  if (!connection.node.monitors.empty() && !c.row.has(admin | skip_monitor))
+  if (!connection.node.monitors.empty() && (!c.row.has(admin | skip_monitor) || c.row.has(evaluated)))
     connection.actions.emplace_back(
         client_action::feed_monitors{shared_bytes{monitor_line(connection.node, connection.client, c.arguments)}});
 }

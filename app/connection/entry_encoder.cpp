@@ -22,9 +22,10 @@ void entry_encoder::append_short(std::string& out, const commands::short_entry& 
     kv::append_time(out, node_.store_time);
 }
 
-operation_plan entry_encoder::plan_call(const commands::command& row, command_words arguments) {
+operation_plan entry_encoder::plan_call(const commands::command& row, command_words arguments) const {
   return {.is_read = !row.is_write(),
-          .bytes = encoded_bytes(arguments) + commands::most_header_bytes,
+          .bytes = encoded_bytes(arguments) + commands::most_header_bytes
+              + (row.has(commands::evaluated) ? request_bytes() : 0),
           .values = row.is_write()                 ? 0
               : row.short_form == kv::opcode::mget ? arguments.size() - 1
                                                    : 1};
@@ -34,6 +35,8 @@ void entry_encoder::append_call(std::string& out, const commands::command& row, 
   auto header = header_for(row, client_.database);
   if (!row.is_write())
     header.asked_at = node_.store_time;
+  if (row.has(commands::evaluated))
+    append_request(out);
   kv::append_opcode(out, row.is_write() ? kv::opcode::call : kv::opcode::ask);
   commands::append_call(out, header, arguments);
 }

@@ -4,6 +4,7 @@
 
 #include "app/connection/pipeline.hpp"
 #include "app/node/node_state.hpp"
+#include "app/store/effects.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/short_entries.hpp"
 #include "app/store/uploads.hpp"
@@ -33,7 +34,11 @@ public:
   [[nodiscard]] static operation_plan plan_short(const commands::short_entry& entry, command_words arguments);
   void append_short(std::string& out, const commands::short_entry& entry, command_words arguments) const;
 
-  [[nodiscard]] static operation_plan plan_call(const commands::command& row, command_words arguments);
+  /// Begins an entry that has scripts: the leader is to run them as the client's user.
+  void append_request(std::string& out) const { commands::append_request(out, client_.as.user); }
+  [[nodiscard]] std::size_t request_bytes() const { return commands::request_bytes(client_.as.user); }
+
+  [[nodiscard]] operation_plan plan_call(const commands::command& row, command_words arguments) const;
   void append_call(std::string& out, const commands::command& row, command_words arguments);
   /// Returns a command without its code, as transactions and blocking commands embed it.
   [[nodiscard]] std::string embedded_call(const commands::command& row, command_words arguments, std::uint8_t database);

@@ -36,10 +36,12 @@ std::optional<std::string> session_id(std::string_view word) {
 
 /// `head` is what `append_once` wrote. A read goes through the log, too, and a large value as one entry.
 dispatch_result submit_wrapped_call(const connection_call& c, std::string_view head) {
-  auto plan = entry_encoder::plan_call(c.row, c.arguments);
+  auto plan = c.connection.encoder.plan_call(c.row, c.arguments);
   plan.is_read = false;
   plan.bytes += head.size();
   return c.submit(plan, [&](std::string& out) {
+    if (c.row.has(evaluated))
+      c.connection.encoder.append_request(out);
     kv::append_opcode(out.append(head), kv::opcode::call);
     commands::append_call(out, c.connection.encoder.header_for(c.row, c.connection.client.database), c.arguments);
   });

@@ -10,7 +10,7 @@ namespace troupe::resp {
 namespace {
 
 dispatch_result submit_call(const connection_call& c, const commands::command& row, command_words arguments) {
-  return c.submit(entry_encoder::plan_call(row, arguments),
+  return c.submit(c.connection.encoder.plan_call(row, arguments),
                   [&](std::string& out) { c.connection.encoder.append_call(out, row, arguments); });
 }
 

@@ -30,6 +30,7 @@ public:
   /// Returns an estimate of the memory for the queued commands and the watched keys.
   [[nodiscard]] std::size_t memory_bytes() const { return bytes_ + overhead_bytes_ + watched_bytes_; }
   [[nodiscard]] bool has_writes() const { return has_writes_; }
+  [[nodiscard]] bool has_scripts() const { return has_scripts_; }
   /// Returns whether a queued command reads the node's status.
   [[nodiscard]] bool needs_status() const { return needs_status_; }
 
@@ -49,6 +50,7 @@ public:
     queued_.push_back({false, std::move(call)});
     store_commands_.push_back(row.number);
     has_writes_ = has_writes_ || row.is_write();
+    has_scripts_ = has_scripts_ || row.has(commands::evaluated);
   }
   /// Queues a command of the node. The entry gets a placeholder for its reply.
   void queue_for_node(const commands::command& row, command_words arguments) {
@@ -91,6 +93,7 @@ private:
   bool is_open_ = false;
   bool is_aborted_ = false;
   bool has_writes_ = false;
+  bool has_scripts_ = false;
   bool needs_status_ = false;
 };
 

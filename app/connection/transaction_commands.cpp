@@ -238,10 +238,13 @@ dispatch_result submit_transaction(const connection_call& c, std::string_view he
   if (queued.needs_status() && !connection.status) // The status lasts for one step, so nothing may postpone EXEC then.
     return connection.requests.is_idle() ? fetch_status(connection) : dispatch_result::postponed();
   const auto encode = [&](std::string& out) {
+    if (queued.has_scripts())
+      connection.encoder.append_request(out);
     kv::append_opcode(out.append(head), kv::opcode::exec);
     commands::append_transaction(out, connection.client.resp3, queued.watched(), queued.queued());
   };
-  const operation_plan plan{.bytes = head.size() + entry_bytes(queued), .values = 1};
+  const auto request_bytes = queued.has_scripts() ? connection.encoder.request_bytes() : 0;
+  const operation_plan plan{.bytes = request_bytes + head.size() + entry_bytes(queued), .values = 1};
   auto result = c.submit(plan, encode, [&] { return await_exec(connection); });
   connection.node.slice.spend(queued.memory_bytes());
   if (result.is_consumed)

@@ -70,7 +70,7 @@ dispatch_result submit_piece(const connection_call& c, upload& value, std::size_
 
 bool needs_upload(const connection_call& c) {
   const auto& begun = c.connection.prepared.large_value;
-  return c.row.is_write() && !c.row.has(blocking) && c.connection.node.allows_uploads()
+  return c.row.is_write() && !c.row.has(blocking | evaluated) && c.connection.node.allows_uploads()
       && c[position_of_longest(c.arguments)].size() > c.connection.limits.piece_bytes
       && !(begun && (begun->is_declined || begun->is_stale(c.connection.node.now)));
 }

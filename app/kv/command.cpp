@@ -66,6 +66,8 @@ std::optional<opcode> command_reader::code() {
   case opcode::piece:
   case opcode::uploaded_call:
   case opcode::once:
+  case opcode::request:
+  case opcode::effects:
   case opcode::users:
   case opcode::get:
   case opcode::exists:

@@ -34,6 +34,8 @@ enum class opcode : std::uint8_t {
   piece = 16,        ///< a piece of a large argument: see app/store/uploads.hpp.
   uploaded_call = 17, ///< the command that it belongs to: see there.
   once = 18,          ///< a command or transaction of a client session: see app/store/sessions.hpp.
+  request = 19,       ///< an entry with scripts, which the leader replaces: see app/store/effects.hpp.
+  effects = 20,       ///< what replaces it: see there.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.
   strlen = 34, ///< key.

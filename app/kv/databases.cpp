@@ -22,7 +22,18 @@ std::uint64_t databases::state_hash() const {
   for (unsigned number = 1; number < count; ++number)
     if (const auto its = all_[number].state_hash(); its != 0)
       sum += entry_hash(number, its, 0);
-  return sum;
+  return sum + scripts_.state_hash();
+}
+
+databases databases::fork() {
+  databases made;
+  *made.shared_ = *shared_;
+  made.context() = {.limits = context().limits};
+  for (unsigned number = 0; number < count; ++number)
+    made.all_[number].fork_from(all_[number]);
+  made.scripts_ = scripts_.fork();
+  made.has_new_forms_ = has_new_forms_;
+  return made;
 }
 
 void databases::begin_entry(std::uint64_t index, std::int64_t now) {

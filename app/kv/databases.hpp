@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/kv/keyspace.hpp"
+#include "app/kv/script_catalog.hpp"
 
 #include <algorithm>
 #include <array>
@@ -25,7 +26,11 @@ public:
   [[nodiscard]] apply_context& context() { return shared_->context; }
   [[nodiscard]] const shared_state& shared() const { return *shared_; }
   [[nodiscard]] shared_state& shared() { return *shared_; }
+  [[nodiscard]] script_catalog& scripts() { return scripts_; }
+  [[nodiscard]] const script_catalog& scripts() const { return scripts_; }
   [[nodiscard]] std::uint64_t state_hash() const;
+  /// Returns a copy that shares the values. Changes to either leave the other as it is. See `trie::fork`.
+  [[nodiscard]] databases fork();
 
   /// An entry is applied: its time never goes back. Removes some of the keys that are due by it.
   void begin_entry(std::uint64_t index, std::int64_t now);
@@ -62,6 +67,7 @@ public:
 private:
   std::unique_ptr<shared_state> shared_; // Where the databases find it, wherever this is moved.
   std::vector<keyspace> all_;
+  script_catalog scripts_;
   bool has_new_forms_ = false;
   bool is_query_ = false;
 };

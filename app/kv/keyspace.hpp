@@ -19,7 +19,10 @@
 
 namespace troupe {
 struct answer_list;
+namespace commands {
+class script_runner;
 }
+} // namespace troupe
 
 namespace troupe::kv {
 
@@ -50,6 +53,8 @@ struct apply_context {
   answer_list* sharing = nullptr;
   /// Where large strings go when they are replaced or erased. Null: they are freed at once.
   dropped_strings* dropped = nullptr;
+  /// Executes the scripts of the entry. Null if it has none.
+  commands::script_runner* scripts = nullptr;
 };
 
 /// What all databases share: the clock, their counts, and which entry changed what.
@@ -174,6 +179,11 @@ public:
 
   [[nodiscard]] generation now() const { return keys_.now(); }
   [[nodiscard]] trie_view view() { return keys_.view(); }
+  /// Takes the keys of `other`, and shares them with it. See `trie::fork`.
+  void fork_from(keyspace& other) {
+    keys_ = other.keys_.fork();
+    deadlines_ = other.deadlines_;
+  }
   [[nodiscard]] const trie& keys() const { return keys_; }
 
 private:

@@ -1,6 +1,7 @@
 #include "app/kv/trie.hpp"
 
 #include "app/kv/hash.hpp"
+#include "messages/mutant.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -318,9 +319,18 @@ bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* drop
 }
 
 trie_view trie::view() {
-  TROUPE_ASSERT(now_ < std::numeric_limits<generation>::max(), "generations last longer than nodes");
+  TROUPE_ASSERT(now_ < fork_generation - 1, "generations last longer than nodes");
   ++now_;
   return {root_, size(), state_hash_};
+}
+
+trie trie::fork() {
+  auto made = *this;
+  if (TROUPE_MUTANT(V1))
+    return made;
+  static_cast<void>(view());
+  made.now_ = fork_generation;
+  return made;
 }
 
 std::size_t count_nodes(const trie_node& root) {

@@ -89,6 +89,8 @@ public:
 
   /// In constant time. The next write to each part of the trie copies that part, once.
   [[nodiscard]] trie_view view();
+  /// Likewise returns a copy that may be written to. It has no views or forks of its own.
+  [[nodiscard]] trie fork();
 
 private:
   friend class trie_prefetch;

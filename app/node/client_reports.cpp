@@ -90,10 +90,12 @@ std::string monitor_line(const node_state& node, const client_state& client, com
   return line + "\r\n";
 }
 
-void log_denial(node_state& node, const client_state& client, const denial& denied, std::string_view user) {
+void log_denial(node_state& node, const client_state& client, const denial& denied, std::string_view user,
+                std::string_view context) {
   const auto most = strict_integer(node.settings.value_of("acllog-max-len")).value_or(0);
-  node.denials.add({denied.reason, client.usage.queued_commands ? "multi" : "toplevel", denied.object,
-                    std::string{user}, describe_client(node, client), node.now},
+  if (context.empty())
+    context = client.usage.queued_commands ? "multi" : "toplevel";
+  node.denials.add({denied.reason, context, denied.object, std::string{user}, describe_client(node, client), node.now},
                    static_cast<std::size_t>(most));
 }
 

@@ -18,7 +18,8 @@ namespace troupe::resp {
 [[nodiscard]] std::string monitor_line(const node_state& node, const client_state& client, command_words arguments);
 
 /// Adds an entry to ACL LOG.
-void log_denial(node_state& node, const client_state& client, const denial& denied, std::string_view user);
+void log_denial(node_state& node, const client_state& client, const denial& denied, std::string_view user,
+                std::string_view context = {});
 
 /// Returns the action that logs an administrative command.
 [[nodiscard]] client_action::audit audit_of(const node_state& node, const client_state& client, command_words arguments,

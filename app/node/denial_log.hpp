@@ -17,7 +17,7 @@ class denial_log {
 public:
   struct entry {
     std::string_view reason;
-    std::string_view context; ///< `toplevel` or `multi`.
+    std::string_view context; ///< `toplevel`, `multi` or `lua`.
     std::string object;
     std::string user;
     std::string client; ///< The client's line in CLIENT LIST.

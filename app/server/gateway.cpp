@@ -84,7 +84,7 @@ private:
         [this](handshake_due m) { end_handshake(m.line); },
         [this](const credentials_reloaded& m) { renew_tls(options_.credentials = m.credentials); },
         [this](const members_committed& m) { note_members(m.members); },
-        [this](const level_state& m) { note_level(m.in_force); },
+        [this](const level_state& m) { server_.node().promised = m.own.promised, note_level(m.in_force); },
         [this](leader_changed m) { run(event::leader_changed{m.leader}); },
         [this](const announcements& m) { run(m); },
         [this](status_due) { look_at_question(); },

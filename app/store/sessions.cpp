@@ -191,17 +191,18 @@ void sessions::put(std::string_view key, std::string_view row) {
   if (const auto old = rows_.find(key))
     bytes_ -= session_bytes(key, *old);
   else
-    keys_.emplace(key);
+    keys_.insert(rows_.now(), keys_.first_not_before(kv::ordered_at(key), [key](auto each) { return each < key; }),
+                 key);
   bytes_ += session_bytes(key, row);
   rows_.put(key, row);
 }
 
 void sessions::remove_first() {
-  const auto& key = *keys_.begin();
+  const auto key = keys_.at(0);
   removed_until_ = std::max(removed_until_, end_of_session(key));
   bytes_ -= session_bytes(key, rows_.find(key).value_or(""));
   rows_.erase(key);
-  keys_.erase(keys_.begin());
+  keys_.erase(rows_.now(), 0);
 }
 
 // Without this bound, no session could begin for as long as the time has gone back.
@@ -210,7 +211,7 @@ void sessions::set_time_back(std::int64_t now) {
 }
 
 std::int64_t sessions::next_due() const {
-  return keys_.empty() ? 0 : end_of_session(*keys_.begin());
+  return keys_.is_empty() ? 0 : end_of_session(keys_.at(0));
 }
 
 std::uint64_t sessions::state_hash() const {

@@ -9,11 +9,11 @@
 
 #include "app/commands/row.hpp"
 #include "app/kv/databases.hpp"
+#include "app/kv/sequence.hpp"
 #include "app/kv/trie.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -50,7 +50,7 @@ public:
 
   /// Removes up to `most` sessions that have ended by `now`, the earliest first.
   void expire(std::int64_t now, std::uint64_t most) {
-    for (; most > 0 && !keys_.empty() && next_due() <= now; --most)
+    for (; most > 0 && !keys_.is_empty() && next_due() <= now; --most)
       remove_first();
   }
   /// Call when the store's time has gone back to `now`.
@@ -59,10 +59,17 @@ public:
   [[nodiscard]] std::int64_t next_due() const;
 
   /// Returns whether a session was ever stored. Until then, snapshots and the state hash omit sessions.
-  [[nodiscard]] bool is_used() const { return !keys_.empty() || removed_until_ != 0; }
+  [[nodiscard]] bool is_used() const { return !keys_.is_empty() || removed_until_ != 0; }
   [[nodiscard]] std::uint64_t state_hash() const;
   /// Returns an estimate of the memory that all sessions take.
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
+
+  /// See `kv::trie::fork`.
+  [[nodiscard]] sessions fork() {
+    auto made = *this;
+    made.rows_ = rows_.fork();
+    return made;
+  }
 
   // For snapshots.
   [[nodiscard]] kv::trie_view view() { return rows_.view(); }
@@ -78,8 +85,8 @@ private:
   void remove_first();
 
   kv::trie rows_;
-  std::set<std::string> keys_; ///< Those of `rows_`, and so in order of their ends.
-  std::uint64_t bytes_ = 0;    ///< An estimate of the memory for both, equal on all replicas.
+  kv::sequence keys_;       ///< Those of `rows_`, and so in order of their ends.
+  std::uint64_t bytes_ = 0; ///< An estimate of the memory for both, equal on all replicas.
   /// The highest end that was removed. It keeps ended sessions from beginning again when the time is set back.
   std::int64_t removed_until_ = 0;
 };

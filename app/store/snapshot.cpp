@@ -14,6 +14,10 @@
 //
 //     the highest end that was removed | { key | row } per session (see sessions.hpp) | an empty argument
 //
+// One that has scripts or functions begins with "TKV6". It is a "TKV5" whose sessions may be unused. Before them stands
+//
+//     { tag | { key | row } | an empty argument } per section that has rows, in order of the tags | an empty argument
+//
 // Numbers behind the magic are little-endian, those within arguments big-endian. Everything else is an argument of
 // command.hpp: length and bytes. The checksum is of the state hash and `clock`, which is one argument: last index, log
 // time, expired keys, changes, whether memory is full, and where keys were changed last, for each bucket that has a
@@ -40,6 +44,7 @@ constexpr std::string_view old_magic = "TKV2";
 constexpr std::string_view snapshot_magic = "TKV3";
 constexpr std::string_view offset_magic = "TKV4";
 constexpr std::string_view sessions_magic = "TKV5";
+constexpr std::string_view sections_magic = "TKV6";
 constexpr std::size_t number_bytes = 8;
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 
@@ -121,6 +126,23 @@ auto with_value(const record& of, F does) {
   refuse("a string has no rows");
 }
 
+/// A trie of the state that a snapshot holds under a tag.
+struct snapshot_section {
+  std::string_view tag;
+  trie_view (*view)(store_state&);
+  bool (*read_row)(store_state&, std::string_view key, std::string_view row); ///< Returns false if it is malformed.
+};
+
+/// In order of their tags.
+constexpr snapshot_section snapshot_sections[] = {
+    {"functions", [](store_state& of) { return of.all.scripts().view_of_libraries(); },
+     [](store_state& to, std::string_view key, std::string_view row) {
+       return command_reader{row}.next() == key && to.all.scripts().add_library(row);
+     }},
+    {"scripts", [](store_state& of) { return of.all.scripts().view_of_sources(); },
+     [](store_state& to, std::string_view key, std::string_view row) { return to.all.scripts().add_source(key, row); }},
+};
+
 // -- writing
 // -----------------------------------------------------------------------------------------------------------
 
@@ -137,15 +159,19 @@ public:
       for (unsigned number = 1; number < databases::count; ++number)
         static_cast<void>(all.at(number).view()); // All are always of one generation, so that values can move.
     } else {
-      const auto magic = state.sessions.is_used() ? sessions_magic
-          : all.clock().offset != 0               ? offset_magic
-                                                  : snapshot_magic;
+      for (const auto& each : snapshot_sections)
+        if (auto rows = each.view(state); rows.count > 0)
+          append_argument(tries_.emplace_back(std::string{}, std::move(rows)).first, each.tag);
+      const auto magic = !tries_.empty() ? sections_magic
+          : state.sessions.is_used()     ? sessions_magic
+          : all.clock().offset != 0      ? offset_magic
+                                         : snapshot_magic;
       out() = magic;
       const auto clock = clock_words(all.shared(), magic != snapshot_magic);
       append_number(out(), checksum_of(state.state_hash(), clock));
       append_argument(out(), clock);
-      if (magic == sessions_magic)
-        begin_sessions(state.sessions);
+      if (magic == sessions_magic || magic == sections_magic)
+        add_sessions(state.sessions);
       for (unsigned number = 0; number < databases::count; ++number)
         views_.push_back(all.at(number).view());
       waiting_ = state.waiting.rows();
@@ -169,8 +195,8 @@ private:
       write_bytes();
       return true;
     }
-    if (session_walk_) {
-      write_session();
+    if (!tries_.empty()) {
+      write_trie_row();
       return true;
     }
     if (row_ < rows_.size()) {
@@ -193,18 +219,27 @@ private:
     return !is_old_;
   }
 
-  void begin_sessions(commands::sessions& sessions) {
+  void add_sessions(commands::sessions& sessions) {
+    std::string head;
+    if (!tries_.empty())
+      append_argument(head, {}); // The end of the sections.
     std::string removed_until;
     append_ordered(removed_until, static_cast<std::uint64_t>(sessions.removed_until()));
-    append_argument(out(), removed_until);
-    sessions_ = sessions.view();
-    session_walk_.emplace(*sessions_.root);
+    append_argument(head, removed_until);
+    tries_.emplace_back(std::move(head), sessions.view());
   }
 
-  void write_session() {
-    const auto* row = session_walk_->next();
+  void write_trie_row() {
+    if (!trie_walk_) {
+      out() += tries_.front().first;
+      trie_walk_.emplace(*tries_.front().second.root);
+    }
+    const auto* row = trie_walk_->next();
     append_argument(out(), row != nullptr ? row->key() : "");
-    row != nullptr ? write_string(row->value()) : session_walk_.reset();
+    if (row != nullptr)
+      return write_string(row->value());
+    trie_walk_.reset();
+    tries_.erase(tries_.begin());
   }
 
   bool write_waiting() {
@@ -276,9 +311,10 @@ private:
 
   bool is_old_;
   users::shared_table users_;
-  trie_view sessions_{};
-  std::optional<trie_walk> session_walk_; ///< Until all sessions are written.
-  std::vector<trie_view> views_;          ///< Of each database.
+  /// The sections and sessions that are left to write, each with the bytes before its rows.
+  std::vector<std::pair<std::string, trie_view>> tries_;
+  std::optional<trie_walk> trie_walk_; ///< Of the first of them.
+  std::vector<trie_view> views_;       ///< Of each database.
   std::size_t database_ = 0;
   std::optional<trie_walk> walk_;
   std::vector<sequence> rows_; ///< Of the entry that is being written.
@@ -414,6 +450,24 @@ void read_users_and_uploads(parts_of& parts, store_state& state) {
   }
 }
 
+void read_sections(parts_of& parts, store_state& state) {
+  const auto* next = std::begin(snapshot_sections);
+  for (auto tag = parts.argument(); !tag.empty() || next == std::begin(snapshot_sections); tag = parts.argument()) {
+    const auto* section = std::find_if(next, std::end(snapshot_sections), [&](auto each) { return each.tag == tag; });
+    if (section == std::end(snapshot_sections))
+      refuse("a section is not known: use a newer program");
+    next = section + 1;
+    key_order order;
+    std::string key{parts.argument()};
+    do {
+      order.check(key);
+      if (key.empty() || !section->read_row(state, key, parts.argument()))
+        refuse("a row of a section makes no sense");
+      key = parts.argument();
+    } while (!key.empty());
+  }
+}
+
 void read_sessions(parts_of& parts, commands::sessions& sessions) {
   const auto removed_until = parts.argument();
   if (removed_until.size() != number_bytes)
@@ -425,16 +479,18 @@ void read_sessions(parts_of& parts, commands::sessions& sessions) {
     if (!sessions.read_row(key, parts.argument()))
       refuse("a session makes no sense");
   }
-  if (!sessions.is_used())
-    refuse("its sessions are missing");
 }
 
 void read_new(parts_of& parts, store_state& state, std::string_view magic) {
   auto& made = state.all;
   const auto checksum = number_at(parts.bytes(number_bytes));
   const std::string clock{parts.argument()};
-  if (magic == sessions_magic)
+  if (magic == sections_magic)
+    read_sections(parts, state);
+  if (magic == sessions_magic || magic == sections_magic)
     read_sessions(parts, state.sessions);
+  if (magic == sessions_magic && !state.sessions.is_used())
+    refuse("its sessions are missing");
   made.use_new_forms();
   std::optional<unsigned> database;
   key_order order;
@@ -481,10 +537,10 @@ store_state read_all_of(chunk_source& chunks, const commands::store_statistics* 
   const std::string begins{parts.bytes(snapshot_magic.size())};
   if (begins == old_magic)
     read_old(parts, made.all);
-  else if (begins == snapshot_magic || begins == offset_magic || begins == sessions_magic)
+  else if (begins == snapshot_magic || begins == offset_magic || begins == sessions_magic || begins == sections_magic)
     read_new(parts, made, begins);
   else
-    refuse("does not begin with TKV2, TKV3, TKV4 or TKV5");
+    refuse("does not begin with one of TKV2 to TKV6");
   return made;
 }
 

@@ -24,7 +24,7 @@ constexpr std::uint64_t most_sessions_ended_by_entry = 20;
 
 /// Returns whether release 0.1 cannot read entries with this code.
 bool is_new_form(opcode code) {
-  return code == opcode::ask || (code >= opcode::call && code <= opcode::once);
+  return code == opcode::ask || (code >= opcode::call && code <= opcode::effects);
 }
 
 } // namespace
@@ -92,6 +92,48 @@ void store::set_time_back(const command& at, std::int64_t offset) {
   if (notes_changes)
     note_changes({});
   end_entries();
+}
+
+bool store::needs_evaluation(std::string_view content) const {
+  const auto at = content.starts_with(commands::code_of_signed) ? commands::author_bytes : 0;
+  return at < content.size() && content[at] == static_cast<char>(opcode::request);
+}
+
+store_state store_state::fork() {
+  return {all.fork(), TROUPE_MUTANT(V2) ? commands::waiting_clients{} : waiting, users, uploads.fork(), sessions.fork()};
+}
+
+std::unique_ptr<state_machine> store::fork() {
+  auto made = std::make_unique<store>(store_listeners{{}, {}, false, listeners_.scripts});
+  made->state_ = state_.fork();
+  made->is_fork_ = true;
+  return made;
+}
+
+// The steps around the request are those of `apply`, so that the fork and the replicas stay equal.
+evaluation store::evaluate(const command& request, const evaluation_limits& limits) {
+  if (!listeners_.scripts)
+    return {std::string{request.content}, true};
+  auto content = request.content;
+  const auto author = request.content.substr(0, commands::take_author(content) ? commands::author_bytes : 0);
+  static_cast<void>(begin_entries());
+  begin_entry(request);
+  all_.context().is_awaited = true; // Scripts need the replies of their reads.
+  forget_old_changes();
+  all_.use_new_forms();
+  const auto microseconds = std::max(request.leader_time - all_.clock().offset, 1000 * all_.clock().now);
+  auto result = commands::evaluate_request(as_effect_target(), *listeners_.scripts, content.substr(1), microseconds,
+                                           {limits.time, limits.bytes - std::min(limits.bytes, author.size())});
+  result.content.insert(0, author);
+  if (!result.has_spoiled_fork)
+    state_.waiting.serve(all_);
+  end_entries();
+  return result;
+}
+
+commands::effect_target store::as_effect_target() {
+  return {all_, state_.users, state_.state_hash(),
+          [this](std::string_view entry, std::string& out) { execute(entry, true, out); }};
 }
 
 void store::end_entries() {
@@ -227,6 +269,10 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::piece: return state_.uploads.take_piece(all_, arguments.rest(), out);
   case opcode::uploaded_call: return state_.uploads.execute_call(all_, arguments.rest(), out);
   case opcode::once: return state_.sessions.execute(all_, arguments.rest(), out);
+  case opcode::request: reply::append_error(out, commands::not_evaluated); return true;
+  case opcode::effects:
+    all_.use_new_forms();
+    return commands::apply_effects(as_effect_target(), arguments.rest(), out);
   case opcode::set_user:
   case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), out);
   case opcode::tick:
@@ -282,7 +328,8 @@ bool store::reload(command_reader& arguments, bool is_entry, std::string& out) {
     return true;
   }
   const auto notes_changes = all_.shared().notes_changes;
-  load(*save());
+  if (!is_fork_)
+    load(*save());
   all_.shared().notes_changes = notes_changes;
   out += reply::ok;
   return true;

@@ -2,6 +2,7 @@
 /// The state machine of the `troupe` program.
 #pragma once
 
+#include "app/store/effects.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/open_backups.hpp"
 #include "app/store/replica_events.hpp"
@@ -35,6 +36,8 @@ struct store_state {
   [[nodiscard]] std::uint64_t state_hash() const {
     return all.state_hash() + waiting.state_hash() + users->state_hash() + uploads.state_hash() + sessions.state_hash();
   }
+  /// Returns a copy for the leader's tip. Keys and sessions are shared; blocked clients and uploads are copied.
+  [[nodiscard]] store_state fork();
   /// When an entry is wanted next; see `commands::entry_due`. 0: at no time.
   [[nodiscard]] std::int64_t next_due() const;
 };
@@ -46,6 +49,8 @@ struct store_listeners {
   std::function<void(const commands::replica_events&)> notify;
   /// Answers to GET and MGET may share large strings with the store (`answer_list::shared`).
   bool shares_values = false;
+  /// Runs scripts while this node leads. Without it they are refused.
+  std::shared_ptr<commands::script_engine> scripts = {};
 };
 
 /// The databases that clients see. Takes the commands of command.hpp, answers with the bytes of replies that Redis 7.0
@@ -83,6 +88,11 @@ public:
   /// uploads keep their remaining time. Keys and sessions keep their deadlines.
   void set_time_back(const command& at, std::int64_t offset) override;
 
+  [[nodiscard]] bool needs_evaluation(std::string_view content) const override;
+  /// The fork has no listeners, so it notifies nobody. It cannot be saved or forked.
+  [[nodiscard]] std::unique_ptr<state_machine> fork() override;
+  [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override;
+
   /// The last entry that was applied; 0: none.
   [[nodiscard]] std::uint64_t last_index() const { return all_.clock().index; }
 
@@ -94,6 +104,7 @@ private:
   [[nodiscard]] bool begin_entries();
   void begin_entry(const command& entry);
   void end_entries();
+  [[nodiscard]] commands::effect_target as_effect_target();
   void prefetch(std::span<const command> next) const;
   void execute(std::string_view content, bool is_entry, std::string& out);
   bool execute(opcode code, command_reader& arguments, bool is_entry, std::string& out);
@@ -119,6 +130,7 @@ private:
   dropped_strings dropped_;       ///< Not reported yet.
   commands::open_backups backups_;
   users::confirmations confirmations_;
+  bool is_fork_ = false;
 };
 
 } // namespace troupe::kv

@@ -64,6 +64,28 @@ public:
     return {at(0), at(1), at(2), at(3), at(4)};
   }
 
+  /// The bytes of scripts and libraries, and how many scripts, functions and libraries there are.
+  [[nodiscard]] std::array<std::uint64_t, 4> scripts() const {
+    const auto at = [this](std::size_t i) { return scripts_[i].load(std::memory_order_relaxed); };
+    return {at(0), at(1), at(2), at(3)};
+  }
+
+  /// SCRIPT KILL: the gateway ends a script that the applier is running. No other data depends on this flag.
+  enum class script_run : std::uint8_t { none, running, killed };
+  void begin_script() const { script_run_.store(script_run::running, std::memory_order_relaxed); }
+  [[nodiscard]] bool is_script_killed() const {
+    return script_run_.load(std::memory_order_relaxed) == script_run::killed;
+  }
+  /// Returns false if no script runs.
+  [[nodiscard]] bool kill_script() const {
+    auto expected = script_run::running;
+    return script_run_.compare_exchange_strong(expected, script_run::killed, std::memory_order_relaxed);
+  }
+  /// Returns whether the script that has just ended was killed.
+  [[nodiscard]] bool end_script() const {
+    return script_run_.exchange(script_run::none, std::memory_order_relaxed) == script_run::killed;
+  }
+
   void note(const kv::databases& all, std::uint64_t upload_bytes, std::uint64_t session_bytes) {
     session_bytes_.store(session_bytes, std::memory_order_relaxed);
     has_new_forms_.store(all.has_new_forms(), std::memory_order_relaxed);
@@ -75,6 +97,11 @@ public:
     expired_keys_.store(all.shared().expired_keys, std::memory_order_relaxed);
     changes_.store(all.shared().changes, std::memory_order_relaxed);
     is_full_.store(all.shared().is_full, std::memory_order_relaxed);
+    const auto& catalog = all.scripts();
+    scripts_[0].store(catalog.source_bytes() + catalog.library_bytes(), std::memory_order_relaxed);
+    scripts_[1].store(catalog.source_count(), std::memory_order_relaxed);
+    scripts_[2].store(catalog.function_count(), std::memory_order_relaxed);
+    scripts_[3].store(catalog.library_count(), std::memory_order_relaxed);
     applied_.store(all.clock().index, std::memory_order_relaxed);
   }
 
@@ -87,8 +114,10 @@ private:
   std::atomic<bool> has_new_forms_{false};
   std::atomic<std::uint64_t> upload_bytes_{0};
   std::atomic<std::uint64_t> session_bytes_{0};
+  std::array<std::atomic<std::uint64_t>, 4> scripts_{};
   std::atomic<std::uint64_t> applied_{0};
   mutable std::atomic<bool> are_wanted_{false};
+  mutable std::atomic<script_run> script_run_{script_run::none};
   mutable std::array<std::atomic<std::uint64_t>, 5> limits_;
 };
 

@@ -139,6 +139,13 @@ std::uint64_t uploads::state_hash() const {
   return sum;
 }
 
+uploads uploads::fork() const {
+  auto made = *this;
+  for (auto& [owner, one] : made.all_)
+    one.arrived = one.arrived.copied(kv::fork_generation, one.arrived.key());
+  return made;
+}
+
 std::vector<uploads::row> uploads::rows() const {
   std::vector<row> all;
   all.reserve(all_.size());

@@ -83,6 +83,9 @@ public:
   /// Returns 0 if there are no uploads.
   [[nodiscard]] std::uint64_t state_hash() const;
 
+  /// Returns a copy with bytes of its own, because pieces are added in place.
+  [[nodiscard]] uploads fork() const;
+
   /// Returns the uploads, sorted by owner, without copying their bytes.
   [[nodiscard]] std::vector<row> rows() const;
   /// Restores one row, in the order of `rows`. Returns false if the row is malformed or out of order.

@@ -115,6 +115,8 @@ struct peer_options {
   /// Without it, log time begins at 0 and advances only while there is a leader.
   /// Give it to all peers of a group or to none. The peer's actor calls it.
   std::function<std::int64_t()> wall_clock = {};
+  /// The time that `state_machine::evaluate` may take for one request. Later commands wait meanwhile.
+  duration evaluation_limit = std::chrono::seconds{1};
 
   TROUPE_RELEASED_FIELDS(times, limits, term_start_no_op, snapshots, state_hash_entries, client_deadline, seed)
 };

@@ -115,6 +115,19 @@ public:
   virtual void take_place() = 0;
 };
 
+/// What one call of `state_machine::evaluate` may take.
+struct evaluation_limits {
+  duration time;     ///< `peer_options::evaluation_limit`.
+  std::size_t bytes; ///< Of `evaluation::content`. The log does not take a longer one.
+};
+
+/// The result of `state_machine::evaluate`.
+struct evaluation {
+  std::string content; ///< The command that the log carries in the request's place.
+  /// The fork is not in the state that applying `content` would have left. It is dropped, and made anew.
+  bool has_spoiled_fork = false;
+};
+
 /// A deterministic state machine (paper §2). Called by one applier only, one call at a time, in log order: it needs no
 /// lock. The same commands must give the same state and the same answers everywhere: no clock, no randomness, no
 /// iteration order of hashes.
@@ -161,6 +174,22 @@ public:
   /// 2 on. It may do a bounded part of the work, and keep the old offset. The leader then appends another such entry,
   /// and takes no commands meanwhile.
   virtual void set_time_back(const command& /*at*/, std::int64_t /*offset*/) {}
+
+  /// Returns whether a command is a *request*: it is not deterministic, so the leader evaluates it once, and logs the
+  /// result. Must depend on `content` alone: any thread calls it at any time.
+  /// If the leader gives up on a request, `apply` gets the request itself. It should answer with an error.
+  [[nodiscard]] virtual bool needs_evaluation(std::string_view /*content*/) const { return false; }
+
+  /// Returns a copy of the state machine, whose changes affect nothing else. Needed only for requests. The leader
+  /// applies uncommitted entries to it, and drops their answers. Called like `apply`, about ten times a second at most.
+  [[nodiscard]] virtual std::unique_ptr<state_machine> fork() { return nullptr; }
+
+  /// Called on a fork that has applied all entries before `request`. Returns the command for the log, and applies it to
+  /// the fork with the request's index and time. It may use clocks and randomness. Its result may never be committed.
+  /// After twice `limits.time` the leader gives up and hands over. Ten seconds later its node stops.
+  [[nodiscard]] virtual evaluation evaluate(const command& request, const evaluation_limits& /*limits*/) {
+    return {std::string{request.content}, true};
+  }
 };
 
 } // namespace troupe

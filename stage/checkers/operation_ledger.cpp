@@ -281,6 +281,43 @@ private:
   std::uint64_t number_ = 0;
 };
 
+std::string_view behind_its_number(std::string_view content) {
+  return content.substr(std::min(number_bytes, content.size()));
+}
+
+/// A fork takes numbered commands too. The ledger ignores it, because its entries may never be committed.
+class numbered_fork final : public state_machine {
+public:
+  explicit numbered_fork(std::unique_ptr<state_machine> inner) : inner_{std::move(inner)} {}
+
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    const auto inside = without_number(commands.front());
+    return inner_->apply({&inside, 1}, answers);
+  }
+  evaluation evaluate(const command& request, const evaluation_limits& limits) override {
+    auto result = inner_->evaluate(without_number(request), {limits.time, limits.bytes - number_bytes});
+    result.content.insert(0, request.content.substr(0, number_bytes));
+    return result;
+  }
+  bool needs_evaluation(std::string_view content) const override {
+    return inner_->needs_evaluation(behind_its_number(content));
+  }
+  std::optional<std::int64_t> time_offset() const override { return inner_->time_offset(); }
+  void set_time_back(const command& at, std::int64_t offset) override { inner_->set_time_back(at, offset); }
+
+  void query(std::string_view, answer_list&) override { TROUPE_ASSERT(false, "a fork answers no query"); }
+  std::unique_ptr<state_view> save() override { return inner_->save(); }
+  void load(chunk_source& chunks) override { inner_->load(chunks); }
+
+private:
+  static command without_number(command one) {
+    one.content = behind_its_number(one.content);
+    return one;
+  }
+
+  std::unique_ptr<state_machine> inner_;
+};
+
 class watched_machine final : public state_machine {
 public:
   watched_machine(std::shared_ptr<state_machine> inner, operation_ledger& ledger, peer_id node)
@@ -325,6 +362,13 @@ public:
   void set_time_back(const command& at, std::int64_t offset) override {
     inner_->set_time_back(at, offset);
     ledger_.changes_behind(position_, inner_->state_hash());
+  }
+  bool needs_evaluation(std::string_view content) const override {
+    return inner_->needs_evaluation(behind_its_number(content));
+  }
+  std::unique_ptr<state_machine> fork() override {
+    auto made = inner_->fork();
+    return made ? std::make_unique<numbered_fork>(std::move(made)) : nullptr;
   }
 
 private:

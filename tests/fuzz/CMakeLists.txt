@@ -27,7 +27,7 @@ add_library(troupe_looked_at STATIC ${looked_at} ${server} ${PROJECT_SOURCE_DIR}
             ${PROJECT_SOURCE_DIR}/actors/client/resp_reply_reader.cpp ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(troupe_looked_at PUBLIC ${coverage})
-target_link_libraries(troupe_looked_at PUBLIC ISAL::isal OpenSSL::SSL)
+target_link_libraries(troupe_looked_at PUBLIC ISAL::isal OpenSSL::SSL LUAJIT::luajit)
 troupe_unity_by_folder(troupe_looked_at)
 
 # troupe_fuzz(name [option...]): libFuzzer's options. A length that is believed shows as one allocation beyond
@@ -63,6 +63,7 @@ troupe_fuzz(reply -max_len=2048 ${words})
 # Strings grow up to 16 MiB, and by half as much again where more is expected.
 troupe_fuzz(store -max_len=2048 -malloc_limit_mb=64 -dict=${CMAKE_CURRENT_SOURCE_DIR}/store.dict)
 troupe_fuzz(restore -max_len=2048)
+troupe_fuzz(lua_codecs -max_len=1024 -malloc_limit_mb=256)
 troupe_fuzz(snapshot -max_len=6144)
 troupe_fuzz(votes -max_len=4096)
 troupe_fuzz(hint -max_len=1025)

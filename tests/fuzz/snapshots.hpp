@@ -87,7 +87,11 @@ inline void append_little(std::string& out, std::uint64_t number) {
   if (!is_old)
     static_cast<void>(parts.next()); // The clock.
   std::string all;
-  if (snapshot.starts_with("TKV5"))
+  if (snapshot.starts_with("TKV6"))
+    for (auto tag = detail::next(parts); !tag.empty(); tag = detail::next(parts))
+      for (auto key = detail::next(parts); !key.empty(); key = detail::next(parts))
+        kv::append_argument(all.append(key), detail::next(parts));
+  if (snapshot.starts_with("TKV5") || snapshot.starts_with("TKV6"))
     for (auto of_sessions = detail::next(parts); !of_sessions.empty(); of_sessions = detail::next(parts))
       kv::append_argument(all, of_sessions);
   while (!parts.ended()) {

@@ -4,6 +4,7 @@
 #include "actors/logging.hpp"
 #include "app/cli/sim/clients_of.hpp"
 #include "app/cli/sim/resp_gate.hpp"
+#include "app/cli/sim/script_workload.hpp"
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
 #include "stage/simulation.hpp"
@@ -86,6 +87,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = play_ended_sessions(seed);
     return result;
   }
+  if (meant >= mutant::V1 && meant <= mutant::V9)
+    return play(seed, run_for(meant, seed), [](const stage_knobs& knobs) { return make_script_workload(knobs.keys); });
   const auto path = scenario_for(meant);
   if (path.empty())
     return play(seed, run_for(meant, seed), clients_of);

@@ -3,8 +3,6 @@
 
     django_site.py PORT                    pages are cached and readers log in, each page checked
     django_site.py PORT through-failures   readers come until SIGTERM; none that was greeted may be forgotten
-
-`cache.incr`, `cache.decr` and `cache.lock` are scripts in django-redis, so this site does without them.
 """
 
 import signal

@@ -34,10 +34,13 @@ class running_program {
 public:
   running_program(const user_program& program, real_cluster& cluster, peer_id at,
                   const std::vector<std::string>& more = {})
+      : running_program{program, cluster, cluster.cluster.at(at).client, more} {}
+  running_program(const user_program& program, real_cluster& cluster, const endpoint& at,
+                  const std::vector<std::string>& more = {})
       : cluster_{cluster}, name_{program.name}, errors_{cluster.scratch / (program.name + ".log")} {
     ::setenv("NODE_PATH", (place / "node_modules").c_str(), 1);
     auto words = program.words;
-    words.push_back(std::to_string(cluster.cluster.at(at).client.port));
+    words.push_back(std::to_string(at.port));
     words.insert(words.end(), more.begin(), more.end());
     std::string why;
     process_ = child_process::start("/usr/bin/env", words, errors_, {}, why);

@@ -54,6 +54,16 @@ void dry_run::add(const words& command) {
     check_permissions();
 }
 
+// Even behind MULTI, FUNCTION LOAD would raise the feature level, and end the way back unasked.
+void dry_run::add_functions(const std::vector<std::string>& libraries) {
+  if (!target_.has_merge)
+    throw given_up{exit_code::failed,
+                   to_string(at_).append(": ").append(about_functions)
+                       + ", which need feature level 2; first run troupe upgrade finish --at " + to_string(at_)};
+  for (const auto& each : libraries)
+    note_shape({"FUNCTION", "LOAD", "REPLACE", each});
+}
+
 void dry_run::note_shape(const words& command) {
   std::array<std::size_t, 3> measures{command.size(), 0, 0};
   for (const auto& each : command) {

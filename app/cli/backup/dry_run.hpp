@@ -16,6 +16,8 @@
 
 namespace troupe::backup {
 
+inline constexpr std::string_view about_functions = "the backup has functions (--keys-only leaves them out)";
+
 /// Checks permissions, size limits, `maxmemory` and the feature level. Every function throws `given_up` at a refusal.
 class dry_run {
 public:
@@ -26,6 +28,8 @@ public:
 
   /// Takes note of a command that the restore will send.
   void add(const words& command);
+  /// Likewise for the code of each library of functions.
+  void add_functions(const std::vector<std::string>& libraries);
 
   /// Returns how many bytes `maxmemory` leaves for the restore; nothing if the node has no limit.
   [[nodiscard]] std::optional<std::uint64_t> memory_room() const;

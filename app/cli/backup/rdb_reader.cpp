@@ -162,8 +162,8 @@ std::vector<std::string> rdb_reader::finish() const {
   if (end > file_.size() || (has_checksum() && !matches_checksum(file_.substr(0, end))))
     throw unreadable{std::string{damaged}};
   std::vector<std::string> left_out;
-  if (has_functions_)
-    left_out.emplace_back("the file has functions, which Troupe does not; they are left out");
+  if (has_old_functions_)
+    left_out.emplace_back("the file has functions of a release candidate of Redis 7.0; they are left out");
   if (end < file_.size())
     left_out.push_back("the file has " + std::to_string(file_.size() - end)
                        + " bytes behind its end; they are left out, as in Redis");
@@ -190,13 +190,10 @@ void rdb_reader::read_mark(rdb_mark mark, reader& from) {
   case rdb_mark::idle_time: skip_lengths(1); break;
   case rdb_mark::frequency: static_cast<void>(from.byte()); break;
   case rdb_mark::remark: read_remark(from); break;
-  case rdb_mark::functions:
-    static_cast<void>(from.string());
-    has_functions_ = true;
-    break;
+  case rdb_mark::functions: libraries_.push_back(from.string()); break;
   case rdb_mark::old_functions:
     pass_over_old_functions(from);
-    has_functions_ = true;
+    has_old_functions_ = true;
     break;
   case rdb_mark::module_data: pass_over_module_data(from); break;
   case rdb_mark::key_metadata:

@@ -37,7 +37,7 @@ struct rdb_key {
   [[nodiscard]] std::string in_words() const;
 };
 
-/// Walks the keys of an RDB file, whichever version wrote it. All that a server keeps beside keys is passed over.
+/// Walks the keys of an RDB file, whichever version wrote it. It keeps users and functions, and passes over the rest.
 /// Every function throws `unreadable` for what is damaged, or unknown to Troupe.
 class rdb_reader {
 public:
@@ -58,6 +58,8 @@ public:
   [[nodiscard]] std::size_t read_bytes() const { return file_.size() - rest_.size(); }
   /// The users that it has met so far; null if none.
   [[nodiscard]] const users::shared_table& saved_users() const { return users_; }
+  /// The code of each library of functions that it has met so far.
+  [[nodiscard]] const std::vector<std::string>& libraries() const { return libraries_; }
 
 private:
   void read_mark(commands::rdb_mark mark, commands::dump::reader& from);
@@ -74,7 +76,8 @@ private:
   std::string_view value_; ///< The file from the present value on.
   bool is_value_unread_ = false;
   users::shared_table users_;
-  bool has_functions_ = false;
+  std::vector<std::string> libraries_;
+  bool has_old_functions_ = false;
 };
 
 } // namespace troupe::backup

@@ -69,9 +69,11 @@ public:
       auto bytes = look_at_file(commands, checks);
       look_at_server();
       look_at_users(checks);
+      look_at_functions(checks);
       if (const auto room = checks.memory_room(); settings_.replace && room && bytes > *room)
         bytes -= std::min(bytes, replaced_bytes(commands));
       checks.finish(bytes);
+      write_functions();
       write_all(commands);
       write_users();
     } catch (const unreadable& wrong) {
@@ -83,6 +85,8 @@ public:
     std::cout << "restored " << keys_in_words(written_) << " to " << to_string(settings_.at);
     if (expired_ > 0)
       std::cout << "; the time of " << keys_in_words(expired_) << " was over";
+    if (!libraries_.empty())
+      std::cout << "; libraries of functions: " << libraries_.size();
     if (users_)
       std::cout << "; users: " << user_commands_.size() << " restored, " << users_->all().size() - user_commands_.size()
                 << " kept as the cluster had them";
@@ -139,6 +143,8 @@ private:
       std::cerr << "troupe restore: " << each << '\n';
     }
     users_ = settings_.keys_only ? nullptr : from.saved_users();
+    if (!settings_.keys_only)
+      libraries_ = from.libraries();
     return bytes + buffer_bytes + part_copies * largest_part;
   }
 
@@ -209,6 +215,27 @@ private:
     user_commands_ = user_commands(*users_, listed, settings_.access.user, settings_.replace);
     for (const auto& each : user_commands_)
       checks.add(each);
+  }
+
+  void look_at_functions(dry_run& checks) {
+    if (libraries_.empty())
+      return;
+    checks.add_functions(libraries_);
+    const auto listed = client_.ask({"FUNCTION", "LIST"});
+    require_done(listed, std::string{about_functions});
+    if (!listed.elements.empty() && !settings_.replace)
+      throw given_up{exit_code::failed,
+                     to_string(settings_.at)
+                         + ": the cluster has functions already; --replace replaces the libraries of the same names, "
+                           "and --keys-only leaves those of the backup out"};
+  }
+
+  /// They go first, since only the leader can tell whether their code loads.
+  void write_functions() {
+    for (const auto& each : libraries_) {
+      require_done(client_.ask({"FUNCTION", "LOAD", "REPLACE", each}), std::string{about_functions});
+      has_begun_ = true;
+    }
   }
 
   void write_users() {
@@ -353,6 +380,7 @@ private:
   unsigned database_ = 0;
   users::shared_table users_;
   std::vector<words> user_commands_;
+  std::vector<std::string> libraries_;
   std::vector<words> batch_;
   std::size_t batch_bytes_ = 0;
   std::optional<held_signals> signals_; ///< While a large key is being written.

@@ -5,6 +5,8 @@
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/cli/recover/new_cluster.hpp"
+#include "app/connection/dispatch.hpp"
+#include "app/scripts/lua_engine.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/store.hpp"
 #include "messages/snapshot_content.hpp"
@@ -37,6 +39,9 @@ public:
     progress.clear();
     for (const auto& each : from.finish())
       std::cerr << "troupe restore: " << each << '\n';
+    if (!keys_only)
+      for (const auto& each : from.libraries())
+        load_library(each);
     if (const auto saved = from.saved_users(); saved && !keys_only)
       for (const auto& [name, row] : saved->all()) {
         auto rules = saved->find(name).value_or(users::user{}).rules();
@@ -46,13 +51,14 @@ public:
       }
   }
 
-  kv::store store;
+  kv::store store{{{}, {}, false, scripts::make_lua_engine(resp::all_commands())}};
   snapshot_mark mark{
       {term_number{1}, {}}, std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1}, 0};
   progress_line progress;
   std::uint64_t keys = 0;
   std::uint64_t expired = 0;
   std::uint64_t user_count = 0;
+  std::uint64_t library_count = 0;
 
 private:
   void add(key_commands& commands, rdb_reader& from, const rdb_key& key) {
@@ -73,6 +79,17 @@ private:
     kv::append_opcode(content, kv::opcode::call);
     commands::append_call(content, header, std::vector<std::string_view>{arguments.begin(), arguments.end()});
     apply(content, arguments[arguments.size() > 1 ? 1 : 0]);
+  }
+
+  void load_library(std::string_view code) {
+    std::string request;
+    commands::append_request(request, users::default_user);
+    kv::append_opcode(request, kv::opcode::call);
+    commands::append_call(request, {}, std::vector<std::string_view>{"FUNCTION", "LOAD", code});
+    const command entry{mark.at.index.next(), mark.at.term, mark.time, 0, request};
+    const evaluation_limits limits{std::chrono::seconds{10}, kv::script_catalog::most_bytes};
+    apply(store.fork()->evaluate(entry, limits).content, "a library of functions (--keys-only leaves them out)");
+    ++library_count;
   }
 
   void apply(std::string_view content, std::string_view about) {
@@ -148,6 +165,8 @@ exit_code restore_new_cluster(const restore_settings& settings) {
   loaded.progress.clear();
   std::cout << "restored to " << directories << "; keys: " << loaded.keys << ", expired by now: " << loaded.expired
             << ", users: " << loaded.user_count << '\n';
+  if (loaded.library_count > 0)
+    std::cout << "libraries of functions: " << loaded.library_count << "; release 0.2 cannot open these directories\n";
   print_next_steps(settings.cluster, members);
   return exit_code::ok;
 }

@@ -47,7 +47,7 @@ std::vector<setting> restore_table() {
                      "others stay. So are users of the same names."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).replace; }));
   table.push_back(
-      a_toggle(named("keys-only", "Settings", "Leave out the users that the backup has."),
+      a_toggle(named("keys-only", "Settings", "Leave out the users and functions that the backup has."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).keys_only; }));
   table.front().required = false; // See `choose_target`.
   const std::string section = "A new cluster, instead of --at";

@@ -255,6 +255,12 @@ void add_timing(std::vector<setting>& table) {
                              peer_options{}.client_deadline, 10ms, 600s, [](program_options& options) -> duration& {
                                return node_of(options).peer.client_deadline;
                              }));
+  table.push_back(a_duration(named("script-timeout", section,
+                                   "How long a script may run. Then it ends with an error, and has had no effect. "
+                                   "Other commands wait meanwhile, so keep it below --client-deadline."),
+                             peer_options{}.evaluation_limit, 10ms, 600s, [](program_options& options) -> duration& {
+                               return node_of(options).peer.evaluation_limit;
+                             }));
 }
 
 void add_event_loop(std::vector<setting>& table) {

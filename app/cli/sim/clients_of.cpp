@@ -3,10 +3,13 @@
 #include "app/cli/sim/data_workload.hpp"
 #include "app/cli/sim/kv_workload.hpp"
 #include "app/cli/sim/queue_workload.hpp"
+#include "app/cli/sim/script_workload.hpp"
 
 namespace troupe {
 
 std::unique_ptr<workload> clients_of(const stage_knobs& knobs) {
+  if (knobs.wall_clocks && knobs.gate_clients == 0 && knobs.value_bytes % 3 == 0)
+    return make_script_workload(knobs.keys);
   if (knobs.wall_clocks && knobs.gate_clients == 0 && knobs.keys % 2 == 0)
     return make_queue_workload(knobs.keys);
   if (knobs.wall_clocks)

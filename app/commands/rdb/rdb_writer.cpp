@@ -66,6 +66,10 @@ rdb_writer::rdb_writer(kv::databases& all, const users::user_table& users) : ind
   write_head(all.clock());
   if (users.version() > 0)
     append_remark(out(), users_remark, users.encoded());
+  for (const auto& each : all.scripts().libraries()) {
+    append_mark(out(), rdb_mark::functions);
+    append_string(out(), each.code);
+  }
 }
 
 void rdb_writer::write_head(const kv::machine_clock& clock) {

@@ -16,8 +16,6 @@ using namespace troupe;
 TEST_CASE("docs/redis-clients.md lists every command that works, and no other") {
   std::map<std::string, std::string> groups;
   for (const auto& each : resp::all_commands().commands()) {
-    if (each.has(commands::unsupported))
-      continue;
     auto name = std::string{each.name};
     for (auto& c : name)
       c = c >= 'a' && c <= 'z' ? static_cast<char>(c - ('a' - 'A')) : c;

@@ -222,7 +222,6 @@ TEST_CASE("what is saved, what scripts there are, and what only Redis has is ans
   CHECK(asks("FUNCTION FLUSH") == "+OK\r\n");
   CHECK(asks("FUNCTION LIST") == "*0\r\n");
   CHECK(asks("SCRIPT EXISTS a b") == "*2\r\n:0\r\n:0\r\n");
-  CHECK(asks("EVAL 'return 1' 0").starts_with("-ERR Troupe runs no scripts"));
   CHECK(asks("CLIENT TRACKING OFF") == "+OK\r\n");
   CHECK(asks("CLIENT GETREDIR") == ":-1\r\n");
   CHECK(asks("DEBUG SLEEP 0").starts_with("-ERR DEBUG command not allowed."));

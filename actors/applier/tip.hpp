@@ -1,0 +1,71 @@
+/// \file
+/// The tip: a fork of a leader's state that runs ahead to the end of its log, so that requests see all earlier entries.
+/// See docs/decisions/0024-scripts.md.
+#pragma once
+
+#include "messages/application.hpp"
+
+#include <deque>
+
+namespace troupe {
+
+/// Treats each entry as `applier_core` does, but answers nobody.
+class tip {
+public:
+  /// A tip lasts this long, or ten times as long as its fork took.
+  static constexpr auto least_life = std::chrono::milliseconds{100};
+
+  /// What the applier has at the fork.
+  struct origin {
+    log_index applied;
+    feature_level level;
+    session_table sessions;
+    std::uint64_t epoch; ///< See `evaluate_entries`.
+  };
+
+  /// Throws `std::logic_error` if `machine` has no fork.
+  tip(state_machine& machine, origin from, instant now);
+
+  /// Notes the entries that it lacks. They are applied only if another request comes.
+  void add(const std::vector<entry_batch>& batches);
+  /// Applies one noted batch. Returns false if there was none.
+  bool catch_up(instant now);
+  /// Applies or evaluates the entry behind the last one, and adds it or its replacement to `out`.
+  /// Returns whether it was evaluated.
+  bool append(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out);
+
+  [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
+  [[nodiscard]] instant ends_at() const { return ends_at_.value_or(instant::max()); }
+  /// Returns whether the fork differs from the log. It must be dropped then.
+  [[nodiscard]] bool is_spoiled() const { return is_spoiled_; }
+
+private:
+  /// Returns the entry as a command if it is one that runs. Executes all other entries.
+  [[nodiscard]] std::optional<command> admit(const entry_view& entry, term_number term, std::int64_t time);
+  void apply(const command& one);
+
+  std::unique_ptr<state_machine> fork_;
+  feature_level level_;
+  session_table sessions_;
+  std::uint64_t epoch_;
+  log_index last_; ///< Of the entries that are applied or noted.
+  std::deque<entry_batch> noted_;
+  answer_list dropped_answers_;
+  instant forked_at_;
+  std::optional<instant> ends_at_;
+  bool is_spoiled_ = false;
+};
+
+/// A block on its way through the tip.
+struct evaluation_workload {
+  /// Evaluates up to the next request. Returns true once `done` is to go to the peer, which sends the rest again.
+  [[nodiscard]] bool advance(tip& on, instant now);
+
+  evaluate_entries asked;
+  entry_iterator next{asked.block.payload.view(), asked.first.index};
+  entry_block_builder done = {};
+  bool has_tip = false;
+  std::optional<instant> began_at = {};
+};
+
+} // namespace troupe

@@ -1,0 +1,51 @@
+/// \file
+/// The blocks that a leader has accepted, and holds back until a request before or in them is evaluated.
+#pragma once
+
+#include "troupe/entry.hpp"
+
+#include <deque>
+
+namespace troupe {
+
+/// Each held entry becomes exactly one entry of the log, so its index is known from the start.
+class held_blocks {
+public:
+  [[nodiscard]] bool empty() const { return blocks_.empty(); }
+  [[nodiscard]] std::uint64_t count() const { return count_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] const entry_block& front() const { return blocks_.front().block; }
+  [[nodiscard]] bool has_requests_first() const { return blocks_.front().has_requests; }
+
+  void push(entry_block block, bool has_requests) {
+    count_ += block.count;
+    bytes_ += block.payload.size();
+    blocks_.push_back({std::move(block), has_requests});
+  }
+
+  /// Removes the first `count` entries of the first block.
+  void drop(std::uint32_t count) {
+    auto& block = blocks_.front().block;
+    std::size_t bytes = 0;
+    entry_iterator next{block.payload.view(), {}};
+    for (auto left = count; left > 0; --left, ++next)
+      bytes += entry_overhead_bytes + (*next).content.size();
+    count_ -= count;
+    bytes_ -= bytes;
+    block = {block.count - count, block.payload.part(bytes, block.payload.size() - bytes)};
+    if (block.count == 0)
+      blocks_.pop_front();
+  }
+
+private:
+  struct held {
+    entry_block block;
+    bool has_requests;
+  };
+
+  std::deque<held> blocks_;
+  std::uint64_t count_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+} // namespace troupe

@@ -1,0 +1,89 @@
+/// \file
+/// The sources of scripts and the libraries of functions: a part of the replicated state. It knows no Lua.
+#pragma once
+
+#include "app/kv/trie.hpp"
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::kv {
+
+/// The flags of a script or function. Bit `i` is `script_flag_names[i]`.
+using script_flags = std::uint8_t;
+inline constexpr std::array<std::string_view, 5> script_flag_names{"no-writes", "allow-oom", "allow-stale",
+                                                                   "no-cluster", "allow-cross-slot-keys"};
+inline constexpr script_flags no_writes = 1;
+inline constexpr script_flags allow_oom = 2;
+
+/// The hexadecimal digits of a SHA-1.
+inline constexpr std::size_t digest_bytes = 40;
+
+/// A library, as views of its row. The row has the arguments of command.hpp:
+///
+///     name | digest | code | { name | flags, whether it has a description, the description } per function
+struct script_library {
+  struct function {
+    std::string_view name;
+    script_flags flags = 0;
+    std::optional<std::string_view> description = {};
+  };
+
+  std::string_view name;
+  std::string_view digest; ///< Of `code`.
+  std::string_view code;
+  std::vector<function> functions = {};
+
+  [[nodiscard]] std::string encode() const;
+  /// Returns nothing if `row` is malformed.
+  [[nodiscard]] static std::optional<script_library> decode(std::string_view row);
+};
+
+/// Views that it returns are valid until its next change.
+class script_catalog {
+public:
+  /// The leader adds nothing beyond this size, for sources and for libraries each.
+  static constexpr std::uint64_t most_bytes = std::uint64_t{64} << 20;
+
+  /// `digest` is in lower case.
+  [[nodiscard]] std::optional<std::string_view> source(std::string_view digest) const { return sources_.find(digest); }
+  /// Returns false, and changes nothing, if `digest` is malformed or known.
+  bool add_source(std::string_view digest, std::string_view source);
+  void clear_sources();
+  [[nodiscard]] std::size_t source_count() const { return sources_.size(); }
+  [[nodiscard]] std::uint64_t source_bytes() const { return source_bytes_; }
+
+  [[nodiscard]] std::optional<script_library> library(std::string_view name) const;
+  /// Returns the library that has this function, whose name may be in any case.
+  [[nodiscard]] std::optional<script_library> library_of(std::string_view function) const;
+  /// Returns all libraries, in order of their names.
+  [[nodiscard]] std::vector<script_library> libraries() const;
+  /// Returns false, and changes nothing, if `row` is malformed or one of its names is taken.
+  bool add_library(std::string_view row);
+  /// Returns whether it was there.
+  bool erase_library(std::string_view name);
+  void clear_libraries();
+  [[nodiscard]] std::size_t library_count() const { return libraries_.size(); }
+  [[nodiscard]] std::size_t function_count() const { return functions_.size(); }
+  [[nodiscard]] std::uint64_t library_bytes() const { return library_bytes_; }
+
+  /// Returns 0 if it is empty.
+  [[nodiscard]] std::uint64_t state_hash() const { return sources_.state_hash() + 3 * libraries_.state_hash(); }
+  [[nodiscard]] trie_view view_of_sources() { return sources_.view(); }
+  [[nodiscard]] trie_view view_of_libraries() { return libraries_.view(); }
+  /// See `trie::fork`.
+  [[nodiscard]] script_catalog fork();
+
+private:
+  trie sources_;   ///< By digest.
+  trie libraries_; ///< Rows, by name.
+  trie functions_; ///< The name of each one's library, by its own name in lower case. It follows from `libraries_`.
+  std::uint64_t source_bytes_ = 0;
+  std::uint64_t library_bytes_ = 0;
+};
+
+} // namespace troupe::kv

@@ -1,0 +1,282 @@
+#include "app/scripts/lua/interpreter.hpp"
+
+#include "app/protocol/reply.hpp"
+#include "app/scripts/lua/context.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <new>
+
+namespace troupe::scripts {
+
+namespace {
+
+constexpr int instructions_between_checks = 100;
+constexpr const char* script_chunk = "@user_script";
+constexpr const char* library_chunk = "@user_function";
+
+// The limit stops a script at its next instruction. Only far beyond it does an allocation fail, since LuaJIT's paths
+// for that are little used.
+void* allocate_for_lua(void* owner, void* block, std::size_t old_bytes, std::size_t bytes) {
+  auto& context = *static_cast<lua_context*>(owner);
+  const auto total = context.bytes - old_bytes + bytes;
+  if (bytes > old_bytes && total > interpreter::most_bytes) {
+    context.stop_for_memory();
+    if (total > interpreter::most_bytes + interpreter::most_bytes / 4)
+      return nullptr;
+  }
+  if (bytes == 0)
+    std::free(block);
+  auto* moved = bytes == 0 ? nullptr : std::realloc(block, bytes);
+  if (bytes == 0 || moved != nullptr)
+    context.bytes = total;
+  return moved;
+}
+
+void check_limits(lua_State* lua, lua_Debug* /*where*/) {
+  lua_context::of(lua).check();
+}
+
+/// Runs `work`, which may raise Lua errors. Throws `script_stopped` if it does.
+template <class Work>
+void protect(lua_context& context, script_host* host, Work work) {
+  context.host = host;
+  context.stack_top = reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0));
+  const auto run = [](lua_State* lua) {
+    auto& given = *static_cast<Work*>(lua_touserdata(lua, 1));
+    lua_pop(lua, 1);
+    given(lua);
+    return 0;
+  };
+  if (lua_cpcall(context.lua, run, &work) != 0)
+    context.stop_for_memory(); // Unless there is another cause already.
+  context.host = nullptr;
+  lua_settop(context.lua, 0);
+  if (!context.stopped.empty())
+    throw script_stopped{context.stopped};
+}
+
+/// Pushes the compiled chunk, or returns the compiler's message.
+std::string push_chunk(lua_State* lua, std::string_view source, const char* name) {
+  if (source.starts_with("#!"))
+    source.remove_prefix(std::min(source.size(), source.find('\n')));
+  const bool has_failed = luaL_loadbufferx(lua, source.data(), source.size(), name, "t") != 0;
+  std::string message{has_failed ? text_at(lua, -1) : ""};
+  // A literal such as 1LL makes LuaJIT load its interface to C.
+  push_field(lua, LUA_REGISTRYINDEX, "_LOADED");
+  if (push_field(lua, -1, "ffi") != LUA_TNIL) {
+    lua_context::of(lua).has_ffi = true;
+    message = std::string{name + 1} + ": malformed number: the suffixes LL, ULL and i are not allowed";
+  }
+  lua_pop(lua, message.empty() ? 2 : 3);
+  return message;
+}
+
+/// What ended a script.
+struct lua_failure {
+  const char* chunk;
+  /// Lua's stack has no line for `return f(...)`. This one stands in, and is right for most scripts.
+  int line;
+  std::string error = {};
+};
+
+/// The message handler: it runs before the stack is unwound.
+int note_failure(lua_State* lua) {
+  auto& failure = *static_cast<lua_failure*>(lua_touserdata(lua, lua_upvalueindex(1)));
+  bool has_frame = false;
+  lua_Debug frame;
+  for (int level = 1; !has_frame && level < 16 && lua_getstack(lua, level, &frame) != 0; ++level)
+    has_frame = lua_getinfo(lua, "Sl", &frame) != 0 && std::string_view{frame.source}.starts_with("@user_");
+  if (has_frame)
+    failure.line = frame.currentline;
+  constexpr std::size_t most_error_bytes = std::size_t{1} << 20;
+  if (lua_istable(lua, 1)) {
+    failure.error =
+        push_field(lua, 1, "err") == LUA_TSTRING ? text_at(lua, -1).substr(0, most_error_bytes) : "ERR unknown error";
+    return 0;
+  }
+  const auto text = lua_isstring(lua, 1) != 0 ? text_at(lua, 1)
+      : lua_isboolean(lua, 1)                 ? (lua_toboolean(lua, 1) != 0 ? "true" : "false")
+                                              : luaL_typename(lua, 1);
+  failure.error = "ERR ";
+  if (!has_frame && !text.starts_with("user_"))
+    failure.error.append(failure.chunk + 1).append(":" + std::to_string(failure.line) + ": ");
+  failure.error += text.substr(0, most_error_bytes);
+  return 0;
+}
+
+/// Calls the function below its arguments. Leaves its first result on top, or returns false.
+bool call_noting(lua_State* lua, int arguments, lua_failure& failure) {
+  const auto handler = lua_gettop(lua) - arguments;
+  lua_pushlightuserdata(lua, &failure);
+  lua_pushcclosure(lua, note_failure, 1);
+  lua_insert(lua, handler);
+  const auto status = lua_pcall(lua, arguments, 1, handler);
+  auto& context = lua_context::of(lua);
+  if (status == LUA_ERRMEM)
+    context.stop_for_memory();
+  if (status != 0 && status != LUA_ERRRUN)
+    failure.error = "ERR stack overflow"; // The handler had no room.
+  if (!context.stopped.empty())
+    context.check();
+  return status == 0;
+}
+
+/// Calls a script or function, and returns its reply.
+std::string reply_of_call(lua_State* lua, int arguments, lua_failure failure, std::string_view name,
+                          const invocation& with) {
+  auto& context = lua_context::of(lua);
+  context.resp3 = false;
+  seed_random(context, with.seed);
+  if (call_noting(lua, arguments, failure))
+    return reply_of_value(lua, with);
+  std::string reply;
+  failure.error.append(" script: ").append(name).append(", on ").append(failure.chunk);
+  reply::append_error(reply, failure.error + ':' + std::to_string(failure.line) + '.');
+  return reply;
+}
+
+void push_words(lua_State* lua, command_words words) {
+  lua_createtable(lua, static_cast<int>(words.size()), 0);
+  int place = 0;
+  for (const auto each : words) {
+    push_text(lua, each);
+    lua_rawseti(lua, -2, ++place);
+  }
+}
+
+/// Sets a global, or removes it.
+void set_words(lua_State* lua, const char* name, const command_words* words) {
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, lua_context::of(lua).globals);
+  words != nullptr ? push_words(lua, *words) : lua_pushnil(lua);
+  lua_setfield(lua, -2, name);
+  lua_pop(lua, 1);
+}
+
+/// Pushes what is kept under `digest`. Returns false if it is not of that type: a script is a function, a library a
+/// table.
+bool push_compiled(lua_State* lua, std::string_view digest, int type) {
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, lua_context::of(lua).compiled);
+  return push_field(lua, -1, digest) == type;
+}
+
+/// Keeps the value on top under `digest`.
+void keep_compiled(lua_State* lua, std::string_view digest) {
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, lua_context::of(lua).compiled);
+  push_text(lua, digest);
+  lua_pushvalue(lua, -3);
+  lua_rawset(lua, -3);
+  lua_pop(lua, 1);
+}
+
+/// Returns the last line of the function on top.
+int last_line(lua_State* lua) {
+  lua_Debug about;
+  lua_pushvalue(lua, -1);
+  lua_getinfo(lua, ">S", &about);
+  return std::max(about.lastlinedefined, 1);
+}
+
+/// Leaves the table of the library's callbacks on top, or returns the error.
+std::string load_library(lua_State* lua, const lua_code& library, std::vector<registered_function>& functions) {
+  auto& context = lua_context::of(lua);
+  if (const auto message = push_chunk(lua, library.source, library_chunk); !message.empty())
+    return "ERR Error compiling function: " + message;
+  lua_newtable(lua);
+  luaL_unref(lua, LUA_REGISTRYINDEX, context.callbacks);
+  context.callbacks = luaL_ref(lua, LUA_REGISTRYINDEX);
+  context.registered = &functions;
+  context.registered_bytes = 0;
+  use_globals(lua, context.library_globals);
+  lua_failure failure{library_chunk, last_line(lua)};
+  const bool has_run = call_noting(lua, 0, failure);
+  use_globals(lua, context.globals);
+  context.registered = nullptr;
+  if (!has_run)
+    return "ERR Error registering functions: " + failure.error;
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, context.callbacks);
+  keep_compiled(lua, library.digest);
+  return {};
+}
+
+} // namespace
+
+interpreter::interpreter() : context_{std::make_unique<lua_context>()} {
+  auto* made = lua_newstate(allocate_for_lua, context_.get());
+  if (made == nullptr)
+    throw script_stopped{"ERR Lua could not be started; nothing was done"};
+  context_->lua = made;
+  luaJIT_setmode(made, 0, LUAJIT_MODE_ENGINE | LUAJIT_MODE_OFF); // Compiled loops would not call the hook.
+  try {
+    protect(*context_, nullptr, [this](lua_State* lua) {
+      install_globals(lua);
+      lua_newtable(lua);
+      context_->compiled = luaL_ref(lua, LUA_REGISTRYINDEX);
+    });
+  } catch (const script_stopped&) {
+    lua_close(made);
+    throw;
+  }
+  lua_sethook(made, check_limits, LUA_MASKCOUNT, instructions_between_checks);
+}
+
+interpreter::~interpreter() {
+  lua_close(context_->lua);
+}
+
+bool interpreter::is_reusable() const {
+  return context_->stopped.empty() && !context_->has_ffi && context_->bytes < most_bytes / 4;
+}
+
+std::string interpreter::compile(const lua_code& script, script_host& host) {
+  std::string error;
+  protect(*context_, &host, [&](lua_State* lua) {
+    if (push_compiled(lua, script.digest, LUA_TFUNCTION))
+      return;
+    // Without trailing blanks, the chunk's last line is that of its last statement.
+    const auto source = script.source.substr(0, script.source.find_last_not_of(" \t\r\n") + 1);
+    error = push_chunk(lua, source, script_chunk);
+    error.empty() ? keep_compiled(lua, script.digest)
+                  : void(error.insert(0, "ERR Error compiling script (new function): "));
+  });
+  return error;
+}
+
+std::string interpreter::run(const lua_code& script, const invocation& with, script_host& host) {
+  std::string reply;
+  protect(*context_, &host, [&](lua_State* lua) {
+    set_words(lua, "KEYS", &with.keys);
+    set_words(lua, "ARGV", &with.arguments);
+    push_compiled(lua, script.digest, LUA_TFUNCTION);
+    reply = reply_of_call(lua, 0, {script_chunk, last_line(lua)}, script.digest, with);
+    set_words(lua, "KEYS", nullptr);
+    set_words(lua, "ARGV", nullptr);
+  });
+  return reply;
+}
+
+std::string interpreter::load(const lua_code& library, std::vector<registered_function>& functions, script_host& host) {
+  std::string error;
+  protect(*context_, &host, [&](lua_State* lua) { error = load_library(lua, library, functions); });
+  return error;
+}
+
+std::string interpreter::call(const lua_code& library, std::string_view function, const invocation& with,
+                              script_host& host) {
+  std::string reply;
+  std::vector<registered_function> unused;
+  protect(*context_, &host, [&](lua_State* lua) {
+    if (!push_compiled(lua, library.digest, LUA_TTABLE))
+      if (const auto error = load_library(lua, library, unused); !error.empty())
+        return reply::append_error(reply, error);
+    if (push_field(lua, -1, lower_case(function)) != LUA_TFUNCTION)
+      return reply::append_error(reply, "ERR Function not found: its library registers other functions at each load");
+    const auto line = last_line(lua);
+    push_words(lua, with.keys);
+    push_words(lua, with.arguments);
+    reply = reply_of_call(lua, 2, {library_chunk, line}, function, with);
+  });
+  return reply;
+}
+
+} // namespace troupe::scripts

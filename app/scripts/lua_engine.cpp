@@ -1,0 +1,264 @@
+#include "app/scripts/lua_engine.hpp"
+
+#include "app/commands/rdb/dump_values.hpp"
+#include "app/commands/rdb/rdb_marks.hpp"
+#include "app/commands/subcommands.hpp"
+#include "app/scripts/script_commands.hpp"
+#include "app/scripts/shebang.hpp"
+
+#include <map>
+#include <set>
+
+namespace troupe::scripts {
+
+namespace {
+
+constexpr std::string_view no_such_script = "NOSCRIPT No matching script. Please use EVAL.";
+
+std::string bulk_reply(std::string_view text) {
+  std::string whole;
+  reply::append_bulk(whole, text);
+  return whole;
+}
+
+/// Returns the code of each library in what FUNCTION DUMP gave.
+std::vector<std::string> libraries_in(std::string_view payload) {
+  std::vector<std::string> all;
+  for (commands::dump::reader from{commands::dump::body_of(payload), commands::dump::origin::merge};
+       !from.rest().empty();) {
+    if (from.byte() != static_cast<std::uint8_t>(commands::rdb_mark::functions))
+      commands::call::refuse("ERR given type is not a function");
+    all.push_back(from.string());
+  }
+  return all;
+}
+
+/// One command that needs Lua.
+class lua_command {
+public:
+  lua_command(commands::call& c, commands::script_request& request, interpreter& lua, script_commands& host)
+      : c_{c}, request_{request}, lua_{lua}, host_{host} {}
+
+  std::string run() {
+    if (c_.is(0, "script"))
+      return load_script();
+    if (c_.is(0, "function"))
+      return c_.is(1, "load") ? load_library() : restore_libraries();
+    const auto name = lower_case(c_[0]);
+    is_read_only_ = name.ends_with("_ro");
+    return name.starts_with("fcall") ? call_function() : run_script(name.starts_with("evalsha"));
+  }
+
+private:
+  enum class conflicts : std::uint8_t { refuse, replace, flush };
+
+  [[nodiscard]] invocation invocation_with(std::int64_t keys) const {
+    if (keys > static_cast<std::int64_t>(c_.size()) - 3)
+      commands::call::refuse("ERR Number of keys can't be greater than number of args");
+    if (keys < 0)
+      commands::call::refuse("ERR Number of keys can't be negative");
+    const auto count = static_cast<std::size_t>(keys);
+    return {c_.arguments.subspan(3, count), c_.arguments.subspan(3 + count), c_.reply.resp3(),
+            std::min(request_.limits.bytes, kv::max_answer_bytes), static_cast<std::uint32_t>(draw_seed(c_, request_))};
+  }
+
+  void compile(const lua_code& script) {
+    if (const auto error = lua_.compile(script, host_); !error.empty())
+      commands::call::refuse(error);
+  }
+
+  /// Returns false if the cache has no room for the script.
+  bool cache(const lua_code& script) {
+    if (catalog_.source(script.digest))
+      return true;
+    if (catalog_.source_bytes() + script.source.size() > kv::script_catalog::most_bytes)
+      return false;
+    request_.effects.add_source(script.digest, script.source);
+    return true;
+  }
+
+  std::string run_script(bool by_digest) {
+    if (by_digest && c_[1].size() != kv::digest_bytes)
+      commands::call::refuse(no_such_script);
+    const auto with = invocation_with(c_.integer(2));
+    const auto digest = by_digest ? lower_case(c_[1]) : digest_of(c_[1]);
+    const auto source = by_digest ? catalog_.source(digest) : c_[1];
+    if (!source)
+      commands::call::refuse(no_such_script);
+    const lua_code script{digest, *source};
+    const auto flags = flags_of_script(script.source);
+    compile(script);
+    if (!by_digest)
+      cache(script);
+    host_.begin(flags, is_read_only_);
+    return lua_.run(script, with, host_);
+  }
+
+  std::string load_script() {
+    const auto digest = digest_of(c_[2]);
+    static_cast<void>(flags_of_script(c_[2]));
+    compile({digest, c_[2]});
+    if (!cache({digest, c_[2]}))
+      commands::call::refuse("ERR the cached scripts would exceed 64 MiB; use EVAL, or make room with SCRIPT FLUSH");
+    return bulk_reply(digest);
+  }
+
+  std::string call_function() {
+    const auto library = catalog_.library_of(c_[1]);
+    if (!library)
+      commands::call::refuse("ERR Function not found");
+    const auto with = invocation_with(c_.integer(2, "ERR Bad number of keys provided"));
+    const auto name = lower_case(c_[1]);
+    const auto function = std::find_if(library->functions.begin(), library->functions.end(),
+                                       [&](const auto& each) { return is_word(each.name, name); });
+    host_.begin(function->flags, is_read_only_);
+    return lua_.call({library->digest, library->code}, function->name, with, host_);
+  }
+
+  std::string load_library() {
+    for (std::size_t i = 2; i + 1 < c_.size(); ++i)
+      if (!c_.is(i, "replace"))
+        commands::refuse_naming({"ERR Unknown option given: ", c_[i]});
+    const auto name = name_of_library(c_.arguments.back());
+    add_libraries({std::string{c_.arguments.back()}}, c_.size() > 3 ? conflicts::replace : conflicts::refuse);
+    return bulk_reply(name);
+  }
+
+  std::string restore_libraries() {
+    if (c_.size() > 4)
+      commands::refuse_options(c_, "FUNCTION");
+    const auto policy = c_.size() == 4 ? lower_case(c_[3]) : "append";
+    if (policy != "append" && policy != "replace" && policy != "flush")
+      commands::call::refuse("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+    add_libraries(libraries_in(c_[2]),
+                  policy == "append"        ? conflicts::refuse
+                      : policy == "replace" ? conflicts::replace
+                                            : conflicts::flush);
+    return std::string{reply::ok};
+  }
+
+  /// Runs a library's code, and returns its row.
+  std::string row_of(std::string_view name, std::string_view code) {
+    const auto digest = digest_of(code);
+    std::vector<registered_function> functions;
+    if (const auto error = lua_.load({digest, code}, functions, host_); !error.empty())
+      commands::call::refuse(error);
+    if (functions.empty())
+      commands::call::refuse("ERR No functions registered");
+    kv::script_library made{name, digest, code};
+    for (const auto& each : functions)
+      made.functions.push_back({each.name, each.flags, each.description});
+    return made.encode();
+  }
+
+  /// Adds all of them, or none.
+  void add_libraries(const std::vector<std::string>& codes, conflicts policy) {
+    std::map<std::string, std::string, std::less<>> rows; // By name.
+    auto bytes = policy == conflicts::flush ? 0 : catalog_.library_bytes();
+    for (const auto& code : codes) {
+      const auto name = name_of_library(code);
+      const bool is_in_catalog = policy == conflicts::refuse && catalog_.library(name);
+      if (is_in_catalog && c_.is(1, "restore"))
+        commands::call::refuse("ERR Library " + name + " already exists");
+      if (is_in_catalog || rows.contains(name))
+        commands::call::refuse("ERR Library '" + name + "' already exists");
+      bytes += rows.emplace(name, row_of(name, code)).first->second.size();
+      if (bytes > kv::script_catalog::most_bytes)
+        commands::call::refuse("ERR the libraries would exceed 64 MiB; make room with FUNCTION DELETE");
+    }
+    std::set<std::string> names;
+    for (const auto& [name, row] : rows)
+      for (const auto library = kv::script_library::decode(row); const auto& each : library->functions) {
+        const auto owner = policy == conflicts::flush ? std::nullopt : catalog_.library_of(each.name);
+        if (!names.insert(lower_case(each.name)).second || (owner && !rows.contains(owner->name)))
+          commands::refuse_naming({"ERR Function ", each.name, " already exists"});
+      }
+    std::vector<std::string> replaced;
+    if (policy != conflicts::refuse)
+      for (const auto& each : catalog_.libraries())
+        if (policy == conflicts::flush || rows.contains(each.name))
+          replaced.emplace_back(each.name);
+    for (const auto& each : replaced)
+      request_.effects.erase_library(each);
+    for (const auto& [name, row] : rows)
+      request_.effects.add_library(row);
+  }
+
+  commands::call& c_;
+  commands::script_request& request_;
+  interpreter& lua_;
+  script_commands& host_;
+  const kv::script_catalog& catalog_ = c_.all.scripts();
+  bool is_read_only_ = false;
+};
+
+class lua_engine final : public commands::script_engine {
+public:
+  lua_engine(const commands::command_table& table, engine_options options)
+      : table_{table}, options_{std::move(options)} {}
+
+  std::string run(commands::call& c, commands::script_request& request) override {
+    const auto now = options_.clock();
+    request.deadline = request.deadline.value_or(now + request.limits.time);
+    auto& user = user_of(request);
+    script_commands host{table_, options_, *user.may, c, request};
+    if (options_.replica)
+      options_.replica->begin_script();
+    std::string reply;
+    std::string stopped = now < *request.deadline ? "" : host.why_to_stop(); // Earlier scripts may have used the time.
+    try {
+      if (!user.lua)
+        user.lua = std::make_unique<interpreter>();
+      if (stopped.empty())
+        reply = lua_command{c, request, *user.lua, host}.run();
+    } catch (const commands::refused& why) {
+      reply::append_error(reply, why.text);
+    } catch (const script_stopped& why) {
+      stopped = why.error;
+    }
+    if (options_.replica && options_.replica->end_script())
+      stopped = script_killed;
+    if (user.lua && !user.lua->is_reusable())
+      user.lua.reset();
+    if (!stopped.empty())
+      throw commands::script_aborted{stopped};
+    return reply;
+  }
+
+private:
+  /// Each user has a Lua state of its own, so that none can leave anything for another.
+  struct user_state {
+    users::shared_table table; ///< That `may` was made from.
+    std::optional<resp::permissions> may;
+    std::unique_ptr<interpreter> lua;
+  };
+
+  user_state& user_of(const commands::script_request& request) {
+    constexpr std::size_t most_users = 16;
+    auto found = users_.find(request.user);
+    if (found == users_.end()) {
+      if (users_.size() == most_users)
+        users_.erase(std::next(users_.begin(), static_cast<std::ptrdiff_t>(++evictions_ % most_users)));
+      found = users_.emplace(request.user, user_state{}).first;
+    }
+    auto& user = found->second;
+    if (user.table != request.users) { // A user that was deleted meanwhile may run no command.
+      user.table = request.users;
+      user.may.emplace(table_, user.table->find(request.user).value_or(users::user{}));
+    }
+    return user;
+  }
+
+  const commands::command_table& table_;
+  engine_options options_;
+  std::map<std::string, user_state, std::less<>> users_;
+  std::size_t evictions_ = 0;
+};
+
+} // namespace
+
+std::shared_ptr<commands::script_engine> make_lua_engine(const commands::command_table& table, engine_options options) {
+  return std::make_shared<lua_engine>(table, std::move(options));
+}
+
+} // namespace troupe::scripts

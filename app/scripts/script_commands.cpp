@@ -1,0 +1,133 @@
+#include "app/scripts/script_commands.hpp"
+
+#include "app/kv/hash.hpp"
+#include "app/protocol/integer.hpp"
+#include "app/store/waiting_calls.hpp"
+
+namespace troupe::scripts {
+
+namespace {
+
+constexpr std::string_view not_from_script = "ERR This Redis command is not allowed from script";
+
+std::string_view denial_words(std::string_view reason) {
+  return reason == "command" ? "can't run this command or subcommand"
+      : reason == "key"      ? "can't access at least one of the keys mentioned in the command arguments"
+                             : "can't publish to the channel mentioned in the command";
+}
+
+} // namespace
+
+std::uint64_t draw_seed(const commands::call& c, commands::script_request& request) {
+  return kv::entry_hash(c.all.clock().index, ++request.draws, static_cast<std::uint64_t>(request.microseconds));
+}
+
+void script_commands::begin(std::optional<kv::script_flags> flags, bool is_read_only_command) {
+  const bool never_writes = (flags.value_or(0) & kv::no_writes) != 0;
+  only_reads_ = is_read_only_command || never_writes;
+  ignores_full_memory_ = flags.has_value();
+  if (!flags || never_writes)
+    return;
+  if (is_read_only_command)
+    commands::call::refuse("ERR Can not execute a script with write flag using *_ro command.");
+  if (outer_.all.shared().is_full && (*flags & kv::allow_oom) == 0)
+    commands::call::refuse(commands::out_of_memory);
+}
+
+const commands::command* script_commands::row_of(command_words arguments) const {
+  const auto* named = table_.find(arguments.front());
+  const auto* row = named != nullptr ? &commands::resolve(*named, arguments) : nullptr;
+  return row != nullptr && (row->subcommands.empty() || arguments.size() == 1) ? row : nullptr;
+}
+
+std::string script_commands::why_refused(const commands::command& row, command_words arguments) {
+  using namespace commands::row_words;
+  if (!row.takes(arguments.size()))
+    return "ERR Wrong number of args calling Redis command from script";
+  if (row.has(noscript | audited | alone))
+    return std::string{not_from_script};
+  if (const auto denied = user_.check(row, arguments)) {
+    request_.effects.note_denial({denied->reason, denied->object});
+    return std::string{"ERR The user executing the script "}.append(denial_words(denied->reason));
+  }
+  if (only_reads_ && (row.has(write | logged) || row.name == "pfcount"))
+    return "ERR Write commands are not allowed from read-only scripts.";
+  if (outer_.all.shared().is_full && row.has(denyoom) && !ignores_full_memory_)
+    return std::string{commands::out_of_memory};
+  if (row.has(blocking) && commands::may_wait(arguments))
+    return std::string{"ERR "}.append(arguments.front()) + " command is not allowed with BLOCK option from scripts";
+  return {};
+}
+
+void script_commands::call(command_words arguments, bool resp3, std::string& reply) {
+  std::size_t bytes = 0;
+  for (const auto each : arguments)
+    bytes += each.size();
+  is_too_large_ = bytes > request_.limits.bytes;
+  if (is_too_large_)
+    return;
+  const auto* row = row_of(arguments);
+  const auto error = row == nullptr ? "ERR Unknown Redis command called from script" : why_refused(*row, arguments);
+  if (!error.empty())
+    return reply::append_error(reply, error);
+  if (!row->runs_in_store())
+    return answer_without_store(*row, arguments, {reply, resp3});
+  // As in Redis, a script that has begun to write may finish.
+  ignores_full_memory_ = ignores_full_memory_ || row->has(commands::write);
+  commands::call_header header;
+  header.database = database_;
+  header.resp3 = resp3;
+  if (row->has(commands::seeded))
+    header.seed = draw_seed(outer_, request_);
+  request_.effects.execute(*row, header, arguments, reply);
+}
+
+// The other commands of the node concern a client or a node, and a script runs far from both.
+void script_commands::answer_without_store(const commands::command& row, command_words arguments,
+                                           commands::reply_writer reply) {
+  if (row.name == "time") {
+    reply.array(2);
+    reply.bulk(std::to_string(request_.microseconds / 1'000'000));
+    reply.bulk(std::to_string(request_.microseconds % 1'000'000));
+  } else if (row.name == "ping" && arguments.size() != 2) {
+    arguments.size() == 1 ? reply.status("PONG") : reply.error(commands::wrong_arity(row.name));
+  } else if (row.name == "ping" || row.name == "echo") {
+    reply.bulk(arguments[1]);
+  } else if (row.name != "select") {
+    reply.error(not_from_script);
+  } else if (const auto number = strict_integer(arguments[1]); !number) {
+    reply.error(commands::not_an_integer);
+  } else if (*number < 0 || *number >= kv::databases::count) {
+    reply.error("ERR DB index is out of range");
+  } else {
+    database_ = static_cast<std::uint8_t>(*number);
+    reply.ok();
+  }
+}
+
+std::optional<bool> script_commands::may_run(command_words arguments) {
+  const auto* row = row_of(arguments);
+  if (row == nullptr)
+    return std::nullopt;
+  return !user_.check(*row, arguments);
+}
+
+void script_commands::log(int level, std::string_view text) {
+  if (options_.log)
+    options_.log(level, text);
+}
+
+std::string script_commands::why_to_stop() {
+  if (options_.replica && options_.replica->is_script_killed())
+    return std::string{script_killed};
+  if (is_too_large_ || request_.effects.steps().size() > request_.limits.bytes)
+    return "ERR the script's writes exceed " + std::to_string(request_.limits.bytes)
+        + " bytes (--max-proposal); nothing was done";
+  if (options_.clock() < *request_.deadline)
+    return {};
+  return std::string{outer_.is(0, "function") ? "ERR FUNCTION LOAD timeout: the library" : "ERR the script"}
+  + " ran for more than " + std::to_string(request_.limits.time / std::chrono::milliseconds{1})
+      + " ms (--script-timeout); nothing was done";
+}
+
+} // namespace troupe::scripts

@@ -1,0 +1,50 @@
+/// \file
+/// The commands that one script calls: whether each may run, and where.
+#pragma once
+
+#include "app/node/permissions.hpp"
+#include "app/scripts/lua/interpreter.hpp"
+#include "app/scripts/lua_engine.hpp"
+
+namespace troupe::scripts {
+
+/// Returns a number that differs from call to call, and from entry to entry.
+[[nodiscard]] std::uint64_t draw_seed(const commands::call& c, commands::script_request& request);
+
+class script_commands final : public script_host {
+public:
+  /// `outer` is the command that runs the script. All arguments must outlive this object.
+  script_commands(const commands::command_table& table, const engine_options& options, const resp::permissions& user,
+                  commands::call& outer, commands::script_request& request)
+      : table_{table}, options_{options}, user_{user}, outer_{outer}, request_{request} {}
+
+  /// Applies the flags of the script, which has none without a shebang. Throws `refused` if it may not begin.
+  void begin(std::optional<kv::script_flags> flags, bool is_read_only_command);
+
+  void call(command_words arguments, bool resp3, std::string& reply) override;
+  [[nodiscard]] std::optional<bool> may_run(command_words arguments) override;
+  void log(int level, std::string_view text) override;
+  [[nodiscard]] std::string why_to_stop() override;
+
+private:
+  /// Returns null for an unknown command or subcommand.
+  [[nodiscard]] const commands::command* row_of(command_words arguments) const;
+  /// Returns the error, or an empty string.
+  [[nodiscard]] std::string why_refused(const commands::command& row, command_words arguments);
+  void answer_without_store(const commands::command& row, command_words arguments, commands::reply_writer reply);
+
+  const commands::command_table& table_;
+  const engine_options& options_;
+  const resp::permissions& user_;
+  commands::call& outer_;
+  commands::script_request& request_;
+  std::uint8_t database_ = static_cast<std::uint8_t>(outer_.number);
+  bool only_reads_ = false;
+  bool ignores_full_memory_ = false;
+  bool is_too_large_ = false;
+};
+
+/// The error of a script that SCRIPT KILL or FUNCTION KILL has ended.
+inline constexpr std::string_view script_killed = "ERR Script killed by user with SCRIPT KILL...; nothing was done";
+
+} // namespace troupe::scripts

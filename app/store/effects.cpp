@@ -1,0 +1,239 @@
+#include "app/store/effects.hpp"
+
+#include "app/commands/scripts/script_runner.hpp"
+#include "app/kv/sequence.hpp"
+#include "messages/mutant.hpp"
+
+#include <utility>
+
+namespace troupe::commands {
+
+namespace {
+
+constexpr std::string_view denial_mark = "?denied";
+constexpr std::string_view guard_failed =
+    "TRYAGAIN the script met another state than the replicas have; nothing was done; please report this bug";
+
+/// Sets a variable until the end of the scope.
+template <class T>
+class scoped_value {
+public:
+  scoped_value(T& variable, std::type_identity_t<T> value)
+      : variable_{variable}, old_{std::exchange(variable, value)} {}
+  scoped_value(const scoped_value&) = delete;
+  scoped_value& operator=(const scoped_value&) = delete;
+  ~scoped_value() { variable_ = old_; }
+
+private:
+  T& variable_;
+  T old_;
+};
+
+std::string guard_of(const effect_target& store) {
+  std::string guard;
+  kv::append_ordered(guard, store.state_hash);
+  kv::append_ordered(guard, static_cast<std::uint64_t>(store.all.clock().now));
+  return guard;
+}
+
+bool starts_with_code(std::string_view entry, kv::opcode code) {
+  return entry.starts_with(static_cast<char>(code));
+}
+
+bool is_wrapper(std::string_view entry) {
+  return starts_with_code(entry, kv::opcode::exec) || starts_with_code(entry, kv::opcode::once);
+}
+
+std::string effects_entry(std::string_view guard, std::string_view wrapper, const effect_log& effects) {
+  std::string entry;
+  entry.reserve(wrapper.size() + effects.steps().size() + 32);
+  kv::append_opcode(entry, kv::opcode::effects);
+  for (const auto part : {guard, std::string_view{effects.denial()}, wrapper})
+    kv::append_argument(entry, part);
+  return std::move(entry.append(effects.steps()));
+}
+
+evaluation aborted(kv::databases& all, std::string_view error) {
+  std::string reply;
+  reply::append_error(reply, error);
+  effect_log nothing{all};
+  nothing.add_reply(reply);
+  return {effects_entry({}, {}, nothing), true};
+}
+
+/// Executes a step that is no reply.
+void apply_step(kv::databases& all, std::string_view step) {
+  const auto content = step.substr(1);
+  switch (step.front()) {
+  case 'c': {
+    const scoped_value has_room{all.shared().is_full, false};
+    const scoped_value no_scripts{all.context().scripts, nullptr};
+    std::string unused;
+    static_cast<void>(execute(all, content, true, unused));
+    break;
+  }
+  case 's': all.scripts().add_source(content.substr(0, kv::digest_bytes), content.substr(kv::digest_bytes)); break;
+  case 'l': all.scripts().add_library(content); break;
+  default: all.scripts().erase_library(content); break;
+  }
+}
+
+/// Returns how many scripts the steps have; nothing if they are malformed.
+std::optional<std::size_t> count_scripts(kv::command_reader steps) {
+  std::size_t count = 0;
+  char letter = 'r';
+  while (const auto step = steps.next()) {
+    letter = step->empty() ? '\0' : step->front();
+    const bool is_known = std::string_view{"csldr"}.find(letter) != std::string_view::npos;
+    if (!is_known || step->size() <= (letter == 's' ? kv::digest_bytes : 1))
+      return std::nullopt;
+    count += letter == 'r' ? 1 : 0;
+  }
+  return steps.ended() && letter == 'r' ? std::optional{count} : std::nullopt;
+}
+
+class recording_runner final : public script_runner {
+public:
+  recording_runner(script_engine& engine, script_request& request) : engine_{engine}, request_{request} {}
+
+  void run(call& c) override {
+    const auto reply = engine_.run(c, request_);
+    request_.effects.add_reply(reply);
+    c.reply.raw(reply);
+  }
+
+private:
+  script_engine& engine_;
+  script_request& request_;
+};
+
+class repeating_runner final : public script_runner {
+public:
+  explicit repeating_runner(kv::command_reader steps) : steps_{steps} {}
+
+  /// Repeats the effects of the next script, and returns its reply.
+  std::string_view next(kv::databases& all) {
+    while (const auto step = steps_.next()) {
+      if (step->front() == 'r')
+        return step->substr(1);
+      apply_step(all, *step);
+    }
+    return "-ERR the entry lacks the effects of this script\r\n";
+  }
+
+  void run(call& c) override { c.reply.raw(next(c.all)); }
+
+private:
+  kv::command_reader steps_;
+};
+
+} // namespace
+
+void append_request(std::string& out, std::string_view user) {
+  kv::append_opcode(out, kv::opcode::request);
+  kv::append_argument(out, user);
+}
+
+std::optional<script_denial> take_denial(std::string_view& answer) {
+  if (!answer.starts_with(denial_mark))
+    return std::nullopt;
+  kv::command_reader parts{answer.substr(denial_mark.size())};
+  const auto words = parts.next().value_or("");
+  answer = parts.rest();
+  for (const std::string_view reason : {"command", "key", "channel"})
+    if (words.starts_with(reason))
+      return script_denial{reason, words.substr(reason.size())};
+  return std::nullopt;
+}
+
+std::string_view effect_log::add(char letter, std::string_view content) {
+  kv::append_length(steps_, content.size() + 1);
+  steps_.append(1, letter).append(content);
+  return std::string_view{steps_}.substr(steps_.size() - content.size() - 1);
+}
+
+// A write is recorded even if it fails, since failing may remove an expired key.
+void effect_log::execute(const command& row, const call_header& header, command_words arguments, std::string& out) {
+  if (TROUPE_MUTANT(V9) ? row.is_write() : !row.is_pure_read()) {
+    auto recorded = header;
+    if (all_.context().limits != kv::encoding_limits{})
+      recorded.limits = all_.context().limits;
+    if (TROUPE_MUTANT(V8) && header.seed)
+      ++*recorded.seed;
+    call_.clear();
+    append_call(call_, recorded, arguments);
+    add('c', call_);
+  }
+  const scoped_value has_room{all_.shared().is_full, false};
+  commands::execute(all_, row, header, arguments, true, out, kv::max_answer_bytes);
+}
+
+void effect_log::add_source(std::string_view digest, std::string_view source) {
+  apply_step(all_, add('s', std::string{digest}.append(source)));
+}
+
+void effect_log::add_library(std::string_view row) {
+  apply_step(all_, add('l', row));
+}
+
+void effect_log::erase_library(std::string_view name) {
+  apply_step(all_, add('d', name));
+}
+
+void effect_log::note_denial(const script_denial& denied) {
+  denial_.assign(denied.reason).append(denied.object);
+}
+
+evaluation evaluate_request(const effect_target& fork, script_engine& engine, std::string_view content,
+                            std::int64_t microseconds, const evaluation_limits& limits) try {
+  kv::command_reader parts{content};
+  const auto user = parts.next();
+  const auto entry = parts.rest();
+  if (!user || (!is_wrapper(entry) && !starts_with_code(entry, kv::opcode::call)))
+    throw script_aborted{"ERR command could not be decoded; nothing was done"};
+  const auto guard = guard_of(fork);
+  script_request request{*user, fork.users, microseconds, limits, effect_log{fork.all}};
+  recording_runner runner{engine, request};
+  const scoped_value in_use{fork.all.context().scripts, &runner};
+  std::string answer;
+  fork.execute(entry, answer);
+  // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.
+  const bool keeps_entry = is_wrapper(entry) || request.effects.steps().empty();
+  evaluation result{effects_entry(guard, keeps_entry ? entry : "", request.effects)};
+  if (result.content.size() > limits.bytes)
+    throw script_aborted{"ERR the script's writes and reply exceed " + std::to_string(limits.bytes)
+                         + " bytes (--max-proposal); nothing was done"};
+  return result;
+} catch (const script_aborted& why) {
+  return aborted(fork.all, why.error);
+} catch (const unknown_entry&) {
+  return aborted(fork.all, "ERR the leader does not know a command of this request; nothing was done");
+}
+
+bool apply_effects(const effect_target& store, std::string_view content, std::string& out) {
+  kv::command_reader parts{content};
+  const auto guard = parts.next();
+  const auto denial = parts.next();
+  const auto wrapper = parts.next();
+  const auto scripts = wrapper ? count_scripts(parts) : std::nullopt;
+  if (!scripts
+      || (wrapper->empty() ? *scripts != 1 : !is_wrapper(*wrapper) && !starts_with_code(*wrapper, kv::opcode::call)))
+    return false;
+  if (guard->empty() && (!wrapper->empty() || !kv::command_reader{parts}.next()->starts_with('r')))
+    return false;
+  if (!guard->empty() && *guard != guard_of(store)) {
+    reply::append_error(out, guard_failed);
+    return true;
+  }
+  if (!denial->empty())
+    kv::append_argument(out.append(denial_mark), *denial);
+  repeating_runner runner{parts};
+  const scoped_value in_use{store.all.context().scripts, &runner};
+  if (wrapper->empty())
+    out += runner.next(store.all);
+  else
+    store.execute(*wrapper, out);
+  return true;
+}
+
+} // namespace troupe::commands

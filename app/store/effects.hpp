@@ -1,0 +1,115 @@
+/// \file
+/// Scripts in the log. A node sends a request, the leader runs it once, and the log carries its effects.
+/// See docs/decisions/0024-scripts.md. All parts are arguments of kv/command.hpp:
+///
+///     opcode::request | user | a whole entry of opcode::call, opcode::exec or opcode::once
+///     opcode::effects | guard | denial | wrapper | { step }
+///
+/// The guard is the state hash and the time that the request met, as two u64. It is empty if the request was aborted.
+/// The wrapper is the request's entry, unless that is a single call. Replicas execute it, and take each script's
+/// effects from the steps. A step is one letter and its content:
+///
+///     c  a call (execute.hpp)         s  a digest and its source     l  a library's row (kv/script_catalog.hpp)
+///     d  a deleted library's name     r  the reply, which ends a script
+#pragma once
+
+#include "app/commands/call.hpp"
+#include "app/store/execute.hpp"
+#include "app/users/user_table.hpp"
+#include "troupe/state_machine.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::commands {
+
+/// Appends the opcode and the user. The entry of the command follows.
+void append_request(std::string& out, std::string_view user);
+[[nodiscard]] inline std::size_t request_bytes(std::string_view user) {
+  return 1 + kv::encoded_argument_bytes(user.size());
+}
+
+/// Answers a request that has reached the log unevaluated.
+inline constexpr std::string_view not_evaluated = "TRYAGAIN the leader gave up on this script, because it or one "
+                                                  "before it could not be interrupted; nothing was done";
+
+/// A command that ACL rules have denied to a script.
+struct script_denial {
+  std::string_view reason; ///< `command`, `key` or `channel`.
+  std::string_view object;
+};
+
+/// Returns the denial that begins an answer, for ACL LOG, and removes it from `answer`.
+[[nodiscard]] std::optional<script_denial> take_denial(std::string_view& answer);
+
+/// Ends a request that has exceeded a limit. None of its changes counts, and the client gets this error.
+struct script_aborted {
+  std::string error;
+};
+
+/// Changes the leader's fork for a script, and records each change as a step.
+class effect_log {
+public:
+  explicit effect_log(kv::databases& all) : all_{all} {}
+
+  /// Appends the command's reply to `out`. Memory and permissions are not checked, here or at the replicas.
+  void execute(const command& row, const call_header& header, command_words arguments, std::string& out);
+  void add_source(std::string_view digest, std::string_view source);
+  void add_library(std::string_view row);
+  void erase_library(std::string_view name);
+  void add_reply(std::string_view reply) { add('r', reply); }
+  /// Only the last denial of a request is kept.
+  void note_denial(const script_denial& denied);
+
+  [[nodiscard]] const std::string& steps() const { return steps_; }
+  [[nodiscard]] const std::string& denial() const { return denial_; }
+
+private:
+  std::string_view add(char letter, std::string_view content);
+
+  kv::databases& all_;
+  std::string steps_;
+  std::string denial_;
+  std::string call_;
+};
+
+/// What the scripts of one request share.
+struct script_request {
+  std::string_view user;
+  const users::shared_table& users;
+  std::int64_t microseconds; ///< The entry's time, since 1970.
+  evaluation_limits limits;
+  effect_log effects;
+  std::uint64_t draws = 0;
+  std::optional<instant> deadline = {}; ///< The engine sets it at the first script.
+};
+
+/// Runs Lua at the leader. app/scripts has the one that the program uses.
+class script_engine {
+public:
+  virtual ~script_engine() = default;
+  /// Executes a command whose row is `evaluated`, and returns its reply. All changes go through `request.effects`.
+  /// Throws `script_aborted`.
+  [[nodiscard]] virtual std::string run(call& c, script_request& request) = 0;
+};
+
+/// What effects need of their store.
+struct effect_target {
+  kv::databases& all;
+  const users::shared_table& users;
+  std::uint64_t state_hash;
+  /// Executes an entry of `opcode::call`, `opcode::exec` or `opcode::once`.
+  std::function<void(std::string_view entry, std::string& out)> execute;
+};
+
+/// Runs the content of `opcode::request` on a fork, and returns the entry of its effects.
+[[nodiscard]] evaluation evaluate_request(const effect_target& fork, script_engine& engine, std::string_view content,
+                                          std::int64_t microseconds, const evaluation_limits& limits);
+
+/// Executes the content of `opcode::effects`, and appends one answer. Throws `unknown_entry`.
+/// Returns false, and changes nothing, if `content` is malformed.
+[[nodiscard]] bool apply_effects(const effect_target& store, std::string_view content, std::string& out);
+
+} // namespace troupe::commands

@@ -1,0 +1,173 @@
+#include "actors/client/resp_client.hpp"
+#include "tests/process/real_cluster.hpp"
+
+#include <future>
+
+namespace troupe::cluster_test {
+
+namespace {
+
+using words = std::vector<std::string>;
+
+const std::string increment = "return redis.call('incr',KEYS[1])";
+const std::string library = "#!lua name=l\nredis.register_function('f',function(k) return redis.call('incr',k[1]) end)";
+
+resp_client client_of(real_cluster& nodes, peer_id at) {
+  return resp_client::connect(nodes.cluster.at(at).client, std::chrono::seconds{5});
+}
+
+} // namespace
+
+TEST_CASE("Pipelined scripts run once each and in order while leaders are killed, without NOSCRIPT") {
+  real_cluster three{3, {"--state-hash-entries", "50", "--snapshot-log-entries", "3000"}};
+  three.start_all();
+  auto leader = three.await_leader();
+  const auto digest = three.call(leader, {"SCRIPT", "LOAD", increment}).text;
+  REQUIRE(three.call(leader, {"FUNCTION", "LOAD", library}).text == "l");
+  std::vector<words> round;
+  for (int i = 0; i < 100; ++i)
+    round.insert(round.end(), {{"EVALSHA", digest, "1", "n"}, {"INCR", "n"}, {"FCALL", "f", "1", "n"}});
+  std::int64_t count = 0;
+  for (int kills = 0; kills < 3; ++kills) {
+    const auto own = three.other_than(leader);
+    auto client = client_of(three, own);
+    auto killing = std::async([&, from = count] {
+      while (std::stoll('0' + three.call(own, {"GET", "n"}).text) < from + 1000)
+        std::this_thread::yield();
+      three.cluster.kill_hard(leader);
+    });
+    for (bool is_last = false; !is_last;) {
+      is_last = killing.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
+      for (const auto& each : client.call_all(round, fault_patience))
+        REQUIRE_MESSAGE(each.number == ++count, each.text, three.log_tails());
+    }
+    three.start(leader);
+    leader = three.await_leader();
+  }
+  three.kill_all();
+  three.start_all();
+  CHECK(three.call(three.await_leader(), {"EVALSHA", digest, "1", "n"}).number == count + 1);
+}
+
+TEST_CASE("TROUPE.ONCE runs a script or its transaction once, at any node") {
+  real_cluster three;
+  three.start_all();
+  const auto end =
+      std::to_string(std::stoll(three.call(three.await_leader(), {"TIME"}).elements.at(0).text) * 1000 + 600'000);
+  const std::string random = "return redis.call('incr','n')..'/'..math.random(1e9)";
+  const words once{"TROUPE.ONCE", std::string(16, 'i'), end, "1", "EVAL", random, "0"};
+  const auto first = three.call(peer_id{1}, once);
+  CHECK(first.text.starts_with("1/"));
+  CHECK(three.call(peer_id{2}, once) == first);
+  const std::vector<words> transaction{
+      {"MULTI"}, {"INCR", "n"}, {"EVAL", random, "0"}, {"TROUPE.ONCE", std::string(16, 'i'), end, "2", "EXEC"}};
+  const auto second = client_of(three, peer_id{2}).call_all(transaction, fault_patience).back();
+  CHECK(second.elements.at(1).text.starts_with("3/"));
+  CHECK(client_of(three, peer_id{3}).call_all(transaction, fault_patience).back() == second);
+  CHECK(three.get(peer_id{1}, "n") == "3");
+}
+
+TEST_CASE("A script that never ends is undone at its limit, and the commands around it run") {
+  real_cluster three{3, {"--script-timeout", "200ms"}};
+  three.start_all();
+  const auto leader = three.await_leader();
+  const words counts{"EVAL", increment, "1", "n"};
+  const auto replies =
+      client_of(three, three.other_than(leader))
+          .call_all({counts, {"EVAL", "redis.call('incr','n') while true do end", "0"}, {"INCR", "n"}, counts},
+                    fault_patience);
+  CHECK(replies.at(0).number == 1);
+  CHECK(replies.at(1).text == "ERR the script ran for more than 200 ms (--script-timeout); nothing was done");
+  CHECK(replies.at(2).number == 2);
+  CHECK(replies.at(3).number == 3);
+}
+
+TEST_CASE("SCRIPT KILL at the leader ends a script, and undoes its writes") {
+  real_cluster three{3, {"--script-timeout", "600s"}};
+  three.start_all();
+  const auto leader = three.await_leader();
+  auto killer = client_of(three, leader);
+  CHECK(killer.call({"SCRIPT", "KILL"}, fault_patience).is_error("NOTBUSY"));
+  auto running = std::async([&] {
+    return three.call(leader, {"EVAL", "redis.call('set','a',1) while true do end", "0"});
+  });
+  REQUIRE(comes_true([&] { return killer.call({"SCRIPT", "KILL"}, fault_patience).is_ok(); }));
+  CHECK(running.get().text.starts_with("ERR Script killed by user"));
+  CHECK(three.call(leader, {"EXISTS", "a"}).number == 0);
+}
+
+TEST_CASE("A pattern that cannot be interrupted costs only its leader") {
+  real_cluster three{3, quick_elections({"--script-timeout", "100ms"})};
+  three.start_all();
+  const auto leader = three.await_leader();
+  const auto follower = three.other_than(leader);
+  three.set(follower, "kept", "yes");
+  const auto reply = three.call(
+      follower, {"EVAL", "redis.call('del','kept') return string.rep('a',99):find(string.rep('a*',30)..'b')", "0"});
+  CHECK_MESSAGE(reply.text.starts_with("TRYAGAIN the leader gave up"), reply.text, three.log_tails());
+  const auto next = three.await_leader(leader);
+  CHECK(three.call(next, {"EVAL", "return redis.call('get','kept')", "0"}).text == "yes");
+  const auto end = three.cluster.at(leader).process->wait(fault_patience);
+  CHECK(end.value().code == 1);
+  CHECK(has(contents(three.cluster.at(leader).log), "cannot be interrupted. It has had no effect"));
+  three.cluster.kill_hard(leader);
+  three.start(leader);
+  CHECK(three.get(leader, "kept") == "yes");
+}
+
+TEST_CASE("A command that a script was denied is in the ACL LOG of the client's node") {
+  real_cluster three;
+  three.start_all();
+  auto client = client_of(three, three.other_than(three.await_leader()));
+  REQUIRE(client.call({"ACL", "SETUSER", "u", "on", "nopass", "+@all", "~a*"}, fault_patience).is_ok());
+  REQUIRE(client.call({"AUTH", "u", "x"}, fault_patience).is_ok());
+  CHECK(client.call({"EVAL", "redis.pcall('get','b') return 5", "0"}, fault_patience).number == 5);
+  const auto entry = client.call({"ACL", "LOG"}, fault_patience).elements.at(0).elements;
+  CHECK(words{entry.at(3).text, entry.at(5).text, entry.at(7).text, entry.at(9).text} == words{"key", "lua", "b", "u"});
+}
+
+TEST_CASE("Functions travel in a backup, into a running cluster and into a new one") {
+  real_cluster one{1};
+  one.start_all();
+  const auto at = to_string(one.cluster.at(one.await_leader()).client);
+  const peer_id id{1};
+  REQUIRE(one.call(id, {"FUNCTION", "LOAD", library}).text == "l");
+  one.set(id, "n", "5");
+  CHECK(has(one.info(id), "number_of_cached_scripts:0\r\nnumber_of_functions:1\r\nnumber_of_libraries:1\r\n"));
+  const auto file = one.scratch / "backup.rdb";
+  REQUIRE(run_to_end({"backup", "--at", at, file}).end.code == 0);
+  REQUIRE(one.call(id, {"FLUSHALL"}).is_ok());
+  CHECK(has(run_to_end({"restore", "--at", at, file}).err, "has functions already"));
+  REQUIRE(one.call(id, {"FUNCTION", "FLUSH"}).is_ok());
+  CHECK(run_to_end({"restore", "--at", at, "--keys-only", file}).end.code == 0);
+  CHECK(one.call(id, {"FUNCTION", "LIST"}).elements.empty());
+  CHECK(has(run_to_end({"restore", "--at", at, "--replace", file}).out, "libraries of functions: 1"));
+  CHECK(one.call(id, {"FCALL", "f", "1", "n"}).number == 6);
+
+  const auto directory = one.scratch / "new";
+  const auto restored = run_to_end({"restore", "--cluster", "new", "--data", directory, file});
+  REQUIRE_MESSAGE(restored.end.code == 0, restored.err);
+  const auto address = "127.0.0.1:" + std::to_string(testing::cluster_ports(1));
+  std::string why;
+  auto node = child_process::start(troupe_program,
+                                   {"node", "--cluster", "new", "--id", "1", "--peers", "1=" + address, "--client",
+                                    "127.0.0.1:0", "--data", directory},
+                                   one.scratch / "new.log", {}, why);
+  REQUIRE_MESSAGE(node, why);
+  const auto ready = node->read_line(fault_patience).value();
+  const auto port = static_cast<std::uint16_t>(std::stoi(ready.substr(ready.find(':') + 1)));
+  auto client = resp_client::connect({"127.0.0.1", port}, std::chrono::seconds{5});
+  CHECK(client.call({"FCALL", "f", "1", "n"}, fault_patience).number == 6);
+}
+
+TEST_CASE("Below feature level 2 there are no scripts to list or flush, and running one is refused") {
+  real_cluster one{1, {"--max-feature-level", "1"}};
+  one.start_all();
+  const auto id = one.await_leader();
+  CHECK(one.call(id, {"SCRIPT", "FLUSH"}).is_ok());
+  CHECK(one.call(id, {"SCRIPT", "EXISTS", "a"}).elements.size() == 1);
+  CHECK(one.call(id, {"FUNCTION", "LIST"}).what == resp_reply::kind::array);
+  CHECK(one.call(id, {"EVAL", "return 1", "0"}).text.starts_with("ERR not done"));
+}
+
+} // namespace troupe::cluster_test

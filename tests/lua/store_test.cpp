@@ -1,0 +1,274 @@
+#include "app/connection/dispatch.hpp"
+#include "app/scripts/lua/interpreter.hpp"
+#include "app/scripts/lua_engine.hpp"
+#include "app/store/store.hpp"
+#include "app/store/transaction.hpp"
+
+#include <doctest/doctest.h>
+
+namespace troupe::store_test {
+
+namespace {
+
+using words = std::vector<std::string>;
+
+std::string call_of(const words& arguments) {
+  std::string call;
+  commands::append_call(call, {}, std::vector<std::string_view>{arguments.begin(), arguments.end()});
+  return call;
+}
+
+std::string entry_of(const words& arguments) {
+  return static_cast<char>(kv::opcode::call) + call_of(arguments);
+}
+
+std::string request_of(const std::string& entry, const std::string& user = "default") {
+  std::string request;
+  commands::append_request(request, user);
+  return request + entry;
+}
+
+/// A leader's store, and a replica's that has no Lua. Time passes by a microsecond at each look of the engine.
+struct replicas {
+  [[nodiscard]] command next(std::string_view content) const {
+    return {log_index{leader.last_index() + 1}, term_number{1}, 1'700'000'000'000'000, 0, content, 2};
+  }
+
+  std::string apply(const std::string& content) {
+    const auto entry = next(content);
+    answer_list first;
+    answer_list second;
+    REQUIRE(leader.apply({&entry, 1}, first) == 1);
+    REQUIRE(follower.apply({&entry, 1}, second) == 1);
+    CHECK((first.bytes == second.bytes));
+    CHECK(leader.state_hash() == follower.state_hash());
+    return first.bytes;
+  }
+
+  std::string evaluate(const std::string& request) {
+    REQUIRE(leader.needs_evaluation(request));
+    const auto fork = leader.fork();
+    const auto result = fork->evaluate(next(request), limits);
+    REQUIRE_FALSE(leader.needs_evaluation(result.content));
+    auto reply = apply(result.content);
+    if (!result.has_spoiled_fork)
+      CHECK(fork->state_hash() == leader.state_hash());
+    return reply;
+  }
+
+  std::string ask(const words& arguments, const std::string& user = "default") {
+    const auto* row =
+        commands::store_commands().find(std::vector<std::string_view>{arguments.begin(), arguments.end()});
+    return row->has(commands::evaluated) ? evaluate(request_of(entry_of(arguments), user)) : apply(entry_of(arguments));
+  }
+  std::string eval(const std::string& source) { return ask({"EVAL", source, "0"}); }
+
+  evaluation_limits limits{std::chrono::milliseconds{500}, std::size_t{8} << 20};
+  int events = 0;
+  std::vector<std::string> logged;
+  kv::store leader{{std::make_shared<commands::store_statistics>(), [this](const auto&) { ++events; }, false,
+                    scripts::make_lua_engine(
+                        resp::all_commands(),
+                        {.log = [this](int, std::string_view text) { logged.emplace_back(text); },
+                         .clock = [now = instant{}]() mutable { return now += std::chrono::microseconds{1}; }})}};
+  kv::store follower;
+};
+
+const std::string library = "#!lua name=l\nredis.register_function('f',function(k) return redis.call('incr',k[1]) end)";
+
+} // namespace
+
+TEST_CASE("A replica without Lua repeats what a script has done by chance") {
+  replicas both;
+  CHECK(both.eval("for i=1,50 do redis.call('sadd','s','m'..math.random(1e9)) end redis.call('spop','s',20) "
+                  "redis.call('xadd','x','*','t',redis.call('time')[1]) redis.call('pfadd','p',1,2) "
+                  "redis.log(redis.LOG_NOTICE,'one',2) return redis.call('pfcount','p')")
+        == ":2\r\n");
+  CHECK(both.ask({"SCARD", "s"}) == ":30\r\n");
+  CHECK((read_all(*both.leader.save()) == read_all(*both.follower.save())));
+  CHECK(both.logged == words{"one 2"});
+}
+
+TEST_CASE("A fork changes nothing in its store and notifies nobody, and the store changes nothing in it") {
+  replicas both;
+  for (const auto& each : {words{"SET", "a", "1"}, {"RPUSH", "l", "x"}, {"SET", "t", "1", "PX", "900"}})
+    both.ask(each);
+  both.ask({"FUNCTION", "LOAD", library});
+  const commands::upload_id id{{1, 1}, 1, 1};
+  const std::string value(30'000, 'v');
+  const auto piece = [&](std::size_t number) {
+    std::string entry;
+    commands::append_piece(entry, id, "u", value, number * 10'000, 10'000);
+    return entry;
+  };
+  both.apply(piece(0));
+  const auto events = both.events;
+  const auto fork = both.leader.fork();
+  answer_list answers;
+  for (const auto& content : {piece(1), entry_of({"FUNCTION", "FLUSH"}), entry_of({"APPEND", "a", "2"}),
+                              entry_of({"RPUSH", "l", "y"}), entry_of({"PEXPIRE", "t", "5"})}) {
+    const auto entry = both.next(content);
+    REQUIRE(fork->apply({&entry, 1}, answers) == 1);
+  }
+  CHECK(both.events == events);
+  CHECK((read_all(*both.leader.save()) == read_all(*both.follower.save())));
+  CHECK(both.apply(piece(1)) == "+OK\r\n");
+  both.ask({"LSET", "l", "0", "z"});
+  answer_list seen;
+  fork->query(static_cast<char>(kv::opcode::ask) + call_of({"LRANGE", "l", "0", "-1"}), seen);
+  CHECK(seen.bytes == "*2\r\n$1\r\nx\r\n$1\r\ny\r\n");
+}
+
+TEST_CASE("Effects that meet another state, and requests that reach the log, change nothing") {
+  replicas both;
+  const auto request = request_of(entry_of({"EVAL", "return redis.call('incr','n')", "0"}));
+  const auto effects = both.leader.fork()->evaluate(both.next(request), both.limits).content;
+  both.ask({"SET", "n", "5"});
+  CHECK(both.apply(effects).starts_with("-TRYAGAIN"));
+  CHECK(both.apply(request).starts_with("-TRYAGAIN"));
+  CHECK(both.apply(entry_of({"EVAL", "return redis.call('incr','n')", "0"})).starts_with("-ERR"));
+  CHECK(both.ask({"GET", "n"}) == "$1\r\n5\r\n");
+  const auto fitting = both.leader.fork()->evaluate(both.next(request), both.limits).content;
+  const auto before = both.leader.state_hash();
+  for (std::size_t size = 1; size < fitting.size(); ++size)
+    CHECK(both.apply(fitting.substr(0, size)).starts_with("-ERR command could not be decoded"));
+  CHECK(both.leader.state_hash() == before);
+  CHECK(both.apply(fitting) == ":6\r\n");
+}
+
+TEST_CASE("Snapshots keep scripts and functions, and refuse any changed byte") {
+  replicas both;
+  both.ask({"SET", "n", "1"});
+  CHECK(read_all(*both.leader.save()).starts_with("TKV3"));
+  both.ask({"SCRIPT", "LOAD", "return 7"});
+  both.ask({"FUNCTION", "LOAD", library});
+  const auto saved = read_all(*both.leader.save());
+  CHECK(saved.starts_with("TKV6"));
+  replicas later;
+  later.leader.load(*view_of(saved));
+  later.follower.load(*view_of(saved));
+  CHECK((read_all(*later.leader.save()) == saved));
+  CHECK(later.ask({"EVALSHA", scripts::digest_of("return 7"), "0"}) == ":7\r\n");
+  CHECK(later.ask({"FCALL", "F", "1", "n"}) == ":2\r\n");
+  for (std::size_t at = 0; at < saved.size(); ++at) {
+    auto damaged = saved;
+    damaged[at] ^= 0x11;
+    CAPTURE(at);
+    CHECK_THROWS_AS(kv::store{}.load(*view_of(damaged)), std::runtime_error);
+  }
+  later.ask({"SCRIPT", "FLUSH"});
+  later.ask({"FUNCTION", "FLUSH"});
+  CHECK(read_all(*later.leader.save()).starts_with("TKV3"));
+}
+
+TEST_CASE("While memory is full, scripts follow the rules of Redis") {
+  replicas both;
+  both.apply(std::string{static_cast<char>(kv::opcode::memory)} + "\1\1");
+  CHECK(both.eval("return redis.call('set','a',1)").starts_with("-OOM"));
+  CHECK(both.eval("#!lua\nreturn 1").starts_with("-OOM"));
+  CHECK(both.ask({"FUNCTION", "LOAD", library}).starts_with("-OOM"));
+  CHECK(both.eval("#!lua flags=no-writes\nreturn redis.call('exists','a')") == ":0\r\n");
+  CHECK(both.eval("redis.call('del','a') return redis.call('incr','a')") == ":1\r\n");
+  CHECK(both.eval("#!lua flags=allow-oom\nreturn redis.call('incr','a')") == ":2\r\n");
+}
+
+TEST_CASE("A script that exceeds a limit gets its error and has no effect") {
+  const std::vector<std::pair<std::string, std::string>> cases{
+      {"while true do end", "--script-timeout"},
+      {"local function f() return f() end f()", "--script-timeout"},
+      {"while true do pcall(function() while true do end end) end", "--script-timeout"},
+      {"xpcall(function() while true do end end,function() while true do end end)", "--script-timeout"},
+      {"table.sort({1,2,3},function() while true do end end)", "--script-timeout"},
+      {"table.insert({},-2^31,1)", "--script-timeout"},
+      {"while true do redis.call('get','a') end", "--script-timeout"},
+      {"local t={} for i=1,1e9 do t[i]=string.rep('x',1e5)..i end", "128 MiB"},
+      {"local s='x' while true do s=s..s end", "128 MiB"},
+      {"pcall(string.rep,'x',1e9) return 1", "128 MiB"},
+      {"local t={string.rep('x',1e6)} for i=1,40 do t={t,t} end return cjson.encode(t)", "128 MiB"},
+      {"local t={string.rep('x',1e6)} for i=1,14 do t={t,t} end return cmsgpack.pack(t)", "128 MiB"},
+      {"local function f() return (string.gsub('a','a',f)) end f()", "C stack overflow"},
+      {"local function f() return pcall(f) end while true do f() end", "nothing was done"},
+      {"local t={table.sort} t[2]=t pcall(table.sort,t,table.sort) while true do end", "nothing was done"},
+      {"local t={string.rep('x',1000)} for i=1,40 do t={t,t} end return t", "reply exceeds"},
+      {"local s=string.rep('x',1e6) for i=1,99 do redis.call('set',i,s) end", "--max-proposal"},
+      {"local s,t=string.rep('x',1e6),{} for i=1,5000 do t[i]=s end redis.call('mset',unpack(t))", "--max-proposal"},
+      {"local s=string.rep('x',5e6) redis.call('set','b',s) return s", "--max-proposal"},
+  };
+  replicas both;
+  both.limits.time = std::chrono::milliseconds{20};
+  for (const auto& each : cases) {
+    CAPTURE(each.first);
+    const auto reply = both.eval("redis.call('set','a',1) " + each.first);
+    CHECK_MESSAGE((reply.starts_with("-ERR") && reply.find(each.second) != reply.npos), reply.substr(0, 300));
+    CHECK(both.eval("return redis.call('dbsize')") == ":0\r\n");
+  }
+  CHECK(both.ask({"FUNCTION", "LOAD", "#!lua name=l\nwhile true do end"}).starts_with("-ERR FUNCTION LOAD timeout"));
+  auto transaction = std::string{static_cast<char>(kv::opcode::exec)};
+  const std::vector<commands::queued_command> queued{{false, call_of({"SET", "a", "1"})},
+                                                     {false, call_of({"EVAL", "while true do end", "0"})}};
+  commands::append_transaction(transaction, false, {}, queued);
+  CHECK(both.evaluate(request_of(transaction)).starts_with("-ERR the script ran for more than 20 ms"));
+  CHECK(both.ask({"DBSIZE"}) == ":0\r\n");
+}
+
+TEST_CASE("A script that recurses or reaches for what is forbidden gets an error") {
+  std::vector<std::pair<std::string, std::string>> cases{
+      {"local function f() return 1+f() end return f()", "stack overflow"},
+      {"local t={} t[1]=t t[2]=t return t", "reached lua stack limit"},
+      {"local t={} t.map={a=t} return t", "reached lua stack limit"},
+      {"return cmsgpack.unpack(string.rep('\\145',1e5))", "stack overflow"},
+      {"return cmsgpack.unpack(string.rep('\\1',1e5))", "stack overflow"},
+      {"return struct.unpack(string.rep('b',1e5),string.rep('x',1e5))", "too many results"},
+      {"cjson.decode_max_depth(2^31) return cjson.decode(string.rep('[',1e6))", "too many nested"},
+      {"return string.find(string.rep('a',3e5),string.rep('a?',3e5))", "too complex"},
+      {"return unpack({},0,2^31-1)", "too many results"},
+      {"return unpack({1},-2^31,2^31-1)", "too many results"},
+      {"return 1LL", "malformed number"},
+      {"return 2i", "malformed number"},
+      {"\x1bLJ\x02", "Error compiling"},
+      {"#\n\x1bLJ\x02", "Error compiling"},
+      {"return ('').dump(function() end)", "attempt to call"},
+      {"getmetatable('').__index.upper=1", "readonly"},
+      {"error({})", "unknown error"},
+      {"error('a\\r\\n+OK')", "a  +OK"},
+  };
+  for (const std::string each :
+       {"os", "io", "package", "require", "module", "debug", "load", "loadstring", "loadfile", "dofile", "getfenv",
+        "setfenv", "newproxy", "collectgarbage", "coroutine", "jit", "ffi"})
+    cases.emplace_back("return " + each, "nonexistent global variable '" + each + "'");
+  replicas both;
+  for (const auto& each : cases) {
+    CAPTURE(each.first);
+    const auto reply = both.eval(each.first);
+    CHECK_MESSAGE((reply.starts_with("-ERR") && reply.find(each.second) != reply.npos), reply.substr(0, 300));
+    CHECK(reply.find('\n') == reply.size() - 1);
+    CHECK(both.eval("return ('a'):upper()") == "$1\r\nA\r\n");
+  }
+}
+
+TEST_CASE("Users share no Lua state, and a deleted one runs no command") {
+  replicas both;
+  both.apply(users::set_user_entry("other", words{"on", "+@all", "~*"}));
+  both.eval("cjson.encode_number_precision(2)");
+  CHECK(both.ask({"EVAL", "return cjson.encode(1.25)", "0"}, "other") == "$4\r\n1.25\r\n");
+  CHECK(both.ask({"EVAL", "return redis.call('incr','n')", "0"}, "other") == ":1\r\n");
+  both.apply(users::delete_users_entry(std::vector<std::string_view>{"other"}));
+  const auto answer = both.ask({"EVAL", "return redis.call('incr','n')", "0"}, "other");
+  std::string_view reply{answer};
+  CHECK(commands::take_denial(reply).value().object == "incr");
+  CHECK(reply.starts_with("-ERR The user executing the script can't run"));
+}
+
+TEST_CASE("With a full cache EVAL still runs, and SCRIPT LOAD names the remedy") {
+  replicas both;
+  const auto source = [](int number) { return "return " + std::to_string(number) + "--" + std::string(7 << 20, 'x'); };
+  for (int i = 0; i < 9; ++i)
+    REQUIRE(both.ask({"SCRIPT", "LOAD", source(i)}).starts_with("$40"));
+  CHECK(both.ask({"SCRIPT", "LOAD", source(9)}).find("SCRIPT FLUSH") != std::string::npos);
+  CHECK(both.eval(source(9)) == ":9\r\n");
+  CHECK(both.ask({"SCRIPT", "EXISTS", scripts::digest_of(source(9))}) == "*1\r\n:0\r\n");
+  both.ask({"SCRIPT", "FLUSH"});
+  CHECK(both.ask({"SCRIPT", "LOAD", source(9)}).starts_with("$40"));
+}
+
+} // namespace troupe::store_test
