@@ -157,6 +157,7 @@ TEST_CASE("Functions travel in a backup, into a running cluster and into a new o
   const auto ready = node->read_line(fault_patience).value();
   const auto port = static_cast<std::uint16_t>(std::stoi(ready.substr(ready.find(':') + 1)));
   auto client = resp_client::connect({"127.0.0.1", port}, std::chrono::seconds{5});
+  CHECK(client.call({"FUNCTION", "LIST"}, fault_patience).elements.size() == 1);
   CHECK(client.call({"FCALL", "f", "1", "n"}, fault_patience).number == 6);
 }
 

@@ -51,6 +51,8 @@ public:
       }
   }
 
+  [[nodiscard]] feature_level level() const { return library_count > 0 ? 2 : 1; }
+
   kv::store store{{{}, {}, false, scripts::make_lua_engine(resp::all_commands())}};
   snapshot_mark mark{
       {term_number{1}, {}}, std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1}, 0};
@@ -125,8 +127,6 @@ void print_next_steps(const std::string& cluster, const std::map<peer_id, std::s
   for (const auto& [id, directory] : members)
     std::cout << "  troupe node --cluster " << cluster << " --id " << id.value() << " --peers " << peers
               << " --client HOST:PORT --data " << shell_word(directory) << '\n';
-  std::cout
-      << "It starts at feature level 1. Unless it is to run release 0.2, raise that with troupe upgrade finish.\n";
 }
 
 } // namespace
@@ -154,8 +154,9 @@ exit_code restore_new_cluster(const restore_settings& settings) {
       return refuse(exit_code::usage, why);
     loaded.load(file.bytes(), settings.keys_only);
     loaded.progress.show(std::chrono::steady_clock::now(), "writing " + directories);
-    found_on_snapshot(*files, members, settings.cluster, loaded.mark, [&] {
-      return std::make_unique<snapshot_content>(encode(snapshot_head{configuration::of(ids), {}}), loaded.store.save());
+    found_on_snapshot(*files, members, settings.cluster, loaded.mark, loaded.level(), [&] {
+      const snapshot_head head{configuration::of(ids), {}, loaded.level()};
+      return std::make_unique<snapshot_content>(encode(head), loaded.store.save());
     });
   } catch (const unreadable& wrong) {
     return refuse(exit_code::failed, in_plain(settings.file) + ": " + wrong.what());
@@ -166,8 +167,12 @@ exit_code restore_new_cluster(const restore_settings& settings) {
   std::cout << "restored to " << directories << "; keys: " << loaded.keys << ", expired by now: " << loaded.expired
             << ", users: " << loaded.user_count << '\n';
   if (loaded.library_count > 0)
-    std::cout << "libraries of functions: " << loaded.library_count << "; release 0.2 cannot open these directories\n";
+    std::cout << "libraries of functions: " << loaded.library_count << '\n';
   print_next_steps(settings.cluster, members);
+  std::cout << (loaded.level() == 1
+                    ? "It starts at feature level 1. Unless it is to run release 0.2, raise that with troupe upgrade "
+                      "finish.\n"
+                    : "It starts at feature level 2, which functions need. Release 0.2 cannot run it.\n");
   return exit_code::ok;
 }
 

@@ -164,7 +164,8 @@ std::optional<std::string> why_not_new(file_system& files, const std::string& di
 }
 
 void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
-                       const snapshot_mark& mark, const std::function<std::unique_ptr<chunk_source>()>& content) {
+                       const snapshot_mark& mark, feature_level level,
+                       const std::function<std::unique_ptr<chunk_source>()>& content) {
   const auto disks = draw_disks(members);
   std::map<peer_id, std::string> begun;
   std::list<data_directory> drafts; // Their locks keep a second restore out.
@@ -172,6 +173,7 @@ void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>&
     for (const auto& [id, directory] : members) {
       auto& draft = drafts.emplace_back(files, draft_in(directory), cluster, id, ids_of(disks), disks.at(id));
       begun.emplace(id, directory);
+      draft.remember_promise(level);
       write_snapshot(files, directory, draft.identity(), mark, *content());
       replace_durably(files, restored_mark(directory), "no node has started here yet\n");
       remember_founding(draft, disks);

@@ -47,6 +47,7 @@ struct new_cluster {
 /// Founds a cluster whose state is a snapshot. `members` has the directory of each, and `content` is called for each.
 /// No node starts on any directory until the data of all are durable. Each is marked for `check_first_start`.
 void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
-                       const snapshot_mark& mark, const std::function<std::unique_ptr<chunk_source>()>& content);
+                       const snapshot_mark& mark, feature_level level,
+                       const std::function<std::unique_ptr<chunk_source>()>& content);
 
 } // namespace troupe
