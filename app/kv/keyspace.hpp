@@ -55,6 +55,7 @@ struct apply_context {
   dropped_strings* dropped = nullptr;
   /// Executes the scripts of the entry. Null if it has none.
   commands::script_runner* scripts = nullptr;
+  bool is_in_script = false; ///< Only at the leader, so nothing but a reply may depend on it.
 };
 
 /// What all databases share: the clock, their counts, and which entry changed what.

@@ -54,7 +54,7 @@ std::string script_commands::why_refused(const commands::command& row, command_w
     return "ERR Write commands are not allowed from read-only scripts.";
   if (outer_.all.shared().is_full && row.has(denyoom) && !ignores_full_memory_)
     return std::string{commands::out_of_memory};
-  if (row.has(blocking) && commands::may_wait(arguments))
+  if (row.name.starts_with("xread") && commands::may_wait(arguments)) // Other blocking commands just do not wait.
     return std::string{"ERR "}.append(arguments.front()) + " command is not allowed with BLOCK option from scripts";
   return {};
 }

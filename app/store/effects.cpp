@@ -165,6 +165,7 @@ void effect_log::execute(const command& row, const call_header& header, command_
     add('c', call_);
   }
   const scoped_value has_room{all_.shared().is_full, false};
+  const scoped_value in_script{all_.context().is_in_script, true};
   commands::execute(all_, row, header, arguments, true, out, kv::max_answer_bytes);
 }
 

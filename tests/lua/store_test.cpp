@@ -179,6 +179,7 @@ TEST_CASE("A script that exceeds a limit gets its error and has no effect") {
       {"while true do pcall(function() while true do end end) end", "--script-timeout"},
       {"xpcall(function() while true do end end,function() while true do end end)", "--script-timeout"},
       {"table.sort({1,2,3},function() while true do end end)", "--script-timeout"},
+      {"loadstring('while true do end')()", "--script-timeout"},
       {"table.insert({},-2^31,1)", "--script-timeout"},
       {"while true do redis.call('get','a') end", "--script-timeout"},
       {"local t={} for i=1,1e9 do t[i]=string.rep('x',1e5)..i end", "128 MiB"},
@@ -227,14 +228,15 @@ TEST_CASE("A script that recurses or reaches for what is forbidden gets an error
       {"return 2i", "malformed number"},
       {"\x1bLJ\x02", "Error compiling"},
       {"#\n\x1bLJ\x02", "Error compiling"},
-      {"return ('').dump(function() end)", "attempt to call"},
+      {"assert(loadstring(string.dump(function() end)))", "wrong mode"},
+      {"assert(loadstring('return 1LL',''))", "malformed number"},
+      {"assert(loadstring('return '..string.rep('(',1e5)))", "too many syntax levels"},
       {"getmetatable('').__index.upper=1", "readonly"},
       {"error({})", "unknown error"},
       {"error('a\\r\\n+OK')", "a  +OK"},
   };
-  for (const std::string each :
-       {"os", "io", "package", "require", "module", "debug", "load", "loadstring", "loadfile", "dofile", "getfenv",
-        "setfenv", "newproxy", "collectgarbage", "coroutine", "jit", "ffi"})
+  for (const std::string each : {"os", "io", "package", "require", "module", "debug", "load", "loadfile", "dofile",
+                                 "getfenv", "setfenv", "newproxy", "coroutine", "jit", "ffi"})
     cases.emplace_back("return " + each, "nonexistent global variable '" + each + "'");
   replicas both;
   for (const auto& each : cases) {

@@ -156,8 +156,9 @@ void sort_with(call& c, sort_options options) {
   if (from != nullptr && from->what() != kv::kind::list && from->what() != kv::kind::set
       && from->what() != kv::kind::sorted_set)
     call::refuse(wrong_type);
-  // A set has no order of its own that could be stored.
-  if (!options.is_sorted && options.store && from != nullptr && from->what() == kv::kind::set) {
+  // A set has no order of its own that could be stored, or that a script could rely on.
+  if (!options.is_sorted && (options.store || c.all.context().is_in_script) && from != nullptr
+      && from->what() == kv::kind::set) {
     options.is_sorted = true;
     options.is_alpha = true;
     options.by.reset();

@@ -111,6 +111,9 @@ void push_struct(lua_State* lua);
 void push_redis(lua_State* lua);
 void push_redis_for_libraries(lua_State* lua);
 
+/// Compiles Lua 5.1 text. Pushes the chunk, or returns the compiler's message.
+[[nodiscard]] std::string push_chunk(lua_State* lua, std::string_view source, const char* name);
+
 /// Replaces the state's globals by read-only ones, and sets the context's references to them.
 void install_globals(lua_State* lua);
 /// Makes `_G` show the table with this reference.

@@ -128,6 +128,36 @@ int xpcall_after_unwinding(lua_State* lua) {
   return return_with_status(lua, has_worked);
 }
 
+/// Takes only text, since bytecode is not checked.
+int load_text(lua_State* lua) {
+  const lua_arguments given{lua, "loadstring"};
+  const auto source = given.text(1);
+  auto& context = lua_context::of(lua);
+  context.spend(4 * source.size()); // Its rewritten form.
+  context.check();
+  const std::string name{(lua_isnoneornil(lua, 2) ? source : given.text(2)).substr(0, 256)};
+  const auto message = push_chunk(lua, source, name.c_str());
+  if (message.empty())
+    return 1;
+  lua_pushnil(lua);
+  push_text(lua, message);
+  return 2;
+}
+
+/// The collector's settings outlive a script, so they cannot be changed.
+int collect_garbage(lua_State* lua) {
+  const auto option = lua_isnoneornil(lua, 1) ? "collect" : lua_arguments{lua, "collectgarbage"}.text(1);
+  auto& context = lua_context::of(lua);
+  context.check();
+  if (option == "step")
+    lua_pushboolean(lua, lua_gc(lua, LUA_GCSTEP, 0));
+  else if (option == "collect")
+    lua_pushinteger(lua, lua_gc(lua, LUA_GCCOLLECT, 0));
+  else
+    lua_pushnumber(lua, option == "count" ? static_cast<double>(context.bytes) / 1024 : 0);
+  return 1;
+}
+
 // The generator of POSIX's lrand48, so that a seed gives the numbers that it gives in Redis.
 int random_number(lua_State* lua) {
   const lua_arguments given{lua, "random"};
@@ -212,12 +242,14 @@ void push_script_globals(lua_State* lua) {
                 "rawget", "select", "tonumber", "tostring", "type", "unpack"});
   set_function(lua, "pcall", pcall_with_strings);
   set_function(lua, "xpcall", xpcall_after_unwinding);
+  set_function(lua, "loadstring", load_text);
+  set_function(lua, "collectgarbage", collect_garbage);
   set_function(lua, "rawset", checked_rawset);
   set_function(lua, "setmetatable", checked_setmetatable);
 
-  push_allowed(
-      lua, luaopen_string, "string",
-      {"byte", "char", "find", "format", "gmatch", "gsub", "len", "lower", "match", "rep", "reverse", "sub", "upper"});
+  push_allowed(lua, luaopen_string, "string",
+               {"byte", "char", "dump", "find", "format", "gmatch", "gsub", "len", "lower", "match", "rep", "reverse",
+                "sub", "upper"});
   set_alias(lua, "gfind", "gmatch");
   use_for_strings(lua);
   set_library(lua, "string");

@@ -56,26 +56,10 @@ void protect(lua_context& context, script_host* host, Work work) {
     throw script_stopped{context.stopped};
 }
 
-/// Pushes the compiled chunk, or returns the compiler's message.
-std::string push_chunk(lua_State* lua, std::string_view source, const char* name) {
-  if (source.starts_with("#!"))
-    source.remove_prefix(std::min(source.size(), source.find('\n')));
-  const bool has_failed = luaL_loadbufferx(lua, source.data(), source.size(), name, "t") != 0;
-  std::string message{has_failed ? text_at(lua, -1) : ""};
-  // A literal such as 1LL makes LuaJIT load its interface to C.
-  push_field(lua, LUA_REGISTRYINDEX, "_LOADED");
-  if (push_field(lua, -1, "ffi") != LUA_TNIL) {
-    lua_context::of(lua).has_ffi = true;
-    message = std::string{name + 1} + ": malformed number: the suffixes LL, ULL and i are not allowed";
-  }
-  lua_pop(lua, message.empty() ? 2 : 3);
-  return message;
-}
-
 /// What ended a script.
 struct lua_failure {
   const char* chunk;
-  /// Lua's stack has no line for `return f(...)`. This one stands in, and is right for most scripts.
+  /// LuaJIT's stack has no line for `return f(...)`. This one stands in, and is right for most scripts.
   int line;
   std::string error = {};
 };

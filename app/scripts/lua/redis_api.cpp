@@ -51,6 +51,7 @@ bool run_command(lua_State* lua) {
     } catch (const std::exception& failure) { // The command may have been executed in part.
       context.stop(std::string{"ERR a command of the script has failed: "} + failure.what() + "; nothing was done");
     }
+  lua_settop(lua, 0); // The arguments may have used up all that a C function gets of the stack.
   context.check();
   push_reply(lua, reply);
   return reply.starts_with('-');
