@@ -93,6 +93,7 @@ constexpr std::array rows{
     mutant_row{mutant::V7, "V7", "a proposal passes an evaluation", "-"},
     mutant_row{mutant::V8, "V8", "the effects of a script get another seed", "-"},
     mutant_row{mutant::V9, "V9", "the effects of a script omit PFCOUNT", "-"},
+    mutant_row{mutant::V10, "V10", "the tip shares an upload", "-"},
 };
 
 } // namespace

@@ -103,6 +103,7 @@ enum class mutant : std::uint8_t {
   V7,
   V8,
   V9,
+  V10,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

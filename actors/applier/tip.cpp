@@ -32,8 +32,10 @@ void tip::add(const std::vector<entry_batch>& batches) {
 }
 
 bool tip::catch_up(instant now) {
+  // Within the usual life of a tip, hardly any node leads twice.
+  const duration life = TROUPE_MUTANT(V5) ? std::chrono::seconds{60} : least_life;
   if (!ends_at_)
-    ends_at_ = now + std::max<duration>(least_life, 10 * (now - forked_at_));
+    ends_at_ = now + std::max(life, 10 * (now - forked_at_));
   if (noted_.empty())
     return false;
   const auto& batch = noted_.front();

@@ -2,6 +2,7 @@
 
 #include "app/kv/sequence.hpp"
 #include "app/protocol/reply.hpp"
+#include "messages/mutant.hpp"
 
 #include <algorithm>
 #include <initializer_list>
@@ -142,7 +143,8 @@ std::uint64_t uploads::state_hash() const {
 uploads uploads::fork() const {
   auto made = *this;
   for (auto& [owner, one] : made.all_)
-    one.arrived = one.arrived.copied(kv::fork_generation, one.arrived.key());
+    if (!TROUPE_MUTANT(V10))
+      one.arrived = one.arrived.copied(kv::fork_generation, one.arrived.key());
   return made;
 }
 

@@ -442,10 +442,14 @@ void safety_checker::check_uncommitted(peer_id id, term_number term, const log_w
     if (const auto* entry = disk.written_at(i); entry->term == term)
       bytes += entry->bytes;
   for (const auto& batch : write.append)
-    if (batch.term() == term)
+    if (batch.term() == term) {
       bytes += batch.size_bytes();
+      largest_batch_bytes_ = std::max(largest_batch_bytes_, batch.size_bytes());
+    }
+  // A batch above the bound, such as the effects of scripts, goes alone.
+  const auto bound = std::max(*most_uncommitted_bytes_, largest_batch_bytes_);
   // The no-op that opens a term goes beside it, or a configuration.
-  if (bytes > *most_uncommitted_bytes_ + entry_overhead_bytes + (configurations_.size() > 1 ? most_membership_bytes : 0))
+  if (bytes > bound + entry_overhead_bytes + (configurations_.size() > 1 ? most_membership_bytes : 0))
     fail("I16: peer " + text(id) + " has accepted " + std::to_string(bytes)
          + " bytes that are not committed; its bound is " + std::to_string(*most_uncommitted_bytes_));
 }

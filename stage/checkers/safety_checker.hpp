@@ -132,6 +132,7 @@ private:
   std::map<peer_id, log_index> delivered_;
   bool trusts_commits_ = false;
   std::optional<std::size_t> most_uncommitted_bytes_;
+  std::size_t largest_batch_bytes_ = 0;
 };
 
 } // namespace troupe

@@ -38,7 +38,10 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::M2, 28},      known_seed{mutant::M3, 48},  known_seed{mutant::M7, 31},
     known_seed{mutant::M11, 6},      known_seed{mutant::F1, 20},  known_seed{mutant::F2, 6},
     known_seed{mutant::F3, 6},       known_seed{mutant::D7, 39},  known_seed{mutant::Q4, 1},
-    known_seed{mutant::T1, 2},       known_seed{mutant::T2, 70},
+    known_seed{mutant::T1, 2},       known_seed{mutant::T2, 70},  known_seed{mutant::V1, 1},
+    known_seed{mutant::V2, 1},       known_seed{mutant::V3, 1},   known_seed{mutant::V4, 1},
+    known_seed{mutant::V5, 10},      known_seed{mutant::V6, 1},   known_seed{mutant::V7, 4},
+    known_seed{mutant::V8, 1},       known_seed{mutant::V9, 1},   known_seed{mutant::V10, 1},
 };
 
 } // namespace troupe

@@ -49,13 +49,18 @@ struct outcome {
   std::string words; ///< Of the promise that was broken; empty if none was.
 };
 
+bool needs_scripts(mutant awake) {
+  return awake >= mutant::V1 && awake <= mutant::V10;
+}
+
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
-/// would need hundreds of seeds.
+/// would need hundreds of seeds. Runs with scripts always have wall clocks, and no gates.
 run_options run_for(mutant awake, std::uint64_t seed) {
   simulation_options options;
   options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
-  options.gate = make_resp_gate;
-  options.wall_clock_percent = data_percent;
+  if (!needs_scripts(awake))
+    options.gate = make_resp_gate;
+  options.wall_clock_percent = needs_scripts(awake) ? 100 : data_percent;
   if (awake != mutant::R12)
     return plan_run(seed, options);
   options.nodes = 3;
@@ -87,7 +92,7 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = play_ended_sessions(seed);
     return result;
   }
-  if (meant >= mutant::V1 && meant <= mutant::V9)
+  if (needs_scripts(meant))
     return play(seed, run_for(meant, seed), [](const stage_knobs& knobs) { return make_script_workload(knobs.keys); });
   const auto path = scenario_for(meant);
   if (path.empty())
@@ -106,7 +111,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     ::alarm(patience);
     auto result = play_with(awake, seed);
     for (const auto& row : all_mutants()) // The scenarios, too, must pass without their bugs.
-      if (awake == mutant::none && !result.violation && (row.what == mutant::C4 || !scenario_for(row.what).empty()))
+      if (awake == mutant::none && !result.violation
+          && (row.what == mutant::C4 || row.what == mutant::V1 || !scenario_for(row.what).empty()))
         result = play_with(row.what, seed);
     if (result.violation) {
       std::printf("broken %s\n", result.violation->c_str());
