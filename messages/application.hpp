@@ -109,6 +109,7 @@ struct evaluate_entries {
   std::int64_t leader_time = 0;
   duration time_limit{};
   std::size_t proposal_bytes = 0;
+  bool is_resent = false; ///< See `session_header`.
 };
 
 /// The applier has caught up, and calls `state_machine::evaluate` next.

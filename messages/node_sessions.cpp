@@ -11,6 +11,7 @@ namespace troupe {
 namespace {
 
 constexpr std::size_t session_entry_bytes = entry_overhead_bytes + 16 + 8 + 8 + 8 + 4 + 8;
+constexpr std::uint32_t resent_bit = std::uint32_t{1} << 31;
 
 void put_session_disk(std::string& out, const uuid& disk) {
   out.append(disk.bytes.begin(), disk.bytes.end());
@@ -24,7 +25,8 @@ uuid take_session_disk(wire_reader& in) {
 
 void put_session_header(std::string& out, const session_header& header) {
   put_session_disk(out, header.id.disk);
-  wire_writer{out}.put(header.id.boot).put(header.id.start).put(header.first).put(header.count).put(header.ack);
+  const std::uint32_t count = header.count | (header.is_resent ? resent_bit : 0);
+  wire_writer{out}.put(header.id.boot).put(header.id.start).put(header.first).put(count).put(header.ack);
 }
 
 } // namespace
@@ -37,10 +39,12 @@ std::string encode(const session_header& header) {
 
 std::optional<session_header> decode_session_header(std::string_view content) {
   wire_reader in{content};
-  const session_header header{{take_session_disk(in), in.take<std::uint64_t>(), in.take<std::uint64_t>()},
-                              in.take<std::uint64_t>(),
-                              in.take<std::uint32_t>(),
-                              in.take<std::uint64_t>()};
+  session_header header{{take_session_disk(in), in.take<std::uint64_t>(), in.take<std::uint64_t>()},
+                        in.take<std::uint64_t>(),
+                        in.take<std::uint32_t>(),
+                        in.take<std::uint64_t>()};
+  header.is_resent = (header.count & resent_bit) != 0;
+  header.count &= ~resent_bit;
   const bool is_sound = header.id.boot > 0 && header.count > 0 && header.ack > 0 && header.ack <= header.first
       && header.first + header.count > header.first;
   return in.complete() && is_sound ? std::optional{header} : std::nullopt;
@@ -58,6 +62,10 @@ entry_block with_header(const session_header& header, std::string_view commands)
 
 bool has_header(const entry_block& block) {
   return block.payload.size() >= session_entry_bytes && first_entry(block).kind == entry_kind::session;
+}
+
+bool is_resent(const entry_block& block) {
+  return has_header(block) && decode_session_header(first_entry(block).content).value_or(session_header{}).is_resent;
 }
 
 std::size_t proposed_bytes(const entry_block& block) {

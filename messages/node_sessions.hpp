@@ -28,6 +28,8 @@ struct session_header {
   std::uint64_t first = 0;
   std::uint32_t count = 0;
   std::uint64_t ack = 0; ///< Every lower number is answered or given up.
+  /// An earlier copy ended without a refusal, so it may have stopped a leader. Encoded as the top bit of `count`.
+  bool is_resent = false;
 };
 
 [[nodiscard]] std::string encode(const session_header& header);
@@ -38,6 +40,8 @@ struct session_header {
 [[nodiscard]] entry_block with_header(const session_header& header, std::string_view commands);
 /// Returns whether the block's first entry is of kind `session`.
 [[nodiscard]] bool has_header(const entry_block& block);
+/// Returns whether the block has a header that says so.
+[[nodiscard]] bool is_resent(const entry_block& block);
 /// Returns the block's size without its header, which does not count against `bounds::proposal_bytes`.
 [[nodiscard]] std::size_t proposed_bytes(const entry_block& block);
 

@@ -56,7 +56,7 @@ bool tip::append(const entry_view& entry, const evaluate_entries& asked, entry_b
     return false;
   }
   const auto room = asked.proposal_bytes - bytes_before_last(asked);
-  const evaluation_limits limits{asked.time_limit, room - std::min(room, entry_overhead_bytes)};
+  const evaluation_limits limits{asked.time_limit, room - std::min(room, entry_overhead_bytes), asked.is_resent};
   const auto result = fork_->evaluate(*one, limits);
   const bool fits = result.content.size() <= limits.bytes;
   is_spoiled_ = (result.has_spoiled_fork || !fits) && !TROUPE_MUTANT(V4);

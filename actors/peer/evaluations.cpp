@@ -13,14 +13,16 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
   if (result_)
     return leading->has_room_for(result_->block) ? std::exchange(result_, std::nullopt) : std::nullopt;
   // These blocks use up their session's numbers. So no node sends the request to the next leader, and stops that too.
-  if (is_stuck_ && leading->has_room_for(block))
+  // A queue of slow requests must not outlast its clients' deadlines either, or it would keep all others out.
+  const bool is_overdue = peer_.now - leading->held().first_held_at() >= state.options.client_deadline / 4 * 3;
+  if ((is_stuck_ || (is_overdue && !open_time_)) && leading->has_room_for(block))
     return raft_event::evaluated{block, state.clock.stamp(state.log.last_time(), peer_.now)};
   if (!open_time_)
-    send(block, fed);
+    send(leading->held(), fed);
   return std::nullopt;
 }
 
-void evaluations::send(const entry_block& block, log_index fed) {
+void evaluations::send(const held_blocks& held, log_index fed) {
   const auto& state = peer_.state;
   const auto& log = state.log;
   std::vector<entry_batch> uncommitted;
@@ -34,8 +36,9 @@ void evaluations::send(const entry_block& block, log_index fed) {
   if (std::exchange(term_, state.term()) != state.term())
     ++epoch_;
   open_time_ = state.clock.stamp(log.last_time(), peer_.now);
-  peer_.emit(evaluate_entries{epoch_, std::move(uncommitted), block, log_position{term_, log.last_index().next()},
-                              *open_time_, state.options.evaluation_limit, state.options.limits.proposal_bytes});
+  peer_.emit(evaluate_entries{epoch_, std::move(uncommitted), held.front(),
+                              log_position{term_, log.last_index().next()}, *open_time_, state.options.evaluation_limit,
+                              state.options.limits.proposal_bytes, held.is_first_resent()});
 }
 
 void evaluations::handle(entries_evaluated result) {

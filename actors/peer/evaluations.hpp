@@ -29,7 +29,7 @@ public:
   [[nodiscard]] bool is_stuck() const { return is_stuck_; }
 
 private:
-  void send(const entry_block& block, log_index fed);
+  void send(const held_blocks& held, log_index fed);
 
   peer_context& peer_;
   std::uint64_t epoch_ = 0;

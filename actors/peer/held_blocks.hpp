@@ -2,6 +2,7 @@
 /// The blocks that a leader has accepted, and holds back until a request before or in them is evaluated.
 #pragma once
 
+#include "messages/node_sessions.hpp"
 #include "troupe/entry.hpp"
 
 #include <deque>
@@ -16,11 +17,14 @@ public:
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] const entry_block& front() const { return blocks_.front().block; }
   [[nodiscard]] bool has_requests_first() const { return blocks_.front().has_requests; }
+  [[nodiscard]] bool is_first_resent() const { return blocks_.front().is_resent; }
+  [[nodiscard]] instant first_held_at() const { return blocks_.front().since; }
 
-  void push(entry_block block, bool has_requests) {
+  void push(entry_block block, bool has_requests, instant now) {
     count_ += block.count;
     bytes_ += block.payload.size();
-    blocks_.push_back({std::move(block), has_requests});
+    const bool was_sent_before = is_resent(block);
+    blocks_.push_back({std::move(block), has_requests, was_sent_before, now});
   }
 
   /// Removes the first `count` entries of the first block.
@@ -41,6 +45,8 @@ private:
   struct held {
     entry_block block;
     bool has_requests;
+    bool is_resent; ///< Its header may have left already.
+    instant since;
   };
 
   std::deque<held> blocks_;

@@ -87,16 +87,19 @@ bool leader::keep_time() {
 // A request is evaluated for one place in the log, so nothing may pass it.
 void leader::append(entry_block block, bool has_requests) {
   if (has_requests || (!held_.empty() && !TROUPE_MUTANT(V7)))
-    held_.push(std::move(block), has_requests);
+    held_.push(std::move(block), has_requests, peer_.now);
   else
     append_at(std::move(block), peer_.clock.stamp(peer_.log.last_time(), peer_.now));
 }
 
 void leader::append_at(entry_block block, std::int64_t time) {
+  const bool changes_members = holds_configuration_ && first_entry(block).kind == entry_kind::configuration;
   const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time);
   uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), batch.size_bytes()).second;
   peer_.append(batch);
   asked_at_ = peer_.now;
+  if (changes_members)
+    adopt_configuration();
 }
 
 std::optional<refusal> leader::read(const raft_event::read& request) {

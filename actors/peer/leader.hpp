@@ -60,6 +60,8 @@ public:
   [[nodiscard]] const std::map<peer_id, follower_progress>& followers() const { return followers_; }
   [[nodiscard]] bool is_current(peer_id id, term_number term, std::uint32_t incarnation) const;
   [[nodiscard]] const held_blocks& held() const { return held_; }
+  /// Returns whether a change of members is among the held blocks. It counts only once it is in the log.
+  [[nodiscard]] bool holds_configuration() const { return holds_configuration_; }
   /// Returns whether a held block may enter the log now. Effects can be larger than the requests that were accepted.
   [[nodiscard]] bool has_room_for(const entry_block& block) const {
     return uncommitted_.empty() || uncommitted_bytes_ + block.payload.size() <= peer_.options.limits.uncommitted_bytes;
@@ -105,6 +107,7 @@ private:
   [[nodiscard]] bool is_caught_up(peer_id id) const;
   [[nodiscard]] std::string why_not_now(const change_request& request) const;
   void append_configuration(const membership& next);
+  void adopt_configuration();
   [[nodiscard]] next_role advance_change();
 
   raft_state& peer_;
@@ -113,6 +116,7 @@ private:
   std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each such batch.
   std::size_t uncommitted_bytes_ = 0;
   held_blocks held_;
+  bool holds_configuration_ = false;
   read_index reads_;
   std::uint64_t acknowledged_round_ = 0; ///< The newest read round that a quorum has echoed.
   instant began_at_ = peer_.now;

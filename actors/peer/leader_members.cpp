@@ -18,10 +18,10 @@ std::string leader::why_not_now(const change_request& request) const {
   // Until then an earlier leader's change may be under way that this log knows nothing of.
   if (peer_.commit <= before_term_ && !TROUPE_MUTANT(M1))
     return "the leader has not committed an entry of its term yet";
-  if (peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty())
+  if (holds_configuration_ || peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty())
     return "a change of members is under way, and no majority has it yet";
   if (request.what != change_request::kind::catch_up)
-    return held_.empty() ? "" : "the leader is evaluating requests"; // A configuration counts from its `append` on.
+    return {};
   for (const auto& [id, one] : peer_.history.newest().members) {
     if (one.is_invited())
       return node_name(id) + " is invited, and has not joined yet";
@@ -68,7 +68,13 @@ change_step leader::change_members(const change_request& request) {
 }
 
 void leader::append_configuration(const membership& next) {
+  holds_configuration_ = true;
   append(single_entry(entry_kind::configuration, encode(next)));
+}
+
+void leader::adopt_configuration() {
+  holds_configuration_ = false;
+  const auto& next = peer_.history.newest();
   std::erase_if(followers_, [this](const auto& each) { return !peer_.members().is_member(each.first); });
   // Replies to an earlier member of the same id name other incarnations.
   const follower_progress fresh{static_cast<std::uint32_t>(next.version << 16), peer_.log.last_position()};
@@ -82,7 +88,7 @@ void leader::append_configuration(const membership& next) {
 next_role leader::advance_change() {
   const auto& present = peer_.history.newest();
   if (present.version == 0 || peer_.commit < peer_.history.newest_index() || peer_.commit <= before_term_
-      || !held_.empty())
+      || holds_configuration_)
     return {};
   const auto& learners = peer_.members().learners;
   const auto ready =
@@ -90,7 +96,9 @@ next_role leader::advance_change() {
   if (!peer_.members().outgoing.empty()) {
     append_configuration(leave_joint(present));
   } else if (!peer_.members().is_voter(peer_.self)) {
-    // It has taken no command since it wrote that entry, so a majority has everything.
+    // It has taken no command since it wrote that entry, but some may have been held behind it.
+    if (peer_.commit < last_accepted())
+      return {};
     if (const auto next = successor(nobody); next != nobody)
       peer_.disk.send(timeout_now{peer_.to(next)});
     peer_.info("event=step_down reason=removed");

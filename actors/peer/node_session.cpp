@@ -81,7 +81,8 @@ bool node_session::may_send(const position& batch) const {
 std::optional<refusal> node_session::send_copy(open_batch& batch) {
   auto& who = batch.who;
   const auto rest = without_first_entries(batch.commands, who.offset - batch.omitted);
-  auto block = with_header({id_, batch.next(), who.count - who.offset, open_.front().next()}, rest.view());
+  const session_header header{id_, batch.next(), who.count - who.offset, open_.front().next(), batch.may_have_run};
+  auto block = with_header(header, rest.view());
   open_bytes_ -= batch.commands.size() - rest.size();
   batch.commands = block.payload.part(block.payload.size() - rest.size(), rest.size());
   batch.omitted = who.offset;

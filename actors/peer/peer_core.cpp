@@ -259,8 +259,8 @@ void peer_core::tick_levels() {
 // a term it cannot wait for that. A second `level` entry does no harm.
 level_agreement::context peer_core::level_context() const {
   using phase = level_agreement::context::phase;
-  const bool is_ready =
-      raft_.is_leader() && (!state_.options.term_start_no_op || state_.log.has({state_.term(), feed_.applied_index()}));
+  const bool is_ready = raft_.is_leader() && !raft_.leadership()->holds_configuration()
+      && (!state_.options.term_start_no_op || state_.log.has({state_.term(), feed_.applied_index()}));
   const auto running = raft_.has_begun() ? phase::running : phase::waiting;
   return {state_.history.latest(), raft_.is_stopped() ? phase::stopped : running, state_.leader,
           is_ready ? state_.term() : term_number{}, state_.history.committed().version > 0};

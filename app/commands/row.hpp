@@ -130,6 +130,8 @@ struct command {
   [[nodiscard]] bool runs_in_store() const { return std::holds_alternative<store_handler>(run); }
   /// Returns whether the store runs the command as an entry of the log.
   [[nodiscard]] bool is_write() const { return runs_in_store() && has(write | logged); }
+  /// Returns whether clients know it as a write. A script that only reads goes through the log, too.
+  [[nodiscard]] bool is_write_for_clients() const { return is_write() && !has(readonly); }
   /// Returns whether the command changes nothing, even as an entry.
   [[nodiscard]] bool is_pure_read() const { return !has(write | logged | leaves_trace); }
   /// Returns whether the store refuses the command while memory is full. Released logs rely on the container's flag.

@@ -22,7 +22,26 @@ bool is_paused(const connection_call& c) {
   if (node.now < node.paused.all_until)
     return true;
   return node.now < node.paused.writes_until
-      && (c.row.name == "exec" ? multi.has_writes() : !multi.is_open() && c.row.is_write());
+      && (c.row.name == "exec" ? multi.has_writes() : !multi.is_open() && c.row.is_write_for_clients());
+}
+
+/// Returns whether a script has run at this node for `busy-reply-threshold`, and the command is to be refused for it.
+bool is_behind_long_script(const connection_call& c) {
+  const auto& node = c.connection.node;
+  const auto began = node.replica ? node.replica->script_began() : std::nullopt;
+  if (!began || !c.connection.client.as.may)
+    return false;
+  const auto threshold = node.settings.now().busy_after;
+  return threshold.count() > 0 && std::chrono::floor<std::chrono::milliseconds>(node.now - *began) >= threshold
+      && (c.row.runs_in_store() || c.row.name == "exec" || c.row.name == "ping") && !c.row.has(commands::allow_busy);
+}
+
+dispatch_result refuse_as_busy(const connection_call& c) {
+  const std::string error = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
+  if (c.row.name != "exec")
+    return c.reject(error);
+  c.connection.multi.close();
+  return c.reject("EXECABORT Transaction discarded because of: " + error);
 }
 
 /// Below feature level 2 there are no scripts. Listing or flushing them must not end the way back to release 0.2.
@@ -85,6 +104,8 @@ dispatch_result dispatch(connection_call& c) {
   if (!c.row.takes(c.size()) || !c.row.subcommands.empty())
     if (const auto error = commands::check_arguments(c.row, c.arguments); !error.empty())
       return c.reject(error);
+  if (is_behind_long_script(c)) [[unlikely]] // Asking for the users would wait for the script, too.
+    return refuse_as_busy(c);
   if (auto refused = authorize(c))
     return std::move(*refused);
   if (!c.connection.client.subscribed.empty()) [[unlikely]]

@@ -101,7 +101,7 @@ dispatch_result submit_once(const connection_call& c) {
     return c.error("EXECABORT Transaction discarded because of previous errors; this try did not run, but an earlier "
                    "one may have");
   // A wrapped read runs on every replica, and its reply takes memory. The right to read is not enough for that.
-  const bool writes = c.row.name == "exec" ? connection.multi.has_writes() : c.row.is_write();
+  const bool writes = c.row.name == "exec" ? connection.multi.has_writes() : c.row.is_write_for_clients();
   if (!writes && connection.client.as.may->check(wrapper.row, wrapper.arguments))
     return wrapper.reject("NOPERM TROUPE.ONCE needs the permission +troupe.once to wrap only reads; nothing was done, "
                           "send them unwrapped");

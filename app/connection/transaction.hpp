@@ -49,7 +49,7 @@ public:
     overhead_bytes_ += sizeof(commands::queued_command);
     queued_.push_back({false, std::move(call)});
     store_commands_.push_back(row.number);
-    has_writes_ = has_writes_ || row.is_write();
+    has_writes_ = has_writes_ || row.is_write_for_clients();
     has_scripts_ = has_scripts_ || row.has(commands::evaluated);
   }
   /// Queues a command of the node. The entry gets a placeholder for its reply.

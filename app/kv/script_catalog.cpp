@@ -12,6 +12,9 @@ namespace {
 /// What a row takes beside its value.
 constexpr std::uint64_t catalog_row_bytes = 128;
 
+constexpr int has_description_mark = 1;
+constexpr int has_completed_mark = 2;
+
 } // namespace
 
 std::string script_library::encode() const {
@@ -20,7 +23,8 @@ std::string script_library::encode() const {
     append_argument(row, part);
   for (const auto& each : functions) {
     append_argument(row, each.name);
-    std::string about{static_cast<char>(each.flags), static_cast<char>(each.description ? 1 : 0)};
+    const auto marks = (each.description ? has_description_mark : 0) | (each.has_completed ? has_completed_mark : 0);
+    std::string about{static_cast<char>(each.flags), static_cast<char>(marks)};
     append_argument(row, about.append(each.description.value_or("")));
   }
   return row;
@@ -33,20 +37,48 @@ std::optional<script_library> script_library::decode(std::string_view row) {
     const auto about = parts.next().value_or("");
     if (about.size() < 2)
       return std::nullopt;
-    made.functions.push_back(
-        {*name, static_cast<script_flags>(about[0]), about[1] != 0 ? std::optional{about.substr(2)} : std::nullopt});
+    made.functions.push_back({*name, static_cast<script_flags>(about[0]),
+                              (about[1] & has_description_mark) != 0 ? std::optional{about.substr(2)} : std::nullopt,
+                              (about[1] & has_completed_mark) != 0});
   }
   if (!parts.ended() || made.name.empty() || made.digest.size() != digest_bytes || made.functions.empty())
     return std::nullopt;
   return made;
 }
 
+std::optional<std::string_view> script_catalog::source(std::string_view digest) const {
+  const auto row = sources_.find(digest);
+  return row ? std::optional{row->substr(1)} : std::nullopt;
+}
+
+bool script_catalog::has_completed(std::string_view digest) const {
+  return sources_.find(digest).value_or("").starts_with('\1');
+}
+
 bool script_catalog::add_source(std::string_view digest, std::string_view source) {
-  if (digest.size() != digest_bytes || sources_.find(digest))
+  return add_source_row(digest, std::string(1, '\0').append(source));
+}
+
+bool script_catalog::add_source_row(std::string_view digest, std::string_view row) {
+  if (digest.size() != digest_bytes || row.empty() || sources_.find(digest))
     return false;
-  sources_.put(digest, source);
-  source_bytes_ += source.size() + catalog_row_bytes;
+  sources_.put(digest, row);
+  source_bytes_ += row.size() + catalog_row_bytes;
   return true;
+}
+
+void script_catalog::mark_script_completed(std::string_view digest) {
+  if (const auto found = source(digest))
+    sources_.put(digest, std::string(1, '\1').append(*found));
+}
+
+void script_catalog::mark_function_completed(std::string_view function) {
+  auto owner = library_of(function);
+  if (!owner)
+    return;
+  for (auto& each : owner->functions)
+    each.has_completed = each.has_completed || each.name == function;
+  libraries_.put(std::string{owner->name}, owner->encode());
 }
 
 void script_catalog::clear_sources() {

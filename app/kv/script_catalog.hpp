@@ -25,12 +25,15 @@ inline constexpr std::size_t digest_bytes = 40;
 
 /// A library, as views of its row. The row has the arguments of command.hpp:
 ///
-///     name | digest | code | { name | flags, whether it has a description, the description } per function
+///     name | digest | code | { name | flags, marks, the description } per function
+///
+/// The marks are one byte. 1: it has a description. 2: a call of it has completed.
 struct script_library {
   struct function {
     std::string_view name;
     script_flags flags = 0;
     std::optional<std::string_view> description = {};
+    bool has_completed = false; ///< Some call of it has.
   };
 
   std::string_view name;
@@ -50,9 +53,16 @@ public:
   static constexpr std::uint64_t most_bytes = std::uint64_t{64} << 20;
 
   /// `digest` is in lower case.
-  [[nodiscard]] std::optional<std::string_view> source(std::string_view digest) const { return sources_.find(digest); }
+  [[nodiscard]] std::optional<std::string_view> source(std::string_view digest) const;
+  /// Returns whether the script is cached, and some call of it has completed.
+  [[nodiscard]] bool has_completed(std::string_view digest) const;
   /// Returns false, and changes nothing, if `digest` is malformed or known.
   bool add_source(std::string_view digest, std::string_view source);
+  /// Likewise takes a row of `view_of_sources`.
+  bool add_source_row(std::string_view digest, std::string_view row);
+  /// Each ignores what is not there.
+  void mark_script_completed(std::string_view digest);
+  void mark_function_completed(std::string_view function);
   void clear_sources();
   [[nodiscard]] std::size_t source_count() const { return sources_.size(); }
   [[nodiscard]] std::uint64_t source_bytes() const { return source_bytes_; }
@@ -79,7 +89,7 @@ public:
   [[nodiscard]] script_catalog fork();
 
 private:
-  trie sources_;   ///< By digest.
+  trie sources_;   ///< By digest: one byte, which is 1 once a call has completed, and the source.
   trie libraries_; ///< Rows, by name.
   trie functions_; ///< The name of each one's library, by its own name in lower case. It follows from `libraries_`.
   std::uint64_t source_bytes_ = 0;

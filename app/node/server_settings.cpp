@@ -110,6 +110,7 @@ void server_settings::take_over() {
   now_.slow_log_entries = static_cast<std::size_t>(number("slowlog-max-len"));
   now_.latency_threshold = number("latency-monitor-threshold");
   now_.tracks_latency = value_of("latency-tracking") == "yes";
+  now_.busy_after = std::chrono::milliseconds{number("busy-reply-threshold")};
   now_.max_clients = static_cast<std::uint64_t>(number("maxclients"));
   now_.idle_time = std::chrono::seconds{number("timeout")};
   now_.password = value_of("requirepass");

@@ -61,7 +61,7 @@ constexpr parameter parameter_table[] = {
     {"bind", "", "", text, unable, 0, 0, "", listens_elsewhere},
     {"bind-source-addr", "", "", text, unable, 0, 0, "", no_replicas},
     {"bio_cpulist", "", "", text, fixed},
-    {"busy-reply-threshold", "lua-time-limit", "5000", number, kept, 0, most},
+    {"busy-reply-threshold", "lua-time-limit", "5000", number, obeyed, 0, most},
     {"client-output-buffer-limit", "", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60",
      buffer_limits, unable, 0, 0, "", client_bounds},
     {"client-query-buffer-limit", "", "1073741824", size, unable, 1048576, most, "", client_bounds},

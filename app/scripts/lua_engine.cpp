@@ -62,6 +62,13 @@ private:
             std::min(request_.limits.bytes, kv::max_answer_bytes), static_cast<std::uint32_t>(draw_seed(c_, request_))};
   }
 
+  /// A script that has crashed one leader must spare the next. One that has ever completed is trusted.
+  void refuse_if_suspect(bool has_completed) const {
+    if (request_.limits.is_resent && !has_completed)
+      throw script_stopped{"TRYAGAIN the leader was lost during the first call of this script, so it is not repeated "
+                           "unasked; nothing was done"};
+  }
+
   void compile(const lua_code& script) {
     if (const auto error = lua_.compile(script, host_); !error.empty())
       commands::call::refuse(error);
@@ -87,11 +94,15 @@ private:
       commands::call::refuse(no_such_script);
     const lua_code script{digest, *source};
     const auto flags = flags_of_script(script.source);
+    const bool has_completed = catalog_.has_completed(digest);
+    refuse_if_suspect(has_completed);
     compile(script);
-    if (!by_digest)
-      cache(script);
+    const bool is_cached = by_digest || cache(script);
     host_.begin(flags, is_read_only_);
-    return lua_.run(script, with, host_);
+    auto reply = lua_.run(script, with, host_);
+    if (is_cached && !has_completed)
+      request_.effects.mark_script_completed(digest);
+    return reply;
   }
 
   std::string load_script() {
@@ -111,8 +122,12 @@ private:
     const auto name = lower_case(c_[1]);
     const auto function = std::find_if(library->functions.begin(), library->functions.end(),
                                        [&](const auto& each) { return is_word(each.name, name); });
+    refuse_if_suspect(function->has_completed);
     host_.begin(function->flags, is_read_only_);
-    return lua_.call({library->digest, library->code}, function->name, with, host_);
+    auto reply = lua_.call({library->digest, library->code}, function->name, with, host_);
+    if (!function->has_completed)
+      request_.effects.mark_function_completed(function->name);
+    return reply;
   }
 
   std::string load_library() {
@@ -140,6 +155,8 @@ private:
   /// Runs a library's code, and returns its row.
   std::string row_of(std::string_view name, std::string_view code) {
     const auto digest = digest_of(code);
+    const auto loaded = catalog_.library(name);
+    refuse_if_suspect(loaded && loaded->digest == digest);
     std::vector<registered_function> functions;
     if (const auto error = lua_.load({digest, code}, functions, host_); !error.empty())
       commands::call::refuse(error);
@@ -203,7 +220,7 @@ public:
     auto& user = user_of(request);
     script_commands host{table_, options_, *user.may, c, request};
     if (options_.replica)
-      options_.replica->begin_script();
+      options_.replica->begin_script(now);
     std::string reply;
     std::string stopped = now < *request.deadline ? "" : host.why_to_stop(); // Earlier scripts may have used the time.
     try {

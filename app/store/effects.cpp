@@ -73,6 +73,8 @@ void apply_step(kv::databases& all, std::string_view step) {
     break;
   }
   case 's': all.scripts().add_source(content.substr(0, kv::digest_bytes), content.substr(kv::digest_bytes)); break;
+  case 'm': all.scripts().mark_script_completed(content); break;
+  case 'f': all.scripts().mark_function_completed(content); break;
   case 'l': all.scripts().add_library(content); break;
   default: all.scripts().erase_library(content); break;
   }
@@ -84,7 +86,7 @@ std::optional<std::size_t> count_scripts(kv::command_reader steps) {
   char letter = 'r';
   while (const auto step = steps.next()) {
     letter = step->empty() ? '\0' : step->front();
-    const bool is_known = std::string_view{"csldr"}.find(letter) != std::string_view::npos;
+    const bool is_known = std::string_view{"csmfldr"}.find(letter) != std::string_view::npos;
     if (!is_known || step->size() <= (letter == 's' ? kv::digest_bytes : 1))
       return std::nullopt;
     count += letter == 'r' ? 1 : 0;
@@ -171,6 +173,14 @@ void effect_log::execute(const command& row, const call_header& header, command_
 
 void effect_log::add_source(std::string_view digest, std::string_view source) {
   apply_step(all_, add('s', std::string{digest}.append(source)));
+}
+
+void effect_log::mark_script_completed(std::string_view digest) {
+  apply_step(all_, add('m', digest));
+}
+
+void effect_log::mark_function_completed(std::string_view name) {
+  apply_step(all_, add('f', name));
 }
 
 void effect_log::add_library(std::string_view row) {

@@ -10,7 +10,8 @@
 /// effects from the steps. A step is one letter and its content:
 ///
 ///     c  a call (execute.hpp)         s  a digest and its source     l  a library's row (kv/script_catalog.hpp)
-///     d  a deleted library's name     r  the reply, which ends a script
+///     d  a deleted library's name     m  a digest, and f  a function's name, whose first call has completed
+///     r  the reply, which ends a script
 #pragma once
 
 #include "app/commands/call.hpp"
@@ -31,9 +32,9 @@ void append_request(std::string& out, std::string_view user);
   return 1 + kv::encoded_argument_bytes(user.size());
 }
 
-/// Answers a request that has reached the log unevaluated.
-inline constexpr std::string_view not_evaluated = "TRYAGAIN the leader gave up on this script, because it or one "
-                                                  "before it could not be interrupted; nothing was done";
+/// Answers a request that has reached the log unevaluated. Clients repeat a TRYAGAIN, and would stop the next leader.
+inline constexpr std::string_view not_evaluated = "ERR the leader gave up on this script, because it or one "
+                                                  "before it took too long; nothing was done";
 
 /// A command that ACL rules have denied to a script.
 struct script_denial {
@@ -57,6 +58,8 @@ public:
   /// Appends the command's reply to `out`. Memory and permissions are not checked, here or at the replicas.
   void execute(const command& row, const call_header& header, command_words arguments, std::string& out);
   void add_source(std::string_view digest, std::string_view source);
+  void mark_script_completed(std::string_view digest);
+  void mark_function_completed(std::string_view name);
   void add_library(std::string_view row);
   void erase_library(std::string_view name);
   void add_reply(std::string_view reply) { add('r', reply); }

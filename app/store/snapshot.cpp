@@ -140,7 +140,9 @@ constexpr snapshot_section snapshot_sections[] = {
        return command_reader{row}.next() == key && to.all.scripts().add_library(row);
      }},
     {"scripts", [](store_state& of) { return of.all.scripts().view_of_sources(); },
-     [](store_state& to, std::string_view key, std::string_view row) { return to.all.scripts().add_source(key, row); }},
+     [](store_state& to, std::string_view key, std::string_view row) {
+       return to.all.scripts().add_source_row(key, row);
+     }},
 };
 
 // -- writing

@@ -122,8 +122,9 @@ evaluation store::evaluate(const command& request, const evaluation_limits& limi
   forget_old_changes();
   all_.use_new_forms();
   const auto microseconds = std::max(request.leader_time - all_.clock().offset, 1000 * all_.clock().now);
-  auto result = commands::evaluate_request(as_effect_target(), *listeners_.scripts, content.substr(1), microseconds,
-                                           {limits.time, limits.bytes - std::min(limits.bytes, author.size())});
+  auto left = limits;
+  left.bytes -= std::min(left.bytes, author.size());
+  auto result = commands::evaluate_request(as_effect_target(), *listeners_.scripts, content.substr(1), microseconds, left);
   result.content.insert(0, author);
   if (!result.has_spoiled_fork)
     state_.waiting.serve(all_);

@@ -3,11 +3,13 @@
 #pragma once
 
 #include "app/kv/databases.hpp"
+#include "troupe/types.hpp"
 
 #include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 namespace troupe::commands {
 
@@ -70,20 +72,22 @@ public:
     return {at(0), at(1), at(2), at(3)};
   }
 
-  /// SCRIPT KILL: the gateway ends a script that the applier is running. No other data depends on this flag.
-  enum class script_run : std::uint8_t { none, running, killed };
-  void begin_script() const { script_run_.store(script_run::running, std::memory_order_relaxed); }
-  [[nodiscard]] bool is_script_killed() const {
-    return script_run_.load(std::memory_order_relaxed) == script_run::killed;
+  /// SCRIPT KILL: the gateway ends a script that the applier is running. No other data depends on this value.
+  void begin_script(instant now) const { script_began_.store(now, std::memory_order_relaxed); }
+  /// Returns when the script began that is running, and is not killed.
+  [[nodiscard]] std::optional<instant> script_began() const {
+    const auto at = script_began_.load(std::memory_order_relaxed);
+    return at == no_script || at == killed_script ? std::nullopt : std::optional{at};
   }
+  [[nodiscard]] bool is_script_killed() const { return script_began_.load(std::memory_order_relaxed) == killed_script; }
   /// Returns false if no script runs.
   [[nodiscard]] bool kill_script() const {
-    auto expected = script_run::running;
-    return script_run_.compare_exchange_strong(expected, script_run::killed, std::memory_order_relaxed);
+    auto began = script_began();
+    return began && script_began_.compare_exchange_strong(*began, killed_script, std::memory_order_relaxed);
   }
   /// Returns whether the script that has just ended was killed.
   [[nodiscard]] bool end_script() const {
-    return script_run_.exchange(script_run::none, std::memory_order_relaxed) == script_run::killed;
+    return script_began_.exchange(no_script, std::memory_order_relaxed) == killed_script;
   }
 
   void note(const kv::databases& all, std::uint64_t upload_bytes, std::uint64_t session_bytes) {
@@ -106,6 +110,9 @@ public:
   }
 
 private:
+  static constexpr instant no_script = instant::max();
+  static constexpr instant killed_script = instant::min();
+
   std::array<std::atomic<std::uint64_t>, kv::databases::count> keys_{};
   std::array<std::atomic<std::uint64_t>, kv::databases::count> expiring_{};
   std::atomic<std::uint64_t> expired_keys_{0};
@@ -117,7 +124,7 @@ private:
   std::array<std::atomic<std::uint64_t>, 4> scripts_{};
   std::atomic<std::uint64_t> applied_{0};
   mutable std::atomic<bool> are_wanted_{false};
-  mutable std::atomic<script_run> script_run_{script_run::none};
+  mutable std::atomic<instant> script_began_{no_script};
   mutable std::array<std::atomic<std::uint64_t>, 5> limits_;
 };
 

@@ -119,6 +119,8 @@ public:
 struct evaluation_limits {
   duration time;     ///< `peer_options::evaluation_limit`.
   std::size_t bytes; ///< Of `evaluation::content`. The log does not take a longer one.
+  /// An earlier leader got this request, and never answered. Refuse it if it may have crashed that leader.
+  bool is_resent = false;
 };
 
 /// The result of `state_machine::evaluate`.

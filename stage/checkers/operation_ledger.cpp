@@ -295,7 +295,7 @@ public:
     return inner_->apply({&inside, 1}, answers);
   }
   evaluation evaluate(const command& request, const evaluation_limits& limits) override {
-    auto result = inner_->evaluate(without_number(request), {limits.time, limits.bytes - number_bytes});
+    auto result = inner_->evaluate(without_number(request), {limits.time, limits.bytes - number_bytes, limits.is_resent});
     result.content.insert(0, request.content.substr(0, number_bytes));
     return result;
   }

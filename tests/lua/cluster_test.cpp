@@ -1,5 +1,5 @@
 #include "actors/client/resp_client.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/process/growing_cluster.hpp"
 
 #include <future>
 
@@ -14,6 +14,12 @@ const std::string library = "#!lua name=l\nredis.register_function('f',function(
 
 resp_client client_of(real_cluster& nodes, peer_id at) {
   return resp_client::connect(nodes.cluster.at(at).client, std::chrono::seconds{5});
+}
+
+/// Returns once a script is running at that node.
+void await_script(real_cluster& nodes, peer_id at) {
+  REQUIRE(nodes.call(at, {"CONFIG", "SET", "busy-reply-threshold", "1"}).is_ok());
+  REQUIRE(comes_true([&] { return nodes.call(at, {"PING"}).is_error("BUSY"); }));
 }
 
 } // namespace
@@ -96,6 +102,86 @@ TEST_CASE("SCRIPT KILL at the leader ends a script, and undoes its writes") {
   CHECK(three.call(leader, {"EXISTS", "a"}).number == 0);
 }
 
+TEST_CASE("After busy-reply-threshold the leader refuses commands, until the script is killed") {
+  real_cluster one{1, {"--script-timeout", "600s"}};
+  one.start_all();
+  const auto id = one.await_leader();
+  auto client = client_of(one, id);
+  client.call_all({{"MULTI"}, {"SET", "a", "1"}}, fault_patience).clear();
+  auto running = std::async([&] { return one.call(id, {"EVAL", "while true do end", "0"}); });
+  await_script(one, id);
+  CHECK(client.call({"EXEC"}, fault_patience).text.starts_with("EXECABORT Transaction discarded because of: BUSY"));
+  CHECK(client.call({"SET", "a", "1"}, fault_patience).is_error("BUSY"));
+  CHECK(client.call({"SCRIPT", "KILL"}, fault_patience).is_ok());
+  CHECK(client.call({"EXISTS", "a"}, fault_patience).what == resp_reply::kind::integer);
+  CHECK(running.get().text.starts_with("ERR Script killed by user"));
+}
+
+TEST_CASE("A script whose first call its leader does not survive spares the next leader") {
+  real_cluster three{3, {"--script-timeout", "600s"}};
+  three.start_all();
+  const auto leader = three.await_leader();
+  const auto own = three.other_than(leader);
+  const words counts{"EVAL", increment, "1", "n"};
+  REQUIRE(three.call(own, counts).number == 1);
+  auto running = std::async([&] {
+    return client_of(three, own).call_all({{"EVAL", "while true do end", "0"}, counts}, fault_patience);
+  });
+  await_script(three, leader);
+  three.cluster.kill_hard(leader);
+  const auto replies = running.get();
+  CHECK_MESSAGE(replies.at(0).text.starts_with("TRYAGAIN the leader was lost"), replies.at(0).text);
+  CHECK(replies.at(1).number == 2);
+}
+
+TEST_CASE("A queue of endless scripts is refused before it keeps other clients out") {
+  real_cluster one{1, {"--script-timeout", "500ms", "--client-deadline", "4s"}};
+  one.start_all();
+  const auto id = one.await_leader();
+  const std::vector<words> endless(1000, {"EVAL", "while true do end", "0"});
+  const auto last = client_of(one, id).call_all(endless, fault_patience).back();
+  CHECK_MESSAGE(last.what == resp_reply::kind::error, last.text);
+  one.set(id, "a", "1");
+}
+
+TEST_CASE("Members come and go while scripts always wait at the leader") {
+  growing_cluster nodes{3, {"--script-timeout", "50ms"}};
+  const auto leader = nodes.await_leader();
+  const auto own = nodes.other_than(leader);
+  std::promise<void> end;
+  const auto ended = end.get_future().share();
+  std::vector<std::future<void>> clients;
+  for (int i = 0; i < 4; ++i)
+    clients.push_back(std::async(std::launch::async, [&nodes, own, ended] {
+      const std::vector<words> endless(3, {"EVAL", "while true do end", "0"});
+      for (auto client = client_of(nodes, own); ended.wait_for(std::chrono::seconds{0}) != std::future_status::ready;)
+        client.call_all(endless, fault_patience).clear();
+    }));
+  const auto ends_with_scope = std::move(end);
+  nodes.join(4, own.value());
+  require_end(nodes.tool(own.value(), {"member", "remove", std::to_string(leader.value())}), 0);
+  nodes.await_removed(leader.value());
+}
+
+TEST_CASE("Scripts that only read count as reads for CLIENT PAUSE and TROUPE.ONCE") {
+  real_cluster one{1};
+  one.start_all();
+  auto client = client_of(one, one.await_leader());
+  const words reads{"EVAL_RO", "return 7", "0"};
+  const auto replies = client.call_all({{"ACL", "SETUSER", "u", "on", "nopass", "+eval_ro"},
+                                        {"CLIENT", "PAUSE", "600000", "WRITE"},
+                                        reads,
+                                        {"MULTI"},
+                                        reads,
+                                        {"EXEC"},
+                                        {"AUTH", "u", "x"},
+                                        {"TROUPE.ONCE", std::string(16, 'i'), "1", "1", "EVAL_RO", "return 7", "0"}},
+                                       fault_patience);
+  CHECK(replies.at(2).number == 7);
+  CHECK(replies.at(5).elements.at(0).number == 7);
+  CHECK(replies.at(7).is_error("NOPERM"));
+}
+
 TEST_CASE("A pattern that cannot be interrupted costs only its leader") {
   real_cluster three{3, quick_elections({"--script-timeout", "100ms"})};
   three.start_all();
@@ -104,7 +190,7 @@ TEST_CASE("A pattern that cannot be interrupted costs only its leader") {
   three.set(follower, "kept", "yes");
   const auto reply = three.call(
       follower, {"EVAL", "redis.call('del','kept') return string.rep('a',99):find(string.rep('a*',30)..'b')", "0"});
-  CHECK_MESSAGE(reply.text.starts_with("TRYAGAIN the leader gave up"), reply.text, three.log_tails());
+  CHECK_MESSAGE(reply.text.starts_with("ERR the leader gave up"), reply.text, three.log_tails());
   const auto next = three.await_leader(leader);
   CHECK(three.call(next, {"EVAL", "return redis.call('get','kept')", "0"}).text == "yes");
   const auto end = three.cluster.at(leader).process->wait(fault_patience);

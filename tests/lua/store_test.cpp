@@ -125,7 +125,7 @@ TEST_CASE("Effects that meet another state, and requests that reach the log, cha
   const auto effects = both.leader.fork()->evaluate(both.next(request), both.limits).content;
   both.ask({"SET", "n", "5"});
   CHECK(both.apply(effects).starts_with("-TRYAGAIN"));
-  CHECK(both.apply(request).starts_with("-TRYAGAIN"));
+  CHECK(both.apply(request).starts_with("-ERR the leader gave up"));
   CHECK(both.apply(entry_of({"EVAL", "return redis.call('incr','n')", "0"})).starts_with("-ERR"));
   CHECK(both.ask({"GET", "n"}) == "$1\r\n5\r\n");
   const auto fitting = both.leader.fork()->evaluate(both.next(request), both.limits).content;
@@ -159,6 +159,33 @@ TEST_CASE("Snapshots keep scripts and functions, and refuse any changed byte") {
   later.ask({"SCRIPT", "FLUSH"});
   later.ask({"FUNCTION", "FLUSH"});
   CHECK(read_all(*later.leader.save()).starts_with("TKV3"));
+}
+
+TEST_CASE("A resent call runs only if some call of its script has completed, which snapshots keep") {
+  replicas both;
+  const std::string source = "return redis.call('incr','n')";
+  const auto other = library + " redis.register_function('g',function() error('x') end)";
+  both.ask({"FUNCTION", "LOAD", other});
+  const std::vector<words> calls{
+      {"EVALSHA", scripts::digest_of(source), "0"}, {"FCALL", "F", "1", "n"}, {"FCALL", "g", "0"}};
+  both.limits.is_resent = true;
+  CHECK(both.eval(source).starts_with("-TRYAGAIN"));
+  CHECK(both.ask({"FUNCTION", "LOAD", "REPLACE", library}).starts_with("-TRYAGAIN"));
+  CHECK(both.ask({"FUNCTION", "LOAD", "REPLACE", other}) == "$1\r\nl\r\n");
+  CHECK(both.ask({"SCRIPT", "LOAD", source}).starts_with("$40"));
+  for (const auto& each : calls) {
+    both.limits.is_resent = true;
+    CHECK(both.ask(each).starts_with("-TRYAGAIN"));
+    both.limits.is_resent = false;
+    CHECK_FALSE(both.ask(each).starts_with("-TRYAGAIN"));
+  }
+  replicas later;
+  later.leader.load(*both.follower.save());
+  later.follower.load(*both.follower.save());
+  later.limits.is_resent = true;
+  CHECK(later.eval(source) == ":3\r\n");
+  for (const auto& each : calls)
+    CHECK_FALSE(later.ask(each).starts_with("-TRYAGAIN"));
 }
 
 TEST_CASE("While memory is full, scripts follow the rules of Redis") {
