@@ -16,6 +16,8 @@ constexpr std::string_view wrong_password = "WRONGPASS invalid username-password
 void ping(node_call& c) {
   if (c.size() > 2)
     return c.reply.error(commands::wrong_arity("ping"));
+  if (!c.client.subscribed.empty() && !c.client.is_muted)
+    c.client.subscribed.fence();
   if (!c.client.subscribed.empty() && !c.client.resp3) { // A subscriber expects only arrays.
     c.reply.array(2);
     c.reply.bulk("pong");

@@ -38,6 +38,23 @@ void write_flags(commands::reply_writer& reply, std::uint32_t bits, std::span<co
       reply.status(std::string{prefix}.append(names[i]));
 }
 
+// Redis lists `pubsub` first, but its bit comes last. No command has both it and an earlier flag.
+void write_command_flags(commands::reply_writer& reply, const commands::command& row) {
+  if (!row.has(pubsub))
+    return write_flags(reply, row.flags, commands::command_flag_names);
+  auto names = commands::command_flag_names;
+  names.front() = "pubsub";
+  write_flags(reply, row.flags | 1U, names);
+}
+
+/// Sharded channels are no keys, but cluster clients find them by a key spec. That one has no flags here.
+std::span<const commands::key_spec> shown_specs(const commands::command& row) {
+  static constexpr commands::key_spec channels[] = {key_at(1, 0), key_range(1, -1, 0)};
+  if (!row.has(pubsub) || row.container != nullptr || channel_kind_of(row.name) != channel_kind::sharded)
+    return row.key_specs();
+  return std::span{channels}.subspan(row.runs_in_store() ? 0 : 1, 1);
+}
+
 void write_pair(commands::reply_writer& reply, std::string_view name, std::int64_t value) {
   reply.bulk(name);
   reply.integer(value);
@@ -46,7 +63,10 @@ void write_pair(commands::reply_writer& reply, std::string_view name, std::int64
 void write_key_spec(commands::reply_writer& reply, const commands::key_spec& spec) {
   reply.map(3);
   reply.bulk("flags");
-  write_flags(reply, spec.flags, commands::key_flag_names);
+  if (spec.flags != 0)
+    write_flags(reply, spec.flags, commands::key_flag_names);
+  else
+    write_flags(reply, 1, std::array{std::string_view{"not_key"}});
   reply.bulk("begin_search");
   reply.map(2);
   reply.bulk("type");
@@ -80,18 +100,28 @@ void write_command(commands::reply_writer& reply, const commands::command& row) 
   reply.array(10);
   reply.bulk(row.name);
   reply.integer(row.arity);
-  write_flags(reply, row.flags, commands::command_flag_names);
-  const auto positions = commands::fixed_positions(row.key_specs());
+  write_command_flags(reply, row);
+  const auto specs = shown_specs(row);
+  const auto positions = commands::fixed_positions(specs);
   for (const auto each : {positions.first, positions.last, positions.step})
     reply.integer(each);
   write_flags(reply, row.categories, commands::category_names, "@");
   reply.set(0);
-  reply.set(row.key_specs().size());
-  for (const auto& each : row.key_specs())
+  reply.set(specs.size());
+  for (const auto& each : specs)
     write_key_spec(reply, each);
   reply.set(row.subcommands.size());
   for (const auto& each : row.subcommands)
     write_command(reply, each);
+}
+
+/// `name` may be that of a subcommand, such as `config|get`.
+const commands::command* find_listed(const commands::command_table& table, std::string_view name) {
+  const auto* row = table.find(name.substr(0, name.find('|')));
+  if (row == nullptr || row->name.size() == name.size())
+    return row;
+  const auto found = std::ranges::find_if(row->subcommands, [&](const auto& each) { return is_word(name, each.name); });
+  return found == row->subcommands.end() ? nullptr : &*found;
 }
 
 /// Returns the commands named after the subcommand, or all commands if none is named. An unknown name yields null.
@@ -101,7 +131,7 @@ std::vector<const commands::command*> chosen_commands(const node_call& c) {
     for (const auto& row : c.node.table.commands())
       chosen.push_back(&row);
   for (std::size_t i = 2; i < c.size(); ++i)
-    chosen.push_back(c.node.table.find(c[i]));
+    chosen.push_back(find_listed(c.node.table, c[i]));
   return chosen;
 }
 
@@ -136,7 +166,7 @@ void list_commands(node_call& c) {
   const auto filters_by = [&c](std::string_view what) { return c.size() == 5 && c.is(2, "filterby") && c.is(3, what); };
   std::vector<const commands::command*> rows;
   if (c.size() == 2) {
-    rows = chosen_commands(c);
+    rows = commands_named(c.node.table, "@all").value_or(rows);
   } else if (filters_by("aclcat")) {
     if (!c.is(4, "all"))
       rows = commands_named(c.node.table, '@' + lower_case(c[4])).value_or(rows);

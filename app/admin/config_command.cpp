@@ -38,6 +38,14 @@ bool sets_unused_password(const node_call& c) {
   return false;
 }
 
+/// Below feature level 2 these parameters are only stored. From then on, they go through the log.
+void replicate_settings(node_call& c) {
+  for (const auto name : {kv::cluster_settings::events_name, kv::cluster_settings::block_entries_name})
+    for (std::size_t i = 2; c.node.level >= 2 && i < c.size(); i += 2)
+      if (c.is(i, name))
+        c.client.subscribed.set_for_cluster(name, c.node.settings.value_of(name));
+}
+
 void config_set(node_call& c) {
   if (c.size() % 2 != 0)
     return c.reply.error(syntax_error);
@@ -53,6 +61,7 @@ void config_set(node_call& c) {
     replica->use_limits(c.node.settings.now().encodings);
   if (c.node.requirepass() != password && c.node.members.members.size() > 1)
     c.actions.emplace_back(client_action::log_own_password{});
+  replicate_settings(c);
   c.actions.emplace_back(client_action::apply_settings{});
   c.reply.ok();
 }
@@ -86,5 +95,13 @@ constexpr commands::command config_rows[] = {
 } // namespace
 
 const command_group config_commands{"server", config_rows};
+
+bool turns_events_on(command_words arguments) {
+  for (std::size_t i = 2; i + 1 < arguments.size(); i += 2)
+    if (is_word(arguments[i], kv::cluster_settings::events_name)
+        && kv::event_flags_of(arguments[i + 1]).value_or(0) != 0)
+      return true;
+  return false;
+}
 
 } // namespace troupe::resp

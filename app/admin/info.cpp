@@ -117,7 +117,9 @@ void memory(const info_writer& to) {
 
 /// Every acknowledged write is on the disks of a majority. So tools see an RDB file that has just been saved.
 void persistence(const info_writer& to) {
-  to.none({"loading", "async_loading", "rdb_changes_since_last_save", "rdb_bgsave_in_progress"});
+  to.none({"loading", "async_loading"});
+  to.line("rdb_changes_since_last_save", to.node.changes_since_save());
+  to.none({"rdb_bgsave_in_progress"});
   to.line("rdb_last_save_time", static_cast<std::uint64_t>(to.now / 1000));
   to.line("rdb_last_bgsave_status", "ok");
   to.line("rdb_last_bgsave_time_sec", 0);
@@ -144,9 +146,12 @@ void stats(const info_writer& to) {
   to.none({"sync_full", "sync_partial_ok", "sync_partial_err"});
   to.line("expired_keys", to.node.expired_keys());
   to.none({"expired_stale_perc", "expired_time_cap_reached_count", "evicted_keys", "evicted_clients", "keyspace_hits",
-           "keyspace_misses", "pubsub_channels", "pubsub_patterns", "latest_fork_usec", "total_forks",
-           "migrate_cached_sockets", "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits",
-           "active_defrag_key_misses"});
+           "keyspace_misses"});
+  to.line("pubsub_channels", to.node.channels.names(channel_kind::plain));
+  to.line("pubsub_patterns", to.node.channels.names(channel_kind::pattern));
+  to.line("pubsubshard_channels", to.node.channels.names(channel_kind::sharded));
+  to.none({"latest_fork_usec", "total_forks", "migrate_cached_sockets", "active_defrag_hits", "active_defrag_misses",
+           "active_defrag_key_hits", "active_defrag_key_misses"});
   to.line("tracking_total_keys", to.node.tracked->keys());
   to.line("tracking_total_items", to.node.tracked->items());
   to.line("tracking_total_prefixes", to.node.tracked->prefixes());

@@ -52,6 +52,9 @@ struct node_call {
   }
 };
 
+/// Returns whether the arguments of CONFIG SET turn keyspace events on. That needs feature level 2.
+[[nodiscard]] bool turns_events_on(command_words arguments);
+
 extern const command_group acl_commands;
 extern const command_group basic_commands;
 extern const command_group client_commands;

@@ -40,6 +40,7 @@ void monitor(node_call& c) {
 // Each acknowledged write is on the disks of a majority, so nothing is left to save.
 
 void save(node_call& c) {
+  c.node.note_save();
   c.reply.ok();
 }
 
@@ -50,6 +51,7 @@ void last_save(node_call& c) {
 void save_in_background(node_call& c) {
   if (c.size() > 2 || (c.size() == 2 && !c.is(1, "schedule")))
     return c.reply.error(syntax_error);
+  c.node.note_save();
   c.reply.status("Background saving started");
 }
 

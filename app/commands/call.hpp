@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/kv/databases.hpp"
+#include "app/kv/field_map.hpp"
 #include "app/protocol/reply_writer.hpp"
 #include "app/protocol/words.hpp"
 
@@ -17,6 +18,8 @@
 namespace troupe::commands {
 
 struct command;
+
+namespace event_class = kv::event_class;
 
 /// Ends a command with an error, which begins with its code word. Thrown before anything is changed.
 struct refused {
@@ -52,6 +55,8 @@ public:
   kv::keyspace& db;
   const unsigned number; ///< Of the database.
   reply_writer reply;
+  /// A hash keeps the order of its fields while none of them, and no value, is longer.
+  std::size_t small_hash_bytes = kv::field_map::small_bytes;
 
   [[nodiscard]] std::string_view operator[](std::size_t i) const { return arguments[i]; }
   [[nodiscard]] std::size_t size() const { return arguments.size(); }
@@ -86,17 +91,32 @@ public:
     return db.open<T>(key);
   }
   /// Puts a value that was made of `db.now()` in the place of whatever the key stands for, without a deadline. If it is
-  /// empty the key is removed.
+  /// empty the key is removed. Otherwise the key gets the keyspace event `event`.
   template <class T>
-  void put(std::string_view key, T value) {
+  void put(std::string_view key, T value, kv::event_flags of_class, std::string_view event) {
     if (value.size() == 0) {
-      db.erase(key);
+      erase(key);
       return;
     }
     kv::record made{db.now(), key, T::of};
     made.template change<T>() = std::move(value);
     db.overwrite(std::move(made));
+    db.notify(of_class, event, key);
   }
+  /// Removes a key, with the keyspace event `del`. Returns whether it was there.
+  bool erase(std::string_view key) {
+    const bool was_there = db.erase(key);
+    if (was_there)
+      db.notify(event_class::generic, "del", key);
+    return was_there;
+  }
+  /// Sets the deadline of a key that is there, with the keyspace event `expire`. 0 removes it, with `persist`.
+  void set_deadline(std::string_view key, std::int64_t deadline) {
+    db.set_deadline(key, deadline);
+    db.notify(event_class::generic, deadline != 0 ? "expire" : "persist", key);
+  }
+  /// Publishes a keyspace event for argument 1. Call it before an opened value closes, which may add `del`.
+  void notify(kv::event_flags of_class, std::string_view event) const { db.notify(of_class, event, arguments[1]); }
 
   /// A number below `below`, by the entry's or query's seed: the same on every replica. The command's row needs
   /// the flag `seeded`.

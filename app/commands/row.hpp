@@ -82,6 +82,8 @@ enum : command_flags {
   leaves_trace = 1U << 28, ///< A read that changes the state if it runs as an entry: see `databases::may_keep`.
   local_reply = 1U << 29,  ///< Replicas may reply differently, so no session can store the reply.
   wraps = 1U << 30,        ///< Another command follows its first `wrapper_words`. Keys and permissions are that one's.
+
+  pubsub = 1U << 31, ///< Redis's flag, which COMMAND shows. Channel rules apply to the arguments.
 };
 
 /// Returns the bit of an ACL category. A name that is none does not compile in a row.

@@ -68,5 +68,6 @@ extern const command_group object_commands;
 extern const command_group dump_commands;
 extern const command_group inspection_commands;
 extern const command_group scripting_commands;
+extern const command_group publishing_commands;
 
 } // namespace troupe::commands

@@ -15,6 +15,9 @@ namespace troupe::resp {
 
 namespace {
 
+/// Several clients share a longer line or message.
+constexpr std::size_t most_copied_bytes = 1024;
+
 /// Returns whether `word` begins a line of an HTTP request. A web page could otherwise send commands to localhost.
 bool is_http(std::string_view word) {
   return is_word(word, "post") || is_word(word, "host:");
@@ -31,7 +34,7 @@ connection::connection(client_identity who, node_state& node, const client_limit
 connection::~connection() {
   state_.node.clients.erase(state_.client.who.id);
   state_.node.monitors.erase(state_.client.who.id);
-  state_.node.subscribers.erase(state_.client.who.id);
+  state_.node.channels.leave(state_.client.who.id, state_.client.subscribed);
   state_.node.paused.clients.erase(state_.client.who.id);
 }
 
@@ -128,7 +131,9 @@ bool connection::run_command(command_words arguments) {
   }
   if (named == nullptr) {
     state_.multi.abort();
-    state_.requests.reply_error(unknown_command(arguments));
+    state_.requests.reply_error(state_.multi.is_open() && is_missing_and_never_queued(arguments.front())
+                                    ? std::string{not_in_transaction}
+                                    : unknown_command(arguments));
     return true;
   }
   const auto& row = commands::resolve(*named, arguments);
@@ -156,7 +161,7 @@ const commands::command* connection::find(std::string_view name) {
 /// Ends what was meant for this one command: its preparations, CLIENT REPLY SKIP and CLIENT CACHING.
 void connection::finish_command(command_words arguments) {
   auto& client = state_.client;
-  state_.prepared.has_asked_for_users = false;
+  state_.prepared.has_asked_for_users = state_.prepared.has_fenced = false;
   state_.prepared.level_refused.reset();
   if (state_.prepared.large_value)
     abandon_upload(state_);
@@ -264,7 +269,10 @@ void connection::step_pending(const pending_command::event& what) {
     return;
   if (next.was_waiting)
     state_.requests.replies().at(sequence).mark.started_at = state_.node.now;
-  state_.requests.complete(sequence, next.reply);
+  if (state_.client.subscribed.has_changes()) [[unlikely]]
+    submit_changes(state_, sequence, next.reply);
+  else
+    state_.requests.complete(sequence, next.reply);
 }
 
 void connection::set_pending(std::unique_ptr<pending_command> pending, std::uint64_t sequence) {
@@ -302,7 +310,6 @@ void connection::push(std::string_view message) {
 }
 
 void connection::push(const shared_bytes& line) {
-  constexpr std::size_t most_copied_bytes = 1024;
   if (line.size() <= most_copied_bytes)
     return push(line.view());
   update_login();
@@ -317,6 +324,43 @@ void connection::invalidate(const invalidation& what) {
   state_.client.caching->invalidate(what, state_.requests.replies().first_sequence());
   state_.requests.send_invalidations();
   state_.publish_usage();
+}
+
+// -- subscriptions ---------------------------------------------------------------------------------------------------
+
+void connection::deliver(std::string_view head, const shared_bytes& body) {
+  if (state_.client.as.generation != state_.node.access.generation()) [[unlikely]]
+    update_login(); // The client's user may have lost the channel in this very step.
+  if (state_.client.is_closing)
+    return;
+  auto& replies = state_.requests.replies();
+  replies.send(state_.client.resp3 ? ">" : "*");
+  replies.send(head);
+  if (body.size() <= most_copied_bytes)
+    replies.send(body.view());
+  else
+    replies.send({}, std::array{answer_list::shared_part{.bytes = body}});
+  state_.client.usage.unsent_bytes = replies.unsent_bytes();
+}
+
+void connection::confirm_changes() {
+  const auto reply = std::move(state_.unconfirmed.front());
+  state_.unconfirmed.pop_front();
+  state_.unconfirmed_bytes -= reply.text.size();
+  state_.client.subscribed.confirm();
+  if (reply.sequence != pipeline::preparation_sequence)
+    state_.requests.complete(reply.sequence, reply.text);
+  resume();
+}
+
+// A client without an open request gets no error: it might take that for a message.
+void connection::end_subscriptions(std::string_view error) {
+  state_.client.subscribed = {};
+  state_.unconfirmed_bytes = 0;
+  for (const auto& each : std::exchange(state_.unconfirmed, {}))
+    if (each.sequence != pipeline::preparation_sequence)
+      state_.requests.complete(each.sequence, error_reply(error));
+  close(error, {});
 }
 
 // -- logins, and the end ---------------------------------------------------------------------------------------------
@@ -334,8 +378,10 @@ void connection::update_login() {
     state_.multi.abort(); // Other rules allowed what is queued.
   if (what == change::deleted && !client.is_closing)
     close("its user was deleted", {});
-  if (what != change::none && !client.is_closing && !may_keep_subscriptions(client))
+  if (what != change::none && !client.is_closing && !may_keep_subscriptions(client)) {
     close("its user has lost a channel that it subscribed to", {});
+    client.is_killed = true;
+  }
 }
 
 void connection::dismiss(std::string_view error) {
@@ -348,6 +394,8 @@ void connection::close(std::string_view why, std::string_view last_reply) {
   dismissal_ = why;
   if (pending_)
     step_pending(pending_command::dismissed{});
+  if (!state_.client.subscribed.empty())
+    drop_subscriptions(state_);
   if (!was_over)
     state_.requests.reply(last_reply);
   parser_.give_up();

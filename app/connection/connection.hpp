@@ -50,6 +50,10 @@ public:
   void push(std::string_view message);
   /// Sends a line of MONITOR. A long one is shared with the other monitors.
   void push(const shared_bytes& line);
+  // See `channel_hub::clients`.
+  void deliver(std::string_view head, const shared_bytes& body);
+  void confirm_changes();
+  void end_subscriptions(std::string_view error);
   void invalidate(const invalidation& what);
   /// Raises the limit of a client that sends all its commands before it reads: see `flow_control::raise_limit`.
   void keep_more_replies();

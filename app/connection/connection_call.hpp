@@ -9,6 +9,7 @@
 #include "app/connection/transaction.hpp"
 #include "app/connection/upload.hpp"
 
+#include <list>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -18,9 +19,16 @@ namespace troupe::resp {
 /// What preparations have done for the command that waits in the parser.
 struct prepared_state {
   bool has_asked_for_users = false;
+  bool has_fenced = false;                  ///< It has waited for the node's earlier changes of subscriptions.
   std::optional<refusal> users_refused;     ///< Why the leader did not answer that query.
   std::optional<std::string> level_refused; ///< Why the feature level did not rise.
   std::unique_ptr<upload> large_value;
+};
+
+/// A reply that waits until its command's changes of subscriptions have taken effect.
+struct unconfirmed_reply {
+  std::uint64_t sequence = 0;
+  std::string text;
 };
 
 /// What the commands of one connection read and change.
@@ -40,7 +48,7 @@ struct connection_state {
     client.usage.open_replies = replies.size();
     client.usage.queued_commands = multi.is_open() ? std::optional{multi.queued().size()} : std::nullopt;
     client.usage.queued_bytes = multi.bytes();
-    client.usage.remembered_bytes = multi.memory_bytes() + pending_bytes + client.subscribed.bytes()
+    client.usage.remembered_bytes = multi.memory_bytes() + pending_bytes + client.subscribed.bytes() + unconfirmed_bytes
         + (client.caching ? client.caching->bytes() : 0);
   }
 
@@ -52,6 +60,8 @@ struct connection_state {
   entry_encoder encoder;
   transaction multi;
   prepared_state prepared;
+  std::list<unconfirmed_reply> unconfirmed;
+  std::size_t unconfirmed_bytes = 0;
   /// The node's status, during the step in which it has arrived. A null pointer: the peer did not answer.
   std::optional<const node_status*> status;
   std::size_t pending_bytes = 0;  ///< An estimate of the memory that the pending command holds.

@@ -21,6 +21,8 @@ bool is_paused(const connection_call& c) {
   const auto& multi = c.connection.multi;
   if (node.now < node.paused.all_until)
     return true;
+  if (node.channels.is_congested() && c.row.has(pubsub) && c.row.is_write()) [[unlikely]]
+    return c.connection.node.paused.has_publishers = true;
   return node.now < node.paused.writes_until
       && (c.row.name == "exec" ? multi.has_writes() : !multi.is_open() && c.row.is_write_for_clients());
 }
@@ -44,9 +46,14 @@ dispatch_result refuse_as_busy(const connection_call& c) {
   return c.reject("EXECABORT Transaction discarded because of: " + error);
 }
 
-/// Below feature level 2 there are no scripts. Listing or flushing them must not end the way back to release 0.2.
-dispatch_result require_level_or_answer(const connection_call& c) {
-  if (c.row.group != "scripting" || c.row.has(evaluated) || c.connection.node.promised >= c.row.since)
+/// Below feature level 2 there are no scripts, and no subscriptions but Sentinel's. Listing or flushing them must not
+/// end the way back to release 0.2.
+dispatch_result require_level_or_answer(connection_call& c) {
+  if (is_local_subscription(c))
+    return std::get<commands::connection_handler>(c.row.run)(c);
+  const bool only_lists =
+      c.row.group == "scripting" ? !c.row.has(evaluated) : c.row.group == "pubsub" && c.row.container != nullptr;
+  if (!only_lists || c.connection.node.promised >= c.row.since)
     return require_level(c);
   kv::databases empty;
   std::string reply;
@@ -58,15 +65,31 @@ dispatch_result require_level_or_answer(const connection_call& c) {
   return dispatch_result::done();
 }
 
+/// Returns whether a CONFIG SET has to wait for feature level 2. After a restart, the node may only lag behind it.
+bool sets_for_cluster_below_level(const connection_call& c) {
+  const auto& node = c.connection.node;
+  if (node.level >= 2 || c.row.name != "config|set")
+    return false;
+  const bool names_any = has_word(c.arguments, kv::cluster_settings::events_name)
+      || has_word(c.arguments, kv::cluster_settings::block_entries_name);
+  return node.promised >= 2 ? names_any : turns_events_on(c.arguments);
+}
+
 dispatch_result run(connection_call& c) {
   if (c.wrapper != nullptr) [[unlikely]]
     return submit_once(c);
+  if (c.row.has(audited) && sets_for_cluster_below_level(c))
+    return require_level(c, 2);
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
   if (c.connection.node.level < c.row.since)
     return require_level_or_answer(c);
-  if (c.row.runs_in_store())
+  if (c.row.runs_in_store()) {
+    if (c.row.has(pubsub)) [[unlikely]]
+      if (auto waits = await_earlier_changes(c))
+        return std::move(*waits);
     return submit_to_store(c);
+  }
   if (const auto* handler = std::get_if<commands::connection_handler>(&c.row.run))
     return (*handler)(c);
   return execute_at_node(c);
@@ -108,7 +131,7 @@ dispatch_result dispatch(connection_call& c) {
     return refuse_as_busy(c);
   if (auto refused = authorize(c))
     return std::move(*refused);
-  if (!c.connection.client.subscribed.empty()) [[unlikely]]
+  if (c.connection.client.subscribed.is_in_use()) [[unlikely]]
     if (auto refused = restrict_subscriber(c))
       return std::move(*refused);
   if (is_paused(c)) {

@@ -41,16 +41,16 @@ constexpr commands::command level_rows[] = {
 
 const command_group level_commands{"server", level_rows};
 
-dispatch_result require_level(const connection_call& c) {
+dispatch_result require_level(const connection_call& c, feature_level level) {
   auto& connection = c.connection;
-  if (c.row.since <= 1)
+  if (level <= 1)
     return c.abort(level_error(c.row));
   if (const auto& why = connection.prepared.level_refused)
     return c.abort("ERR not done: " + *why);
   if (!connection.node.has_peer)
     return c.abort(refusal_text(refusal::stopped, true));
-  connection.actions.emplace_back(client_action::raise_level{c.row.since});
-  return dispatch_result::preparing(std::make_unique<level_request>(c.row.since));
+  connection.actions.emplace_back(client_action::raise_level{level});
+  return dispatch_result::preparing(std::make_unique<level_request>(level));
 }
 
 } // namespace troupe::resp

@@ -1,5 +1,7 @@
 #include "app/connection/node_execution.hpp"
 
+#include "app/connection/subscription_commands.hpp"
+
 #include <algorithm>
 #include <vector>
 
@@ -42,13 +44,18 @@ private:
 dispatch_result execute_at_node(connection_call& c) {
   if (c.row.has(needs_status) && !c.connection.status)
     return fetch_status(c.connection);
-  const auto reply = run_node_handler(c.connection, c.row, c.arguments, false);
+  auto reply = run_node_handler(c.connection, c.row, c.arguments, false);
   if (c.connection.client.walk) [[unlikely]] {
     c.connection.requests.reserve(c);
     c.connection.is_pending_sliced = true;
     return dispatch_result::awaiting(std::make_unique<pending_walk>(c));
   }
-  c.connection.requests.reply_to(c, reply);
+  if (c.connection.client.subscribed.has_changes()) [[unlikely]] {
+    c.connection.requests.reserve(c);
+    submit_changes(c.connection, c.connection.requests.replies().next_sequence() - 1, std::move(reply));
+  } else {
+    c.connection.requests.reply_to(c, reply);
+  }
   return dispatch_result::done();
 }
 

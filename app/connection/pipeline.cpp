@@ -115,11 +115,15 @@ void pipeline::send_invalidations() {
       if (!caching.is_broken) {
         if (target->resp3)
           actions_.emplace_back(client_action::push{redirect, std::move(message)});
+        else if (!target->subscribed.empty())
+          actions_.emplace_back(client_action::push{redirect, as_channel_message(message)});
         continue;
       }
     }
     if (client_.resp3)
       push(caching.is_broken ? broken_redirect_message(redirect) : message);
+    else if (redirect == client_.who.id && !client_.subscribed.empty())
+      push(as_channel_message(message));
   }
 }
 

@@ -3,6 +3,8 @@
 
 #include "app/connection/authorization.hpp"
 #include "app/connection/node_execution.hpp"
+#include "app/connection/subscription_commands.hpp"
+#include "app/node/missing_commands.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/protocol/reply_parts.hpp"
 
@@ -183,9 +185,13 @@ void queued_unwatch(node_call& c) {
 
 dispatch_result reset(connection_call& c) {
   auto& connection = c.connection;
+  if (!connection.client.subscribed.empty()) { // The messages until then come in the client's present protocol.
+    if (connection.requests.is_idle())
+      drop_subscriptions(connection);
+    return dispatch_result::postponed();
+  }
   connection.multi.close();
   connection.node.monitors.erase(connection.client.who.id);
-  connection.node.subscribers.erase(connection.client.who.id);
   static_cast<client_options&>(connection.client) = {};
   log_in_by_default(connection);
   return c.reply("+RESET\r\n");
@@ -197,9 +203,7 @@ std::string why_not_queued(const connection_call& c) {
   if (c.connection.multi.bytes() + entry_encoder::encoded_bytes(c.arguments) > most)
     return "ERR the transaction is larger than --max-command-size allows (" + std::to_string(most)
         + " bytes); nothing will be carried out";
-  if (c.row.has(alone))
-    return "ERR " + upper_case(c[0]) + ' ' + upper_case(c[1]) + " is not supported in a transaction; send it by itself";
-  return c.row.has(no_multi) ? "ERR Command not allowed inside a transaction" : "";
+  return c.row.has(no_multi | alone) ? std::string{not_in_transaction} : "";
 }
 
 // clang-format off

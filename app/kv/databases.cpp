@@ -22,12 +22,13 @@ std::uint64_t databases::state_hash() const {
   for (unsigned number = 1; number < count; ++number)
     if (const auto its = all_[number].state_hash(); its != 0)
       sum += entry_hash(number, its, 0);
-  return sum + scripts_.state_hash();
+  return sum + scripts_.state_hash() + shared_->channels.state_hash();
 }
 
 databases databases::fork() {
   databases made;
   *made.shared_ = *shared_;
+  made.shared_->channels = shared_->channels.fork();
   made.context() = {.limits = context().limits};
   for (unsigned number = 0; number < count; ++number)
     made.all_[number].fork_from(all_[number]);
@@ -42,6 +43,7 @@ void databases::begin_entry(std::uint64_t index, std::int64_t now) {
   shared_->context.asked_at = 0;
   shared_->context.is_in_doubt = false;
   is_query_ = false;
+  shared_->channels.expire(shared_->clock.now, shared_->context.feed);
   expire(most_expired_by_entry);
 }
 
@@ -52,6 +54,7 @@ std::int64_t databases::set_time_back(std::int64_t log_time, std::int64_t offset
   const auto step = before - clock.now;
   for (auto& each : shared_->used_at)
     each = each == 0 ? 0 : std::max<std::int64_t>(each - step, 1);
+  shared_->channels.set_time_back(step);
   return step;
 }
 

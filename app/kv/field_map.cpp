@@ -79,11 +79,11 @@ void field_map::note_length(const entry& given) {
   longest_ = std::max(longest_, static_cast<std::uint16_t>(std::min<std::size_t>(length, 0xffff)));
 }
 
-bool field_map::put(generation now, std::string_view field, std::string_view value) {
+bool field_map::put(generation now, std::string_view field, std::string_view value, std::size_t most_small_bytes) {
   const auto hash = key_hash(field);
   const auto place = place_of(field, hash);
   const bool is_new = place == size();
-  const bool fits = field.size() <= small_bytes && value.size() <= small_bytes && size() + is_new <= most_small_;
+  const bool fits = std::max(field.size(), value.size()) <= most_small_bytes && size() + is_new <= most_small_;
   if (is_small_ && !fits) {
     make_large(now);
     return put(now, field, value);

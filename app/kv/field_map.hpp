@@ -33,8 +33,8 @@ public:
 
   /// Valid until the next change.
   [[nodiscard]] std::optional<std::string_view> find(std::string_view field) const;
-  /// Says whether the field is new.
-  bool put(generation now, std::string_view field, std::string_view value);
+  /// Says whether the field is new. A small map stays so for a field and value of up to `most_small_bytes`.
+  bool put(generation now, std::string_view field, std::string_view value, std::size_t most_small_bytes = small_bytes);
   /// Says whether it was there.
   bool erase(generation now, std::string_view field);
 

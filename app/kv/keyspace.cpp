@@ -41,9 +41,25 @@ std::uint64_t keyspace::prepare(std::string_view key) {
   const auto* found = keys_.find_record(key, hash);
   if (found != nullptr && is_due(*found)) {
     ++shared_->expired_keys;
+    notify(event_class::expired, "expired", key);
     remove(key, hash);
   }
   return hash;
+}
+
+void keyspace::publish_event(std::string_view event, std::string_view key) const {
+  auto* feed = shared_->context.feed;
+  if (feed == nullptr || shared_->channels.next_due() == 0) // No node has subscribers.
+    return;
+  const auto publish = [&](std::string_view prefix, std::string_view name, std::string_view payload) {
+    auto channel = std::string{prefix}.append(std::to_string(number_)).append("__:");
+    if (channel.size() + name.size() <= most_channel_bytes)
+      feed->publish(channel_kind::plain, channel.append(name), payload);
+  };
+  if (notifies(event_class::by_key))
+    publish("__keyspace@", key, event);
+  if (notifies(event_class::by_event))
+    publish("__keyevent@", event, key);
 }
 
 void keyspace::note_change(std::string_view key, std::uint64_t hash) {
@@ -113,14 +129,14 @@ void keyspace::put_string(std::string_view key, std::uint64_t hash, std::string_
 }
 
 void keyspace::put(std::string_view key, std::string_view value) {
-  const auto hash = prepare(key);
+  const auto hash = prepare_value(key);
   end_value(key, hash);
   put_string(key, hash, value);
   note_change(key, hash);
 }
 
 void keyspace::put_in_place(std::string_view key, std::string_view value) {
-  const auto hash = prepare(key);
+  const auto hash = prepare_value(key);
   const auto* old = deadlines_.is_empty() ? nullptr : keys_.find_record(key, hash);
   const auto deadline = old ? old->deadline() : 0;
   put_string(key, hash, value);
@@ -130,25 +146,26 @@ void keyspace::put_in_place(std::string_view key, std::string_view value) {
 }
 
 void keyspace::append(std::string_view key, std::string_view suffix) {
-  const auto hash = prepare(key);
+  const auto hash = prepare_value(key);
   keys_.append(key, hash, suffix);
   note_change(key, hash);
 }
 
 void keyspace::write(std::string_view key, std::size_t at, std::string_view part) {
-  const auto hash = prepare(key);
+  const auto hash = prepare_value(key);
   keys_.write(key, hash, at, part);
   note_change(key, hash);
 }
 
 void keyspace::put_record(record made) {
   const auto hash = prepare(made.key());
+  notify(event_class::new_key, "new", made.key());
   signal(made.key(), hash, made.what());
   place(std::move(made), hash);
 }
 
 void keyspace::overwrite(record made) {
-  const auto hash = prepare(made.key());
+  const auto hash = prepare_value(made.key());
   if (keys_.find_record(made.key(), hash) == nullptr)
     signal(made.key(), hash, made.what());
   if (made.what() == kind::set)
@@ -184,6 +201,7 @@ void keyspace::close(record& changed, std::uint64_t hash, bool is_new) {
   keys_.close(changed, hash);
   changed.note_limits(shared_->context.limits);
   if (changed.what() != kind::stream && changed.size() == 0) {
+    notify(event_class::generic, "del", changed.key());
     remove(changed.key(), hash);
     return;
   }
@@ -218,6 +236,7 @@ std::uint64_t keyspace::expire(std::uint64_t most) {
   for (; expired < most && !deadlines_.is_empty() && shared_->clock.now > next_deadline(); ++expired) {
     const std::string key{deadlines_.at(0).substr(time_bytes)};
     ++shared_->expired_keys;
+    notify(event_class::expired, "expired", key);
     remove(key, key_hash(key));
   }
   return expired;

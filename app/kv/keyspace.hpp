@@ -2,6 +2,7 @@
 /// One database: keys, what they stand for, and until when.
 #pragma once
 
+#include "app/kv/channel_table.hpp"
 #include "app/kv/encoding.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/record.hpp"
@@ -56,12 +57,15 @@ struct apply_context {
   /// Executes the scripts of the entry. Null if it has none.
   commands::script_runner* scripts = nullptr;
   bool is_in_script = false; ///< Only at the leader, so nothing but a reply may depend on it.
+  /// Takes the messages of the entry. Null if this replica has no node to deliver them.
+  message_feed* feed = nullptr;
 };
 
 /// What all databases share: the clock, their counts, and which entry changed what.
 struct shared_state {
   machine_clock clock;
   apply_context context;
+  channel_table channels;
   bool is_full = false;       ///< The leader's memory is full: commands that may take more of it are refused.
   std::uint64_t expiring = 0; ///< Keys with a deadline, in all databases.
   std::uint64_t expired_keys = 0;
@@ -153,6 +157,12 @@ public:
     return {*this, key};
   }
 
+  /// Publishes a keyspace event, if `notify-keyspace-events` has its class.
+  void notify(event_flags of_class, std::string_view event, std::string_view key) const {
+    if (notifies(of_class)) [[unlikely]]
+      publish_event(event, key);
+  }
+
   void clear();
   void remove_if_due(std::string_view key) { static_cast<void>(prepare(key)); }
   /// Removes up to `most` keys that are past their deadline, the earliest first. Returns how many.
@@ -197,6 +207,17 @@ private:
     shared_->context.is_in_doubt = shared_->context.is_in_doubt || shared_->context.asked_at > of.deadline();
     return shared_->clock.now > of.deadline();
   }
+  [[nodiscard]] bool notifies(event_flags of_class) const {
+    return (shared_->channels.settings().events & of_class) != 0;
+  }
+  void publish_event(std::string_view event, std::string_view key) const;
+  /// Like `prepare`, for a write that makes the key if it is missing.
+  std::uint64_t prepare_value(std::string_view key) {
+    const auto hash = prepare(key);
+    if (notifies(event_class::new_key) && keys_.find_record(key, hash) == nullptr) [[unlikely]]
+      publish_event("new", key);
+    return hash;
+  }
   /// The hash of a key that is about to be written to; one that is due is removed first.
   std::uint64_t prepare(std::string_view key);
   void note_change(std::string_view key, std::uint64_t hash);
@@ -223,7 +244,7 @@ template <class T>
 class opened {
 public:
   opened(keyspace& space, std::string_view key)
-      : space_{&space}, hash_{space.prepare(key)}, record_{space.keys_.open(key, hash_, T::of)},
+      : space_{&space}, hash_{space.prepare_value(key)}, record_{space.keys_.open(key, hash_, T::of)},
         is_new_{record_.template as<T>().size() == 0} {}
   opened(const opened&) = delete;
   opened& operator=(const opened&) = delete;

@@ -124,8 +124,9 @@ std::string entry_item(stream_id id, std::span<const std::string_view> parts) {
 
 } // namespace
 
-void stream_value::add(generation now, stream_id id, std::span<const std::string_view> parts) {
-  note_in_block(now, id, parts);
+void stream_value::add(generation now, stream_id id, std::span<const std::string_view> parts,
+                       std::uint64_t block_entries) {
+  note_in_block(now, id, parts, block_entries);
   put_at(now, entries, {size(), false}, entry_item(id, parts));
   last = id;
   ++added;
@@ -236,7 +237,8 @@ std::uint64_t stream_value::before_block(std::uint64_t place) const {
   return place < blocks() ? first_from(block_in(rows_[block_starts].at(place)).first) : size();
 }
 
-void stream_value::note_in_block(generation now, stream_id id, std::span<const std::string_view> parts) {
+void stream_value::note_in_block(generation now, stream_id id, std::span<const std::string_view> parts,
+                                 std::uint64_t block_entries) {
   const auto count = static_cast<std::int64_t>(parts.size() / 2);
   std::uint64_t text_bytes = 0;
   std::uint64_t field_bytes = 0;
@@ -249,7 +251,8 @@ void stream_value::note_in_block(generation now, stream_id id, std::span<const s
     append_argument(fields, parts[i]);
   }
   auto its = blocks() > 0 ? block_in(rows_[block_starts].at(blocks() - 1)) : block{};
-  const bool is_full = its.entries == 0 || its.entries >= most_in_block || its.bytes + text_bytes >= most_block_bytes;
+  const bool is_full = its.entries == 0 || (block_entries != 0 && its.entries >= block_entries)
+      || its.bytes + text_bytes >= most_block_bytes;
   if (is_full)
     its = {id, id, 0, 7 + 2 + 2 + listpack_bytes(count) + field_bytes + 2, fields};
   const bool has_its_fields = its.fields == fields;

@@ -83,7 +83,8 @@ public:
     rows_[entries].walk_back(from, [&](std::string_view item) { return static_cast<bool>(see(entry_of(item))); });
   }
   /// Adds an entry with an id greater than `last`, of fields and values by turns.
-  void add(generation now, stream_id id, std::span<const std::string_view> parts);
+  /// `block_entries` is that of `cluster_settings`.
+  void add(generation now, stream_id id, std::span<const std::string_view> parts, std::uint64_t block_entries = 100);
   /// Adds an entry at any place, or replaces the one with this id. `last` never falls.
   void insert(generation now, stream_id id, std::span<const std::string_view> parts);
   /// Says whether it was there.
@@ -221,7 +222,8 @@ private:
   std::uint64_t put_name(generation now, std::uint64_t owner, std::string_view name);
   [[nodiscard]] std::uint64_t block_of(stream_id id) const;
   [[nodiscard]] std::uint64_t before_block(std::uint64_t place) const;
-  void note_in_block(generation now, stream_id id, std::span<const std::string_view> parts);
+  void note_in_block(generation now, stream_id id, std::span<const std::string_view> parts,
+                     std::uint64_t block_entries);
   void insert_item(generation now, std::string_view item);
   void merge_groups(generation now, const stream_value& part);
 

@@ -12,6 +12,8 @@ namespace troupe::resp {
 
 namespace {
 
+constexpr std::string_view invalidation_head = ">2\r\n$10\r\ninvalidate\r\n";
+
 tracking_words wrong(std::string_view why) {
   return {false, {}, std::string{why}};
 }
@@ -242,7 +244,7 @@ std::vector<std::string> caching_client::due(std::uint64_t open) {
 }
 
 std::string invalidation_message(std::span<const std::string> keys) {
-  auto text = std::string{">2\r\n$10\r\ninvalidate\r\n"};
+  auto text = std::string{invalidation_head};
   auto reply = commands::reply_writer{text, true};
   if (keys.empty())
     reply.null();
@@ -251,6 +253,12 @@ std::string invalidation_message(std::span<const std::string> keys) {
   for (const auto& each : keys)
     reply.bulk(each);
   return text;
+}
+
+std::string as_channel_message(std::string_view invalidation) {
+  const auto keys = invalidation.substr(invalidation_head.size());
+  return std::string{"*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n"}.append(keys == "_\r\n" ? reply::null
+                                                                                                      : keys);
 }
 
 std::string broken_redirect_message(std::uint64_t other) {

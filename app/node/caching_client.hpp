@@ -124,6 +124,8 @@ private:
 
 /// Returns the `invalidate` message for `keys`. No keys means all keys.
 [[nodiscard]] std::string invalidation_message(std::span<const std::string> keys);
+/// Returns such a message as a subscriber receives it in RESP2.
+[[nodiscard]] std::string as_channel_message(std::string_view invalidation);
 /// Returns the message that notifies a client that its redirect target `other` is gone.
 [[nodiscard]] std::string broken_redirect_message(std::uint64_t other);
 

@@ -40,7 +40,7 @@ struct unblock {
   std::uint64_t client;
   bool with_error;
 };
-/// A RESP3 push message for another client.
+/// An invalidation for another client, in its protocol.
 struct push {
   std::uint64_t client;
   std::string message;

@@ -55,10 +55,9 @@ std::string describe_client(const node_state& node, const client_state& client) 
   auto text = "id=" + std::to_string(who.id) + " addr=" + who.address + " laddr=" + who.local_address;
   text += " fd=" + std::to_string(who.id) + " name=" + client.name + " age=" + seconds_since(who.since);
   text += " idle=" + seconds_since(client.last_active) + " flags=" + (flags.empty() ? "N" : flags);
-  const auto patterns = client.subscribed.patterns();
-  text +=
-      " db=" + std::to_string(client.database) + " sub=" + std::to_string(client.subscribed.all().size() - patterns);
-  text += " psub=" + std::to_string(patterns) + " ssub=0 multi=";
+  const auto count = [&](channel_kind kind) { return std::to_string(client.subscribed.count(kind)); };
+  text += " db=" + std::to_string(client.database) + " sub=" + count(channel_kind::plain);
+  text += " psub=" + count(channel_kind::pattern) + " ssub=" + count(channel_kind::sharded) + " multi=";
   text += usage.queued_commands ? std::to_string(*usage.queued_commands) : "-1";
   text += " qbuf=" + std::to_string(usage.input_bytes);
   text += " qbuf-free=0 argv-mem=0 multi-mem=" + std::to_string(usage.queued_bytes);

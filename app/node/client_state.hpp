@@ -49,7 +49,6 @@ struct client_options {
   unsigned skip_countdown = 0; ///< CLIENT REPLY SKIP: 2 during that command, 1 during the next, which gets no reply.
   bool no_evict = false;
   login as;
-  subscriptions subscribed;
   std::unique_ptr<caching_client> caching;        ///< CLIENT TRACKING; null if it is off.
   read_policy reads = {read_policy::kind::local}; ///< TROUPE READS.
   bool has_chosen_reads = false;                  ///< It has sent TROUPE READS, so it wants this very node.
@@ -82,10 +81,11 @@ struct client_state : client_options {
   instant last_active;                             ///< The setting `timeout` counts from here.
   const commands::command* last_command = nullptr; ///< Null before the first one.
   client_usage usage;
+  subscriptions subscribed;
   /// Set while a node handler is unfinished. It has not replied, and is called again with the same arguments.
   std::optional<client_walk> walk;
   bool is_closing = false; ///< No further command runs. The connection ends behind the open replies.
-  bool is_killed = false;  ///< CLIENT KILL has chosen the client, and its connection is about to be closed.
+  bool is_killed = false;  ///< CLIENT KILL or a channel rule has hit the client. Its connection is about to be closed.
 };
 
 } // namespace troupe::resp

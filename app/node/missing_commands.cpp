@@ -9,7 +9,6 @@ struct missing_command {
   std::string_view name;
   std::string_view why;
 };
-constexpr std::string_view no_channels = "there is no publish and subscribe yet";
 constexpr std::string_view by_raft = "the nodes that --peers names replicate to each other";
 constexpr std::string_view copy_keys = "copy keys with DUMP and RESTORE";
 constexpr missing_command missing[] = {
@@ -18,16 +17,11 @@ constexpr missing_command missing[] = {
     {"migrate", copy_keys},
     {"module", "Troupe loads no modules"},
     {"psync", by_raft},
-    {"publish", no_channels},
-    {"pubsub", no_channels},
     {"replconf", by_raft},
     {"replicaof", by_raft},
     {"restore-asking", copy_keys},
     {"shutdown", "end the node's process with SIGTERM; killing it costs nothing that was acknowledged, either"},
     {"slaveof", by_raft},
-    {"spublish", no_channels},
-    {"ssubscribe", no_channels},
-    {"sunsubscribe", no_channels},
     {"sync", by_raft},
 };
 constexpr std::string_view of_redis_cluster[] = {"asking", "cluster", "readonly", "readwrite"};
@@ -43,6 +37,10 @@ std::string why_not_served(std::string_view name) {
 }
 
 } // namespace
+
+bool is_missing_and_never_queued(std::string_view name) {
+  return is_word(name, "shutdown") || is_word(name, "sync") || is_word(name, "psync");
+}
 
 bool is_only_of_redis(std::string_view name) {
   return !why_not_served(name).empty();

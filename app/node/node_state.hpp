@@ -4,6 +4,7 @@
 
 #include "app/commands/table.hpp"
 #include "app/node/access_control.hpp"
+#include "app/node/channel_hub.hpp"
 #include "app/node/client_state.hpp"
 #include "app/node/command_statistics.hpp"
 #include "app/node/denial_log.hpp"
@@ -21,6 +22,7 @@
 #include "messages/membership.hpp"
 #include "troupe/types.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -42,6 +44,7 @@ struct client_pause {
   instant all_until;
   instant writes_until;
   std::set<std::uint64_t> clients; ///< Those whose next command waits.
+  bool has_publishers = false;     ///< Some of them wait only until the node has delivered its messages.
 };
 
 struct node_state {
@@ -66,6 +69,17 @@ struct node_state {
   [[nodiscard]] client_state* find_client(std::uint64_t id) const {
     const auto found = clients.find(id);
     return found == clients.end() || found->second->is_killed ? nullptr : found->second;
+  }
+  /// Returns how many writes to keys the replica has counted since `note_save`.
+  [[nodiscard]] std::uint64_t changes_since_save() const {
+    if (!replica)
+      return 0;
+    const bool has_begun_anew = replica->has_new_forms() != saved_new_forms; // See `store::forget_old_changes`.
+    return replica->changes() - (has_begun_anew ? 0 : std::min(saved_changes, replica->changes()));
+  }
+  void note_save() {
+    saved_changes = replica ? replica->changes() : 0;
+    saved_new_forms = replica && replica->has_new_forms();
   }
   void reset_statistics() {
     statistics.reset();
@@ -101,7 +115,7 @@ struct node_state {
   // Clients.
   std::map<std::uint64_t, client_state*> clients; ///< Each connection adds and removes its own.
   std::set<std::uint64_t> monitors;               ///< The clients that sent MONITOR.
-  std::set<std::uint64_t> subscribers;            ///< The clients that have subscriptions.
+  channel_hub channels;
   std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>();
   client_pause paused;
   time_slice slice;
@@ -117,6 +131,8 @@ struct node_state {
   command_statistics statistics{table.listed().size()};
   traffic_statistics traffic;
   std::uint64_t expired_before = 0; ///< Keys that had expired at CONFIG RESETSTAT.
+  std::uint64_t saved_changes = 0;  ///< `store_statistics::changes` at the last SAVE or BGSAVE.
+  bool saved_new_forms = false;
   resp::slow_log slow_log;
   latency_events latency;
   denial_log denials;

@@ -1,7 +1,6 @@
 #include "app/node/permissions.hpp"
 
 #include "app/node/missing_commands.hpp"
-#include "app/node/subscriptions.hpp"
 
 #include <algorithm>
 
@@ -16,8 +15,12 @@ using commands::command_table;
 constexpr std::size_t most_check_work = std::size_t{64} << 20;
 constexpr std::size_t work_per_check = 8;
 
-denial work_denial() {
-  return {"key", "", "ERR too many keys to check against this user's key patterns; send fewer keys at a time"};
+/// `what` is `key` or `channel`.
+denial work_denial(std::string_view what) {
+  const std::string name{what};
+  return {what, "",
+          "ERR too many " + name + "s to check against this user's " + name + " patterns; send fewer " + name
+              + "s at a time"};
 }
 
 denial key_denial(std::string_view key) {
@@ -38,8 +41,8 @@ std::optional<denial> check_sort_patterns(command_words arguments) {
   return std::nullopt;
 }
 
-bool subscribes(const command& row) {
-  return row.name == "subscribe" || row.name == "psubscribe";
+bool needs_channels(const command& row) {
+  return row.has(commands::pubsub) && row.container == nullptr && !row.name.ends_with("unsubscribe");
 }
 
 } // namespace
@@ -60,10 +63,12 @@ permissions::permissions(const command_table& table, const users::user& of) {
     made.has_all_keys = each.key_rules() == std::vector<std::string>{"~*"};
     for (const auto& channel : each.channels)
       made.channels.push_back({channel, commands::glob{channel}});
+    made.has_all_channels = std::ranges::count(each.channels, "*") > 0;
   }
   const auto& first = grants_.front();
   for (const auto& row : table.listed())
-    is_always_allowed_.push_back(first.has_all_keys && first.allowed[row.number] && !subscribes(row));
+    is_always_allowed_.push_back(first.allowed[row.number]
+                                 && (needs_channels(row) ? first.has_all_channels : first.has_all_keys));
 }
 
 void permissions::grant::add(const command_table& table, std::string_view rule) {
@@ -113,23 +118,29 @@ std::optional<denial> permissions::grant::check_keys(const command& row, command
 }
 
 // As in Redis, a pattern must equal one of the rules.
-bool permissions::grant::allows_channel(std::string_view name, bool is_pattern) const {
-  return std::ranges::any_of(channels, [&](const channel_rule& rule) {
-    return rule.text == "*" || (is_pattern ? rule.text == name : rule.pattern.matches(name));
-  });
+bool permissions::grant::allows_channel(std::string_view name, bool is_pattern, std::size_t& work) const {
+  return has_all_channels || std::ranges::any_of(channels, [&](const channel_rule& rule) {
+           work += work_per_check + (is_pattern ? 0 : rule.pattern.work_for(name.size()));
+           return work <= most_check_work && (is_pattern ? rule.text == name : rule.pattern.matches(name));
+         });
 }
 
-// The command itself refuses names beyond the limits of `subscriptions`, so those need no check.
-std::optional<denial> permissions::grant::check_channels(const command& row, command_words arguments) const {
-  for (const auto name : arguments.subspan(1, std::min(arguments.size() - 1, subscriptions::most)))
-    if (name.size() <= subscriptions::most_name_bytes && !allows_channel(name, row.name == "psubscribe"))
-      return denial{"channel", std::string{name},
+std::optional<denial> permissions::grant::check_channels(const command& row, command_words arguments,
+                                                         std::size_t& work) const {
+  for (const auto name : arguments.subspan(1).first(row.runs_in_store() ? std::min<std::size_t>(1, arguments.size() - 1)
+                                                                        : arguments.size() - 1))
+    if (!allows_channel(name, row.name == "psubscribe", work))
+      return denial{"channel", std::string{name.substr(0, 1024)},
                     "NOPERM this user has no permissions to access one of the channels used as arguments"};
   return std::nullopt;
 }
 
-bool permissions::allows_channel(std::string_view name, bool is_pattern) const {
-  return std::ranges::any_of(grants_, [&](const grant& each) { return each.allows_channel(name, is_pattern); });
+bool permissions::allows_channel(std::string_view name, bool is_pattern, std::size_t& work) const {
+  return std::ranges::any_of(grants_, [&](const grant& each) { return each.allows_channel(name, is_pattern, work); });
+}
+
+bool permissions::has_all_channels() const {
+  return std::ranges::any_of(grants_, &grant::has_all_channels);
 }
 
 std::optional<denial> permissions::check_selectors(const command& row, command_words arguments) const {
@@ -138,11 +149,11 @@ std::optional<denial> permissions::check_selectors(const command& row, command_w
   for (const auto& each : grants_) {
     if (!each.allows(row, arguments))
       continue;
-    denied = subscribes(row) ? each.check_channels(row, arguments) : each.check_keys(row, arguments, work);
+    denied = needs_channels(row) ? each.check_channels(row, arguments, work) : each.check_keys(row, arguments, work);
     if (!denied)
       return denied;
     if (work > most_check_work)
-      return work_denial();
+      return work_denial(needs_channels(row) ? "channel" : "key");
   }
   if (denied)
     return denied;

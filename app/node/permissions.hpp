@@ -32,7 +32,9 @@ public:
   }
 
   /// Returns whether any selector allows a subscription to this channel or pattern.
-  [[nodiscard]] bool allows_channel(std::string_view name, bool is_pattern) const;
+  /// Adds what the check costs to `work`, and denies the subscription once that is too much.
+  [[nodiscard]] bool allows_channel(std::string_view name, bool is_pattern, std::size_t& work) const;
+  [[nodiscard]] bool has_all_channels() const;
 
   /// The same for users who differ in nothing but their passwords and flags.
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
@@ -54,14 +56,16 @@ private:
     std::vector<channel_rule> channels;
     bool has_all_keys = false;
     bool reads_all_keys = false;
+    bool has_all_channels = false;
 
     void add(const commands::command_table& table, std::string_view rule);
     [[nodiscard]] bool allows(const commands::command& row, command_words arguments) const;
     /// Adds what the check costs to `work`, and denies the command once that is too much.
     [[nodiscard]] std::optional<denial> check_keys(const commands::command& row, command_words arguments,
                                                    std::size_t& work) const;
-    [[nodiscard]] bool allows_channel(std::string_view name, bool is_pattern) const;
-    [[nodiscard]] std::optional<denial> check_channels(const commands::command& row, command_words arguments) const;
+    [[nodiscard]] bool allows_channel(std::string_view name, bool is_pattern, std::size_t& work) const;
+    [[nodiscard]] std::optional<denial> check_channels(const commands::command& row, command_words arguments,
+                                                       std::size_t& work) const;
   };
 
   [[nodiscard]] std::optional<denial> check_selectors(const commands::command& row, command_words arguments) const;

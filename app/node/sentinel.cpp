@@ -42,9 +42,9 @@ std::vector<sentinel_event> sentinel::update(const membership& members, instant 
   std::vector<sentinel_event> events;
   const bool has_moved = master_ && former.address != next->address;
   if (has_moved)
-    events.push_back({sentinel_event::sdown, "master " + name_ + ' ' + host_and_port(former)});
+    events.push_back({"+sdown", "master " + name_ + ' ' + host_and_port(former)});
   if (has_moved || !master_)
-    events.push_back({sentinel_event::switch_master, name_ + ' ' + host_and_port(former) + ' ' + host_and_port(*next)});
+    events.push_back({"+switch-master", name_ + ' ' + host_and_port(former) + ' ' + host_and_port(*next)});
   master_ = next;
   lost_at_.reset();
   return events;

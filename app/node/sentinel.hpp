@@ -3,7 +3,6 @@
 #pragma once
 
 #include "actors/link/announcement.hpp"
-#include "app/node/subscriptions.hpp"
 #include "messages/membership.hpp"
 
 #include <chrono>
@@ -12,6 +11,11 @@
 #include <vector>
 
 namespace troupe::resp {
+
+struct sentinel_event {
+  std::string_view channel;
+  std::string message;
+};
 
 /// The master is the leader. Every node serves every command, so a node names itself if the leader has announced no
 /// address. See docs/decisions/0023-sentinel.md.

@@ -99,6 +99,11 @@ std::string server_settings::set(std::span<const std::string_view> names_and_val
   return {};
 }
 
+void server_settings::show(const kv::cluster_settings& replicated) {
+  texts_[*place_of(kv::cluster_settings::events_name)] = kv::letters_of(replicated.events);
+  texts_[*place_of(kv::cluster_settings::block_entries_name)] = std::to_string(replicated.block_entries);
+}
+
 std::string_view server_settings::value_of(std::string_view name) const {
   const auto at = place_of(name);
   return at ? std::string_view{texts_[*at]} : std::string_view{};

@@ -2,6 +2,7 @@
 /// What CONFIG GET shows and CONFIG SET changes.
 #pragma once
 
+#include "app/kv/cluster_settings.hpp"
 #include "app/kv/encoding.hpp"
 
 #include <chrono>
@@ -93,6 +94,9 @@ public:
 
   /// Executes CONFIG SET: applies all pairs of names and values, or none. Returns the error, or an empty string.
   [[nodiscard]] std::string set(std::span<const std::string_view> names_and_values);
+
+  /// Takes the values that the cluster has.
+  void show(const kv::cluster_settings& replicated);
 
   /// Returns the current value of a parameter.
   [[nodiscard]] std::string_view value_of(std::string_view name) const;

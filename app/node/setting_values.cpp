@@ -167,9 +167,10 @@ read_value read_percentiles(std::string_view given) {
 }
 
 read_value read_events(std::string_view given) {
-  if (given.find_first_not_of("Ag$lshzxeKEtmdn") != std::string_view::npos)
+  const auto flags = kv::event_flags_of(given);
+  if (!flags)
     return bad_value("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
-  return {std::string{given}, {}};
+  return {kv::letters_of(*flags), {}};
 }
 
 } // namespace

@@ -19,7 +19,6 @@ constexpr std::string_view client_bounds =
     "Troupe has bounds of its own for what clients take up; start the node with --max-output, --max-output-all and "
     "--max-input-all to change them";
 constexpr std::string_view argument_bounds = "start the node with --max-argument-size to change it";
-constexpr std::string_view no_notifications = "Troupe does not notify clients of keyspace events; only \"\" can be set";
 constexpr std::string_view listens_elsewhere = "a node listens where --client says; start it again to change that";
 constexpr std::string_view majority =
     "every write is on the disks of a majority before it is answered; only 0 can be set";
@@ -129,7 +128,7 @@ constexpr parameter parameter_table[] = {
     {"min-replicas-max-lag", "min-slaves-max-lag", "10", number, kept, 0, most_int},
     {"min-replicas-to-write", "min-slaves-to-write", "0", number, unable, 0, most_int, "", majority},
     {"no-appendfsync-on-rewrite", "", "no", toggle, kept},
-    {"notify-keyspace-events", "", "", events, unable, 0, 0, "", no_notifications},
+    {"notify-keyspace-events", "", "", events, obeyed},
     {"oom-score-adj", "", "no", choice, unable, 0, 0, "no yes relative absolute", own_score},
     {"oom-score-adj-values", "", "0 200 800", scores, kept},
     {"pidfile", "", "", text, fixed},
@@ -175,7 +174,7 @@ constexpr parameter parameter_table[] = {
     {"socket-mark-id", "", "0", text, fixed},
     {"stop-writes-on-bgsave-error", "", "yes", toggle, kept},
     {"stream-node-max-bytes", "", "4096", size, kept, 0, most},
-    {"stream-node-max-entries", "", "100", number, kept, 0, most},
+    {"stream-node-max-entries", "", "100", number, obeyed, 0, most},
     {"supervised", "", "no", text, fixed},
     {"syslog-enabled", "", "no", text, fixed},
     {"syslog-facility", "", "local0", text, fixed},

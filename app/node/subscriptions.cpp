@@ -1,80 +1,93 @@
 #include "app/node/subscriptions.hpp"
 
-#include "app/commands/glob.hpp"
+#include "app/commands/pubsub/sentinel_channels.hpp"
 #include "app/protocol/reply.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::resp {
 
-namespace {
-
-/// Clients subscribe to more events than Troupe has. The first two are those of `sentinel_event::kind`.
-/// node-redis spells `switch-master` without its sign.
-// clang-format off
-constexpr std::string_view sentinel_channels[] = {
-    "+sdown", "+switch-master", "-sdown", "+odown", "-odown", "switch-master",
-    "+slave", "+sentinel", "-dup-sentinel", "+reset-master", "+reboot", "+new-epoch", "+tilt", "-tilt",
-    "+try-failover", "+elected-leader", "+selected-slave", "+promoted-slave", "+convert-to-slave", "+fix-slave-config",
-    "+failover-end", "+failover-end-for-timeout",
-    "+slave-reconf-sent", "+slave-reconf-inprog", "+slave-reconf-done", "+replica-reconf-done"};
-// clang-format on
-
-bool receives(std::string_view name, bool is_pattern, std::string_view channel) {
-  return is_pattern ? commands::glob{name}.matches(channel) : name == channel;
-}
-
-} // namespace
-
-bool is_sentinel_subscription(std::string_view name, bool is_pattern) {
-  if (!is_pattern)
-    return std::ranges::count(sentinel_channels, name) > 0;
-  const commands::glob pattern{name};
-  return std::ranges::any_of(sentinel_channels, [&](auto channel) { return pattern.matches(channel); });
+channel_kind channel_kind_of(std::string_view command) {
+  if (command == "subscribe" || command == "unsubscribe" || command == "publish")
+    return channel_kind::plain;
+  return command.starts_with('p') ? channel_kind::pattern : channel_kind::sharded;
 }
 
 void append_push_header(std::string& out, std::size_t count, bool resp3) {
   reply::append_header(out, resp3 ? '>' : '*', static_cast<std::int64_t>(count));
 }
 
-void subscriptions::add(std::string_view name, bool is_pattern) {
-  if (contains(name, is_pattern))
+// A compiled pattern has a segment for each star, and may have a table for each other wildcard.
+std::size_t subscription_bytes(channel_kind kind, std::string_view name) {
+  auto bytes = 320 + 3 * name.size();
+  if (kind != channel_kind::pattern)
+    return bytes;
+  for (const auto each : name)
+    bytes += each == '*' ? 256 : each == '?' || each == '[' ? 4096 : 64;
+  return bytes + 1024;
+}
+
+void subscriptions::add(channel_kind kind, std::string_view name) {
+  const auto [at, is_new] = order_.try_emplace(kv::subscription_key(kind, name), ++added_);
+  if (!is_new)
     return;
-  subscription added{std::string{name}, is_pattern, {}};
-  for (std::size_t kind = 0; kind < added.events.size(); ++kind)
-    added.events[kind] = receives(name, is_pattern, sentinel_channels[kind]);
-  all_.push_back(std::move(added));
+  ++counts_[position_of(kind)];
+  name_bytes_ += name.size();
+  needs_log_ = needs_log_ || !commands::is_for_sentinel(kind, name);
+  changes_.push_back('+' + at->first);
+  fence();
 }
 
-void subscriptions::remove(std::string_view name, bool is_pattern) {
-  std::erase_if(all_, [&](const auto& each) { return each.is_pattern == is_pattern && each.name == name; });
-  if (all_.empty())
-    all_.shrink_to_fit();
+void subscriptions::remove(channel_kind kind, std::string_view name) {
+  const auto key = kv::subscription_key(kind, name);
+  if (order_.erase(key) == 0)
+    return;
+  --counts_[position_of(kind)];
+  name_bytes_ -= name.size();
+  changes_.push_back('-' + key);
+  fence();
 }
 
-bool subscriptions::contains(std::string_view name, bool is_pattern) const {
-  return std::ranges::any_of(all_,
-                             [&](const auto& each) { return each.is_pattern == is_pattern && each.name == name; });
+void subscriptions::remove_all() {
+  for (const auto& [key, position] : std::exchange(order_, {}))
+    changes_.push_back('-' + key);
+  counts_ = {};
+  name_bytes_ = 0;
+  fence();
 }
 
-std::size_t subscriptions::patterns() const {
-  return static_cast<std::size_t>(std::ranges::count(all_, true, &subscription::is_pattern));
+void subscriptions::set_for_cluster(std::string_view name, std::string_view value) {
+  changes_.push_back(std::string{"="}.append(name).append(" ").append(value));
+  fence_in_log();
 }
 
-std::string subscriptions::messages_for(const sentinel_event& event, bool resp3) const {
-  std::string out;
-  for (const bool is_pattern : {false, true})
-    for (const auto& each : all_) {
-      if (each.is_pattern != is_pattern || !each.events[event.what])
-        continue;
-      append_push_header(out, is_pattern ? 4 : 3, resp3);
-      reply::append_bulk(out, is_pattern ? "pmessage" : "message");
-      if (is_pattern)
-        reply::append_bulk(out, each.name);
-      reply::append_bulk(out, sentinel_channels[event.what]);
-      reply::append_bulk(out, event.message);
-    }
-  return out;
+subscription_changes subscriptions::take_changes() {
+  has_changes_ = false;
+  ++unconfirmed_;
+  return {std::exchange(changes_, {}), needs_log_};
+}
+
+void subscriptions::confirm() {
+  --unconfirmed_;
+  needs_log_ = needs_log_ && (is_in_use() || has_changes_);
+}
+
+bool subscriptions::contains(channel_kind kind, std::string_view name) const {
+  return order_.contains(kv::subscription_key(kind, name));
+}
+
+std::vector<std::string> subscriptions::names(channel_kind kind) const {
+  std::vector<std::pair<std::uint64_t, const std::string*>> found;
+  const auto prefix = kv::subscription_key(kind, "");
+  for (auto at = order_.lower_bound(prefix); at != order_.end() && at->first.starts_with(prefix); ++at)
+    found.emplace_back(at->second, &at->first);
+  std::ranges::sort(found);
+  std::vector<std::string> all;
+  all.reserve(found.size());
+  for (const auto& [position, key] : found)
+    all.push_back(key->substr(1));
+  return all;
 }
 
 } // namespace troupe::resp

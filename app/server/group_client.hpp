@@ -32,6 +32,9 @@ public:
   /// Submits the batches that may go now. The peer must be there.
   void submit_batches();
 
+  /// Submits an entry whose answer nobody needs.
+  void submit_unanswered(std::string_view entry) { submit_own(operation::command, entry, 0); }
+
   /// Returns whether these operations are the node's own, and no client's.
   [[nodiscard]] static bool is_own(const operation_run& run) { return run.client == 0 || run.client >= first_own_id; }
   void receive_own_answers(const request_batcher::delivery& delivered);

@@ -9,6 +9,7 @@ struct relay_state {
   // The last ones that came before the listener.
   commands::users_changed users;
   commands::entry_due due;
+  commands::settings_changed settings;
 };
 
 replica_relay::behavior_type relay(replica_relay::stateful_pointer<relay_state> self) {
@@ -20,10 +21,14 @@ replica_relay::behavior_type relay(replica_relay::stateful_pointer<relay_state> 
           self->state.users = *users;
         if (const auto* due = commands::find_event<commands::entry_due>(m.events))
           self->state.due = *due;
+        if (const auto* settings = commands::find_event<commands::settings_changed>(m.events))
+          self->state.settings = *settings;
       },
       [self](const listen_to_replica& m) {
         self->state.to = m.who;
-        self->send(m.who, replica_report{{self->state.users, commands::state_replaced{}, self->state.due}});
+        self->send(
+            m.who,
+            replica_report{{self->state.users, commands::state_replaced{}, self->state.due, self->state.settings}});
       },
   };
 }

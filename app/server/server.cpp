@@ -48,9 +48,15 @@ void server::end_step() {
     if (group_.batcher().holds_any())
       submit_soon();
   }
+  if (have_channels_work()) [[unlikely]] {
+    if (node_.channels.log().has_next_entry())
+      submit_next_changes(); // It precedes the commands that other clients send from now on.
+    submit_soon();
+  }
   if (clients_.has_touched() || node_.tracked->is_over_limit())
     submit_soon();
-  if ((node_.slice.is_over() || !turns_.empty() || sweeps_.is_unfinished()) && !std::exchange(is_turn_due_, true))
+  if ((node_.slice.is_over() || !turns_.empty() || sweeps_.is_unfinished() || are_channels_sliced_)
+      && !std::exchange(is_turn_due_, true))
     out_.add(action::set_timer{{server_due::next_turn}, {}});
   if (const auto wake_up = timers_.next_wake_up(node_.now))
     out_.add(*wake_up);
@@ -112,6 +118,10 @@ void server::take_turns() {
     limit_input();
   }
   sweeps_.resume();
+  if (std::exchange(are_channels_sliced_, false)) { // The hub gets a slice of its own.
+    node_.slice.begin_queue();
+    serve_channels();
+  }
   node_.slice.end_queue(!turns_.empty());
 }
 
@@ -128,6 +138,8 @@ void server::limit_input() {
 
 /// Flushes all touched connections, and submits what they have gathered.
 void server::submit() {
+  if (have_channels_work() || node_.paused.has_publishers) [[unlikely]]
+    serve_channels();
   flush_touched();
   if (node_.has_peer)
     return group_.submit_batches();
@@ -231,7 +243,10 @@ void server::fire(const timers::timer& due) {
   case timer_kind::users: return group_.poll_users();
   case timer_kind::memory: return group_.check_memory(clients_.input_bytes());
   case timer_kind::idle: return sweeps_.close_idle();
-  case timer_kind::no_master: return close_subscribers();
+  case timer_kind::no_master:
+    timers_.set(timer_kind::no_master, node_.now + sentinel::patience);
+    return end_subscribers();
+  case timer_kind::subscriptions: return renew_subscriptions();
   case timer_kind::pause: return resume_paused();
   case timer_kind::queries:
   case timer_kind::commands: return; // The step ends by submitting.

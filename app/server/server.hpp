@@ -98,12 +98,20 @@ private:
   void handle(const commands::strings_dropped& dropped);
   void handle(commands::entry_due due) { group_.set_entry_due(due.unix_time); }
 
-  // Sentinel: see server_sentinel.cpp.
+  // Publish and subscribe, and Sentinel: see server_channels.cpp.
+  void handle(const commands::messages_published& published);
+  void handle(const commands::settings_changed& change);
   void handle(event::leader_changed change);
   void handle(const announcements& others);
+  [[nodiscard]] bool have_channels_work() {
+    return (node_.channels.has_work() && !are_channels_sliced_) || node_.channels.log().has_next_entry();
+  }
+  void serve_channels();
+  void submit_next_changes();
+  void submit_changes(std::string_view entry);
+  void renew_subscriptions();
+  void end_subscribers();
   void update_master();
-  void publish(const sentinel_event& event);
-  void close_subscribers();
 
   // What connections want done.
   void execute(client_action::fetch_status, const client_identity& by);
@@ -149,6 +157,8 @@ private:
   client_sweeps sweeps_{node_, clients_, timers_};
   instant rate_counted_at_; ///< When calls per second were last counted.
   std::deque<waiting_turn> turns_;
+  kv::cluster_settings cluster_settings_; ///< As the replica has reported them.
+  bool are_channels_sliced_ = false;      ///< The hub has work left for the next turn.
   bool is_turn_due_ = false; ///< `server_due::next_turn` is on its way.
   bool is_submit_due_ = false;          ///< `server_due::submit` is on its way.
 };

@@ -21,10 +21,11 @@ enum class timer_kind : std::uint8_t {
   users,     ///< The leader is asked for the users again.
   queries,   ///< A small batch has waited long enough.
   commands,
-  no_master, ///< The node has had no leader for `sentinel::patience`.
-  memory,    ///< The memory in use is measured.
-  idle,      ///< Idle clients are closed.
-  pause,     ///< CLIENT PAUSE may be over.
+  no_master,     ///< The node has had no leader for `sentinel::patience`.
+  subscriptions, ///< The node's entry of subscriptions is repeated, or its lease renewed.
+  memory,        ///< The memory in use is measured.
+  idle,          ///< Idle clients are closed.
+  pause,         ///< CLIENT PAUSE may be over.
 };
 
 class timers {

@@ -156,10 +156,11 @@ std::string_view effect_log::add(char letter, std::string_view content) {
 
 // A write is recorded even if it fails, since failing may remove an expired key.
 void effect_log::execute(const command& row, const call_header& header, command_words arguments, std::string& out) {
+  auto with_limits = header;
+  if (all_.context().limits != kv::encoding_limits{})
+    with_limits.limits = all_.context().limits;
   if (TROUPE_MUTANT(V9) ? row.is_write() : !row.is_pure_read()) {
-    auto recorded = header;
-    if (all_.context().limits != kv::encoding_limits{})
-      recorded.limits = all_.context().limits;
+    auto recorded = with_limits;
     if (TROUPE_MUTANT(V8) && header.seed)
       ++*recorded.seed;
     call_.clear();
@@ -168,7 +169,7 @@ void effect_log::execute(const command& row, const call_header& header, command_
   }
   const scoped_value has_room{all_.shared().is_full, false};
   const scoped_value in_script{all_.context().is_in_script, true};
-  commands::execute(all_, row, header, arguments, true, out, kv::max_answer_bytes);
+  commands::execute(all_, row, with_limits, arguments, true, out, kv::max_answer_bytes);
 }
 
 void effect_log::add_source(std::string_view digest, std::string_view source) {

@@ -4,6 +4,7 @@
 #include "app/kv/command.hpp"
 #include "app/kv/sequence.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::commands {
@@ -133,6 +134,10 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
   try {
     call present{arguments, all, header.database, reply_writer{out, header.resp3, most_bytes}, header.seed.value_or(0),
                  may_wait};
+    if (header.limits && all.context().level >= 2)
+        [[unlikely]] // Only limits in the entry are the same at all replicas.
+      present.small_hash_bytes =
+          std::clamp<std::uint64_t>(header.limits->hash_bytes, kv::field_map::small_bytes, 0xffff);
     if (!is_entry || all.context().level >= limited_work_level)
       present.limit_work(row);
     if (auto* work = all.context().transaction_work; work != nullptr && row.is_write()) [[unlikely]]

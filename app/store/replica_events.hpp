@@ -2,7 +2,9 @@
 /// What a replica reports to its own node, beside its answers.
 #pragma once
 
+#include "app/kv/cluster_settings.hpp"
 #include "app/kv/dropped_strings.hpp"
+#include "app/kv/message_feed.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/waiting_calls.hpp"
 #include "app/users/user_table.hpp"
@@ -41,8 +43,17 @@ struct entry_due {
   std::int64_t unix_time = 0;
 };
 
-using replica_event =
-    std::variant<users_changed, state_replaced, keys_changed, waiters_changed, strings_dropped, entry_due>;
+struct settings_changed {
+  kv::cluster_settings settings;
+};
+
+/// The node delivers these messages to its subscribers.
+struct messages_published {
+  std::shared_ptr<const kv::message_feed> feed;
+};
+
+using replica_event = std::variant<users_changed, state_replaced, keys_changed, waiters_changed, strings_dropped,
+                                   entry_due, settings_changed, messages_published>;
 /// The events of the entries that were applied together, in the order of `replica_event`.
 using replica_events = std::vector<replica_event>;
 

@@ -14,7 +14,8 @@
 //
 //     the highest end that was removed | { key | row } per session (see sessions.hpp) | an empty argument
 //
-// One that has scripts or functions begins with "TKV6". It is a "TKV5" whose sessions may be unused. Before them stands
+// One that has scripts, functions, subscriptions or cluster settings begins with "TKV6". It is a "TKV5" whose sessions
+// may be unused. Before them stands
 //
 //     { tag | { key | row } | an empty argument } per section that has rows, in order of the tags | an empty argument
 //
@@ -133,12 +134,18 @@ struct snapshot_section {
   bool (*read_row)(store_state&, std::string_view key, std::string_view row); ///< Returns false if it is malformed.
 };
 
+bool read_channel_row(store_state& to, std::string_view key, std::string_view row) {
+  return to.all.shared().channels.read_row(key, row);
+}
+
 /// In order of their tags.
 constexpr snapshot_section snapshot_sections[] = {
+    {"channels", [](store_state& of) { return of.all.shared().channels.view_of_channels(); }, read_channel_row},
     {"functions", [](store_state& of) { return of.all.scripts().view_of_libraries(); },
      [](store_state& to, std::string_view key, std::string_view row) {
        return command_reader{row}.next() == key && to.all.scripts().add_library(row);
      }},
+    {"patterns", [](store_state& of) { return of.all.shared().channels.view_of_patterns(); }, read_channel_row},
     {"scripts", [](store_state& of) { return of.all.scripts().view_of_sources(); },
      [](store_state& to, std::string_view key, std::string_view row) {
        return to.all.scripts().add_source_row(key, row);

@@ -24,7 +24,7 @@ constexpr std::uint64_t most_sessions_ended_by_entry = 20;
 
 /// Returns whether release 0.1 cannot read entries with this code.
 bool is_new_form(opcode code) {
-  return code == opcode::ask || (code >= opcode::call && code <= opcode::effects);
+  return code == opcode::ask || (code >= opcode::call && code <= opcode::subscriptions);
 }
 
 } // namespace
@@ -36,6 +36,7 @@ bool store::begin_entries() {
   all_.shared().notes_changes = notes_changes;
   all_.shared().has_changed_whole = false;
   all_.context().dropped = listeners_.notify ? &dropped_ : nullptr;
+  all_.context().feed = listeners_.notify ? &feed_ : nullptr;
   return notes_changes;
 }
 
@@ -139,6 +140,7 @@ commands::effect_target store::as_effect_target() {
 
 void store::end_entries() {
   all_.context().dropped = nullptr;
+  all_.context().feed = nullptr;
   if (listeners_.statistics)
     listeners_.statistics->note(all_, state_.uploads.bytes(), state_.sessions.bytes());
   if (!backups_.is_empty())
@@ -173,6 +175,8 @@ void store::note_changes(const std::optional<commands::author>& by) {
 void store::report_new_state() {
   if (listeners_.statistics)
     listeners_.statistics->note(all_, state_.uploads.bytes(), state_.sessions.bytes());
+  if (listeners_.notify && !is_reloading_)
+    feed_.items.emplace_back(message_feed::gap{});
   report_events(true);
 }
 
@@ -193,13 +197,18 @@ void store::report_events(bool is_new_state) {
   const auto due = state_.next_due();
   if (due != reported_due_ && (reported_due_ <= all_.clock().now || (due != 0 && due < reported_due_)))
     events.emplace_back(commands::entry_due{reported_due_ = due});
+  if (auto& channels = all_.shared().channels; channels.take_settings_changed() || (is_new_state && !is_reloading_))
+    events.emplace_back(commands::settings_changed{channels.settings()});
+  if (!feed_.items.empty())
+    events.emplace_back(commands::messages_published{std::make_shared<const message_feed>(std::exchange(feed_, {}))});
   if (!events.empty())
     listeners_.notify(events);
 }
 
 std::int64_t store_state::next_due() const {
   std::int64_t next = 0;
-  for (const auto due : {all.next_deadline(), waiting.next_due(), uploads.next_due(), sessions.next_due()})
+  for (const auto due : {all.next_deadline(), waiting.next_due(), uploads.next_due(), sessions.next_due(),
+                         all.shared().channels.next_due()})
     if (due != 0 && (next == 0 || due < next))
       next = due;
   return next;
@@ -274,6 +283,11 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::effects:
     all_.use_new_forms();
     return commands::apply_effects(as_effect_target(), arguments.rest(), out);
+  case opcode::subscriptions:
+    if (!all_.shared().channels.apply(arguments.rest(), all_.clock().now, all_.context().feed))
+      return false;
+    out += reply::ok;
+    return true;
   case opcode::set_user:
   case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), out);
   case opcode::tick:
@@ -329,8 +343,14 @@ bool store::reload(command_reader& arguments, bool is_entry, std::string& out) {
     return true;
   }
   const auto notes_changes = all_.shared().notes_changes;
-  if (!is_fork_)
+  auto* const feed = all_.context().feed;
+  if (!is_fork_) {
+    report_events(false); // The new state does not know that settings have changed.
+    is_reloading_ = true;
     load(*save());
+    is_reloading_ = false;
+  }
+  all_.context().feed = feed;
   all_.shared().notes_changes = notes_changes;
   out += reply::ok;
   return true;

@@ -128,9 +128,11 @@ private:
   std::uint64_t reported_users_ = 0;  ///< Their version.
   commands::key_changes changes_; ///< Not reported yet.
   dropped_strings dropped_;       ///< Not reported yet.
+  message_feed feed_;             ///< Not reported yet.
   commands::open_backups backups_;
   users::confirmations confirmations_;
   bool is_fork_ = false;
+  bool is_reloading_ = false; ///< DEBUG RELOAD replaces the state by an equal one.
 };
 
 } // namespace troupe::kv

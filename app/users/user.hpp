@@ -27,7 +27,7 @@ struct selector {
   /// In lower case, such as `+@read` and `-keys`. The last that fits counts. The first is `+@all` or `-@all`.
   std::vector<std::string> commands{"-@all"};
   std::vector<key_pattern> keys;
-  std::vector<std::string> channels; ///< Kept and shown. There is no publish and subscribe yet.
+  std::vector<std::string> channels;
 
   [[nodiscard]] std::vector<std::string> key_rules() const;
   [[nodiscard]] std::vector<std::string> channel_rules() const;

@@ -72,7 +72,7 @@ public:
 
   void accepts(std::uint64_t batch) { step(submission_accepted{batch}); }
   void answers(std::uint64_t batch, std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
-    step(submission_answered{batch, from, carried_out(batches.at(batch), store, from, count)});
+    step(submission_answered{batch, from, carried_out(batches.at(batch), store, from, count, std::max(core.node().level, 1U))});
   }
   void refuses(std::uint64_t batch, refusal why) { step(submission_refused{batch, 0, why}); }
 

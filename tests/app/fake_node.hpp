@@ -16,7 +16,8 @@ namespace troupe::resp {
 
 /// Carries out operations `from` .. `from + count - 1` of a batch.
 inline std::shared_ptr<const answer_list> carried_out(const request_batcher::submission& batch, kv::store& store,
-                                                      std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
+                                                      std::uint32_t from = 0, std::uint32_t count = 0xffffffff,
+                                                      feature_level level = 1) {
   auto answers = std::make_shared<answer_list>();
   std::uint32_t at = 0;
   for (auto entry = entry_iterator{batch.block.payload.view(), log_index{1}}; at < batch.block.count; ++entry, ++at) {
@@ -25,7 +26,7 @@ inline std::shared_ptr<const answer_list> carried_out(const request_batcher::sub
     if (batch.what == operation::query) {
       store.query((*entry).content, *answers);
     } else {
-      const auto one = command{log_index{batch.number * 1'000'000 + at}, term_number{1}, 0, 0, (*entry).content};
+      const auto one = command{log_index{batch.number * 1'000'000 + at}, term_number{1}, 0, 0, (*entry).content, level};
       answer_list own; // A store applies nothing while its list is full.
       (void)store.apply({&one, 1}, own);
       answers->add(own.bytes);

@@ -19,6 +19,9 @@ public:
   /// Its reply to a command, byte for byte. Throws std::runtime_error if it is gone.
   [[nodiscard]] std::string ask(const std::vector<std::string>& arguments);
 
+  /// Returns the next reply or message.
+  [[nodiscard]] std::string receive();
+
   struct answers {
     std::int64_t time = 0; ///< In milliseconds since 1970, when they were carried out; 0: they were not.
     std::vector<std::string> replies;
@@ -31,7 +34,6 @@ protected:
 
 private:
   void send(const std::vector<std::string>& arguments);
-  [[nodiscard]] std::string receive();
 
   std::string heard_;
 };

@@ -54,6 +54,10 @@ oracle::oracle() {
   }
 }
 
+int oracle::connect() {
+  return connected_to(directory_ + "/s");
+}
+
 oracle::~oracle() {
   ::kill(process_, SIGKILL);
   ::waitpid(process_, nullptr, 0);

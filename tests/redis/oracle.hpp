@@ -19,6 +19,9 @@ public:
   oracle& operator=(const oracle&) = delete;
   ~oracle();
 
+  /// Returns the socket of a further connection.
+  [[nodiscard]] int connect();
+
 private:
   std::string directory_;
   int process_ = -1;

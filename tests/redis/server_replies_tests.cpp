@@ -441,6 +441,65 @@ TEST_CASE("OBJECT ENCODING goes by the limits that the node was given when a key
   compare(encodings, false);
 }
 
+TEST_CASE("COMMAND describes publish and subscribe as redis-server does") {
+  for (const bool resp3 : {false, true})
+    compare("\nCOMMAND INFO publish spublish subscribe ssubscribe psubscribe unsubscribe sunsubscribe punsubscribe\n"
+            "COMMAND INFO pubsub|numsub pubsub|help\nCOMMAND GETKEYS SPUBLISH a b\n",
+            resp3);
+}
+
+TEST_CASE("COMMAND LIST names the subcommands that redis-server names") {
+  oracle redis;
+  resp::fake_gateway house;
+  const auto of_containers = [](const std::string& reply) {
+    auto names = elements_of(in_order(reply));
+    std::erase_if(names, [](const auto& each) {
+      const auto name = text_of(each);
+      return !name.starts_with("pubsub") && !name.starts_with("config") && !name.starts_with("xgroup");
+    });
+    return names;
+  };
+  CHECK(of_containers(house.asks(house.client_comes(), "COMMAND LIST\r\n"))
+        == of_containers(redis.ask({"COMMAND", "LIST"})));
+}
+
+TEST_CASE("rdb_changes_since_last_save counts as in redis-server") {
+  oracle redis;
+  resp::fake_gateway house;
+  house.core.node().level = 2;
+  const auto client = house.client_comes();
+  const auto count_in = [](const std::string& info) {
+    const auto at = info.find("rdb_changes_since_last_save:");
+    return info.substr(at, info.find('\r', at) - at);
+  };
+  for (const auto* line : {"SET a 1", "GET a", "MSET b 1 c 2", "SETNX a 2", "SAVE", "SETBIT d 1 1", "SETBIT d 1 1",
+                           "BITFIELD d SET u1 1 1", "BITFIELD d SET u1 1 0", "BITFIELD e SET i5 0 0", "DEL a b none",
+                           "LPUSH l x", "SAVE"}) {
+    static_cast<void>(redis.ask(words_of(line)));
+    static_cast<void>(house.asks(client, encoded(words_of(line))));
+    house.says(client, "INFO persistence\r\n");
+    house.step(resp::node_status{});
+    CHECK_MESSAGE(count_in(house.hears(client)) == count_in(redis.ask({"INFO", "persistence"})), std::string{line});
+  }
+}
+
+TEST_CASE("a hash within a raised hash-max-listpack-value keeps its order, also through DUMP and RESTORE") {
+  oracle redis;
+  resp::fake_gateway house;
+  house.core.node().level = 2;
+  const auto client = house.client_comes();
+  const auto ask_both = [&](const std::vector<std::string>& words) {
+    CHECK_MESSAGE((house.asks(client, encoded(words)) == redis.ask(words)), words.front());
+  };
+  ask_both({"CONFIG", "SET", "hash-max-listpack-value", "1000000"});
+  for (const std::size_t bytes : {1, 63, 65, 8191, 65535, 2, 3})
+    ask_both({"HSET", "h", "f" + std::to_string(bytes), std::string(bytes, 'v')});
+  ask_both({"RESTORE", "theirs", "0", text_of(redis.ask({"DUMP", "h"}))});
+  ask_both({"RESTORE", "ours", "0", text_of(house.asks(client, "DUMP h\r\n"))});
+  for (const auto* key : {"h", "theirs", "ours"})
+    ask_both({"HKEYS", key});
+}
+
 TEST_CASE("ACL answers as redis-server does, byte for byte") {
   for (const bool resp3 : {false, true})
     compare(asked_of_users, resp3);

@@ -1,17 +1,16 @@
-// Clients that wait for elements, or cache, hear what redis-server tells its own, byte for byte and at the same step.
-// The talks stand in the .talk files beside this one: each line is what a client says, named by a letter; or it
-// `closes`, is `unblocked` by somebody else (with an `error` or as by `timeout`), or all `sleep` for some milliseconds.
+// Clients that wait for elements, cache or subscribe hear what redis-server tells its own, byte for byte and at the
+// same step. The talks stand in the .talk files beside this one: each line is what a client says, named by a letter; or
+// it `closes`, is `unblocked` by somebody else (with an `error` or as by `timeout`), or all `sleep` for some
+// milliseconds. An argument such as `@b` stands for that client's id.
 #include "tests/app/waiting_room.hpp"
 #include "tests/redis/oracle.hpp"
 
 #include <doctest/doctest.h>
 
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <chrono>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -35,11 +34,7 @@ std::string request_of(const std::vector<std::string>& words) {
 /// Several clients of one redis-server.
 class redis_clients {
 public:
-  redis_clients() {
-    const auto reply = server_.ask({"CONFIG", "GET", "unixsocket"});
-    const auto begin = reply.rfind("\r\n", reply.size() - 3) + 2;
-    path_ = reply.substr(begin, reply.size() - begin - 2);
-  }
+  redis_clients() = default;
   redis_clients(const redis_clients&) = delete;
   redis_clients& operator=(const redis_clients&) = delete;
   ~redis_clients() {
@@ -55,6 +50,7 @@ public:
     ::close(socket_of(name));
     sockets_.erase(name);
   }
+  [[nodiscard]] const std::string& id_of(char name) const { return ids_.at(name); }
   void unblock(char name, const std::string& how) {
     static_cast<void>(server_.ask({"CLIENT", "UNBLOCK", ids_.at(name), how}));
   }
@@ -76,11 +72,7 @@ private:
     const auto known = sockets_.find(name);
     if (known != sockets_.end())
       return known->second;
-    sockaddr_un address{};
-    address.sun_family = AF_UNIX;
-    std::strncpy(address.sun_path, path_.c_str(), sizeof address.sun_path - 1);
-    const int made = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    REQUIRE_EQ(::connect(made, reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
+    const int made = server_.connect();
     sockets_.emplace(name, made);
     says(name, "CLIENT ID\r\n");
     const auto id = hears(name);
@@ -89,7 +81,6 @@ private:
   }
 
   oracle server_;
-  std::string path_;
   std::map<char, int> sockets_;
   std::map<char, std::string> ids_;
 };
@@ -97,6 +88,7 @@ private:
 void play(const std::filesystem::path& file, bool resp3) {
   redis_clients theirs;
   resp::waiting_room house;
+  house.core.node().level = 2;
   std::map<char, std::uint64_t> ours;
   std::map<char, std::string> early; // What redis-server has sent before the `sleep` that it belongs to.
   std::vector<std::string> lines;
@@ -134,9 +126,14 @@ void play(const std::filesystem::path& file, bool resp3) {
     } else {
       const auto name = line.front();
       come(name);
-      const auto bytes = request_of({words.begin() + 1, words.end()});
-      theirs.says(name, bytes);
-      house.says(ours.at(name), bytes);
+      const auto request = [&](const auto& id_of) {
+        std::vector<std::string> named{words.begin() + 1, words.end()};
+        for (auto& each : named)
+          each = each.size() == 2 && each[0] == '@' ? id_of(each[1]) : each;
+        return request_of(named);
+      };
+      theirs.says(name, request([&](char other) { return theirs.id_of(other); }));
+      house.says(ours.at(name), request([&](char other) { return std::to_string(ours.at(other)); }));
       house.settles();
     }
     if (line.ends_with(" 0.0001"))
@@ -157,7 +154,7 @@ void play(const std::filesystem::path& file, bool resp3) {
 
 } // namespace
 
-TEST_CASE("clients that wait or cache hear what redis-server tells its own, at the same step") {
+TEST_CASE("clients that wait, cache or subscribe hear what redis-server tells its own, at the same step") {
   int files = 0;
   for (const auto& each : std::filesystem::directory_iterator{TROUPE_REDIS_COMMANDS})
     if (each.path().extension() == ".talk")

@@ -27,7 +27,8 @@ std::int64_t set_fields(call& c, std::string_view name) {
   auto hash = c.open<hash_value>(c[1]);
   std::int64_t added = 0;
   for (std::size_t i = 2; i < c.size(); i += 2)
-    added += hash->fields.put(hash.now(), c[i], c[i + 1]) ? 1 : 0;
+    added += hash->fields.put(hash.now(), c[i], c[i + 1], c.small_hash_bytes) ? 1 : 0;
+  c.notify(event_class::hash, "hset");
   return added;
 }
 
@@ -44,7 +45,8 @@ void hsetnx(call& c) {
   const bool is_new = !field(c, c[2]);
   if (is_new) {
     auto hash = c.open<hash_value>(c[1]);
-    hash->fields.put(hash.now(), c[2], c[3]);
+    hash->fields.put(hash.now(), c[2], c[3], c.small_hash_bytes);
+    c.notify(event_class::hash, "hset");
   }
   c.reply.integer(is_new ? 1 : 0);
 }
@@ -70,6 +72,7 @@ void hdel(call& c) {
     auto hash = c.open<hash_value>(c[1]);
     for (const auto name : c.arguments.subspan(2))
       removed += hash->fields.erase(hash.now(), name) ? 1 : 0;
+    c.notify(event_class::hash, "hdel");
   }
   c.reply.integer(removed);
 }
@@ -116,7 +119,8 @@ void hincrby(call& c) {
   if (__builtin_add_overflow(*old, delta, &sum))
     call::refuse("ERR increment or decrement would overflow");
   auto hash = c.open<hash_value>(c[1]);
-  hash->fields.put(hash.now(), c[2], std::to_string(sum));
+  hash->fields.put(hash.now(), c[2], std::to_string(sum), c.small_hash_bytes);
+  c.notify(event_class::hash, "hincrby");
   c.reply.integer(sum);
 }
 
@@ -125,7 +129,8 @@ void hincrbyfloat(call& c) {
   const auto sum = decimal_sum(field(c, c[2]).value_or("0"), c[3], "ERR hash value is not a float");
   c.reply.bulk(sum);
   auto hash = c.open<hash_value>(c[1]);
-  hash->fields.put(hash.now(), c[2], sum);
+  hash->fields.put(hash.now(), c[2], sum, c.small_hash_bytes);
+  c.notify(event_class::hash, "hincrbyfloat");
 }
 
 void hscan(call& c) {

@@ -51,17 +51,17 @@ void move_element(call& c, const list_pop::target& to, std::string_view key, lis
       list->push_front(list.now(), element);
     else
       list->push_back(list.now(), element);
+    c.db.notify(event_class::list, to.end == list_end::left ? "lpush" : "rpush", to.key);
   };
-  {
-    auto list = c.open<list_value>(key);
-    list->erase(list.now(), place);
-    if (to.key == key) // Within one list: it must not be empty, and gone, in between.
-      put(list);
-  }
   if (to.key != key) {
     auto list = c.open<list_value>(to.key);
     put(list);
   }
+  auto list = c.open<list_value>(key);
+  list->erase(list.now(), place);
+  if (to.key == key) // Within one list: it must not be empty, and gone, in between.
+    put(list);
+  c.db.notify(event_class::list, from == list_end::left ? "lpop" : "rpop", key);
 }
 
 } // namespace
@@ -133,6 +133,7 @@ void pop_elements(call& c, std::string_view key, list_end end, std::uint64_t cou
     items.walk_back(items.size() - 1, say);
   auto list = c.open<list_value>(key);
   list->erase(list.now(), end == list_end::left ? 0 : list->size() - count, count);
+  c.db.notify(event_class::list, end == list_end::left ? "lpop" : "rpop", key);
 }
 
 } // namespace troupe::commands

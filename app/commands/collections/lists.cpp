@@ -23,6 +23,7 @@ void push(call& c, list_end end) {
       list->push_front(list.now(), element);
     else
       list->push_back(list.now(), element);
+  c.notify(event_class::list, end == list_end::left ? "lpush" : "rpush");
   c.reply.integer(list->size());
 }
 
@@ -116,6 +117,7 @@ void ltrim(call& c) {
   if (found != nullptr) {
     const auto size = found->size();
     const auto kept = part_of(first, last, size);
+    c.notify(event_class::list, "ltrim");
     if (kept.end - kept.begin < size) {
       auto list = c.open<list_value>(c[1]);
       list->erase(list.now(), kept.end, size - kept.end);
@@ -152,6 +154,7 @@ void lset(call& c) {
     call::refuse(out_of_range);
   auto list = c.open<list_value>(c[1]);
   list->replace(list.now(), *place, c[3]);
+  c.notify(event_class::list, "lset");
   c.reply.ok();
 }
 
@@ -173,6 +176,7 @@ void linsert(call& c) {
     return c.reply.integer(-1);
   auto list = c.open<list_value>(c[1]);
   list->insert(list.now(), is_behind ? place + 1 : place, c[4]);
+  c.notify(event_class::list, "linsert");
   c.reply.integer(list->size());
 }
 
@@ -223,6 +227,7 @@ void lrem(call& c) {
       list->erase(list.now(), places.front());
     else
       list->erase_all(list.now(), places);
+    c.notify(event_class::list, "lrem");
   }
   c.reply.integer(places.size());
 }

@@ -99,7 +99,7 @@ set_value difference_of(const call& c, call::words keys) {
 /// Stores what was made under the key of argument 1, and replies with its size.
 void store_set(call& c, set_value made) {
   const auto size = made.size();
-  c.put(c[1], std::move(made));
+  c.put(c[1], std::move(made), event_class::set, lower_case(c[0]));
   c.reply.integer(size);
 }
 

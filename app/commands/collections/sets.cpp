@@ -34,6 +34,8 @@ void sadd(call& c) {
       set.emplace(c.db, c[1]);
     added += (*set)->add(set->now(), member) ? 1 : 0;
   }
+  if (set)
+    c.notify(event_class::set, "sadd");
   c.reply.integer(added);
 }
 
@@ -48,6 +50,8 @@ void srem(call& c) {
       set.emplace(c.db, c[1]);
     removed += (*set)->erase(set->now(), member) ? 1 : 0;
   }
+  if (set)
+    c.notify(event_class::set, "srem");
   c.reply.integer(removed);
 }
 
@@ -62,10 +66,12 @@ void smove(call& c) {
     {
       auto set = c.open<set_value>(c[1]);
       set->erase(set.now(), c[3]);
+      c.notify(event_class::set, "srem");
     }
     if (is_new) {
       auto set = c.open<set_value>(c[2]);
       set->add(set.now(), c[3]);
+      c.db.notify(event_class::set, "sadd", c[2]);
     }
   }
   c.reply.integer(is_there ? 1 : 0);
@@ -115,7 +121,8 @@ void spop(call& c) {
     return c.reply.set(0);
   if (static_cast<std::uint64_t>(wanted) >= found->size() && c.size() > 2) {
     say_members(c, *found);
-    c.db.erase(c[1]);
+    c.notify(event_class::set, "spop");
+    c.erase(c[1]);
     return;
   }
   const auto count = static_cast<std::uint64_t>(wanted);
@@ -129,6 +136,7 @@ void spop(call& c) {
   auto set = c.open<set_value>(c[1]);
   for (const auto& member : members)
     set->erase(set.now(), member);
+  c.notify(event_class::set, "spop");
   constexpr std::uint64_t most_for_one = 5;
   if (c.size() == 2 || set->size() * most_for_one > count)
     return;

@@ -244,7 +244,7 @@ void store_sorted_set(call& c, std::vector<entry> made) {
   for (const auto& each : sorted(std::move(made)))
     value.put(c.db.now(), each.member, each.score);
   const auto size = value.size();
-  c.put(c[1], std::move(value));
+  c.put(c[1], std::move(value), event_class::sorted_set, lower_case(c[0]));
   c.reply.integer(size);
 }
 

@@ -55,6 +55,7 @@ void pop_members(call& c, std::string_view key, score_end from, std::uint64_t co
     found.walk_back(say, found.size() - 1);
   auto value = c.open<sorted_set_value>(key);
   value->erase_range(value.now(), from == score_end::lowest ? 0 : value->size() - count, count);
+  c.db.notify(event_class::sorted_set, from == score_end::lowest ? "zpopmin" : "zpopmax", key);
 }
 
 void pop_some(call& c, score_end from) {

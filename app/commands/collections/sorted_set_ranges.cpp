@@ -187,7 +187,7 @@ void tell_range(call& c, std::size_t i, range_options options, bool says_order, 
         c.spend_on(each.member);
         made.put(c.db.now(), each.member, each.score);
       });
-    c.put(c[1], std::move(made));
+    c.put(c[1], std::move(made), event_class::sorted_set, "zrangestore");
     return c.reply.integer(found.size());
   }
   begin_members(c, found.size(), options.with_scores);
@@ -207,6 +207,7 @@ void remove_range(call& c, order by) {
   if (found.size() > 0) {
     auto value = c.open<sorted_set_value>(c[1]);
     value->erase_range(value.now(), found.first, found.size());
+    c.notify(event_class::sorted_set, lower_case(c[0]));
   }
   c.reply.integer(found.size());
 }

@@ -75,6 +75,8 @@ void add(call& c, const add_options& options, const std::vector<scored>& all) {
     (*value)->put(value->now(), each.member, *last);
     (old ? changed : added) += 1;
   }
+  if (value)
+    c.notify(event_class::sorted_set, options.increases ? "zincr" : "zadd");
   if (options.increases)
     say(c, last);
   else
@@ -131,6 +133,8 @@ void zrem(call& c) {
       value.emplace(c.db, c[1]);
     removed += (*value)->erase(value->now(), member) ? 1 : 0;
   }
+  if (value)
+    c.notify(event_class::sorted_set, "zrem");
   c.reply.integer(removed);
 }
 

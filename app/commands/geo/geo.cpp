@@ -55,6 +55,7 @@ void geoadd(call& c) {
       ++changed;
       added += set->put(set.now(), c[first + 3 * i + 2], scores[i]) ? 1 : 0;
     }
+  c.notify(event_class::sorted_set, "zadd");
   c.reply.integer(counts_changes ? changed : added);
 }
 

@@ -117,7 +117,8 @@ void store_places(call& c, const area_search& wanted, const std::vector<place>& 
   sorted_set_value made;
   for (const auto& each : found)
     made.put(c.db.now(), each.member, wanted.stores_distance ? each.distance : each.score);
-  c.put(*wanted.store, std::move(made));
+  c.put(*wanted.store, std::move(made), event_class::sorted_set,
+        c.is(0, "geosearchstore") ? "geosearchstore" : "georadiusstore");
   c.reply.integer(static_cast<std::uint64_t>(found.size()));
 }
 

@@ -20,7 +20,7 @@ void type(call& c) {
 void del(call& c) {
   std::int64_t removed = 0;
   for (const auto key : c.arguments.subspan(1))
-    removed += c.db.erase(key) ? 1 : 0;
+    removed += c.erase(key) ? 1 : 0;
   c.reply.integer(removed);
 }
 
@@ -73,9 +73,9 @@ void expire_by(call& c, time_unit unit, std::string_view name) {
   if (is_refused)
     return c.reply.integer(0);
   if (deadline <= c.now())
-    c.db.erase(c[1]);
+    c.erase(c[1]);
   else
-    c.db.set_deadline(c[1], deadline);
+    c.set_deadline(c[1], deadline);
   c.reply.integer(1);
 }
 
@@ -96,7 +96,7 @@ void persist(call& c) {
   const auto* found = c.db.find(c[1]);
   const bool has_deadline = found != nullptr && found->deadline() != 0;
   if (has_deadline)
-    c.db.set_deadline(c[1], 0);
+    c.set_deadline(c[1], 0);
   c.reply.integer(has_deadline ? 1 : 0);
 }
 
@@ -136,6 +136,8 @@ void rename_to(call& c, bool if_absent) {
     auto moved = found->renamed(c.db.now(), c[2]);
     c.db.erase(c[1]);
     c.db.put_record(std::move(moved));
+    c.notify(event_class::generic, "rename_from");
+    c.db.notify(event_class::generic, "rename_to", c[2]);
   }
   if (if_absent)
     c.reply.integer(1);
@@ -179,6 +181,7 @@ void copy(call& c) {
     return c.reply.integer(0);
   c.spend_on(*found);
   to.put_record(to.copy_of(*found, c[2]));
+  to.notify(event_class::generic, "copy_to", c[2]);
   c.reply.integer(1);
 }
 
@@ -193,6 +196,8 @@ void move(call& c) {
   auto moved = found->renamed(to.now(), c[1]);
   c.db.erase(c[1]);
   to.put_record(std::move(moved));
+  c.notify(event_class::generic, "move_from");
+  to.notify(event_class::generic, "move_to", c[1]);
   c.reply.integer(1);
 }
 

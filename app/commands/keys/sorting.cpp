@@ -199,7 +199,7 @@ void sort_with(call& c, sort_options options) {
   kv::list_value made;
   for (const auto& each : results)
     made.push_back(c.db.now(), each);
-  c.put(*options.store, std::move(made));
+  c.put(*options.store, std::move(made), event_class::list, "sortstore");
   c.reply.integer(static_cast<std::uint64_t>(results.size()));
 }
 

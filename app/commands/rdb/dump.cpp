@@ -49,17 +49,19 @@ void restore(call& c) {
   if (deadline < 0)
     call::refuse("ERR Invalid TTL value, must be >= 0");
   dump::reader from{dump::body_of(c[3])};
+  from.small_hash_bytes = c.small_hash_bytes;
   auto made = dump::value_from(from, c.db.now(), c[1]);
 
   // A time that is too far away counts as past, as in Redis.
   const bool is_past =
       deadline != 0 && ((!is_absolute && __builtin_add_overflow(deadline, c.now(), &deadline)) || deadline <= c.now());
   if (is_past) {
-    c.db.erase(c[1]);
+    c.erase(c[1]);
   } else {
     made.note_limits(c.all.context().limits);
     made.set_deadline(c.db.now(), deadline);
     c.db.put_record(std::move(made));
+    c.notify(event_class::generic, "restore");
     if (idle_seconds)
       c.db.note_use(c[1], std::max<std::int64_t>(c.now() - std::min(*idle_seconds, c.now() / 1000) * 1000, 1));
   }

@@ -50,6 +50,8 @@ public:
   /// Counts what the value takes up beyond the payload's bytes. Throws `refused` if that is more than they warrant.
   void grow(std::uint64_t bytes);
 
+  std::size_t small_hash_bytes = 64; ///< See `call::small_hash_bytes`.
+
 private:
   std::string_view rest_;
   origin origin_;

@@ -165,7 +165,7 @@ kv::record sorted_set_from(reader& from, form how, filled<kv::sorted_set_value> 
 
 kv::record hash_from(reader& from, form how, filled<kv::hash_value> hash) {
   const auto put = [&](std::string_view field, std::string_view value) {
-    require(hash.with_room_for(field.size() + value.size()).fields.put(hash.now, field, value));
+    require(hash.with_room_for(field.size() + value.size()).fields.put(hash.now, field, value, from.small_hash_bytes));
   };
   if (how == form::small_hash) {
     walk_pairs<listpack_reader>(from.string(), put);

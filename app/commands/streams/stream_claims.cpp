@@ -153,7 +153,10 @@ claim_options claim_options_of(const call& c, std::size_t i) {
 
 /// The number of the consumer that argument 3 names. It is heard of by this.
 std::uint64_t claiming_consumer(const call& c, stream_value& stream, kv::generation now, std::uint64_t group) {
-  auto consumer = stream.find_consumer(group, c[3]).value_or(stream_value::consumer{});
+  const auto known = stream.find_consumer(group, c[3]);
+  if (!known)
+    c.notify(event_class::stream, "xgroup-createconsumer");
+  auto consumer = known.value_or(stream_value::consumer{});
   consumer.name = c[3];
   consumer.seen = c.now();
   stream.put_consumer(now, group, consumer);

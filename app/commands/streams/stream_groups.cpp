@@ -65,6 +65,7 @@ void create(call& c) {
   auto stream = c.open<stream_value>(c[2]);
   stream_value::group made{c[3], last, options.read};
   stream->put_group(stream.now(), made);
+  c.db.notify(event_class::stream, "xgroup-create", c[2]);
   c.reply.ok();
 }
 
@@ -81,6 +82,7 @@ void set_id(call& c) {
   group.name = c[3];
   auto stream = c.open<stream_value>(c[2]);
   stream->put_group(stream.now(), group);
+  c.db.notify(event_class::stream, "xgroup-setid", c[2]);
   c.reply.ok();
 }
 
@@ -89,6 +91,7 @@ void destroy(call& c) {
   if (group) {
     auto stream = c.open<stream_value>(c[2]);
     stream->erase_group(stream.now(), group->number);
+    c.db.notify(event_class::stream, "xgroup-destroy", c[2]);
   }
   c.reply.integer(group ? 1 : 0);
 }
@@ -100,6 +103,7 @@ void create_consumer(call& c) {
     auto stream = c.open<stream_value>(c[2]);
     stream_value::consumer made{c[4], c.now()};
     stream->put_consumer(stream.now(), group, made);
+    c.db.notify(event_class::stream, "xgroup-createconsumer", c[2]);
   }
   c.reply.integer(is_new ? 1 : 0);
 }
@@ -112,6 +116,7 @@ void delete_consumer(call& c) {
     held = stream_of(c).held_count(consumer->number);
     auto stream = c.open<stream_value>(c[2]);
     stream->erase_consumer(stream.now(), group, consumer->number);
+    c.db.notify(event_class::stream, "xgroup-delconsumer", c[2]);
   }
   c.reply.integer(held);
 }

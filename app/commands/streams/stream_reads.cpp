@@ -167,7 +167,10 @@ void note(call& c, const stream_read& wanted, std::string_view key, given& to) {
   const quiet_change quiet{c};
   auto stream = c.open<stream_value>(key);
   const auto group = to.group.number;
-  auto consumer = stream->find_consumer(group, wanted.consumer).value_or(stream_value::consumer{});
+  const auto known = stream->find_consumer(group, wanted.consumer);
+  if (!known)
+    c.db.notify(event_class::stream, "xgroup-createconsumer", key);
+  auto consumer = known.value_or(stream_value::consumer{});
   consumer.name = wanted.consumer;
   consumer.seen = c.now();
   stream->put_consumer(stream.now(), group, consumer);

@@ -76,8 +76,9 @@ void check(const trim_options& options) {
 }
 
 /// How many entries are to go from the beginning.
-std::uint64_t count_to_trim(const stream_value& stream, const trim_options& options) {
-  constexpr std::uint64_t usual_limit = 10'000;
+std::uint64_t count_to_trim(const call& c, const stream_value& stream, const trim_options& options) {
+  const auto block_entries = c.all.shared().channels.settings().block_entries;
+  const auto usual_limit = block_entries == 0 ? 10'000 : 100 * std::min<std::uint64_t>(block_entries, 10'000);
   std::uint64_t count = 0;
   if (options.most)
     count = stream.size() - std::min(*options.most, stream.size());
@@ -123,8 +124,12 @@ void xadd(call& c) {
     return c.reply.null();
   const auto id = new_id(found != nullptr ? found->last : stream_id{}, wanted, c.now());
   auto stream = c.open<stream_value>(c[1]);
-  stream->add(stream.now(), id, parts);
-  stream->erase_first(stream.now(), count_to_trim(*stream, options));
+  stream->add(stream.now(), id, parts, c.all.shared().channels.settings().block_entries);
+  c.notify(event_class::stream, "xadd");
+  const auto trimmed = count_to_trim(c, *stream, options);
+  stream->erase_first(stream.now(), trimmed);
+  if (trimmed > 0)
+    c.notify(event_class::stream, "xtrim");
   say(c.reply, id);
 }
 
@@ -132,10 +137,11 @@ void xtrim(call& c) {
   const auto options = trim_options_of(c, false);
   check(options);
   const auto* found = c.find<stream_value>(c[1]);
-  const auto count = found != nullptr ? count_to_trim(*found, options) : 0;
+  const auto count = found != nullptr ? count_to_trim(c, *found, options) : 0;
   if (count > 0) {
     auto stream = c.open<stream_value>(c[1]);
     stream->erase_first(stream.now(), count);
+    c.notify(event_class::stream, "xtrim");
   }
   c.reply.integer(count);
 }
@@ -196,6 +202,7 @@ void xdel(call& c) {
     auto stream = c.open<stream_value>(c[1]);
     for (const auto id : gone)
       removed += stream->erase(stream.now(), id) ? 1 : 0;
+    c.notify(event_class::stream, "xdel");
   }
   c.reply.integer(removed);
 }
@@ -226,6 +233,7 @@ void xsetid(call& c) {
   stream->added = added.value_or(stream->added);
   if (deleted && *deleted != stream_id{})
     stream->greatest_deleted = *deleted;
+  c.notify(event_class::stream, "xsetid");
   c.reply.ok();
 }
 

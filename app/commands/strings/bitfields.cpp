@@ -137,7 +137,8 @@ std::optional<wide> result_of(const step& field, wide old) {
   return is_below ? type.least() : type.most();
 }
 
-void carry_out(call& c, const std::vector<step>& steps) {
+void carry_out(call& c, const std::vector<step>& steps, bool has_grown = false) {
+  bool is_changed = false;
   c.reply.array(steps.size());
   for (const auto& each : steps) {
     const auto old = value_of(each, c.string(c[1]).value_or(""));
@@ -146,10 +147,14 @@ void carry_out(call& c, const std::vector<step>& steps) {
       c.reply.null();
       continue;
     }
-    if (each.what != action::get)
+    const bool writes = each.what != action::get;
+    if (writes && (*next != old || c.all.context().level < 2)) // Release 0.2 counts each as a change.
       write_field(c, each, *next);
+    is_changed = is_changed || (writes && (has_grown || *next != old));
     c.reply.integer(static_cast<std::int64_t>(each.what == action::add ? *next : old));
   }
+  if (is_changed)
+    c.notify(event_class::string, "setbit");
 }
 
 } // namespace
@@ -167,7 +172,7 @@ void bitfield(call& c) {
   // The string reaches to the last field that is written to, even if it stays as it is in the end.
   if ((end + 7) / 8 > size)
     c.db.write(c[1], (end + 7) / 8 - 1, std::string_view{"\0", 1});
-  carry_out(c, steps);
+  carry_out(c, steps, (end + 7) / 8 > size);
 }
 
 void bitfield_ro(call& c) {

@@ -50,8 +50,10 @@ void setbit(call& c) {
   const auto mask = 0x80U >> offset % 8;
   const auto byte = offset / 8 < bytes.size() ? static_cast<unsigned char>(bytes[offset / 8]) : 0U;
   const auto changed = static_cast<char>(bit == 1 ? byte | mask : byte & ~mask);
-  if (old != (bit == 1) || offset / 8 >= bytes.size())
+  if (old != (bit == 1) || offset / 8 >= bytes.size()) {
     c.db.write(c[1], offset / 8, {&changed, 1});
+    c.notify(event_class::string, "setbit");
+  }
   c.reply.integer(old ? 1 : 0);
 }
 
@@ -181,9 +183,16 @@ void bitop(call& c) {
       combine([](char a, char b) { return static_cast<char>(a | b); });
     result += other.substr(shared);
   }
-  c.db.erase(c[2]);
-  if (!result.empty())
-    c.db.write(c[2], 0, result); // As a string that was put together, which OBJECT ENCODING tells.
+  if (result.empty()) {
+    c.erase(c[2]);
+    return c.reply.integer(0);
+  }
+  auto* const feed = c.all.context().feed;
+  if (c.db.erase(c[2]))
+    c.all.context().feed = nullptr; // The key is not new.
+  c.db.write(c[2], 0, result);      // As a string that was put together, which OBJECT ENCODING tells.
+  c.all.context().feed = feed;
+  c.db.notify(event_class::string, "set", c[2]);
   c.reply.integer(static_cast<std::int64_t>(result.size()));
 }
 

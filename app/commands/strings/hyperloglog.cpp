@@ -49,6 +49,7 @@ void pfadd(call& c) {
   if (is_changed) {
     hyperloglog::forget_count(bytes);
     c.db.put_in_place(c[1], bytes);
+    c.notify(event_class::string, "pfadd");
   }
   c.reply.integer(is_changed ? 1 : 0);
 }
@@ -86,6 +87,7 @@ void pfmerge(call& c) {
       hyperloglog::raise(bytes, {place, most[place]});
   hyperloglog::forget_count(bytes);
   c.db.put_in_place(c[1], bytes);
+  c.notify(event_class::string, "pfadd");
   c.reply.ok();
 }
 

@@ -26,6 +26,11 @@ void reply_record(call& c, const kv::record& string) {
   append_shared(*c.all.context().sharing, string);
 }
 
+inline void set_string(call& c, std::string_view key, std::string_view value) {
+  c.db.put(key, value);
+  c.db.notify(event_class::string, "set", key);
+}
+
 void get(call& c) {
   const auto* found = c.db.find(c[1]);
   if (found == nullptr)
@@ -71,8 +76,9 @@ void set(call& c) {
     c.db.put_in_place(c[1], c[2]);
   else
     c.db.put(c[1], c[2]);
+  c.notify(event_class::string, "set");
   if (time_at)
-    c.db.set_deadline(c[1], deadline);
+    c.set_deadline(c[1], deadline);
   if (!gets)
     c.reply.ok();
 }
@@ -84,14 +90,14 @@ key_flags set_key_flags(command_words arguments) {
 void setnx(call& c) {
   const bool is_new = c.db.find(c[1]) == nullptr;
   if (is_new)
-    c.db.put(c[1], c[2]);
+    set_string(c, c[1], c[2]);
   c.reply.integer(is_new ? 1 : 0);
 }
 
 void set_for(call& c, time_unit unit, std::string_view name) {
   const auto deadline = deadline_of(c, 2, unit, name);
-  c.db.put(c[1], c[3]);
-  c.db.set_deadline(c[1], deadline);
+  set_string(c, c[1], c[3]);
+  c.set_deadline(c[1], deadline);
   c.reply.ok();
 }
 
@@ -105,14 +111,14 @@ void psetex(call& c) {
 
 void getset(call& c) {
   reply_string(c, c.string(c[1]));
-  c.db.put(c[1], c[2]);
+  set_string(c, c[1], c[2]);
 }
 
 void getdel(call& c) {
   const auto value = c.string(c[1]);
   reply_string(c, value);
   if (value)
-    c.db.erase(c[1]);
+    c.erase(c[1]);
 }
 
 void getex(call& c) {
@@ -135,9 +141,9 @@ void getex(call& c) {
   if (!value)
     return;
   if (time_at && deadline <= c.now())
-    c.db.erase(c[1]);
+    c.erase(c[1]);
   else if (time_at || (persists && c.db.find(c[1])->deadline() != 0))
-    c.db.set_deadline(c[1], deadline);
+    c.set_deadline(c[1], deadline);
 }
 
 void mget(call& c) {
@@ -159,7 +165,7 @@ void require_pairs(const call& c, std::string_view name) {
 void mset(call& c) {
   require_pairs(c, "mset");
   for (std::size_t i = 1; i < c.size(); i += 2)
-    c.db.put(c[i], c[i + 1]);
+    set_string(c, c[i], c[i + 1]);
   c.reply.ok();
 }
 
@@ -169,7 +175,7 @@ void msetnx(call& c) {
   for (std::size_t i = 1; i < c.size(); i += 2)
     is_new = is_new && c.db.find(c[i]) == nullptr;
   for (std::size_t i = 1; is_new && i < c.size(); i += 2)
-    c.db.put(c[i], c[i + 1]);
+    set_string(c, c[i], c[i + 1]);
   c.reply.integer(is_new ? 1 : 0);
 }
 
@@ -182,6 +188,7 @@ void add(call& c, std::int64_t delta) {
   if (__builtin_add_overflow(*old, delta, &sum))
     call::refuse("ERR increment or decrement would overflow");
   c.db.put_in_place(c[1], std::to_string(sum));
+  c.notify(event_class::string, "incrby");
   c.reply.integer(sum);
 }
 
@@ -209,6 +216,7 @@ void incrbyfloat(call& c) {
   const auto sum = decimal_sum(text.value_or("0"), c[2]);
   c.reply.bulk(sum);
   c.db.put_in_place(c[1], sum);
+  c.notify(event_class::string, "incrbyfloat");
 }
 
 void append(call& c) {
@@ -216,6 +224,7 @@ void append(call& c) {
   if (size > kv::max_value_bytes)
     call::refuse(too_long);
   c.db.append(c[1], c[2]);
+  c.notify(event_class::string, "append");
   c.reply.integer(static_cast<std::int64_t>(size));
 }
 
@@ -249,6 +258,7 @@ void setrange(call& c) {
   if (end > kv::max_value_bytes)
     call::refuse(end > limit_of_redis ? too_long : beyond_string_limit);
   c.db.write(c[1], static_cast<std::size_t>(offset), c[3]);
+  c.notify(event_class::string, "setrange");
   c.reply.integer(std::max<std::uint64_t>(size, end));
 }
 

@@ -34,7 +34,7 @@ TEST_CASE("what Redis has and Troupe has not is refused with the reason") {
   const auto refusal_of = [](std::string_view name) {
     return resp::unknown_command(std::vector<std::string_view>{name, "a"});
   };
-  CHECK(refusal_of("Publish") == "ERR 'publish' is not supported: there is no publish and subscribe yet");
+  CHECK(refusal_of("Lolwut") == "ERR 'lolwut' is not supported: Troupe draws nothing");
   CHECK(refusal_of("CLUSTER") == "ERR This instance has cluster support disabled");
   CHECK(refusal_of("nonsense") == "ERR unknown command 'nonsense', with args beginning with: 'a' ");
 }

@@ -1,5 +1,5 @@
 // SENTINEL, its events, and the subscriptions that carry them.
-#include "tests/app/fake_gateway.hpp"
+#include "tests/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>
 
@@ -21,9 +21,10 @@ std::string confirmation(const std::string& command, const std::string& name, in
 }
 
 /// Node 1 of three. Node 3 listens on all interfaces.
-struct first_of_three : fake_gateway {
+struct first_of_three : waiting_room {
   first_of_three() {
     auto& node = core.node();
+    node.level = 2;
     for (const auto id : {1U, 2U, 3U})
       node.members.members[peer_id{id}] = {.address = "host" + std::to_string(id) + ":7100", .votes = true};
     node.sentinel = {"mymaster", peer_id{1}, {{"10.0.0.1", 7001}, "one"}};
@@ -33,10 +34,10 @@ struct first_of_three : fake_gateway {
     lead(2);
   }
 
+  void lead(std::uint64_t id) { step(event::leader_changed{peer_id{id}}); }
   /// A node without other members needs no leader to confirm its users.
   void forget_members() { core.node().members.members.clear(); }
-  void lead(std::uint64_t id) { step(event::leader_changed{peer_id{id}}); }
-  std::string ask(const std::string& line) { return asks(client, line + "\r\n"); }
+  std::string ask(const std::string& line) { return does(client, line + "\r\n"); }
   std::string master() { return ask("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"); }
 
   /// Sends a write that the peer refuses for lack of a leader. Returns whether the connection ends.
@@ -128,8 +129,8 @@ TEST_CASE("Sentinel's subscribers receive each change of the master once") {
   first_of_three node;
   const std::string moved = "mymaster 10.0.0.2 7002 host3 7003";
   const auto modern = node.client_comes();
-  node.asks(modern, "HELLO 3\r\n");
-  CHECK(node.asks(modern, "PSUBSCRIBE [-+]sdown\r\n") == confirmation("psubscribe", "[-+]sdown", 1, '>'));
+  node.does(modern, "HELLO 3\r\n");
+  CHECK(node.does(modern, "PSUBSCRIBE [-+]sdown\r\n") == confirmation("psubscribe", "[-+]sdown", 1, '>'));
   CHECK(node.ask("PSUBSCRIBE +sw*\r\nSUBSCRIBE +switch-master +switch-master")
         == confirmation("psubscribe", "+sw*", 1) + confirmation("subscribe", "+switch-master", 2)
             + confirmation("subscribe", "+switch-master", 2));
@@ -146,18 +147,18 @@ TEST_CASE("Sentinel's subscribers receive each change of the master once") {
   CHECK(node.ask("UNSUBSCRIBE\r\nPUNSUBSCRIBE +sw*\r\nUNSUBSCRIBE")
         == confirmation("unsubscribe", "+switch-master", 1) + confirmation("punsubscribe", "+sw*", 0)
             + bulks("*3", {"unsubscribe"}) + "$-1\r\n:0\r\n");
-  CHECK(node.asks(modern, "RESET\r\n") == "+RESET\r\n");
-  CHECK(node.core.node().subscribers.empty());
+  CHECK(node.does(modern, "RESET\r\n") == "+RESET\r\n");
   node.ask("SUBSCRIBE +sdown");
   node.hangs_up(node.client);
-  CHECK(node.core.node().subscribers.empty());
+  node.settles();
+  CHECK(node.core.node().channels.has_room(channel_hub::most_bytes));
 }
 
 TEST_CASE("Sentinel's events do not overtake earlier replies") {
   first_of_three node;
   node.says(node.client, "GET k\r\nSUBSCRIBE +switch-master\r\n");
   node.lead(3);
-  CHECK(node.asks(node.client, "") == "$-1\r\n" + confirmation("subscribe", "+switch-master", 1));
+  CHECK(node.does(node.client, "") == "$-1\r\n" + confirmation("subscribe", "+switch-master", 1));
 }
 
 TEST_CASE("A subscriber may send other commands only in RESP3, and is never idle") {
@@ -165,13 +166,13 @@ TEST_CASE("A subscriber may send other commands only in RESP3, and is never idle
   node.forget_members();
   const auto modern = node.client_comes();
   REQUIRE(node.ask("CONFIG SET timeout 1") == "+OK\r\n");
-  REQUIRE(node.asks(modern, "HELLO 3\r\n").starts_with('%'));
-  REQUIRE(node.asks(modern, "SUBSCRIBE +sdown\r\n") == confirmation("subscribe", "+sdown", 1, '>'));
+  REQUIRE(node.does(modern, "HELLO 3\r\n").starts_with('%'));
+  REQUIRE(node.does(modern, "SUBSCRIBE +sdown\r\n") == confirmation("subscribe", "+sdown", 1, '>'));
   node.ask("SUBSCRIBE +sdown\r\nPSUBSCRIBE *");
   CHECK(node.ask("GET k").starts_with("-ERR Can't execute 'get': only (P|S)SUBSCRIBE"));
   CHECK(node.ask("PING\r\nPING a") == bulks("*2", {"pong", ""}) + bulks("*2", {"pong", "a"}));
-  CHECK(node.asks(modern, "GET k\r\nPING\r\n") == "_\r\n+PONG\r\n");
-  CHECK(node.asks(modern, "CLIENT LIST TYPE pubsub\r\n").find("flags=P db=0 sub=1 psub=1") != std::string::npos);
+  CHECK(node.does(modern, "GET k\r\nPING\r\n") == "_\r\n+PONG\r\n");
+  CHECK(node.does(modern, "CLIENT LIST TYPE pubsub\r\n").find("flags=P db=0 sub=1 psub=1") != std::string::npos);
   const auto idle = node.client_comes();
   node.passed += 3s;
   node.wakes();
@@ -179,39 +180,23 @@ TEST_CASE("A subscriber may send other commands only in RESP3, and is never idle
   CHECK_FALSE(node.is_there(idle));
 }
 
-TEST_CASE("Subscriptions to ordinary channels are refused, and so are too many") {
-  first_of_three node;
-  CHECK(node.ask("SUBSCRIBE +sdown news").starts_with("-ERR 'subscribe' is not supported for 'news': there is no"));
-  CHECK(node.ask("PSUBSCRIBE __key*__:*").starts_with("-ERR 'psubscribe' is not supported for '__key*__:*'"));
-  CHECK(node.ask("PUBLISH +switch-master x").starts_with("-ERR 'publish' is not supported"));
-  CHECK(node.ask("MULTI\r\nSUBSCRIBE +sdown\r\nUNSUBSCRIBE\r\nEXEC").find("-EXECABORT") != std::string::npos);
-  CHECK(node.ask("PSUBSCRIBE " + std::string(65, '*')).starts_with("-ERR a client may have 64"));
-  CHECK(node.core.node().subscribers.empty());
-
-  for (std::size_t stars = 1; stars <= 64; ++stars)
-    REQUIRE(node.ask("PSUBSCRIBE " + std::string(stars, '*')).starts_with("*3"));
-  CHECK(node.ask("SUBSCRIBE +sdown").starts_with("-ERR a client may have 64"));
-  CHECK(node.ask("PSUBSCRIBE *") == confirmation("psubscribe", "*", 64));
-  CHECK(node.core.find(node.client)->input_bytes >= 64 * 64);
-  node.ask("PUNSUBSCRIBE");
-  CHECK(node.core.find(node.client)->core.remembered_bytes() == 0);
-}
-
 TEST_CASE("Subscriptions follow their user's channel rules") {
   first_of_three node;
   node.forget_members();
   const auto admin = node.client_comes();
-  REQUIRE(node.asks(admin, "ACL SETUSER app on nopass ~* +@connection +@pubsub &+switch*\r\n") == "+OK\r\n");
+  REQUIRE(node.does(admin, "ACL SETUSER app on nopass ~* +@connection +@pubsub &+switch*\r\n") == "+OK\r\n");
   REQUIRE(node.ask("AUTH app x") == "+OK\r\n");
   CHECK(node.master().starts_with("*2"));
   for (const auto* line : {"SUBSCRIBE +switch-master +sdown", "PSUBSCRIBE +switch-m*"})
     CHECK(node.ask(line) == "-NOPERM this user has no permissions to access one of the channels used as arguments\r\n");
-  CHECK(node.asks(admin, "ACL LOG 1\r\n").find("channel") != std::string::npos);
+  CHECK(node.does(admin, "ACL LOG 1\r\n").find("channel") != std::string::npos);
   CHECK(node.ask("SUBSCRIBE +switch-master\r\nPSUBSCRIBE +switch*")
         == confirmation("subscribe", "+switch-master", 1) + confirmation("psubscribe", "+switch*", 2));
-  node.asks(admin, "ACL SETUSER app &more\r\n");
+  node.does(admin, "ACL SETUSER app &more\r\n");
   CHECK_FALSE(node.connections.at(node.client).is_shut);
-  node.asks(admin, "ACL SETUSER app resetchannels\r\n");
+  node.does(admin, "ACL SETUSER app resetchannels\r\n");
+  CHECK(node.does(admin, "PUBSUB NUMPAT\r\n") == ":0\r\n");
+  CHECK(node.does(admin, "CLIENT LIST\r\n").find("user=app") == std::string::npos);
   node.lead(3);
   CHECK(node.hears(node.client).empty());
   CHECK(node.connections.at(node.client).is_shut);
@@ -221,18 +206,18 @@ TEST_CASE("A node that lost its leader five seconds ago closes subscribers, and 
   first_of_three node;
   const auto subscriber = node.client_comes();
   const auto stale_reader = node.client_comes();
-  node.asks(subscriber, "SUBSCRIBE +switch-master\r\n");
-  node.asks(stale_reader, "TROUPE READS STALE 1000\r\n");
+  node.does(subscriber, "SUBSCRIBE +switch-master\r\n");
+  node.does(stale_reader, "TROUPE READS STALE 1000\r\n");
   node.lead(0);
   node.passed += 4s;
   node.wakes();
   CHECK_FALSE(node.is_sent_away(node.client));
-  CHECK(node.is_there(subscriber));
+  CHECK_FALSE(node.connections.at(subscriber).is_shut);
   node.passed += 1s;
 
   SUBCASE("still no leader") {
     node.wakes();
-    CHECK_FALSE(node.is_there(subscriber));
+    CHECK(node.connections.at(subscriber).is_shut);
     CHECK(node.master() == "*-1\r\n");
     CHECK_FALSE(node.is_sent_away(stale_reader));
     CHECK(node.is_sent_away(node.client));
@@ -240,7 +225,7 @@ TEST_CASE("A node that lost its leader five seconds ago closes subscribers, and 
   SUBCASE("a leader in time") {
     node.lead(2);
     node.wakes();
-    CHECK(node.is_there(subscriber));
+    CHECK_FALSE(node.connections.at(subscriber).is_shut);
     CHECK_FALSE(node.is_sent_away(node.client));
   }
 }

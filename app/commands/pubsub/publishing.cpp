@@ -1,0 +1,127 @@
+// PUBLISH and PUBSUB. Both count the subscribers of all nodes. Each node delivers the messages to its own.
+#include "app/commands/call.hpp"
+#include "app/commands/glob.hpp"
+#include "app/commands/pubsub/sentinel_channels.hpp"
+#include "app/commands/scan.hpp"
+#include "app/commands/subcommands.hpp"
+#include "app/commands/table.hpp"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::commands {
+
+struct compiled_patterns {
+  std::vector<std::pair<glob, std::uint64_t>> with_subscribers;
+};
+
+namespace {
+
+using kv::channel_kind;
+
+std::uint64_t subscribers_by_pattern(const call& c, std::string_view channel) {
+  auto& table = c.all.shared().channels;
+  if (!table.compiled()) {
+    auto made = std::make_shared<compiled_patterns>();
+    table.walk(channel_kind::pattern,
+               [&](std::string_view name, std::uint64_t count) { made->with_subscribers.emplace_back(name, count); });
+    table.compiled() = std::move(made);
+  }
+  std::uint64_t sum = 0;
+  for (const auto& [pattern, count] : table.compiled()->with_subscribers) {
+    c.spend(call::element_work + pattern.work_for(channel.size()));
+    sum += pattern.matches(channel) ? count : 0;
+  }
+  return sum;
+}
+
+template <channel_kind kind>
+void publish(call& c) {
+  if (c[1].size() > kv::most_channel_bytes)
+    call::refuse("ERR a channel's name may have 65536 bytes at most; nothing was published");
+  if (is_for_sentinel(kind, c[1]))
+    call::refuse("ERR this channel is reserved for the events of Sentinel; use another name");
+  const auto count = c.all.shared().channels.subscribers(kind, c[1])
+      + (kind == channel_kind::plain ? subscribers_by_pattern(c, c[1]) : 0);
+  if (auto* feed = c.all.context().feed; feed != nullptr && count > 0)
+    feed->publish(kind, c[1], c[2]);
+  c.reply.integer(count);
+}
+
+template <channel_kind kind>
+void list_channels(call& c) {
+  if (c.size() > 3)
+    refuse_options(c, "PUBSUB");
+  const auto pattern = c.size() == 3 ? std::optional{pattern_of(c, 2)} : std::nullopt;
+  std::string found;
+  std::uint64_t count = 0;
+  c.all.shared().channels.walk(kind, [&](std::string_view name, std::uint64_t) {
+    if (pattern && !pattern->matches(name))
+      return;
+    c.reply.require_room(found.size());
+    ++count;
+    reply::append_bulk(found, name);
+  });
+  c.reply.array(count);
+  c.reply.raw(found);
+}
+
+template <channel_kind kind>
+void count_subscribers(call& c) {
+  c.reply.array(2 * (c.size() - 2));
+  for (const auto name : c.arguments.subspan(2)) {
+    c.reply.bulk(name);
+    c.reply.integer(c.all.shared().channels.subscribers(kind, name));
+  }
+}
+
+void count_patterns(call& c) {
+  c.reply.integer(c.all.shared().channels.patterns());
+}
+
+void pubsub_help(call& c) {
+  static constexpr std::string_view help[] = {
+      "CHANNELS [<pattern>]",
+      "    Return the channels that have subscribers at any node, or those that match <pattern>.",
+      "NUMPAT",
+      "    Return how many different patterns have subscribers.",
+      "NUMSUB [<channel> ...]",
+      "    Return how many clients of all nodes subscribe to each channel by its name.",
+      "SHARDCHANNELS [<pattern>]",
+      "    Like CHANNELS, for sharded channels.",
+      "SHARDNUMSUB [<shardchannel> ...]",
+      "    Like NUMSUB, for sharded channels.",
+  };
+  reply_help(c.reply, "PUBSUB", help);
+}
+
+constexpr command_flags counting_flags = pubsub | loading | stale;
+
+// clang-format off
+constexpr command publishing_table[] = {
+    {.name = "publish", .arity = 3, .flags = counting_flags | fast | logged, .run = publish<channel_kind::plain>,
+     .since = 2, .summary = "Send a message to the subscribers of a channel"},
+    {.name = "pubsub", .arity = -2, .summary = "List and count subscriptions"},
+    {.name = "pubsub|channels", .arity = -2, .flags = counting_flags, .run = list_channels<channel_kind::plain>,
+     .since = 2},
+    {.name = "pubsub|help", .arity = 2, .flags = loading | stale, .run = pubsub_help, .since = 2,
+     .acl_remove = category("pubsub")},
+    {.name = "pubsub|numpat", .arity = 2, .flags = counting_flags, .run = count_patterns, .since = 2},
+    {.name = "pubsub|numsub", .arity = -2, .flags = counting_flags, .run = count_subscribers<channel_kind::plain>,
+     .since = 2},
+    {.name = "pubsub|shardchannels", .arity = -2, .flags = counting_flags, .run = list_channels<channel_kind::sharded>,
+     .since = 2},
+    {.name = "pubsub|shardnumsub", .arity = -2, .flags = counting_flags,
+     .run = count_subscribers<channel_kind::sharded>, .since = 2},
+    {.name = "spublish", .arity = 3, .flags = counting_flags | fast | logged, .run = publish<channel_kind::sharded>,
+     .since = 2, .summary = "Send a message to the subscribers of a sharded channel"},
+};
+// clang-format on
+
+} // namespace
+
+const command_group publishing_commands{"pubsub", publishing_table};
+
+} // namespace troupe::commands
