@@ -1,5 +1,7 @@
-// Programs that need scripts work at a learner, while the leader is killed again and again. They see no error.
+// Programs that need scripts or publish/subscribe work at a learner, while the leader is killed again and again.
+// They see no error. `script/soak programs` kills it more often.
 
+#include "tests/process/chance.hpp"
 #include "tests/process/growing_cluster.hpp"
 #include "tests/programs/running_program.hpp"
 
@@ -18,7 +20,7 @@ void work_through_kills(const user_program& program) {
     const auto before = applied();
     return comes_true([&] { return applied() > before + 1000; });
   };
-  for (int kills = 0; kills < 4 && await_work(); ++kills) {
+  for (int kills = 0; kills < rounds(4) && await_work(); ++kills) {
     const auto leader = nodes.await_leader();
     nodes.cluster.kill_hard(leader);
     nodes.await_leader(leader);
@@ -43,6 +45,52 @@ TEST_CASE("redlock has one holder and rate-limiter-flexible counts exactly, whil
 
 TEST_CASE("redis-py's Lock has one holder and django-redis's incr counts exactly, while leaders are killed") {
   work_through_kills(script("/usr/bin/python3", "visit_counter.py"));
+}
+
+TEST_CASE("Bull runs and announces every job once, while leaders are killed") {
+  NEEDS_NPM_PACKAGES();
+  work_through_kills(script("node", "bull.js"));
+}
+
+TEST_CASE("Socket.IO's adapters deliver every line once and in order, while leaders are killed") {
+  NEEDS_NPM_PACKAGES();
+  work_through_kills(script("node", "socket_io.js"));
+}
+
+TEST_CASE("Celery runs every task once, while leaders are killed") {
+  work_through_kills(script("/usr/bin/python3", "celery_reports.py"));
+}
+
+TEST_CASE("RQ runs every job once, while leaders are killed") {
+  work_through_kills(script("/usr/bin/python3", "rq_invoices.py"));
+}
+
+TEST_CASE("Sidekiq runs every job once, while leaders are killed") {
+  work_through_kills(script("/usr/bin/ruby", "sidekiq_orders.rb"));
+}
+
+TEST_CASE("examples/queue loses no job with its own node, while leaders are killed") {
+  NEEDS_NPM_PACKAGES();
+  real_cluster three;
+  three.start_all();
+  const auto example = std::filesystem::weakly_canonical(place / "source") / "../../examples/queue/queue.js";
+  const auto doors = three.doors();
+  running_program running{
+      {"queue.js", {"node", example}}, three, doors[0], {std::to_string(doors[1].port), std::to_string(doors[2].port)}};
+  const auto await_work = [&](peer_id at) {
+    const auto keys = [&] { return three.call(at, {"DBSIZE"}).number; };
+    const auto before = keys();
+    REQUIRE(comes_true([&] { return keys() > before + 200; }));
+  };
+  auto leader = three.await_leader();
+  for (int kills = 0; kills < rounds(3); ++kills) {
+    await_work(leader);
+    three.cluster.kill_hard(leader);
+    three.start(std::exchange(leader, three.await_leader(leader)));
+  }
+  await_work(leader);
+  running.close();
+  running.await_success();
 }
 
 } // namespace troupe::scripts_tests
