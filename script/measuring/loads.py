@@ -1,12 +1,18 @@
 """Loads: each asks one kind of server something for about so long, and tells how fast that went."""
 import abc
+import contextlib
 import csv
+import os
 import re
 import resource
+import selectors
+import socket
 import subprocess
+import time
 from collections.abc import Callable
 from typing import NamedTuple
 
+from measuring.preparing import TOP, run_step
 from measuring.servers import Counters, Etcd, Impossible, Redis, Server, Troupe
 
 VALUE_BYTES = 128
@@ -85,6 +91,70 @@ class RedisBenchmark(Counted):
         self.fill(server)
         lines = run_client(["redis-benchmark", "-p", str(server.port()), *self.options, "-n", str(requests), "--csv"])
         return float(next(csv.DictReader(lines.splitlines()))["rps"])
+
+
+class LockScript(Counted):
+    """Each request takes a lock that is free, or releases one that it holds."""
+
+    script = ("if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end "
+              "return redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])")
+
+    def send(self, server: Server, requests: int) -> float:
+        assert isinstance(server, (Troupe, Redis))
+        port = str(server.port())
+        digest = run_client(["redis-cli", "-e", "-p", port, "script", "load", self.script]).strip()
+        lines = run_client(["redis-benchmark", "-p", port, "-c", "64", "-r", "1000", "-n", str(requests), "--csv",
+                            "evalsha", digest, "1", "lock:__rand_int__", "owner", "30000"])
+        return float(next(csv.DictReader(lines.splitlines()))["rps"])
+
+
+class BullJobs(Counted):
+    """One Node.js process adds empty jobs to a BullMQ queue and does them, 64 at a time."""
+
+    packages = f"{TOP}/build/compare-packages"
+
+    def send(self, server: Server, requests: int) -> float:
+        assert isinstance(server, (Troupe, Redis))
+        run_step([f"{TOP}/tests/programs/install_packages.sh", self.packages], TOP)
+        return float(run_client(["env", f"NODE_PATH={self.packages}/node_modules", "node",
+                                 f"{TOP}/script/measuring/bullmq_jobs.js", str(server.port()), str(requests)]))
+
+
+class Deliveries(Counted):
+    """redis-benchmark publishes from 64 clients, and this process reads for 100 subscribers. A request is one message
+    to one subscriber."""
+
+    subscribers, first_requests = 100, 100000
+    payload = "x" * VALUE_BYTES
+    message_bytes = len(f"*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n${VALUE_BYTES}\r\n{payload}\r\n")
+
+    def send(self, server: Server, requests: int) -> float:
+        assert isinstance(server, (Troupe, Redis))
+        port, messages = server.port(), requests // self.subscribers
+        with contextlib.ExitStack() as stack:
+            readable = stack.enter_context(selectors.DefaultSelector())
+            for _ in range(self.subscribers):
+                subscriber = stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=10))
+                subscriber.sendall(b"SUBSCRIBE news\r\n")
+                if not (reply := subscriber.recv(1024)).endswith(b":1\r\n"):
+                    raise Impossible(f"SUBSCRIBE: {reply!r}")
+                readable.register(subscriber, selectors.EVENT_READ)
+            stack.enter_context(subprocess.Popen(["redis-benchmark", "-p", str(port), "-c", "64", "-n", str(messages),
+                                                  "publish", "news", self.payload], stdout=subprocess.DEVNULL))
+            seconds = self.read(readable, messages * self.subscribers * self.message_bytes)
+        return messages * self.subscribers / seconds
+
+    @staticmethod
+    def read(readable: selectors.BaseSelector, left: int) -> float:
+        """Returns the seconds from the first byte to the last."""
+        began, buffer = 0.0, bytearray(1 << 20)
+        while left > 0:
+            counts = [os.readv(key.fd, [buffer]) for key, _ in readable.select(10)]
+            if not counts or 0 in counts:
+                raise Impossible("the subscribers did not get all messages")
+            began = began or time.monotonic()
+            left -= sum(counts)
+        return time.monotonic() - began
 
 
 class EtcdCalls(Counted):
