@@ -12,6 +12,8 @@ namespace troupe::kv {
 namespace {
 
 constexpr std::size_t node_count_bytes = 16;
+/// This row counts all subscriptions of each node. A node that has none is dropped without a walk.
+constexpr std::string_view totals_key = "t";
 
 std::string words_of(std::initializer_list<std::uint64_t> numbers) {
   std::string words;
@@ -46,6 +48,10 @@ bool has_node_at(std::string_view counts, std::size_t at, std::uint64_t node) {
   return at < counts.size() && ordered_at(counts.substr(at)) == node;
 }
 
+bool has_node(std::string_view counts, std::uint64_t node) {
+  return has_node_at(counts, place_of_node(counts, node), node);
+}
+
 } // namespace
 
 void append_subscriptions_head(std::string& out, const subscriptions_id& id, bool is_first) {
@@ -77,8 +83,12 @@ bool channel_table::apply(std::string_view content, std::int64_t now, message_fe
   put_node({id, now + lease});
   if (is_repeat)
     return true;
-  while (const auto each = changes.next())
+  std::int64_t added = 0;
+  while (const auto each = changes.next()) {
     change(id.node, *each);
+    added += each->starts_with('+') ? 1 : each->starts_with('-') ? -1 : 0;
+  }
+  add_to_count(id.node, totals_key, added);
   if (feed != nullptr)
     feed->items.emplace_back(message_feed::marker{id});
   return true;
@@ -127,13 +137,16 @@ void channel_table::put_node(const node_row& row) {
 
 void channel_table::drop(std::uint64_t node, message_feed* feed) {
   const auto row = nodes_.at(node);
-  std::vector<std::string> keys;
-  for (const auto* rows : {&channels_, &patterns_})
-    rows->walk_from(0, [&](std::uint64_t, const record& each, bool) {
-      if (is_subscription_key(each.key()) && has_node_at(each.value(), place_of_node(each.value(), node), node))
-        keys.emplace_back(each.key());
-      return true;
-    });
+  std::vector<std::string> keys{std::string{totals_key}};
+  const auto collect = [&](std::uint64_t, const record& each, bool) {
+    if (is_subscription_key(each.key()) && has_node(each.value(), node))
+      keys.emplace_back(each.key());
+    return true;
+  };
+  if (has_node(channels_.find(totals_key).value_or(""), node)) {
+    channels_.walk_from(0, collect);
+    patterns_.walk_from(0, collect);
+  }
   for (const auto& key : keys)
     add_to_count(node, key, std::numeric_limits<std::int32_t>::min());
   channels_.erase('n' + words_of({node}));
@@ -184,7 +197,7 @@ bool channel_table::read_row(std::string_view key, std::string_view row) {
   }
   const bool is_valid = key.starts_with('o')
       ? settings_.set(key.substr(1), row)
-      : is_subscription_key(key) && !row.empty() && row.size() % node_count_bytes == 0;
+      : (is_subscription_key(key) || key == totals_key) && !row.empty() && row.size() % node_count_bytes == 0;
   if (is_valid)
     trie_of(key).put(key, row);
   return is_valid;

@@ -86,7 +86,7 @@ private:
   void drop_silent(std::int64_t now, message_feed* feed);
   void find_next_due();
 
-  // By `subscription_key`: { node | count } as u64, in order of the nodes.
+  // By `subscription_key`: { node | count } as u64, in order of the nodes. The row `t` has their sums.
   trie channels_; ///< Also `n` and a node: start | number | lease end. And `o` and a setting's name: its value.
   trie patterns_;
   // These follow from the tries.
