@@ -1,5 +1,6 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
 #include "actors/members/tickets.hpp"
+#include "actors/peer/handover.hpp"
 #include "actors/peer/validate.hpp"
 #include "actors/port/port.hpp"
 #include "actors/running_node.hpp"
@@ -143,7 +144,9 @@ struct node::inside {
       : system{given ? *given : own.emplace().system}, running{system, *files, options_of(config), std::move(machine),
                                                                config.on_end ? config.on_end : end_process},
         peer{running.peer()}, port{spawn_port(system, placement::io, peer, {config.gather})},
-        public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, started_with{config} {}
+        public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, started_with{config} {
+    caf::anon_send(governed(), keep_operations{.for_first_leader = true, .for_later_leaders = false});
+  }
 
   ~inside() { stop(); }
 
@@ -158,6 +161,25 @@ struct node::inside {
       self->monitor(port);
       self->receive([](const caf::down_msg&) {});
     });
+  }
+
+  [[nodiscard]] governed_peer governed() const { return caf::actor_cast<governed_peer>(peer); }
+
+  /// Returns the first known leader that is not `other_than`. Returns `nobody` after `timeout`, or if the node stops.
+  [[nodiscard]] peer_id await_leader(peer_id other_than, duration timeout) const {
+    const auto began = std::chrono::steady_clock::now();
+    caf::scoped_actor self{system};
+    self->monitor(peer);
+    self->send(governed(), add_leadership_listener{caf::actor_cast<leadership_actor>(self)});
+    peer_id leader;
+    bool is_over = false;
+    const auto take = [&](const leadership_change& m) { leader = m.leader != other_than ? m.leader : nobody; };
+    const auto end = [&](const caf::down_msg&) { is_over = true; };
+    self->receive(take, end); // The present leadership counts, however short the timeout is.
+    const auto left = [&] { return timeout - (std::chrono::steady_clock::now() - began); };
+    while (leader == nobody && !is_over && timeout > duration::zero() && left() > duration::zero())
+      self->receive(take, end, caf::after(std::min<duration>(left(), std::chrono::hours{1})) >> [] {});
+    return leader;
   }
 
   void ask(operation what, std::string content, std::function<void(outcome)> then) const {
@@ -207,6 +229,30 @@ peer_state node::state() const {
   return answer;
 }
 
+void node::watch_leadership(std::function<void(const leadership_change&)> then) {
+  caf::anon_send(inside_->port, leadership_callback{std::move(then)});
+}
+
+peer_id node::wait_for_leader(duration timeout) const {
+  return inside_->await_leader(nobody, timeout);
+}
+
+change_result node::transfer(peer_id to) {
+  const auto& config = inside_->started_with;
+  caf::scoped_actor self{inside_->system};
+  std::string why_not = "the node has stopped";
+  self->request(inside_->governed(), caf::infinite, hand_over{to})
+      .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
+  if (!why_not.empty())
+    return {change_result::kind::not_done, why_not};
+  const auto next = inside_->await_leader(config.id, config.options.client_deadline);
+  if (next == nobody)
+    return {change_result::kind::unknown, "no other node has taken over in time"};
+  if (to != nobody && next != to)
+    return {change_result::kind::unknown, node_name(next) + " has taken over instead"};
+  return {change_result::kind::done};
+}
+
 change_result node::change_members(const member_change& change) {
   const auto& config = inside_->started_with;
   const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
@@ -235,6 +281,12 @@ void node::stop() {
 
 const port_actor& port_of(const node& node) {
   return node.internals().public_port;
+}
+
+void watch_leadership(const node& node, leadership_actor listener) {
+  if (!listener)
+    throw std::invalid_argument{"watch_leadership: there is no listener"};
+  caf::anon_send(node.internals().governed(), add_leadership_listener{std::move(listener)});
 }
 
 } // namespace troupe

@@ -95,6 +95,8 @@ troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer LINK troupe_cores)
 troupe_tests(embedding CAF LINK troupe_actors troupe_app_cli CAF::io) # The program's parts make certificates.
+troupe_tests(library CAF LINK troupe_stage CAF::io)
+target_sources(library_tests PRIVATE embedding/world.cpp)
 # By hand, too: ninja -C build/dev idle_peers && build/dev/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)

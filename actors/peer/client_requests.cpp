@@ -49,6 +49,12 @@ void client_requests::refuse(const std::vector<awaiting>& all, refusal why) {
     refuse(who, why);
 }
 
+void client_requests::handle(keep_operations asked) {
+  keeps_ = true;
+  keeps_for_first_leader_ = keeps_for_first_leader_ || asked.for_first_leader;
+  keeps_for_later_leaders_ = keeps_for_later_leaders_ || asked.for_later_leaders;
+}
+
 start_reply client_requests::handle(const start& request) {
   const auto why = propose(single_entry(entry_kind::command, request.command.view()));
   return {why ? log_index{} : last_accepted(), peer_.state.term(), !why, why};
@@ -57,6 +63,9 @@ start_reply client_requests::handle(const start& request) {
 void client_requests::handle(client_batch batch) {
   if (peer_.core.is_stopped())
     return refuse(batch.who, refusal::stopped);
+  // What has waited for the first leader may still be sent back, and must not be overtaken.
+  if (!keeps_for_later_leaders_ && !awaits_first_leader() && kept_.empty() && forwarded_.empty())
+    keeps_ = false;
   batch.who.count = batch.block.count;
   batch.who.deadline = peer_.now + options_.client_deadline;
   if (batch.reads_locally() && batch.reads.what == read_policy::kind::stale) {
@@ -185,7 +194,8 @@ void client_requests::offer(client_batch batch) {
 
 // A client that comes when there has been no leader for a whole deadline hears so at once.
 void client_requests::keep(client_batch batch) {
-  batch.who.deadline = std::min(batch.who.deadline, led_until_ + options_.client_deadline);
+  if (!awaits_first_leader())
+    batch.who.deadline = std::min(batch.who.deadline, led_until_ + options_.client_deadline);
   if (!keeps_ || batch.who.deadline <= peer_.now)
     return refuse(batch.who, refusal::no_leader);
   if (!kept_.empty() && kept_bytes_ + batch.bytes() > options_.limits.forwarded_bytes)

@@ -11,7 +11,11 @@ namespace troupe {
 
 /// Operations that come while nobody leads are to wait for the next leader, up to `client_deadline`. Without this
 /// message they are refused at once, as the library promises.
-struct keep_operations {};
+struct keep_operations {
+  /// Each operation waits for this peer's first leader up to its own deadline, also before the peer begins.
+  bool for_first_leader = false;
+  bool for_later_leaders = true;
+};
 
 /// Each batch ends exactly once, and batches take effect in their order. What a leader may have taken is never sent
 /// again: from feature level 2 on, `node_session` takes this node's commands instead. The follower's half is in
@@ -21,7 +25,7 @@ public:
   explicit client_requests(peer_context& peer);
 
   void begin() { led_until_ = led_until_ == instant{} ? peer_.now : led_until_; }
-  void handle(keep_operations) { keeps_ = true; }
+  void handle(keep_operations asked);
   [[nodiscard]] start_reply handle(const start& request);
   /// Of a client of this node.
   void handle(client_batch batch);
@@ -44,7 +48,10 @@ public:
   [[nodiscard]] bool holds_commands() const;
   /// Returns when a batch that comes now is given up. That has passed if there was no leader for a whole deadline.
   [[nodiscard]] instant deadline_of_new_batch() const {
-    return (peer_.state.leader != nobody ? peer_.now : led_until_) + options_.client_deadline;
+    return (peer_.state.leader != nobody || awaits_first_leader() ? peer_.now : led_until_) + options_.client_deadline;
+  }
+  [[nodiscard]] bool awaits_first_leader() const {
+    return keeps_for_first_leader_ && peer_.state.counters.leader_changes == 0;
   }
 
   /// Who awaits the commands up to `index`. The applier answers them.
@@ -88,6 +95,8 @@ private:
   log_index applied_;
 
   bool keeps_ = false;
+  bool keeps_for_first_leader_ = false;
+  bool keeps_for_later_leaders_ = false;
   std::deque<client_batch> kept_; ///< They were certainly not carried out, and wait for a leader.
   std::size_t kept_bytes_ = 0;
   forwarded_batches forwarded_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/peer/client_requests.hpp"
+#include "troupe/actors.hpp"
 
 #include <caf/all.hpp>
 
@@ -19,9 +20,14 @@ struct watch_leader {
   leader_listener listener;
 };
 
+/// The listener receives the present `leadership_change`, and then each new one until it ends.
+struct add_leadership_listener {
+  leadership_actor listener;
+};
+
 /// A peer, as its node's program sees it.
 using governed_peer = caf::typed_actor<caf::replies_to<hand_over>::with<std::string>, caf::reacts_to<keep_operations>,
-                                       caf::reacts_to<watch_leader>>;
+                                       caf::reacts_to<watch_leader>, caf::reacts_to<add_leadership_listener>>;
 
 } // namespace troupe
 
@@ -29,3 +35,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::hand_over)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::keep_operations)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leader_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch_leader)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::add_leadership_listener)

@@ -74,6 +74,7 @@ public:
             on<level_promised>(),
             [this](const watch_level& m) { send(level_listeners_.emplace_back(m.listener), core_->levels()); },
             [this](const watch_leader& m) { send(leader_listener_ = m.listener, leader_changed{core_->leader()}); },
+            [this](const add_leadership_listener& m) { add_listener(m.listener); },
             [this](want_level m) {
               auto asker = level_askers_[++last_asker_] = make_response_promise<level_outcome>();
               step(level_asked{last_asker_, m.level});
@@ -103,6 +104,7 @@ public:
     level_askers_.clear();
     level_listeners_.clear();
     leader_listener_ = nullptr;
+    leadership_listeners_.clear();
     watchers_ = {};
     parts_ = {};
   }
@@ -119,7 +121,16 @@ private:
     if (core_->leader() != leader && leader_listener_)
       send(leader_listener_, leader_changed{core_->leader()});
     carry_out_all(out.actions);
+    if (!leadership_listeners_.empty() && std::exchange(notified_, core_->standing()) != core_->standing())
+      for (const auto& each : leadership_listeners_)
+        send(each, core_->leadership());
     return out;
+  }
+
+  void add_listener(const leadership_actor& listener) {
+    monitor(leadership_listeners_.emplace_back(listener));
+    notified_ = core_->standing();
+    send(listener, core_->leadership());
   }
 
   peer_impl& introduce(const std::map<peer_id, raft_actor>& handles) {
@@ -181,11 +192,12 @@ private:
   /// A replicator is started again. Without applier or disk the peer ends.
   void note_end(const caf::down_msg& m) {
     const auto is_it = [&](const auto& part) { return part.address() == m.source; };
+    std::erase_if(leadership_listeners_, is_it);
     for (const auto& [id, replicator] : replicators_)
       if (is_it(replicator))
         return static_cast<void>(step(raft_event::restart_replicator{id}));
     if (std::ranges::none_of(needed_, is_it))
-      return; // A replicator that was stopped.
+      return; // A listener, or a replicator that was stopped.
     std::erase_if(owned_, is_it);
     if (!core_->is_stopped() && (m.reason != caf::exit_reason::user_shutdown || !parts_.may_be_closed)) {
       parts_.on_fatal("an actor that a peer cannot live without has ended");
@@ -217,6 +229,8 @@ private:
   std::vector<level_listener> level_listeners_;
   std::map<std::uint64_t, caf::typed_response_promise<level_outcome>> level_askers_;
   leader_listener leader_listener_;
+  std::vector<leadership_actor> leadership_listeners_;
+  peer_core::leadership_key notified_; ///< What they have received last.
   std::uint64_t last_asker_ = 0;
 };
 

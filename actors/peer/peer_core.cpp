@@ -109,6 +109,8 @@ void peer_core::handle(client_batch&& batch) {
   const bool has_session = session_.exists() && levels().in_force >= 2;
   if (has_session)
     requests_.handle(keep_operations{});
+  if (requests_.awaits_first_leader() && !is_stopped())
+    peer_.emit(client_reply{batch.who}); // Otherwise the next batch would begin its wait when this one's ends.
   if (has_session && batch.what == operation::command)
     session_.submit(std::move(batch));
   else
@@ -323,16 +325,28 @@ void peer_core::compact(snapshot_schedule::compaction plan) {
   snapshots_.look();
 }
 
+std::string_view peer_core::role_name() const {
+  if (raft_.is_stopped())
+    return "stopped";
+  return raft_.is_leader() ? "leader" : raft_.is_candidate() ? "candidate" : "follower";
+}
+
+peer_core::leadership_key peer_core::standing() const {
+  return {leader(), leader() != nobody ? state_.term() : term_number{}, role_name(), members().version};
+}
+
+leadership_change peer_core::leadership() const {
+  const auto [leading, term, role, version] = standing();
+  return {leading, term, std::string{role}, raft_.is_leader(), members().listed()};
+}
+
 peer_state peer_core::describe(instant now) const {
   const auto& members = state_.history.latest();
   const auto snapshot = state_.snapshot.value_or(snapshot_mark{});
   peer_state told;
   told.id = state_.self;
   told.is_leader = raft_.is_leader();
-  told.role = raft_.is_stopped() ? "stopped"
-      : told.is_leader           ? "leader"
-      : raft_.is_candidate()     ? "candidate"
-                                 : "follower";
+  told.role = role_name();
   told.term = state_.term();
   told.leader = state_.leader;
   told.commit = state_.commit;

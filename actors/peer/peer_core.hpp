@@ -63,6 +63,12 @@ public:
   [[nodiscard]] peer_id leader() const { return state_.leader; }
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
 
+  /// The leader, its term, this peer's role and the members' version.
+  using leadership_key = std::tuple<peer_id, term_number, std::string_view, std::uint64_t>;
+  /// Returns a value that changes when `leadership` does, and is cheaper.
+  [[nodiscard]] leadership_key standing() const;
+  [[nodiscard]] leadership_change leadership() const;
+
 private:
   /// Links carry the messages of every group.
   template <class Event>
@@ -124,6 +130,7 @@ private:
   void pass_on(const level_agreement::output& out);
   void pass_on(raft_output& out);
   void pass_on(const pending_changes::output& out);
+  [[nodiscard]] std::string_view role_name() const;
   [[nodiscard]] peer_output finish_step();
   [[nodiscard]] timer_slack slack_of_timer(duration after) const;
   void match_replicators();

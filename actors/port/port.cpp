@@ -2,6 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/peer/handover.hpp"
 #include "actors/placement.hpp"
 #include "actors/port/request_batcher.hpp"
 
@@ -13,6 +14,17 @@
 namespace troupe {
 
 namespace {
+
+/// A user's exception must not end the port.
+void call_back(const auto& then, auto&& argument) {
+  try {
+    then(std::forward<decltype(argument)>(argument));
+  } catch (const std::exception& failure) {
+    logs().error("event=callback_threw what={}", in_log_quotes(failure.what()));
+  } catch (...) {
+    logs().error("event=callback_threw what=\"no std::exception\"");
+  }
+}
 
 class port_impl : public on_loop<node_port_actor::base> {
 public:
@@ -40,11 +52,18 @@ public:
           batcher_.refused(m, [&](const operation_run& run) { refuse(run, m.why); });
           submit_gathered();
         },
+        [this](leadership_callback& m) { add_watcher(std::move(m)); },
+        [this](leadership_change& m) {
+          leadership_ = std::move(m);
+          for (const auto& each : watchers_)
+            call_back(each.then, *leadership_);
+        },
     };
   }
 
   void on_exit() override {
     lose_all();
+    watchers_.clear();
     peer_ = nullptr;
   }
 
@@ -130,6 +149,14 @@ private:
       std::get<std::shared_ptr<awaited_outcome>>(who)->tell(std::move(how));
   }
 
+  void add_watcher(leadership_callback watcher) {
+    if (leadership_)
+      call_back(watcher.then, *leadership_);
+    if (watchers_.empty())
+      send(caf::actor_cast<governed_peer>(peer_), add_leadership_listener{node_port_actor{this}});
+    watchers_.push_back(std::move(watcher));
+  }
+
   void lose_peer() {
     lose_all();
     quit(caf::exit_reason::user_shutdown);
@@ -150,21 +177,15 @@ private:
   std::size_t gathered_ = 0; ///< Operations taken in since the last try to submit.
   bool is_submit_armed_ = false;
   bool is_lost_ = false;
+  std::vector<leadership_callback> watchers_;
+  std::optional<leadership_change> leadership_; ///< The last one that they have received.
 };
 
 } // namespace
 
 void awaited_outcome::tell(outcome how) {
-  auto then = std::exchange(then_, nullptr);
-  if (!then)
-    return;
-  try {
-    then(std::move(how));
-  } catch (const std::exception& failure) {
-    logs().error("event=callback_threw what={}", in_log_quotes(failure.what()));
-  } catch (...) {
-    logs().error("event=callback_threw what=\"no std::exception\"");
-  }
+  if (const auto then = std::exchange(then_, nullptr))
+    call_back(then, std::move(how));
 }
 
 node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,

@@ -35,13 +35,19 @@ struct call {
   std::shared_ptr<awaited_outcome> then;
 };
 
+/// The port calls it with the present leadership, and then at each change.
+struct leadership_callback {
+  std::function<void(const leadership_change&)> then;
+};
+
 /// Behind what has already arrived for a port: submits it together.
 struct submit_due {};
 
 /// A port, as a managed node sees it.
 using node_port_actor =
     port_actor::extend<caf::reacts_to<call>, caf::reacts_to<submit_due>, caf::reacts_to<submission_accepted>,
-                       caf::reacts_to<submission_answered>, caf::reacts_to<submission_refused>>;
+                       caf::reacts_to<submission_answered>, caf::reacts_to<submission_refused>,
+                       caf::reacts_to<leadership_callback>, caf::reacts_to<leadership_change>>;
 
 /// `open_port`, for those who call without being actors.
 [[nodiscard]] node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,
@@ -51,3 +57,4 @@ using node_port_actor =
 
 TROUPE_LOCAL_MESSAGE(call)
 TROUPE_LOCAL_MESSAGE(submit_due)
+TROUPE_LOCAL_MESSAGE(leadership_callback)

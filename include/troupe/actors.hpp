@@ -59,6 +59,9 @@ using peer_handle =
 /// optional: the port always answers by the peer's `client_deadline`.
 using port_actor = caf::typed_actor<caf::replies_to<carry_out>::with<outcome>, caf::replies_to<look_up>::with<outcome>>;
 
+/// Receives each change of a node's leader, role or members.
+using leadership_actor = caf::typed_actor<caf::reacts_to<leadership_change>>;
+
 } // namespace troupe
 
 TROUPE_BIND_RELEASED_FIELDS(submit);
@@ -90,3 +93,4 @@ TROUPE_LOCAL_MESSAGE(begin)
 TROUPE_LOCAL_MESSAGE(carry_out)
 TROUPE_LOCAL_MESSAGE(look_up)
 TROUPE_LOCAL_MESSAGE(outcome)
+TROUPE_LOCAL_MESSAGE(leadership_change)

@@ -146,6 +146,15 @@ struct peer_state {
                          longest_leader_silence)
 };
 
+/// Who leads, as one node knows it. A node that is cut off learns late that it leads no more. So this is no lock.
+struct leadership_change {
+  peer_id leader;                   ///< `nobody` if unknown.
+  term_number term;                 ///< The leader's. 0 without one.
+  std::string role;                 ///< This node's, as in `peer_state`.
+  bool is_leader = false;           ///< Whether this node leads.
+  std::vector<member_info> members; ///< The newest committed configuration.
+};
+
 /// Identifies a request that was lost, or whose reply was. Built from the request, and small enough to keep while that
 /// is in flight. See `report_lost`.
 struct lost_request {

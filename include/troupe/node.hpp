@@ -110,8 +110,8 @@ struct node_config {
 class node {
 public:
   /// Starts a node in its own actor system: recovers the data directory, listens, and takes part in Raft. A new cluster
-  /// first waits until all its members have met. Until then the node refuses operations as `no_leader`, and
-  /// `state().waits_for` says who is missing.
+  /// first waits until all its members have met, and `state().waits_for` says who is missing. Operations wait for the
+  /// node's first leader, each up to `options.client_deadline`.
   /// Throws `std::invalid_argument` for a bad configuration, `listen_error` if it cannot listen, and `tls_error` for
   /// unusable certificates. Throws another `std::runtime_error` if the data directory is in use, foreign, damaged or
   /// unreadable. `what()` says what to do. After a throw nothing is left running.
@@ -142,6 +142,19 @@ public:
 
   /// What this node's peer knows of itself: role, leader, term, indices.
   [[nodiscard]] peer_state state() const;
+
+  /// Calls `then` with the present leadership, and then at each change of leader, role or members, in order.
+  /// It runs on one of the node's threads, and must not block. The last call has the role "stopped".
+  /// A node that has stopped already never calls it.
+  void watch_leadership(std::function<void(const leadership_change&)> then);
+
+  /// Returns the leader as soon as this node knows one. Returns `nobody` after `timeout`, or if the node stops.
+  [[nodiscard]] peer_id wait_for_leader(duration timeout) const;
+
+  /// Hands this node's leadership to the voter `to`, or to any if that is `nobody`. Commands pause meanwhile.
+  /// The result is `done` once that node leads, and `not_done` if this node does not lead or `to` cannot.
+  /// It is `unknown` if another node has won, or none within `options.client_deadline`.
+  [[nodiscard]] change_result transfer(peer_id to = nobody);
 
   /// Changes the members, from any node, while the cluster serves. The result is there within `options.client_deadline`
   /// or so. `state().members` lists them.
