@@ -140,12 +140,13 @@ struct node::inside {
   node_config started_with;
   std::once_flag stopped;
 
-  inside(caf::actor_system* given, const node_config& config, std::shared_ptr<state_machine> machine)
+  inside(caf::actor_system* given, const node_config& config, std::shared_ptr<state_machine> machine,
+         const typed_parts::typed_interface* typed = nullptr)
       : system{given ? *given : own.emplace().system}, running{system, *files, options_of(config), std::move(machine),
                                                                config.on_end ? config.on_end : end_process},
-        peer{running.peer()}, port{spawn_port(system, placement::io, peer, {config.gather})},
+        peer{running.peer()}, port{spawn_port(system, placement::io, peer, {config.gather}, typed)},
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, started_with{config} {
-    caf::anon_send(governed(), keep_operations{.for_first_leader = true, .for_later_leaders = false});
+    caf::anon_send(governed(), keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
   }
 
   ~inside() { stop(); }
@@ -196,6 +197,10 @@ node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_
   require_machine(machine);
   inside_ = std::make_unique<inside>(&system, with_ticket(std::move(config)), std::move(machine));
 }
+
+node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine,
+           const typed_parts::typed_interface& typed)
+    : inside_{std::make_unique<inside>(&system, with_ticket(std::move(config)), std::move(machine), &typed)} {}
 
 node::~node() = default;
 

@@ -97,6 +97,15 @@ troupe_tests(peer LINK troupe_cores)
 troupe_tests(embedding CAF LINK troupe_actors troupe_app_cli CAF::io) # The program's parts make certificates.
 troupe_tests(library CAF LINK troupe_stage CAF::io)
 target_sources(library_tests PRIVATE embedding/world.cpp)
+add_test(NAME "Misuse of a replicated actor fails to compile, with a message that names the mistake"
+         COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/library/misuse/check.sh ${CMAKE_CXX_COMPILER}
+                 -I${PROJECT_SOURCE_DIR}/include -I${CAF_INCLUDE_DIR})
+set_tests_properties("Misuse of a replicated actor fails to compile, with a message that names the mistake"
+                     PROPERTIES LABELS library)
+# By hand: docs/embedding.md has the command.
+add_executable(typed_requests EXCLUDE_FROM_ALL bench/typed_requests.cpp)
+target_link_libraries(typed_requests PRIVATE troupe_actors)
+target_precompile_headers(typed_requests REUSE_FROM troupe_actors)
 # By hand, too: ninja -C build/dev idle_peers && build/dev/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)

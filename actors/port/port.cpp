@@ -5,6 +5,7 @@
 #include "actors/peer/handover.hpp"
 #include "actors/placement.hpp"
 #include "actors/port/request_batcher.hpp"
+#include "troupe/replicated.hpp"
 
 #include <exception>
 #include <unordered_map>
@@ -28,13 +29,61 @@ void call_back(const auto& then, auto&& argument) {
 
 class port_impl : public on_loop<node_port_actor::base> {
 public:
-  port_impl(caf::actor_config& config, peer_handle peer, const port_options& options)
-      : on_loop{config}, peer_{std::move(peer)}, batcher_{options.limits} {
+  port_impl(caf::actor_config& config, peer_handle peer, const port_options& options,
+            const typed_parts::typed_interface* typed)
+      : on_loop{config}, peer_{std::move(peer)}, batcher_{options.limits}, typed_{typed} {
     monitor(peer_);
-    set_down_handler([this](const caf::down_msg&) { lose_peer(); });
+    set_down_handler([this](const caf::down_msg& m) {
+      if (m.source == peer_.address())
+        lose_peer();
+    });
+    if (typed_ == nullptr)
+      return;
+    set_default_handler(caf::drop);
+    // Strangers hold this handle. Neither a client that is linked to it nor a stray error may end the node's port.
+    set_exit_handler([](caf::scheduled_actor*, caf::exit_msg&) {});
+    set_error_handler([](caf::scheduled_actor*, caf::error&) {});
+  }
+
+  /// CAF's `remote_actor` compares these with its handle's.
+  [[nodiscard]] std::set<std::string> message_types() const override {
+    return typed_ != nullptr ? typed_->message_types(home_system()) : on_loop::message_types();
   }
 
   behavior_type make_behavior() override {
+    auto own = own_handlers();
+    if (typed_ == nullptr)
+      return own;
+    const caf::behavior::impl_ptr both = caf::make_counted<typed_first>(*this, std::move(own.unbox()));
+    return {behavior_type::unsafe_init{}, caf::behavior{both}};
+  }
+
+  void on_exit() override {
+    lose_all();
+    watchers_.clear();
+    peer_ = nullptr;
+  }
+
+private:
+  /// Tries the typed requests before the port's own handlers. As a default handler it would cost a fifth more.
+  class typed_first final : public caf::detail::behavior_impl {
+  public:
+    typed_first(port_impl& port, caf::behavior rest) : port_{port}, rest_{std::move(rest)} {}
+
+    using behavior_impl::invoke;
+    caf::match_case::result invoke(caf::detail::invoke_result_visitor& result, caf::type_erased_tuple& m) override {
+      if (!port_.take_typed(m))
+        return rest_.as_behavior_impl()->invoke(result, m);
+      result(); // A promise has the reply.
+      return caf::match_case::match;
+    }
+
+  private:
+    port_impl& port_;
+    caf::behavior rest_;
+  };
+
+  behavior_type own_handlers() {
     return {
         [this](call& m) { take_in(m.what, m.content, std::move(m.then)); }, // First: CAF tries them in order.
         [this](const carry_out& m) { return promise(operation::command, m.command.view()); },
@@ -61,16 +110,14 @@ public:
     };
   }
 
-  void on_exit() override {
-    lose_all();
-    watchers_.clear();
-    peer_ = nullptr;
-  }
-
-private:
   using response = caf::typed_response_promise<outcome>;
-  /// Who awaits an operation: an actor that requested it, or a thread that called.
-  using caller = std::variant<response, std::shared_ptr<awaited_outcome>>;
+  struct typed_caller {
+    caf::response_promise promise;
+    caf::message (*decode_reply)(std::string_view answer);
+    const caf::actor_control_block* sender; ///< Null if it is anonymous.
+  };
+  /// Who awaits an operation: an actor that requested it, a thread that called, or a replicated actor's client.
+  using caller = std::variant<response, std::shared_ptr<awaited_outcome>, typed_caller>;
   struct operation_waiting {
     operation what = operation::command;
     caller who;
@@ -87,7 +134,30 @@ private:
     return later;
   }
 
-  void take_in(operation what, std::string_view content, caller who) {
+  /// Returns false for a message that is no typed request.
+  bool take_typed(const caf::type_erased_tuple& message) {
+    std::optional<typed_parts::encoded_request> request;
+    try {
+      request = typed_->encode(message);
+    } catch (const std::exception& failure) {
+      make_response_promise().deliver(caf::make_error(caf::sec::invalid_argument, std::string{failure.what()}));
+      return true;
+    }
+    if (!request)
+      return false;
+    // An actor expects its read to see the commands that it has sent before. So such a read follows them into the log.
+    const auto* sender = current_sender().get();
+    const bool is_logged = request->what == operation::command || last_commands_.contains(sender);
+    const auto before = last_operation_;
+    take_in(request->what, request->content, typed_caller{make_response_promise(), request->decode_reply, sender},
+            is_logged);
+    if (request->what == operation::command && last_operation_ != before)
+      last_commands_[sender] = last_operation_;
+    return true;
+  }
+
+  void take_in(operation asked, std::string_view content, caller who, bool is_logged = false) {
+    const auto what = is_logged ? operation::command : asked;
     const auto bytes = content.size() + entry_overhead_bytes;
     if (is_lost_)
       return tell(who, {refusal::stopped, {}});
@@ -98,7 +168,7 @@ private:
     const auto answer_bytes = what == operation::query ? batcher_.value_bytes() : 0;
     batcher_.begin(what, bytes, answer_bytes) += content;
     batcher_.end(what, everyone, ++last_operation_);
-    waiting_.emplace(last_operation_, operation_waiting{what, std::move(who)});
+    waiting_.emplace(last_operation_, operation_waiting{asked, std::move(who)});
     if (++gathered_ == enough_operations)
       submit_gathered();
     // Runs behind everything that is in the mailbox by now: what arrives together travels together.
@@ -136,6 +206,9 @@ private:
     auto found = waiting_.extract(number);
     if (!found)
       return;
+    if (const auto* typed = std::get_if<typed_caller>(&found.mapped().who))
+      if (const auto last = last_commands_.find(typed->sender); last != last_commands_.end() && last->second == number)
+        last_commands_.erase(last);
     // A read that was lost sight of has done nothing.
     if (how.refused == refusal::uncertain && found.mapped().what == operation::query)
       how.refused = is_lost_ ? refusal::stopped : refusal::no_leader;
@@ -145,8 +218,20 @@ private:
   static void tell(caller& who, outcome how) {
     if (auto* actor = std::get_if<response>(&who))
       actor->deliver(std::move(how));
+    else if (auto* typed = std::get_if<typed_caller>(&who))
+      reply(*typed, how);
     else
       std::get<std::shared_ptr<awaited_outcome>>(who)->tell(std::move(how));
+  }
+
+  static void reply(typed_caller& to, const outcome& how) try {
+    if (how.refused)
+      return to.promise.deliver(typed_parts::error_of(*how.refused));
+    if (auto message = to.decode_reply(how.answer); !message.empty() || !to.promise.async())
+      to.promise.deliver(std::move(message));
+  } catch (const std::exception& failure) {
+    const auto words = std::string{"the request has run, but its reply is unreadable: "} + failure.what();
+    to.promise.deliver(caf::make_error(caf::sec::runtime_error, words));
   }
 
   void add_watcher(leadership_callback watcher) {
@@ -172,6 +257,9 @@ private:
 
   peer_handle peer_;
   request_batcher batcher_;
+  const typed_parts::typed_interface* typed_;
+  /// For each sender of typed requests: its last command, until that has ended.
+  std::unordered_map<const caf::actor_control_block*, std::uint64_t> last_commands_;
   std::unordered_map<std::uint64_t, operation_waiting> waiting_;
   std::uint64_t last_operation_ = 0;
   std::size_t gathered_ = 0; ///< Operations taken in since the last try to submit.
@@ -189,8 +277,8 @@ void awaited_outcome::tell(outcome how) {
 }
 
 node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,
-                           const port_options& options) {
-  return spawn_at<port_impl, node_port_actor>(system, where, peer, options);
+                           const port_options& options, const typed_parts::typed_interface* typed) {
+  return spawn_at<port_impl, node_port_actor>(system, where, peer, options, typed);
 }
 
 port_actor open_port(caf::actor_system& system, const peer_handle& peer, placement where, port_options options) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "messages/protocol.hpp"
+#include "troupe/node.hpp"
 #include "troupe/peer.hpp"
 
 #include <functional>
@@ -49,9 +50,10 @@ using node_port_actor =
                        caf::reacts_to<submission_answered>, caf::reacts_to<submission_refused>,
                        caf::reacts_to<leadership_callback>, caf::reacts_to<leadership_change>>;
 
-/// `open_port`, for those who call without being actors.
+/// `open_port`, for those who call without being actors. With `typed`, it is also a replicated actor.
 [[nodiscard]] node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,
-                                         const port_options& options);
+                                         const port_options& options,
+                                         const typed_parts::typed_interface* typed = nullptr);
 
 } // namespace troupe
 

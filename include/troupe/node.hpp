@@ -31,6 +31,10 @@ class actor_system;
 
 namespace troupe {
 
+namespace typed_parts {
+struct typed_interface;
+}
+
 /// Why a running node must end.
 struct node_end {
   enum class reason {
@@ -175,6 +179,11 @@ public:
   /// What node_port.hpp's `port_of` hands out.
   struct inside;
   [[nodiscard]] const inside& internals() const { return *inside_; }
+
+protected:
+  /// For `replicated`: the port also takes the typed requests of `typed`, which must outlive the node.
+  node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine,
+       const typed_parts::typed_interface& typed);
 
 private:
   std::unique_ptr<inside> inside_;

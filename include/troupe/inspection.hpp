@@ -1,0 +1,257 @@
+/// \file
+/// Turns values into bytes and back, by CAF's `inspect`. replicated.hpp uses it for messages, replies and states.
+///
+/// The format is Troupe's own, so that logs outlive a version of CAF. It holds no names and no types:
+///
+///     numbers, enums, durations   little-endian, in their own width
+///     strings, containers         the size (7 bits a byte, lowest first), and then the elements
+///     optional, variant           a byte for "present" or the alternative, and then the value
+///     structs, tuples, arrays     the fields in order
+#pragma once
+
+#include <caf/error.hpp>
+#include <caf/meta/load_callback.hpp>
+#include <caf/meta/save_callback.hpp>
+
+#include <algorithm>
+#include <bit>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <ranges>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace troupe::typed_parts {
+
+template <class T, template <class...> class Template>
+inline constexpr bool is_instance = false;
+template <template <class...> class Template, class... Ts>
+inline constexpr bool is_instance<Template<Ts...>, Template> = true;
+
+/// Appends values to a string if `Saves`, and otherwise takes them from the front of a view.
+/// Throws `std::runtime_error` if bytes are missing, or if an `inspect` returns an error.
+template <bool Saves>
+class inspector {
+public:
+  using result_type = caf::error;
+  static constexpr bool reads_state = Saves;
+  static constexpr bool writes_state = !Saves;
+
+  explicit inspector(std::string& out) : out_{&out} {}
+  /// With `may_end_early`, the last fields of the outermost struct may be missing. They keep their values.
+  inspector(std::string_view in, bool may_end_early) : in_{in}, may_end_early_{may_end_early} {}
+
+  template <class... Ts>
+  caf::error operator()(Ts&&... fields) {
+    ++depth_;
+    (field(fields), ...);
+    --depth_;
+    return {};
+  }
+
+  template <class T>
+  void value(T& x) {
+    if constexpr (std::is_const_v<T>) {
+      static_assert(Saves, "troupe: inspect passes a const field, which cannot be loaded");
+      value(const_cast<std::remove_const_t<T>&>(x));
+    } else if constexpr (std::is_pointer_v<T> || requires { T::has_weak_ptr_semantics; }) {
+      static_assert(!sizeof(T*), "troupe: a pointer or actor handle cannot be replicated. Store a name instead");
+    } else if constexpr (std::is_arithmetic_v<T>) {
+      number(x);
+    } else if constexpr (std::is_same_v<T, std::string>) {
+      text(x);
+    } else if constexpr (requires { inspect(*this, x); }) {
+      check(inspect(*this, x));
+    } else if constexpr (std::is_enum_v<T>) {
+      by_way_of(x, static_cast<std::underlying_type_t<T>>(x));
+    } else if constexpr (is_instance<T, std::chrono::duration>) {
+      by_way_of(x, x.count());
+    } else if constexpr (is_instance<T, std::chrono::time_point>) {
+      by_way_of(x, x.time_since_epoch());
+    } else if constexpr (is_instance<T, std::optional>) {
+      optional(x);
+    } else if constexpr (is_instance<T, std::variant>) {
+      variant(x, std::make_index_sequence<std::variant_size_v<T>>{});
+    } else if constexpr (std::ranges::sized_range<T> && requires { x.clear(); }) {
+      container(x);
+    } else if constexpr (std::ranges::sized_range<T>) {
+      static_assert(
+          std::is_array_v<T> || requires { std::tuple_size<T>::value; },
+          "troupe: a view cannot be replicated. Use a type that owns its elements");
+      for (auto& each : x)
+        value(each);
+    } else if constexpr (is_instance<T, std::pair> || is_instance<T, std::tuple>) {
+      std::apply([this](auto&... each) { (this->value(each), ...); }, x);
+    } else {
+      static_assert(std::is_empty_v<T>,
+                    "troupe: this type has no inspect. Add one: "
+                    "template <class F> auto inspect(F& f, my_type& x) { return f(x.a, x.b); }");
+    }
+  }
+
+  [[nodiscard]] bool is_at_end() const { return in_.empty(); }
+
+private:
+  template <class T>
+  void field(T& x) {
+    using plain = std::remove_const_t<T>;
+    if constexpr (Saves ? caf::meta::is_save_callback<plain>::value : caf::meta::is_load_callback<plain>::value)
+      check(x.fun());
+    else if constexpr (!caf::meta::is_annotation<plain>::value)
+      if (Saves || !may_end_early_ || depth_ > 1 || !in_.empty())
+        value(x);
+  }
+
+  static void check(const caf::error& failure) {
+    if (failure)
+      throw std::runtime_error{"inspect has failed: " + to_string(failure)};
+  }
+
+  std::string_view take(std::size_t count) {
+    if (in_.size() < count)
+      throw std::runtime_error{"bytes are missing"};
+    const auto bytes = in_.substr(0, count);
+    in_.remove_prefix(count);
+    return bytes;
+  }
+
+  template <class T, class Plain>
+  void by_way_of(T& x, Plain plain) {
+    value(plain);
+    if constexpr (!Saves)
+      x = static_cast<T>(plain);
+  }
+
+  template <class T>
+  void number(T& x) {
+    static_assert(sizeof(T) <= 8, "troupe: a number of over 64 bits cannot be replicated");
+    if constexpr (std::is_floating_point_v<T>) {
+      auto bits = std::bit_cast<std::conditional_t<sizeof(T) == 4, std::uint32_t, std::uint64_t>>(x);
+      number(bits);
+      if constexpr (!Saves)
+        x = std::bit_cast<T>(bits);
+    } else if constexpr (Saves) {
+      char bytes[sizeof(T)];
+      for (std::size_t i = 0; i < sizeof(T); ++i)
+        bytes[i] = static_cast<char>(static_cast<std::uint64_t>(x) >> (8 * i));
+      out_->append(bytes, sizeof(T));
+    } else {
+      const auto bytes = take(sizeof(T));
+      std::uint64_t bits = 0;
+      for (std::size_t i = 0; i < sizeof(T); ++i)
+        bits |= std::uint64_t{static_cast<unsigned char>(bytes[i])} << (8 * i);
+      x = static_cast<T>(bits);
+    }
+  }
+
+  /// Returns `count` after saving it, or the loaded size.
+  std::size_t size(std::size_t count) {
+    if constexpr (Saves) {
+      auto left = count;
+      for (; left >= 0x80; left >>= 7)
+        out_->push_back(static_cast<char>(left | 0x80));
+      out_->push_back(static_cast<char>(left));
+      return count;
+    } else {
+      count = 0;
+      for (unsigned shift = 0; shift < 8 * sizeof count; shift += 7) {
+        const auto byte = static_cast<unsigned char>(take(1).front());
+        count |= std::size_t{byte & 0x7fU} << shift;
+        if (byte < 0x80)
+          return count;
+      }
+      throw std::runtime_error{"a size has no end"};
+    }
+  }
+
+  void text(std::string& x) {
+    const auto count = size(x.size());
+    if constexpr (Saves)
+      out_->append(x);
+    else
+      x = take(count);
+  }
+
+  template <class T>
+  void optional(std::optional<T>& x) {
+    bool is_present = x.has_value();
+    number(is_present);
+    if constexpr (!Saves)
+      is_present ? static_cast<void>(x.emplace()) : x.reset();
+    if (is_present)
+      value(*x);
+  }
+
+  template <class T, std::size_t... Is>
+  void variant(T& x, std::index_sequence<Is...>) {
+    const auto which = size(x.index());
+    if constexpr (!Saves)
+      if (!((which == Is && (x.template emplace<Is>(), true)) || ...))
+        throw std::runtime_error{"a variant has an unknown alternative"};
+    std::visit([this](auto& each) { this->value(each); }, x);
+  }
+
+  template <class T>
+  void container(T& x) {
+    const auto count = size(x.size());
+    if constexpr (!Saves) {
+      x.clear();
+      for (std::size_t i = 0; i < count; ++i) {
+        auto each = new_element<T>();
+        value(each);
+        x.insert(x.end(), std::move(each));
+      }
+    } else if constexpr (requires { typename T::hasher; }) {
+      // The order of a hash table depends on its history, and equal states must have equal bytes.
+      std::vector<std::string> sorted;
+      sorted.reserve(count);
+      for (const auto& each : x)
+        inspector{sorted.emplace_back()}.value(each);
+      std::ranges::sort(sorted);
+      for (const auto& each : sorted)
+        out_->append(each);
+    } else {
+      for (const typename T::value_type& each : std::as_const(x))
+        value(each);
+    }
+  }
+
+  template <class T>
+  static auto new_element() {
+    if constexpr (requires { typename T::mapped_type; })
+      return std::pair<typename T::key_type, typename T::mapped_type>{};
+    else
+      return typename T::value_type{};
+  }
+
+  std::string* out_ = nullptr;
+  std::string_view in_;
+  bool may_end_early_ = false;
+  unsigned depth_ = 0;
+};
+
+/// Appends the bytes of `x`.
+template <class T>
+void save_value(const T& x, std::string& out) {
+  inspector<true>{out}.value(x);
+}
+
+/// Throws `std::runtime_error` unless `bytes` are exactly one `T`.
+template <class T>
+[[nodiscard]] T load_value(std::string_view bytes, bool may_end_early = false) {
+  T x{};
+  inspector<false> in{bytes, may_end_early};
+  in.value(x);
+  if (!in.is_at_end())
+    throw std::runtime_error{"bytes are left over"};
+  return x;
+}
+
+} // namespace troupe::typed_parts

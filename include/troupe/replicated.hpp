@@ -1,0 +1,140 @@
+/// \file
+/// A replicated actor: a plain struct whose typed requests are replicated, durable and applied once.
+///
+///     struct counter {
+///       using messages = troupe::tags<troupe::tag<"add", add>, troupe::tag<"get", get>>;
+///       std::int64_t handle(const add& m) { return value += m.amount; } // A command.
+///       std::int64_t handle(const get&) const { return value; }         // A read.
+///       std::int64_t value = 0;
+///     };
+///     template <class F> auto inspect(F& f, counter& x) { return f(x.value); }
+///
+///     troupe::replicated<counter> replica{system, config};
+///     self->request(replica.actor(), caf::infinite, add{5}).then([](std::int64_t sum) {});
+///
+/// A handler returns its reply, nothing, or a `caf::expected` of either. It must be deterministic, and must not throw.
+/// docs/embedding.md has the rules.
+#pragma once
+
+#include "troupe/node_port.hpp"
+#include "troupe/replicated_machine.hpp"
+
+#include <caf/all.hpp>
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace troupe {
+
+/// The category of the errors with which a replicated actor refuses a request. Their code is a `refusal`.
+inline constexpr caf::atom_value refusal_category = caf::atom("troupe");
+
+/// Returns the refusal that an error stands for. Returns nothing for a handler's own errors, and for CAF's.
+[[nodiscard]] inline std::optional<refusal> refusal_in(const caf::error& error) {
+  if (!error || error.category() != refusal_category)
+    return std::nullopt;
+  return static_cast<refusal>(error.code());
+}
+
+/// Returns false if the failed request has certainly not run, and never will. Then it is safe to send it again.
+[[nodiscard]] inline bool may_have_run(const caf::error& error) {
+  return refusal_in(error).value_or(refusal::uncertain) == refusal::uncertain;
+}
+
+namespace typed_parts {
+
+/// A typed request as the log takes it.
+struct encoded_request {
+  operation what = operation::command;
+  std::string content;
+  caf::message (*decode_reply)(std::string_view answer) = nullptr;
+};
+
+/// What a node's port needs to act as a typed actor.
+struct typed_interface {
+  /// Returns nothing for a message outside the interface.
+  std::optional<encoded_request> (*encode)(const caf::type_erased_tuple& message);
+  std::set<std::string> (*message_types)(const caf::actor_system& system);
+};
+
+/// Returns an error of `refusal_category`, with `in_words` as its context.
+[[nodiscard]] caf::error error_of(refusal why);
+
+/// Returns `config` with what a replicated actor needs.
+[[nodiscard]] node_config for_replicated_actor(node_config config);
+
+template <class State, class List = typename State::messages>
+struct interface_of;
+
+template <class State, class... Tags>
+struct interface_of<State, tags<Tags...>> {
+  using machine = replicated_machine<State>;
+  using actor_type = caf::typed_actor<typename caf::replies_to<typename Tags::type>::template with<
+      typename machine::template reply_to<typename Tags::type>>...>;
+
+  template <class Message>
+  static caf::message decode_reply(std::string_view answer) {
+    auto reply = machine::template decode_reply<Message>(answer);
+    if (!reply)
+      return caf::make_message(std::move(reply.error()));
+    if constexpr (std::is_void_v<typename machine::template reply_to<Message>>)
+      return {};
+    else
+      return caf::make_message(std::move(*reply));
+  }
+
+  template <class Message>
+  static bool encode_as(const caf::type_erased_tuple& message, std::optional<encoded_request>& out) {
+    if (!message.match_element<Message>(0))
+      return false;
+    out.emplace(encoded_request{machine::template operation_of<Message>, {}, &decode_reply<Message>});
+    if constexpr (std::is_empty_v<Message>) // CAF stores an atom as another type.
+      out->content = machine::encode(Message{});
+    else
+      out->content = machine::encode(message.get_as<Message>(0));
+    return true;
+  }
+
+  static std::optional<encoded_request> encode(const caf::type_erased_tuple& message) {
+    std::optional<encoded_request> out;
+    static_cast<void>(message.size() == 1 && (encode_as<typename Tags::type>(message, out) || ...));
+    return out;
+  }
+
+  static std::set<std::string> message_types(const caf::actor_system& system) {
+    return system.message_types<actor_type>();
+  }
+
+  static constexpr typed_interface table{&encode, &message_types};
+};
+
+} // namespace typed_parts
+
+/// A node that replicates `State`, and serves it as a typed actor. Each host of the cluster makes one.
+template <class State>
+class replicated : public node {
+public:
+  /// Has one signature for each of `State::messages`. Converts to any typed handle with fewer.
+  using actor_type = typename typed_parts::interface_of<State>::actor_type;
+
+  /// Starts the node, and throws as `node` does. `system` must outlive it. The state begins as `State{}`.
+  /// It sets `config.max_feature_level` to 2, and an empty `config.options.wall_clock` to the system's clock.
+  replicated(caf::actor_system& system, node_config config)
+      : node{system, typed_parts::for_replicated_actor(std::move(config)),
+             std::make_shared<replicated_machine<State>>(), typed_parts::interface_of<State>::table} {}
+
+  /// Returns this host's handle, which may be published. The actor ends when the node stops.
+  /// Each request gets its reply or an error by about `options.client_deadline`; see `may_have_run`.
+  /// One sender's commands run in order unless one is refused, and its reads see them.
+  [[nodiscard]] actor_type actor() const { return caf::actor_cast<actor_type>(port_of(*this)); }
+
+private:
+  // Bytes that are no message would stop every replica.
+  using node::read;
+  using node::submit;
+};
+
+} // namespace troupe
