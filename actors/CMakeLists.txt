@@ -11,6 +11,7 @@ set(actors
     persister/disk_worker.cpp
     applier/applier.cpp
     port/port.cpp
+    port/courier.cpp
     port/typed_requests.cpp
     loop/event_loop.cpp
     link/dialer.cpp

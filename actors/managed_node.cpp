@@ -2,6 +2,7 @@
 #include "actors/members/tickets.hpp"
 #include "actors/peer/handover.hpp"
 #include "actors/peer/validate.hpp"
+#include "actors/port/courier.hpp"
 #include "actors/port/port.hpp"
 #include "actors/running_node.hpp"
 #include "persistence/file_system.hpp"
@@ -131,10 +132,12 @@ struct node::inside {
   std::unique_ptr<file_system> files = real_file_system();
   std::optional<own_system> own;
   caf::actor_system& system;
+  bool has_agenda;
   running_node running;
   peer_actor peer;
   node_port_actor port;
   port_actor public_port;
+  caf::actor courier; ///< Null without an agenda.
   std::string bound;
   acceptor_actor acceptor;
   node_config started_with;
@@ -142,11 +145,13 @@ struct node::inside {
 
   inside(caf::actor_system* given, const node_config& config, std::shared_ptr<state_machine> machine,
          const typed_parts::typed_interface* typed = nullptr)
-      : system{given ? *given : own.emplace().system}, running{system, *files, options_of(config), std::move(machine),
-                                                               config.on_end ? config.on_end : end_process},
+      : system{given ? *given : own.emplace().system}, has_agenda{machine->effects_and_timers() != nullptr},
+        running{system, *files, options_of(config), std::move(machine), config.on_end ? config.on_end : end_process},
         peer{running.peer()}, port{spawn_port(system, placement::io, peer, {config.gather}, typed)},
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, started_with{config} {
     caf::anon_send(governed(), keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
+    if (has_agenda)
+      courier = spawn_courier(system, governed(), config.options.client_deadline);
   }
 
   ~inside() { stop(); }
@@ -159,8 +164,11 @@ struct node::inside {
       running.await_end();
       // The port hears of the peer's end, and answers what still waits.
       caf::scoped_actor self{system};
-      self->monitor(port);
-      self->receive([](const caf::down_msg&) {});
+      for (const auto& each : {caf::actor_cast<caf::actor>(port), courier})
+        if (each) {
+          self->monitor(each);
+          self->receive([](const caf::down_msg&) {});
+        }
     });
   }
 
@@ -292,6 +300,16 @@ void watch_leadership(const node& node, leadership_actor listener) {
   if (!listener)
     throw std::invalid_argument{"watch_leadership: there is no listener"};
   caf::anon_send(node.internals().governed(), add_leadership_listener{std::move(listener)});
+}
+
+void deliver_effects(const node& node, const effect_actor& receiver) {
+  typed_parts::deliver_effects(node, caf::actor_cast<caf::actor>(receiver), effect_receiver{}.translate);
+}
+
+void typed_parts::deliver_effects(const node& node, caf::actor receiver, caf::message (*translate)(const effect&)) {
+  if (!node.internals().courier)
+    throw std::invalid_argument{"deliver_effects: the state machine has no agenda; override effects_and_timers"};
+  caf::anon_send(node.internals().courier, effect_receiver{std::move(receiver), translate});
 }
 
 } // namespace troupe

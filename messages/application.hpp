@@ -2,6 +2,7 @@
 /// What a peer says to its applier, and hears.
 #pragma once
 
+#include "messages/effects.hpp"
 #include "messages/node_sessions.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/storage.hpp"
@@ -40,6 +41,7 @@ struct applied {
   feature_level level = 1; ///< In force at `up_to`.
   /// The state machine's, if it can be raised at that level.
   std::optional<std::int64_t> time_offset = {};
+  std::shared_ptr<const agenda_report> agenda = {}; ///< Null if the state machine has no agenda.
 };
 
 /// An actor, as a core holds it. Only actors look inside (actors/answering.hpp).
@@ -89,6 +91,7 @@ struct answer_queries {
   log_index at;
   awaiting who;
   entry_block block;
+  std::int64_t log_time = 0; ///< By this node's clock. Timers that are due by then fire first.
 };
 
 /// The state is to be that snapshot's from here on.

@@ -20,7 +20,7 @@ constexpr std::size_t checksum_bytes = 4;
 constexpr std::size_t most_section_bytes = std::size_t{64} << 20;
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 
-enum class section : std::uint8_t { configuration = 1, sessions = 2, removed = 3, level = 4, members = 5 };
+enum class section : std::uint8_t { configuration = 1, sessions = 2, removed = 3, level = 4, members = 5, agenda = 6 };
 
 std::uint32_t content_version_at(feature_level level) {
   return level < 2 ? 1 : 2;
@@ -54,9 +54,18 @@ std::optional<wire_reader> take_section(wire_reader& in, section type) {
   return in.sound() ? std::optional{wire_reader{content}} : std::nullopt;
 }
 
-std::optional<snapshot_head> decode_sections(std::string_view bytes) {
+bool is_next(wire_reader in, section type) {
+  return in.left() > 0 && in.take<std::uint8_t>() == static_cast<std::uint8_t>(type);
+}
+
+/// A head whose agenda is not read yet.
+struct decoded_sections : snapshot_head {
+  std::uint64_t agenda_bytes = 0;
+};
+
+std::optional<decoded_sections> decode_sections(std::string_view bytes) {
   wire_reader in{bytes};
-  snapshot_head head;
+  decoded_sections head;
   auto members = take_section(in, section::configuration);
   if (!members)
     return std::nullopt;
@@ -74,10 +83,16 @@ std::optional<snapshot_head> decode_sections(std::string_view bytes) {
   if (!version)
     return std::nullopt;
   head.level = version->take<std::uint32_t>();
-  if (in.left() > 0) {
+  if (is_next(in, section::members)) {
     auto changed = take_section(in, section::members);
     head.changed_members = changed ? decode_membership(changed->take_bytes(changed->left())) : std::nullopt;
     if (!head.changed_members)
+      return std::nullopt;
+  }
+  if (is_next(in, section::agenda)) {
+    auto size = take_section(in, section::agenda);
+    head.agenda_bytes = size ? size->take<std::uint64_t>() : 0;
+    if (!size || !size->complete())
       return std::nullopt;
   }
   const bool is_whole = members->complete() && sessions->complete() && removed->complete() && version->complete();
@@ -109,9 +124,14 @@ std::string encode(const snapshot_head& head) {
   put_section(sections, section::level, version);
   if (head.changed_members)
     put_section(sections, section::members, encode(*head.changed_members));
+  if (!head.agenda.empty()) {
+    std::string size;
+    wire_writer{size}.put(std::uint64_t{head.agenda.size()});
+    put_section(sections, section::agenda, size);
+  }
   std::string bytes{magic};
   wire_writer{bytes}.put(content_version_at(head.level)).put(static_cast<std::uint32_t>(sections.size()));
-  return bytes + sections;
+  return bytes + sections + head.agenda;
 }
 
 std::size_t missing_head_bytes(std::string_view first_bytes) {
@@ -181,9 +201,16 @@ snapshot_state::snapshot_state(std::shared_ptr<snapshot_reader> reader) : reader
     refuse(what, "lacks a mandatory section: members, sessions, removed members or feature level");
   if (version != content_version_at(head->level))
     refuse(what, "has a feature level that does not fit its content version");
-  head_ = std::move(*head);
-  checksum_ = crc32c(sections, crc32c(begin));
   at_ = before_sections + size;
+  if (head->agenda_bytes > what.size_bytes - at_ - checksum_bytes)
+    refuse(what, "claims more effects and timers than it has bytes");
+  checksum_ = crc32c(sections, crc32c(begin));
+  if (head->agenda_bytes > 0) {
+    head->agenda = reader_->read(at_, static_cast<std::size_t>(head->agenda_bytes));
+    checksum_ = crc32c(head->agenda, checksum_);
+    at_ += head->agenda_bytes;
+  }
+  head_ = *std::move(head);
 }
 
 std::string snapshot_state::next_chunk() {

@@ -13,6 +13,8 @@
 ///           3  removed members: u32 count | u64 peer...   (always 0: section 5 has them)
 ///           4  feature level: u32, 1 in content version 1
 ///           5  the members with disks and addresses (membership.hpp), only once there is a configuration entry
+///           6  u64 bytes of the agenda, only if the state machine has one
+///      .  the agenda (messages/agenda.cpp), which may be larger than any head
 ///      .  the state, as the state machine saved it
 ///     -4  u32      CRC-32C of everything before
 #pragma once
@@ -37,9 +39,11 @@ struct snapshot_head {
   feature_level level = 1;
   std::optional<membership> changed_members = {};
   session_table sessions = {};
+  std::string agenda = {}; ///< Encoded. Empty if there is none.
   friend bool operator==(const snapshot_head&, const snapshot_head&) = default;
 };
 
+/// Returns the head, and the agenda behind it.
 [[nodiscard]] std::string encode(const snapshot_head& head);
 
 /// How many more bytes the head needs, after the `first_bytes` of a snapshot. Ask again after reading them, until it is

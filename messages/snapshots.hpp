@@ -78,6 +78,7 @@ struct state_built {
   std::string trouble;
   feature_level level = 1; ///< Of the snapshot, if its head was read.
   session_table sessions = {};
+  std::string agenda = {}; ///< Encoded. Empty if the snapshot has none.
 };
 
 /// The view. `index` is the last entry in it. None, if a snapshot took the state's place before its turn came.
@@ -87,6 +88,7 @@ struct state_view_taken {
   std::shared_ptr<state_view> view;
   feature_level level = 1; ///< In force at `index`.
   session_table sessions = {};
+  std::string agenda = {}; ///< Encoded. Empty if the state machine has none.
 };
 
 /// A view is to become a snapshot.

@@ -96,7 +96,7 @@ troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer LINK troupe_cores)
 troupe_tests(embedding CAF LINK troupe_actors troupe_app_cli CAF::io) # The program's parts make certificates.
 troupe_tests(library CAF LINK troupe_stage CAF::io)
-target_sources(library_tests PRIVATE embedding/world.cpp)
+target_sources(library_tests PRIVATE embedding/world.cpp support/seeds.cpp)
 add_test(NAME "Misuse of a replicated actor fails to compile, with a message that names the mistake"
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/library/misuse/check.sh ${CMAKE_CXX_COMPILER}
                  -I${PROJECT_SOURCE_DIR}/include -I${CAF_INCLUDE_DIR})

@@ -1,5 +1,6 @@
 #include "actors/applier/applier_core.hpp"
 
+#include "actors/applier/timers.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/text.hpp"
 
@@ -59,12 +60,27 @@ void applier_core::answer(answered_portion<awaiting> portion) {
 
 // A service gets more only when it is through, so its mailbox never holds more than the peer hands on at a time.
 void applier_core::advance(entries& batch) {
+  pass_time(batch);
   if (!batch.is_done()) {
     const auto place = batch.take_place();
     place ? execute(*place) : apply_commands(batch);
   }
-  if (batch.is_done() && out_.failure.empty())
+  if (batch.is_done() && out_.failure.empty()) {
+    pass_time(batch);
     finish_front();
+  }
+}
+
+// Time rises only where a leader's batch begins. So timers fire at the same index, however the batches were cut.
+void applier_core::pass_time(const entries& batch) {
+  if (agenda_ == nullptr || (TROUPE_MUTANT(G5) && !batch.is_done()))
+    return;
+  const auto next = batch.is_done() ? batch.last() : batch.next_index();
+  for (timed_ = std::max(timed_, batch.batches().front().first().before()); timed_ < next;) {
+    const auto& stamped = batch.batch_of(timed_.next());
+    fire_timers(*machine_, *agenda_, {timed_.next(), stamped.term(), stamped.leader_time(), 0, {}, level_});
+    timed_ = stamped.last();
+  }
 }
 
 // A repeated command gets no answer. Its node is a replica too, and has the answer of the copy that ran.
@@ -73,7 +89,10 @@ void applier_core::apply_commands(entries& batch) {
   const auto next = sessions_.judge(batch.next_term());
   const bool runs = next.what == verdict::next || next.what == verdict::unnumbered;
   const bool is_own = next.what == verdict::next && next.id == own_.id && next.first + next.count > own_.first;
-  auto portion = runs ? batch.advance(*machine_, level_, next.count, is_own) : batch.skip(next.count);
+  std::size_t most = next.count;
+  if (agenda_ != nullptr && !TROUPE_MUTANT(G5))
+    most = std::min<std::size_t>(most, timed_.next() - batch.next_index());
+  auto portion = runs ? batch.advance(*machine_, level_, most, is_own) : batch.skip(most);
   sessions_.pass(next, portion.commands);
   if (is_own) {
     turn_.answer_bytes += portion.answers.size_bytes();
@@ -89,6 +108,8 @@ void applier_core::apply_commands(entries& batch) {
 void applier_core::execute(const entry_view& entry) {
   if (entry.kind == entry_kind::session && level_ >= 2)
     open_header(entry);
+  else if (entry.kind == entry_kind::no_op)
+    acknowledge_effects(entry);
   else if (entry.kind == entry_kind::state_hash)
     compare_hashes(entry);
   else if (entry.kind == entry_kind::level)
@@ -105,6 +126,11 @@ void applier_core::open_header(const entry_view& entry) {
     sessions_.open(*header, std::get<entries>(work_.front()).batch_of(entry.index).term());
   else
     fail("entry " + text(entry.index) + " holds a session that this program cannot read. Run a newer release");
+}
+
+void applier_core::acknowledge_effects(const entry_view& entry) {
+  if (agenda_ != nullptr)
+    agenda_->acknowledge(decode_acknowledgement(entry.content));
 }
 
 void applier_core::raise_level(const entry_view& entry) {
@@ -139,7 +165,8 @@ void applier_core::finish_front() {
   applied_ = batch != nullptr ? batch->last() : std::get<load_snapshot>(work_.front()).what.at.index;
   const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
   const auto offset = level_ >= 2 ? machine_->time_offset() : std::nullopt;
-  out_.to_peer.emplace_back(applied{group_, applied_, batch != nullptr ? batch->bytes() : 0, hashed, level_, offset});
+  const auto bytes = batch != nullptr ? batch->bytes() : 0;
+  out_.to_peer.emplace_back(applied{group_, applied_, bytes, hashed, level_, offset, report_agenda()});
   if (tip_ && batch != nullptr) {
     tip_->add(batch->batches());
     drop_old_tip();
@@ -147,6 +174,15 @@ void applier_core::finish_front() {
   work_.pop_front();
   while (!held_.empty() && held_.begin()->first <= applied_)
     handle(std::move(held_.extract(held_.begin()).mapped()));
+}
+
+std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
+  if (agenda_ == nullptr)
+    return nullptr;
+  const auto& all = agenda_->effects();
+  const auto end = all.begin() + static_cast<std::ptrdiff_t>(std::min(all.size(), agenda_report::most_effects));
+  return std::make_shared<agenda_report>(
+      agenda_report{agenda_->next_due(), agenda_->effect_bytes(), {all.begin(), end}});
 }
 
 // Every node hashes its state at this entry. The entry also says what the leader had at an earlier one.
@@ -159,8 +195,10 @@ void applier_core::compare_hashes(const entry_view& place) {
                                + std::to_string(mine.hash) + ", the leader's " + std::to_string(claim->hash)
                                + "): it was damaged in memory, or the state machine is not deterministic. A restart "
                                  "builds it anew from snapshot and log"};
-  if (const auto hash = machine_->state_hash())
-    hashes_.push_back({place.index, *hash ^ (sessions_.empty() ? 0 : crc32c(sessions_.encode()))});
+  if (const auto hash = machine_->state_hash()) {
+    const auto of_sessions = sessions_.empty() ? 0 : crc32c(sessions_.encode());
+    hashes_.push_back({place.index, *hash ^ of_sessions ^ (agenda_ != nullptr ? agenda_->checksum() : 0)});
+  }
   if (hashes_.size() > remembered)
     hashes_.pop_front();
 }
@@ -170,7 +208,10 @@ void applier_core::compare_hashes(const entry_view& place) {
 // A read waits until its index is applied: those entries may still be coming from the disk.
 void applier_core::handle(answer_queries request) {
   if (request.at <= applied_ || TROUPE_MUTANT(Q5)) {
-    work_.emplace_back(queries{std::move(request.block), std::move(request.who)});
+    if (agenda_ != nullptr)
+      work_.emplace_back(std::move(request));
+    else
+      work_.emplace_back(queries{std::move(request.block), std::move(request.who)});
   } else if (held_.size() >= max_held_) {
     out_.replies.push_back({request.who, refusal::busy});
   } else {
@@ -194,6 +235,18 @@ void applier_core::handle(held_due) {
 void applier_core::wake_at(instant due) {
   if (!std::exchange(is_held_timer_set_, true))
     out_.held_due_at = due;
+}
+
+// A read must not show what a due timer would have ended. The leader appends an entry for that timer.
+void applier_core::advance(answer_queries& request) {
+  auto next = std::move(request);
+  work_.pop_front();
+  if (const auto due = agenda_->next_due(); due && *due <= next.log_time && !TROUPE_MUTANT(G6)) {
+    next.at = applied_.next();
+    handle(std::move(next));
+  } else {
+    work_.emplace_front(queries{std::move(next.block), std::move(next.who)});
+  }
 }
 
 void applier_core::advance(queries& batch) {
@@ -238,8 +291,8 @@ void applier_core::drop_old_tip() {
 // -- snapshots -------------------------------------------------------------------------------------------------------
 
 void applier_core::advance(take_state_view) {
-  out_.to_peer.emplace_back(
-      state_view_taken{group_, TROUPE_MUTANT(P9) ? applied_.before() : applied_, machine_->save(), level_, sessions_});
+  out_.to_peer.emplace_back(state_view_taken{group_, TROUPE_MUTANT(P9) ? applied_.before() : applied_, machine_->save(),
+                                             level_, sessions_, agenda_ != nullptr ? agenda_->encode() : ""});
   work_.pop_front();
 }
 
@@ -252,8 +305,11 @@ void applier_core::advance(const load_snapshot& request) {
       out_.build = {group_, request.what, machine_};
     return;
   }
+  auto loaded = load_agenda(std::exchange(built_.agenda, {}), agenda_ != nullptr);
   if (!TROUPE_MUTANT(S7))
     built_.state->take_place();
+  if (agenda_ != nullptr)
+    *agenda_ = std::move(loaded);
   out_.old_state = std::exchange(built_.state, nullptr);
   level_ = built_.level;
   sessions_ = std::move(built_.sessions);
@@ -291,6 +347,8 @@ void applier_core::abandon_front(refusal for_queries) {
     out_.to_peer.emplace_back(applied{group_, applied_, batch->bytes()});
   } else if (const auto* reads = std::get_if<queries>(&work_.front())) {
     out_.replies.push_back({reads->unanswered(), for_queries});
+  } else if (const auto* request = std::get_if<answer_queries>(&work_.front())) {
+    out_.replies.push_back({request->who, for_queries});
   } else if (std::holds_alternative<take_state_view>(work_.front())) {
     out_.to_peer.emplace_back(state_view_taken{group_, {}, nullptr});
   } else if (std::holds_alternative<evaluation_workload>(work_.front())) {
@@ -306,6 +364,7 @@ void applier_core::handle(stop_peer) {
     out_.replies.push_back({each.who, refusal::stopped});
   out_.to_peer.clear();
   tip_.reset();
+  agenda_ = nullptr;
   machine_ = service_ = nullptr;
   built_ = {};
 }

@@ -53,7 +53,7 @@ private:
   class service_machine;
   using entries = entries_workload<awaiting>;
   using queries = query_workload<awaiting>;
-  using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload>;
+  using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload, answer_queries>;
 
   void handle(apply_entries request) {
     own_ = request.own;
@@ -73,6 +73,9 @@ private:
   void advance(entries& batch);
   void apply_commands(entries& batch);
   void advance(queries& batch);
+  void advance(answer_queries& request);
+  void pass_time(const entries& batch);
+  [[nodiscard]] std::shared_ptr<const agenda_report> report_agenda() const;
   void advance(const load_snapshot& request);
   void advance(take_state_view);
   void advance(evaluation_workload& block);
@@ -81,6 +84,7 @@ private:
   void answer(answered_portion<awaiting> portion);
   void execute(const entry_view& entry);
   void open_header(const entry_view& entry);
+  void acknowledge_effects(const entry_view& entry);
   void raise_level(const entry_view& entry);
   void set_time_back(const entry_view& entry);
   void compare_hashes(const entry_view& place);
@@ -92,6 +96,8 @@ private:
   group_id group_;
   std::shared_ptr<service_machine> service_; ///< Null without a service.
   std::shared_ptr<state_machine> machine_;
+  agenda* agenda_ = machine_->effects_and_timers(); ///< May be null.
+  log_index timed_;                                 ///< The agenda has the time of this entry.
   std::size_t max_held_;
   feature_level supported_;
   feature_level level_ = 1; ///< In force behind the last entry that was executed.

@@ -1,5 +1,6 @@
 #include "actors/applier/tip.hpp"
 
+#include "actors/applier/timers.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/mutant.hpp"
 
@@ -68,6 +69,8 @@ bool tip::append(const entry_view& entry, const evaluate_entries& asked, entry_b
 std::optional<command> tip::admit(const entry_view& entry, term_number term, std::int64_t time) {
   using verdict = session_table::verdict;
   command one{entry.index, term, time, 0, entry.content, level_, false};
+  if (auto* its_agenda = fork_->effects_and_timers())
+    fire_timers(*fork_, *its_agenda, one);
   if (entry.kind == entry_kind::command) {
     const auto next = sessions_.judge(term);
     sessions_.pass(next, 1);

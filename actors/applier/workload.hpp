@@ -23,9 +23,9 @@ namespace troupe {
 
 constexpr std::size_t most_at_once = 256;
 
-/// Whether the applier has nothing to do at an entry of this kind. A kind of a later release is never skipped.
-[[nodiscard]] constexpr bool is_skipped(entry_kind kind) {
-  return kind == entry_kind::no_op || kind == entry_kind::configuration;
+/// Whether the applier has nothing to do at this entry. A kind of a later release is never skipped.
+[[nodiscard]] constexpr bool is_skipped(const entry_view& entry) {
+  return (entry.kind == entry_kind::no_op && entry.content.empty()) || entry.kind == entry_kind::configuration;
 }
 
 /// Answers for one who awaits them.
@@ -58,7 +58,7 @@ public:
         if (entry.kind == entry_kind::command)
           add({entry.index, batch.term(), batch.leader_time(), 0, entry.content},
               is_awaited ? &waiting_[who] : nullptr);
-        else if (!is_skipped(entry.kind))
+        else if (!is_skipped(entry))
           add(entry);
       }
     }
@@ -75,6 +75,11 @@ public:
   /// Returns the batch that holds the entry at `index`, which must be one of these.
   [[nodiscard]] const entry_batch& batch_of(log_index index) const {
     return *std::ranges::lower_bound(batches_, index, {}, &entry_batch::last);
+  }
+
+  /// Returns the index of the next entry that is not skipped. Must not be done.
+  [[nodiscard]] log_index next_index() const {
+    return runs_[run_].place ? runs_[run_].place->index : commands_[next_].index;
   }
 
   /// Returns the next entry if it is for the applier itself, and passes it. Must not be done.

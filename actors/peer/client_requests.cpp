@@ -71,7 +71,7 @@ void client_requests::handle(client_batch batch) {
   if (batch.reads_locally() && batch.reads.what == read_policy::kind::stale) {
     peer_.emit(client_reply{batch.who}); // If this one has to wait, the next one may not have to.
     if (const auto at = peer_.core.confirmed_at(peer_.now); at && peer_.now - *at <= batch.reads.max_age)
-      return peer_.emit(answer_queries{peer_.state.commit, batch.who, batch.block});
+      return peer_.emit(answer_queries{peer_.state.commit, batch.who, batch.block, peer_.log_time()});
   }
   kept_.empty() && !awaits_earlier() ? offer(std::move(batch)) : keep(std::move(batch));
 }
@@ -90,7 +90,8 @@ std::optional<refusal> client_requests::propose(const entry_block& block) {
   const auto& limits = options_.limits;
   const auto bytes = block.payload.size();
   if (peer_.core.is_leader() && proposed_bytes(block) <= limits.proposal_bytes
-      && !unapplied_.has_room(bytes, limits.uncommitted_bytes + limits.apply_backlog_bytes))
+      && (peer_.has_too_many_effects
+          || !unapplied_.has_room(bytes, limits.uncommitted_bytes + limits.apply_backlog_bytes)))
     return refusal::busy;
   const bool has_requests = peer_.machine && holds_requests(*peer_.machine, block);
   const auto why = peer_.core.step(raft_event::propose{block, has_requests}, peer_.now).refused;
@@ -155,7 +156,7 @@ void client_requests::handle(const raft_output& out) {
   }
   for (const auto& read : out.confirmed_reads) {
     if (auto batch = take_read(read.ticket); !asks_for_index(batch)) {
-      peer_.emit(answer_queries{read.at, std::move(batch.who), std::move(batch.block)});
+      peer_.emit(answer_queries{read.at, std::move(batch.who), std::move(batch.block), peer_.log_time()});
     } else {
       answer_list position;
       wire_writer{position.bytes}.put(peer_.state.term().value()).put(read.at.value());

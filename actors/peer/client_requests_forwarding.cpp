@@ -79,7 +79,7 @@ void client_requests::answer_applied_reads() {
     return each.index_asked_at && !waits;
   };
   for (auto& each : forwarded_.take_if(is_ready))
-    peer_.emit(answer_queries{*each.index, std::move(each.who), std::move(each.block)});
+    peer_.emit(answer_queries{*each.index, std::move(each.who), std::move(each.block), peer_.log_time()});
 }
 
 // This node lags, or the leader is too old to name an index.

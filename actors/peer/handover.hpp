@@ -25,9 +25,17 @@ struct add_leadership_listener {
   leadership_actor listener;
 };
 
+using effects_listener = caf::typed_actor<caf::reacts_to<effects_due>>;
+
+/// The courier receives effects while this peer leads, and reports each with `effect_done`.
+struct set_courier {
+  effects_listener courier;
+};
+
 /// A peer, as its node's program sees it.
 using governed_peer = caf::typed_actor<caf::replies_to<hand_over>::with<std::string>, caf::reacts_to<keep_operations>,
-                                       caf::reacts_to<watch_leader>, caf::reacts_to<add_leadership_listener>>;
+                                       caf::reacts_to<watch_leader>, caf::reacts_to<add_leadership_listener>,
+                                       caf::reacts_to<set_courier>, caf::reacts_to<effect_done>>;
 
 } // namespace troupe
 
@@ -36,3 +44,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::keep_operations)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::leader_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch_leader)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::add_leadership_listener)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::set_courier)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::effects_due)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::effect_done)

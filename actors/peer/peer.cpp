@@ -43,6 +43,7 @@ public:
             on<forward_reply>(),
             on<evaluation_begun>(),
             on<entries_evaluated>(),
+            on<effect_done>(),
             on<request_vote>(),
             on<vote_reply>(),
             on<install_snapshot>(),
@@ -75,6 +76,7 @@ public:
             [this](const watch_level& m) { send(level_listeners_.emplace_back(m.listener), core_->levels()); },
             [this](const watch_leader& m) { send(leader_listener_ = m.listener, leader_changed{core_->leader()}); },
             [this](const add_leadership_listener& m) { add_listener(m.listener); },
+            [this](const set_courier& m) { courier_ = m.courier, step(courier_ready{}); },
             [this](want_level m) {
               auto asker = level_askers_[++last_asker_] = make_response_promise<level_outcome>();
               step(level_asked{last_asker_, m.level});
@@ -105,6 +107,7 @@ public:
     level_listeners_.clear();
     leader_listener_ = nullptr;
     leadership_listeners_.clear();
+    courier_ = nullptr;
     watchers_ = {};
     parts_ = {};
   }
@@ -169,6 +172,7 @@ private:
     for (const auto& each : level_listeners_)
       send(each, levels);
   }
+  void carry_out(effects_due& m) { send(courier_, std::move(m)); }
   void carry_out(const fact& line) { log_fact(parts_.self, parts_.group, line); }
   void carry_out(const fatal_error& error) { parts_.on_fatal(error.words); }
   void carry_out(const membership& members) {
@@ -229,6 +233,7 @@ private:
   std::vector<level_listener> level_listeners_;
   std::map<std::uint64_t, caf::typed_response_promise<level_outcome>> level_askers_;
   leader_listener leader_listener_;
+  effects_listener courier_;
   std::vector<leadership_actor> leadership_listeners_;
   peer_core::leadership_key notified_; ///< What they have received last.
   std::uint64_t last_asker_ = 0;

@@ -45,9 +45,10 @@ struct fatal_error {
 };
 
 /// A `membership` says that this configuration is committed. A `flush` is to come back behind what is in the mailbox.
-using peer_action = std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply,
-                                 start_replicator, stop_replicator, to_replicator, set_timer, raft_event::flush,
-                                 membership, change_ended, make_promise, level_state, level_reply, fact, fatal_error>;
+using peer_action =
+    std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply, start_replicator,
+                 stop_replicator, to_replicator, set_timer, raft_event::flush, membership, change_ended, make_promise,
+                 level_state, level_reply, effects_due, fact, fatal_error>;
 
 struct peer_output {
   std::vector<peer_action> actions; ///< To be carried out in this order.
@@ -61,6 +62,10 @@ struct peer_context {
   instant now{};
   peer_output out = {};
   std::shared_ptr<const state_machine> machine = {}; ///< Only for `needs_evaluation`. May be null.
+  bool has_too_many_effects = false;                 ///< See `peer_options::effect_bytes`.
+
+  /// Returns the time that an entry would get now, as far as this peer knows.
+  [[nodiscard]] std::int64_t log_time() const { return state.clock.stamp(state.log.last_time(), now); }
 
   void emit(auto action) {
     out.actions.reserve(4);

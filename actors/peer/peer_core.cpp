@@ -47,12 +47,14 @@ void peer_core::pass_on(raft_output& out) {
 // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
 peer_output peer_core::finish_step() {
   session_.send();
+  if (const auto entry = agenda_.advance())
+    agenda_.note_proposed(!run_raft(raft_event::propose{*entry}).refused);
   while (const auto entries = evaluations_.advance(feed_.fed_index()))
     run_raft(*entries);
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
   const auto due = std::min({raft_.next_deadline(), requests_.deadline(), session_.deadline(), levels_.deadline(),
-                             changes_.is_empty() ? instant::max() : changes_due_});
+                             agenda_.deadline(), changes_.is_empty() ? instant::max() : changes_due_});
   if (due < timer_due_) {
     timer_due_ = due;
     const auto after = std::max(due - peer_.now, duration::zero());
@@ -288,6 +290,7 @@ void peer_core::pass_on(const level_agreement::output& out) {
 // Now and then the leader has everyone hash the state. The entry also tells its own hash of the time before.
 void peer_core::handle(const applied& report) {
   raft_.set_applied(report.up_to, report.time_offset);
+  agenda_.handle(report);
   feed_.handle(report);
   snapshots_.handle(report);
   if (report.level > levels_.state().in_force || !levels_.is_settled())

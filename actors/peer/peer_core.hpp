@@ -2,6 +2,7 @@
 /// All decisions of a peer: Raft, and what connects it with clients, applier, disk and replicators.
 #pragma once
 
+#include "actors/peer/agenda_driver.hpp"
 #include "actors/peer/apply_feed.hpp"
 #include "actors/peer/clock_warnings.hpp"
 #include "actors/peer/evaluations.hpp"
@@ -111,6 +112,8 @@ private:
   void handle(evaluation_begun event) { evaluations_.handle(event); }
   void handle(entries_evaluated&& result) { evaluations_.handle(std::move(result)); }
   void watch_evaluation(duration late);
+  void handle(courier_ready event) { agenda_.handle(event); }
+  void handle(effect_done done) { agenda_.handle(done); }
 
   void handle(const take_snapshot& offer);
   void handle(const state_view_taken& taken) { snapshots_.handle(taken); }
@@ -145,6 +148,7 @@ private:
   node_session session_;
   apply_feed feed_{peer_, requests_, session_};
   evaluations evaluations_{peer_};
+  agenda_driver agenda_{peer_};
   snapshot_schedule snapshots_;
   std::map<peer_id, actor_address> others_;
   std::map<peer_id, std::pair<term_number, std::uint32_t>> replicators_; ///< Each one's term and incarnation.

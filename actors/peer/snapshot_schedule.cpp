@@ -48,7 +48,8 @@ void snapshot_schedule::handle(const state_view_taken& taken) {
                            {},
                            TROUPE_MUTANT(F2) ? 1 : taken.level,
                            members.version > 0 ? std::optional{members} : std::nullopt,
-                           taken.sessions};
+                           taken.sessions,
+                           taken.agenda};
   peer_.emit(
       write_snapshot{peer_.state.group, {{log.term_at(index), index}, log.last_time(), 0}, encode(head), taken.view});
 }

@@ -49,6 +49,8 @@ std::string validate(const peer_options& options) {
            "forwarded_bytes must be at least 1: no client could ever be served";
   if (limits.snapshot_piece_bytes == 0)
     return "limits.snapshot_piece_bytes must be at least 1: no snapshot could ever be sent";
+  if (options.effect_bytes == 0)
+    return "effect_bytes must be at least 1: no command could ever be taken";
   if (options.snapshots.kept == 0)
     return "snapshots.kept must be at least 1: nothing would stand for what the log forgets";
   return {};

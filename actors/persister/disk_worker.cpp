@@ -274,6 +274,7 @@ private:
       snapshot_state state{m.read()};
       report.level = state.head().level;
       report.sessions = state.head().sessions;
+      report.agenda = state.head().agenda;
       report.state = m.job.what.machine->build(state);
     } catch (const std::exception& failure) {
       report.trouble = failure.what();

@@ -25,6 +25,7 @@ namespace troupe {
 enum class entry_kind : std::uint8_t {
   command = 1,
   no_op = 2,         ///< Opens a leader's term (paper §8): what precedes it becomes committable at once.
+                     ///< It also fires timers, and its content may acknowledge effects.
   configuration = 3, ///< A change of membership (paper §6). It is alone in its batch.
   session = 4,       ///< Numbers the commands behind it (thesis 6.3). From feature level 2 on.
   state_hash = 5,    ///< A checksum of the state to compare by.

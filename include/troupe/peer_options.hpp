@@ -117,6 +117,9 @@ struct peer_options {
   std::function<std::int64_t()> wall_clock = {};
   /// The time that `state_machine::evaluate` may take for one request. Later commands wait meanwhile.
   duration evaluation_limit = std::chrono::seconds{1};
+  /// Unacknowledged effects (agenda.hpp). From this size on, the leader refuses commands as `busy`, and timers wait.
+  /// Commands that it has accepted before still emit theirs.
+  std::size_t effect_bytes = std::size_t{16} << 20;
 
   TROUPE_RELEASED_FIELDS(times, limits, term_start_no_op, snapshots, state_hash_entries, client_deadline, seed)
 };

@@ -13,7 +13,7 @@
 ///     self->request(replica.actor(), caf::infinite, add{5}).then([](std::int64_t sum) {});
 ///
 /// A handler returns its reply, nothing, or a `caf::expected` of either. It must be deterministic, and must not throw.
-/// docs/embedding.md has the rules.
+/// With a `handler_context` as its second parameter it has the time, effects and timers. docs/embedding.md has more.
 #pragma once
 
 #include "troupe/node_port.hpp"
@@ -111,7 +111,18 @@ struct interface_of<State, tags<Tags...>> {
   static constexpr typed_interface table{&encode, &message_types};
 };
 
+template <class List>
+struct receiver_of;
+template <class... Tags>
+struct receiver_of<tags<Tags...>> {
+  using type = caf::typed_actor<caf::reacts_to<std::uint64_t, typename Tags::type>...>;
+};
+
 } // namespace typed_parts
+
+/// Receives the effects of `State` as requests: an id, and a message of `State::effects`. Its reply acknowledges one.
+template <class State>
+using effect_receiver_of = typename typed_parts::receiver_of<typename typed_parts::effects_of<State>::type>::type;
 
 /// A node that replicates `State`, and serves it as a typed actor. Each host of the cluster makes one.
 template <class State>
@@ -130,6 +141,18 @@ public:
   /// Each request gets its reply or an error by about `options.client_deadline`; see `may_have_run`.
   /// One sender's commands run in order unless one is refused, and its reads see them.
   [[nodiscard]] actor_type actor() const { return caf::actor_cast<actor_type>(port_of(*this)); }
+
+  /// Sends the effects to `receiver` while this host leads: at least once, in order, and one at a time.
+  /// After an error, or `options.client_deadline` without a reply, the same effect comes again with the same id.
+  /// Each host needs a receiver. A later call replaces it.
+  void deliver_effects(const effect_receiver_of<State>& receiver) {
+    typed_parts::deliver_effects(*this, caf::actor_cast<caf::actor>(receiver), [](const effect& one) {
+      caf::message request;
+      replicated_machine<State>::decode_effect(
+          one, [&](auto message) { request = caf::make_message(one.id, std::move(message)); });
+      return request;
+    });
+  }
 
 private:
   // Bytes that are no message would stop every replica.

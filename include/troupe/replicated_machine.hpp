@@ -2,6 +2,7 @@
 /// The state machine of a replicated actor. `replicated` runs it in a node; use it directly for the simulator.
 #pragma once
 
+#include "troupe/handler_context.hpp"
 #include "troupe/state_machine.hpp"
 #include "troupe/tags.hpp"
 
@@ -40,18 +41,24 @@ struct reply_in<caf::expected<Reply>> {
 /// How `State` handles `Message`.
 template <class State, class Message>
 struct handler {
-  static constexpr bool is_read = requires(const State& state, Message message) { state.handle(std::move(message)); };
+  using context = handler_context<State>;
 
-  static auto call(State& state, Message&& message) {
+  static constexpr bool is_read = requires(const State& state, Message message) { state.handle(std::move(message)); }
+  || requires(const State& state, Message message, const context& with) { state.handle(std::move(message), with); };
+
+  static auto call(State& state, Message&& message, context& given) {
     std::conditional_t<is_read, const State&, State&> self = state;
-    if constexpr (requires { self.handle(std::move(message)); })
+    [[maybe_unused]] std::conditional_t<is_read, const context&, context&> with = given;
+    if constexpr (requires { self.handle(std::move(message), with); })
+      return self.handle(std::move(message), with);
+    else if constexpr (requires { self.handle(std::move(message)); })
       return self.handle(std::move(message));
     else
       static_assert(!sizeof(Message*),
                     "troupe: a message type has no handler. Add `reply handle(const message&)` to the state");
   }
 
-  using result = decltype(call(std::declval<State&>(), std::declval<Message>()));
+  using result = decltype(call(std::declval<State&>(), std::declval<Message>(), std::declval<context&>()));
   using reply = typename reply_in<result>::type;
 };
 
@@ -64,7 +71,9 @@ class replicated_machine final : public state_machine {
       requires { typename State::messages; },
       "troupe: the state lists no messages. Add `using messages = troupe::tags<troupe::tag<\"name\", type>>`");
   using messages = typename State::messages;
-  static_assert(typed_parts::check_tags<messages>());
+  using logged = decltype(typed_parts::joined(messages{}, typename typed_parts::timers_of<State>::type{}));
+  using effects = typename typed_parts::effects_of<State>::type;
+  static_assert(typed_parts::check_tags<logged>() && typed_parts::check_tags<effects>());
 
 public:
   /// The type of the reply to `Message`. It may be `void`.
@@ -94,6 +103,15 @@ public:
       return caf::unit;
     else
       return typed_parts::load_value<reply_to<Message>>(answer.substr(1));
+  }
+
+  /// Calls `then` with the message in an effect. Throws `std::runtime_error` if it is none of `State::effects`.
+  template <class Then>
+  static void decode_effect(const effect& one, const Then& then) {
+    const auto parts = typed_parts::split_tag(one.content.view());
+    if (!effects::find(parts.tag,
+                       [&]<class Tag>(Tag) { then(typed_parts::load_value<typename Tag::type>(parts.fields)); }))
+      throw std::runtime_error{"this program does not know the effect's tag \"" + std::string{parts.tag} + '"'};
   }
 
   /// Only for the thread that calls the state machine.
@@ -138,13 +156,15 @@ public:
     return std::uint64_t{bytes.size()} << 32 | crc32c(bytes);
   }
 
+  [[nodiscard]] agenda* effects_and_timers() override { return &agenda_; }
+
 private:
   void apply_one(const command& one, answer_list& answers) {
     const auto parts = typed_parts::split_tag(one.content);
     if (parts.is_read) // It was logged to stay behind its sender's commands.
       return one.is_awaited ? query(one.content, answers) : answers.end_answer();
     const auto execute = [&]<class Tag>(Tag) { run(load_command<typename Tag::type>(one, parts), answers.bytes); };
-    if (!messages::find(parts.tag, execute))
+    if (!logged::find(parts.tag, execute))
       typed_parts::throw_unknown_tag(one);
     answers.end_answer();
   }
@@ -152,7 +172,8 @@ private:
   template <class Message>
   void run(Message message, std::string& answer) {
     using handler = typed_parts::handler<State, Message>;
-    const auto call = [&] { return handler::call(state_, std::move(message)); };
+    handler_context<State> context{agenda_};
+    const auto call = [&] { return handler::call(state_, std::move(message), context); };
     if constexpr (std::is_void_v<typename handler::result>) {
       call();
       add_reply(answer);
@@ -194,6 +215,7 @@ private:
   }
 
   State state_{};
+  agenda agenda_;
 };
 
 } // namespace troupe

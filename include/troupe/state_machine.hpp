@@ -18,6 +18,8 @@
 
 namespace troupe {
 
+class agenda;
+
 /// A committed command with what Raft knows about it. Equal on every replica, except for `is_awaited`.
 struct command {
   log_index index;
@@ -30,6 +32,8 @@ struct command {
   /// False if this node drops the answer: another node replies to the client, or the log is being replayed.
   /// The state machine may then add any answer, and skip work that changes nothing. The state must not depend on it.
   bool is_awaited = true;
+  /// True if a timer of the `agenda` has fired. It shares the index of the entry that it precedes.
+  bool is_timer = false;
 
   TROUPE_RELEASED_FIELDS(index, term, leader_time, session, content)
 };
@@ -192,6 +196,9 @@ public:
   [[nodiscard]] virtual evaluation evaluate(const command& request, const evaluation_limits& /*limits*/) {
     return {std::string{request.content}, true};
   }
+
+  /// A state machine with effects or timers returns its `agenda` (agenda.hpp), always the same one. A fork has a copy.
+  [[nodiscard]] virtual agenda* effects_and_timers() { return nullptr; }
 };
 
 } // namespace troupe

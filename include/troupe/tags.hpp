@@ -91,6 +91,10 @@ private:
 
 namespace typed_parts {
 
+/// Only declared: its result is both lists in one.
+template <class... As, class... Bs>
+tags<As..., Bs...> joined(tags<As...>, tags<Bs...>);
+
 /// Is true, or does not compile.
 template <class List>
 constexpr bool check_tags() {

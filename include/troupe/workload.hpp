@@ -2,6 +2,7 @@
 /// Your part of a simulation: the state machine to replicate, and what clients ask of it.
 #pragma once
 
+#include "troupe/agenda.hpp"
 #include "troupe/dice.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/state_machine.hpp"
@@ -43,6 +44,11 @@ public:
   virtual void refused(operation_id) {}
   /// Nobody knows.
   virtual void lost(operation_id) {}
+
+  /// Called once for each timer that fires, in history order with `applied`.
+  virtual void timer_fired(const command&) {}
+  /// Called for each effect that a leader hands out, repeats included. The simulator is the receiver.
+  virtual void effect_delivered(const effect&) {}
 
   /// The violation, if there is one. The simulator asks after each call above.
   [[nodiscard]] virtual std::optional<std::string> trouble() { return std::nullopt; }

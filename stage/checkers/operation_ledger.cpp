@@ -304,6 +304,7 @@ public:
   }
   std::optional<std::int64_t> time_offset() const override { return inner_->time_offset(); }
   void set_time_back(const command& at, std::int64_t offset) override { inner_->set_time_back(at, offset); }
+  agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
 
   void query(std::string_view, answer_list&) override { TROUPE_ASSERT(false, "a fork answers no query"); }
   std::unique_ptr<state_view> save() override { return inner_->save(); }
@@ -311,7 +312,8 @@ public:
 
 private:
   static command without_number(command one) {
-    one.content = behind_its_number(one.content);
+    if (!one.is_timer)
+      one.content = behind_its_number(one.content);
     return one;
   }
 
@@ -324,6 +326,8 @@ public:
       : inner_{std::move(inner)}, ledger_{ledger}, node_{node} {}
 
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    if (commands.front().is_timer)
+      return fire(commands.front(), answers);
     std::size_t done = 0;
     for (; done < commands.size() && !answers.is_full(); ++done) {
       auto inside = commands[done];
@@ -334,11 +338,14 @@ public:
       TROUPE_ASSERT(count == 1 && answer.count() == 1, "a state machine applies and answers what it is given");
       ledger_.applies(node_, ++position_, commands[done], answer.at(0), inner_->state_hash());
       answers.add(with_number(position_, answer.at(0)));
+      show_agenda(inside);
     }
     return done;
   }
 
   void query(std::string_view content, answer_list& answers) override {
+    if (const auto* its_agenda = inner_->effects_and_timers(); its_agenda != nullptr && ledger_.on_timed_query)
+      ledger_.on_timed_query(node_, *its_agenda, ledger_.asked_at(operation_id{number_of(content).value()}));
     answer_list answer;
     inner_->query(content.substr(std::min(number_bytes, content.size())), answer);
     answers.add(with_number(position_, answer.at(0)));
@@ -370,8 +377,23 @@ public:
     auto made = inner_->fork();
     return made ? std::make_unique<numbered_fork>(std::move(made)) : nullptr;
   }
+  agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
 
 private:
+  /// A timer has no number, and takes no place in the history.
+  std::size_t fire(const command& timer, answer_list& answers) {
+    const auto count = inner_->apply({&timer, 1}, answers);
+    ledger_.changes_behind(position_, inner_->state_hash());
+    show_agenda(timer);
+    return count;
+  }
+
+  void show_agenda(const command& what) {
+    at_same_index_ = std::exchange(last_index_, what.index) == what.index ? at_same_index_ + 1 : 0;
+    if (const auto* its_agenda = inner_->effects_and_timers(); its_agenda != nullptr && ledger_.on_agenda)
+      ledger_.on_agenda(node_, what, at_same_index_, *its_agenda);
+  }
+
   class watched_state final : public built_state {
   public:
     watched_state(watched_machine& of, std::uint64_t position, std::unique_ptr<built_state> inner)
@@ -396,6 +418,8 @@ private:
   operation_ledger& ledger_;
   peer_id node_;
   std::uint64_t position_ = 0; ///< Commands applied.
+  log_index last_index_;
+  unsigned at_same_index_ = 0;
 };
 
 } // namespace

@@ -54,6 +54,10 @@ public:
   std::function<void(peer_id node, operation_id id, const command& what, std::string_view answer)> on_each;
   /// A node loads the state behind so many commands.
   std::function<void(peer_id node, std::uint64_t position)> on_loaded;
+  /// A node with an agenda has applied a command or a timer, after `earlier` timers with the same index.
+  std::function<void(peer_id node, const command& what, unsigned earlier, const agenda& after)> on_agenda;
+  /// A node with an agenda answers a query.
+  std::function<void(peer_id node, const agenda& its_agenda, instant asked_at)> on_timed_query;
 
   // What clients do and hear.
   /// Returns the content to submit: the number, and what was asked. `at` is the node that is asked.
@@ -74,6 +78,7 @@ public:
   [[nodiscard]] bool has_ended(operation_id id) const { return at(id).end != fate::open; }
   /// What its client has heard.
   [[nodiscard]] fate end_of(operation_id id) const { return at(id).end; }
+  [[nodiscard]] instant asked_at(operation_id id) const { return at(id).asked_at; }
   /// Whether a command was applied by anybody.
   [[nodiscard]] bool is_applied(operation_id id) const { return at(id).position > 0; }
 

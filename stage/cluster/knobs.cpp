@@ -59,6 +59,7 @@ stage_knobs draw_knobs(dice& chance, std::uint64_t nodes) {
     limits.in_flight_requests = draw<std::size_t>(chance, 1, 6);
     limits.apply_backlog_bytes = draw<std::size_t>(chance, 100, 3000);
     limits.uncommitted_bytes = draw<std::size_t>(chance, 500, 20'000);
+    knobs.peers.effect_bytes = limits.uncommitted_bytes;
   }
   limits.snapshot_piece_bytes = draw<std::size_t>(chance, 50, 5000);
   auto& snapshots = knobs.peers.snapshots;

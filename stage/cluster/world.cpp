@@ -130,6 +130,7 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
     if (event != nullptr)
       event->applied = at(node).applied;
   };
+  watch_agendas();
   const auto members = first_ids(nodes());
   nodes_.resize(nodes());
   for (const auto id : members) {
@@ -156,7 +157,11 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
                          chance_.fork(),
                          [](const applied_command&) {},
                          {},
-                         [this, id](auto) { return watch(workload_->machine(), ledger_, id); },
+                         [this, id](auto) {
+                           auto machine = workload_->machine();
+                           has_agenda_ = machine->effects_and_timers() != nullptr;
+                           return watch(std::move(machine), ledger_, id);
+                         },
                          [this, id](const std::string& why) { node_ended(id, at(id).life, why); }});
   }
 }
@@ -164,12 +169,15 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
 stage_world::~stage_world() {
   ledger_.on_each = nullptr;
   ledger_.on_loaded = nullptr;
+  ledger_.on_agenda = nullptr;
+  ledger_.on_timed_query = nullptr;
   for (auto& each : nodes_)
     if (each.node->alive())
       each.node->crash();
   for (auto& each : nodes_)
     each.links = nullptr;
   promises_ = nullptr;
+  effect_receiver_ = nullptr;
   runtime_.strike();
 }
 
@@ -297,6 +305,7 @@ void stage_world::start(peer_id id) {
   links_.began(id);
   tell_members(id);
   clients_.welcome(id);
+  start_courier(id);
   for (unsigned i = 0; i < node.pauses; ++i)
     runtime_.hold_all_of(id);
   if (node.slow_applies > 0)

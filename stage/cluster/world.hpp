@@ -8,6 +8,7 @@
 /// must elect, serve and agree in time.
 #pragma once
 
+#include "stage/checkers/agenda_checker.hpp"
 #include "stage/checkers/clock_checker.hpp"
 #include "stage/checkers/session_checker.hpp"
 #include "stage/cluster/clients.hpp"
@@ -213,6 +214,12 @@ private:
   void restart_killed(peer_id id);
   void check_level(peer_id id, const command& what);
 
+  // Effects and timers (world_agenda.cpp).
+  void watch_agendas();
+  void start_courier(peer_id id);
+  [[nodiscard]] bool receive_effect(const effect& one);
+  void demand_effects_and_timers(duration slowest);
+
   void befall(const fault& f);
   void begin_fault(const fault& f);
   void end_fault(const fault& f);
@@ -242,6 +249,7 @@ private:
   safety_checker checker_;
   level_checker levels_{runtime_.judge()};
   session_checker sessions_{runtime_.judge()};
+  agenda_checker agendas_{runtime_.judge()};
   clock_checker clocks_;
   request_windows windows_;
   operation_ledger ledger_;
@@ -256,6 +264,10 @@ private:
   promise_keeper promises_;                               ///< For all nodes.
   bool are_levels_reported_ = false;                      ///< From the first request on.
   unsigned bad_networks_ = 0;
+  bool has_agenda_ = false;    ///< The workload's state machine.
+  caf::actor effect_receiver_; ///< For all nodes.
+  instant receiver_down_until_{};
+  bool is_receiver_healed_ = false;
   std::map<std::uint64_t, fault> present_faults_; ///< By the order in which they befell.
   std::uint64_t fault_number_ = 0;
   std::uint64_t fault_epoch_ = 0; ///< Faults of an earlier one neither begin nor end any more.

@@ -79,6 +79,8 @@ void stage_world::demand_leader_of_first_quorum() {
 }
 
 void stage_world::demand_liveness() {
+  is_receiver_healed_ = true;
+  receiver_down_until_ = {};
   clients_.let_ask(false);
   if (!wishes_.empty())
     demand_all_members();
@@ -153,11 +155,14 @@ void stage_world::demand_liveness() {
   if (const auto late = ledger_.overdue(runtime_.now(), deadline))
     fail("L5: " + *late);
 
-  // L3: the quorum has come to one state.
+  demand_effects_and_timers(slowest);
+
+  // L3: the quorum has come to one state. Timers may append entries for ever, so with them the goal stays where it is.
+  const auto goal = [&, so_far = checker_.committed()] { return has_agenda_ ? so_far : checker_.committed(); };
   const auto equal = [&] {
     for (const auto id : core) {
       const auto mine = state(id);
-      if (!mine || mine->applied != mine->commit || mine->commit < checker_.committed())
+      if (!mine || mine->applied < goal() || (mine->applied != mine->commit && !has_agenda_))
         return false;
     }
     return true;
@@ -167,10 +172,10 @@ void stage_world::demand_liveness() {
     runtime_.run_for(slowest);
   for (const auto id : core) {
     const auto mine = state(id);
-    if (!mine || mine->applied < checker_.committed())
+    if (!mine || mine->applied < goal())
       fail("L3: node " + std::to_string(id.value()) + " has applied up to "
            + (mine ? std::to_string(mine->applied.value()) : std::string{"nothing"}) + " of "
-           + std::to_string(checker_.committed().value()) + " that are committed");
+           + std::to_string(goal().value()) + " that are committed");
   }
   if (auto trouble = workload_->final_trouble())
     fail(*trouble);

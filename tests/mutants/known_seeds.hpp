@@ -30,10 +30,10 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::S3, 8},       known_seed{mutant::S4, 8},   known_seed{mutant::S6, 1},
     known_seed{mutant::S7, 1},       known_seed{mutant::S8, 1},   known_seed{mutant::Q1, 7},
     known_seed{mutant::Q2, 5},       known_seed{mutant::Q3, 10},  known_seed{mutant::Q5, 3},
-    known_seed{mutant::C2, 2},       known_seed{mutant::L1, 10},  known_seed{mutant::O2, 2},
+    known_seed{mutant::C2, 3},       known_seed{mutant::L1, 10},  known_seed{mutant::O2, 2},
     known_seed{mutant::O3, 12},      known_seed{mutant::Z5, 4},   known_seed{mutant::O3_late, 1},
-    known_seed{mutant::O3_again, 2}, known_seed{mutant::D1, 15},  known_seed{mutant::D2, 2},
-    known_seed{mutant::D3, 2},       known_seed{mutant::D4, 2},   known_seed{mutant::D5, 4},
+    known_seed{mutant::O3_again, 2}, known_seed{mutant::D1, 15},  known_seed{mutant::D2, 15},
+    known_seed{mutant::D3, 15},      known_seed{mutant::D4, 2},   known_seed{mutant::D5, 4},
     known_seed{mutant::D6, 44},      known_seed{mutant::E13, 6},  known_seed{mutant::M1, 1},
     known_seed{mutant::M2, 28},      known_seed{mutant::M3, 48},  known_seed{mutant::M7, 31},
     known_seed{mutant::M11, 6},      known_seed{mutant::F1, 20},  known_seed{mutant::F2, 6},
@@ -42,6 +42,8 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::V2, 1},       known_seed{mutant::V3, 1},   known_seed{mutant::V4, 1},
     known_seed{mutant::V5, 10},      known_seed{mutant::V6, 1},   known_seed{mutant::V7, 4},
     known_seed{mutant::V8, 1},       known_seed{mutant::V9, 1},   known_seed{mutant::V10, 1},
+    known_seed{mutant::G3, 4},       known_seed{mutant::C3, 2},   known_seed{mutant::C3_open, 23},
+    known_seed{mutant::C6, 2},       known_seed{mutant::C8, 4},
 };
 
 } // namespace troupe

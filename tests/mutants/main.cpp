@@ -8,6 +8,7 @@
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
 #include "stage/simulation.hpp"
+#include "tests/library/leases.hpp"
 #include "tests/mutants/ended_session.hpp"
 #include "tests/mutants/known_seeds.hpp"
 
@@ -92,6 +93,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = play_ended_sessions(seed);
     return result;
   }
+  if (meant >= mutant::G1 && meant <= mutant::G8)
+    return library::play_leases(seed);
   if (needs_scripts(meant))
     return play(seed, run_for(meant, seed), [](const stage_knobs& knobs) { return make_script_workload(knobs.keys); });
   const auto path = scenario_for(meant);
@@ -112,7 +115,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     auto result = play_with(awake, seed);
     for (const auto& row : all_mutants()) // The scenarios, too, must pass without their bugs.
       if (awake == mutant::none && !result.violation
-          && (row.what == mutant::C4 || row.what == mutant::V1 || !scenario_for(row.what).empty()))
+          && (row.what == mutant::C4 || row.what == mutant::V1 || row.what == mutant::G1
+              || !scenario_for(row.what).empty()))
         result = play_with(row.what, seed);
     if (result.violation) {
       std::printf("broken %s\n", result.violation->c_str());

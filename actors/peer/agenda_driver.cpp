@@ -1,0 +1,81 @@
+#include "actors/peer/agenda_driver.hpp"
+
+#include "messages/mutant.hpp"
+#include "messages/single_entry.hpp"
+
+namespace troupe {
+
+void agenda_driver::handle(const applied& report) {
+  if (!report.agenda)
+    return;
+  report_ = report.agenda;
+  peer_.has_too_many_effects = report_->effect_bytes >= peer_.state.options.effect_bytes;
+}
+
+std::optional<entry_block> agenda_driver::advance_with_report() {
+  follow_leadership();
+  if (term_ != term_number{} && has_courier_)
+    hand_out_effects();
+  if (!may_propose() || peer_.now < retries_at_ || !wants_entry())
+    return std::nullopt;
+  return single_entry(entry_kind::no_op, done_ > 0 ? encode_acknowledgement(done_) : "");
+}
+
+// A leader that still replays its log would hand out effects that were acknowledged long ago.
+void agenda_driver::follow_leadership() {
+  const auto& state = peer_.state;
+  const bool leads = peer_.core.is_leader()
+      && (term_ == state.term() || state.log.has({state.term(), state.applied})
+          || (!state.options.term_start_no_op && state.applied >= state.commit));
+  const auto term = leads ? state.term() : term_number{};
+  if (std::exchange(term_, term) == term)
+    return;
+  if (handed_ > done_)
+    peer_.emit(effects_due{});
+  if (!TROUPE_MUTANT(G3))
+    handed_ = done_;
+  proposed_ = {};
+  retries_at_ = {};
+}
+
+void agenda_driver::hand_out_effects() {
+  const auto& oldest = report_->oldest;
+  if (oldest.empty() || oldest.back().id <= handed_)
+    return;
+  peer_.emit(effects_due{{std::ranges::upper_bound(oldest, handed_, {}, &effect::id), oldest.end()}});
+  handed_ = oldest.back().id;
+  if (TROUPE_MUTANT(G2))
+    done_ = handed_;
+}
+
+// A timer may emit effects and set itself again. So at the bound it waits, like any command.
+std::optional<std::int64_t> agenda_driver::next_due() const {
+  return peer_.has_too_many_effects || TROUPE_MUTANT(G7) ? std::nullopt : report_->next_due;
+}
+
+bool agenda_driver::wants_entry() const {
+  const auto due = next_due();
+  return (!report_->oldest.empty() && report_->oldest.front().id <= done_) || (due && *due <= peer_.log_time());
+}
+
+void agenda_driver::note_proposed(bool is_accepted) {
+  if (is_accepted)
+    proposed_ = peer_.core.leadership()->last_accepted();
+  else
+    retries_at_ = peer_.now + peer_.state.options.times.heartbeat / 4;
+}
+
+instant agenda_driver::deadline_with_report() const {
+  if (!may_propose())
+    return instant::max();
+  if (wants_entry())
+    return retries_at_;
+  const auto due = next_due();
+  if (!due)
+    return instant::max();
+  constexpr std::int64_t least = 1'000;
+  constexpr std::int64_t most = 60'000'000;
+  return peer_.now + std::chrono::microseconds{std::clamp(*due - peer_.log_time(), least, most)};
+}
+
+} // namespace troupe

@@ -1,0 +1,21 @@
+/// \file
+/// The courier hands a leader's effects to the program's receiver, one at a time, until each is acknowledged.
+#pragma once
+
+#include "actors/peer/handover.hpp"
+#include "troupe/node_port.hpp"
+
+namespace troupe {
+
+/// Replaces the courier's receiver. `translate` makes the request for an effect.
+struct effect_receiver {
+  caf::actor handle;
+  caf::message (*translate)(const effect&) = [](const effect& one) { return caf::make_message(one); };
+};
+
+/// Spawns a courier on CAF's scheduler. It ends with `peer`. A request without a reply fails after `timeout`.
+[[nodiscard]] caf::actor spawn_courier(caf::actor_system& system, const governed_peer& peer, duration timeout);
+
+} // namespace troupe
+
+TROUPE_LOCAL_MESSAGE(effect_receiver)

@@ -1,0 +1,83 @@
+/// \file
+/// Effects and timers: what a state machine wants done outside, and later. docs/embedding.md explains both.
+#pragma once
+
+#include "troupe/shared_bytes.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace troupe {
+
+/// A message for the outside, emitted by a committed command.
+struct effect {
+  std::uint64_t id = 0; ///< Counts from 1 without gaps, and is equal on all nodes. A repeat has the same id.
+  shared_bytes content;
+};
+
+/// A state machine's unacknowledged effects and its timers. Keep one as a member, return it from
+/// `state_machine::effects_and_timers`, and change it only in `apply`. The node saves, restores and hashes it.
+/// All times are log time: microseconds, like `command::leader_time`.
+class agenda {
+public:
+  struct timer {
+    std::int64_t due = 0;
+    std::string command;
+  };
+
+  /// What an effect counts towards `peer_options::effect_bytes` besides its content.
+  static constexpr std::size_t effect_overhead_bytes = 64;
+
+  /// Returns the time of the last applied entry. In `apply` that is the command's time.
+  [[nodiscard]] std::int64_t now() const { return now_; }
+
+  /// Adds an effect, and returns its id. The leader hands it to its receiver at least once, and in order.
+  std::uint64_t emit(std::string content);
+
+  /// Sets the timer `name`, or replaces it. `apply` gets `command` once, before the first entry at or after `due`.
+  /// A `due` that has passed counts as one microsecond from now.
+  void set_timer(std::string name, std::int64_t due, std::string command);
+  /// Returns whether that timer was set.
+  bool cancel_timer(std::string_view name);
+
+  /// Returns the effects whose acknowledgement is not applied yet, oldest first.
+  [[nodiscard]] const std::deque<effect>& effects() const { return effects_; }
+  [[nodiscard]] const std::map<std::string, timer, std::less<>>& timers() const { return timers_; }
+  /// Returns the id of the last effect ever emitted, or 0.
+  [[nodiscard]] std::uint64_t last_effect() const { return last_effect_; }
+
+  // The rest is for the node, and for tests that stand in for it.
+
+  /// Moves the time forward to `time`.
+  void advance_to(std::int64_t time);
+  /// Removes the first timer that is due, and returns its command. Timers with equal times go by name.
+  [[nodiscard]] std::optional<std::string> take_due();
+  [[nodiscard]] std::optional<std::int64_t> next_due() const;
+  /// Drops all effects up to `id`.
+  void acknowledge(std::uint64_t id);
+  [[nodiscard]] std::size_t effect_bytes() const { return effect_bytes_; }
+
+  /// Returns bytes that are never empty.
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] static std::optional<agenda> decode(std::string_view bytes);
+  /// Returns 0 until it has a timer or has had an effect. So adding an agenda changes no state hash by itself.
+  [[nodiscard]] std::uint32_t checksum() const;
+
+private:
+  std::int64_t now_ = 0;
+  std::uint64_t last_effect_ = 0;
+  std::deque<effect> effects_;
+  std::size_t effect_bytes_ = 0;
+  std::map<std::string, timer, std::less<>> timers_;
+  std::set<std::pair<std::int64_t, std::string>> by_due_;
+};
+
+} // namespace troupe

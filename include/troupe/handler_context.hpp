@@ -1,0 +1,80 @@
+/// \file
+/// The time, effects and timers of a replicated actor's handlers.
+#pragma once
+
+#include "troupe/agenda.hpp"
+#include "troupe/tags.hpp"
+
+#include <caf/timespan.hpp>
+#include <caf/timestamp.hpp>
+
+#include <chrono>
+#include <string>
+#include <string_view>
+
+namespace troupe {
+
+namespace typed_parts {
+
+/// `State::effects` and `State::timers`, or empty lists.
+template <class State>
+struct effects_of : std::type_identity<tags<>> {};
+template <class State>
+requires requires {
+  typename State::effects;
+}
+struct effects_of<State> : std::type_identity<typename State::effects> {};
+
+template <class State>
+struct timers_of : std::type_identity<tags<>> {};
+template <class State>
+requires requires {
+  typename State::timers;
+}
+struct timers_of<State> : std::type_identity<typename State::timers> {};
+
+} // namespace typed_parts
+
+/// A handler of `State` may take this as its second parameter. A read takes it as const. Valid during the call only.
+template <class State>
+class handler_context {
+public:
+  explicit handler_context(agenda& its_agenda) : agenda_{its_agenda} {}
+
+  /// Returns log time, which is equal on all replicas and never goes back. A read gets that of the last applied entry.
+  [[nodiscard]] caf::timestamp now() const { return caf::timestamp{std::chrono::microseconds{agenda_.now()}}; }
+
+  /// Emits a message whose type is in `State::effects`, and returns its id. See `replicated::deliver_effects`.
+  template <class Effect>
+  std::uint64_t emit(const Effect& message) {
+    using effects = typename typed_parts::effects_of<State>::type;
+    static_assert(effects::template has<Effect>, "troupe: emit needs a type that is among the state's `effects`");
+    std::string content;
+    effects::save(message, content);
+    return agenda_.emit(std::move(content));
+  }
+
+  /// Sets the timer `name`, or replaces it. After that much log time, the handler of `message` runs as a command.
+  /// Its type must be in `State::timers`, which clients cannot send, or be a command in `State::messages`.
+  template <class Message>
+  void set_timer(std::string name, caf::timespan after, const Message& message) {
+    using timers = typename typed_parts::timers_of<State>::type;
+    using list = std::conditional_t<timers::template has<Message>, timers, typename State::messages>;
+    static_assert(list::template has<Message>,
+                  "troupe: set_timer needs a type that is among the state's `timers` or `messages`");
+    std::string content;
+    list::save(message, content);
+    const auto span = std::chrono::ceil<std::chrono::microseconds>(std::clamp(after, {}, longest_timer));
+    agenda_.set_timer(std::move(name), agenda_.now() + span.count(), std::move(content));
+  }
+
+  /// Returns whether that timer was set.
+  bool cancel_timer(std::string_view name) { return agenda_.cancel_timer(name); }
+
+private:
+  static constexpr caf::timespan longest_timer = std::chrono::years{200};
+
+  agenda& agenda_;
+};
+
+} // namespace troupe

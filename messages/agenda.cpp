@@ -1,0 +1,115 @@
+// An agenda's bytes (little-endian). Each text is a u64 length and its bytes:
+//
+//     u64 time | u64 last effect | u64 count | effects' texts | u64 count | timers, each: name | u64 due | command
+#include "troupe/agenda.hpp"
+
+#include "messages/mutant.hpp"
+#include "messages/wire.hpp"
+#include "troupe/entry.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+namespace {
+
+void put_long_text(std::string& out, std::string_view text) {
+  wire_writer{out}.put(std::uint64_t{text.size()});
+  out += text;
+}
+
+std::string take_long_text(wire_reader& in) {
+  return std::string{in.take_bytes(in.take<std::uint64_t>())};
+}
+
+} // namespace
+
+std::uint64_t agenda::emit(std::string content) {
+  effect_bytes_ += content.size() + effect_overhead_bytes;
+  effects_.push_back({++last_effect_, shared_bytes{std::move(content)}});
+  return last_effect_;
+}
+
+void agenda::acknowledge(std::uint64_t id) {
+  for (; !effects_.empty() && effects_.front().id <= id; effects_.pop_front())
+    effect_bytes_ -= effects_.front().content.size() + effect_overhead_bytes;
+}
+
+// A timer is never due at the time of the entry that sets it. So one that sets itself again cannot fire for ever.
+void agenda::set_timer(std::string name, std::int64_t due, std::string command) {
+  due = std::max(due, now_ + 1);
+  if (const auto old = timers_.find(name); old != timers_.end() && TROUPE_MUTANT(G8))
+    due = std::min(due, old->second.due);
+  cancel_timer(name);
+  by_due_.emplace(due, name);
+  timers_.emplace(std::move(name), timer{due, std::move(command)});
+}
+
+bool agenda::cancel_timer(std::string_view name) {
+  const auto found = timers_.find(name);
+  if (found == timers_.end())
+    return false;
+  by_due_.erase({found->second.due, found->first});
+  timers_.erase(found);
+  return true;
+}
+
+void agenda::advance_to(std::int64_t time) {
+  now_ = std::max(now_, time);
+}
+
+std::optional<std::int64_t> agenda::next_due() const {
+  return by_due_.empty() ? std::nullopt : std::optional{by_due_.begin()->first};
+}
+
+std::optional<std::string> agenda::take_due() {
+  if (by_due_.empty() || by_due_.begin()->first > now_)
+    return std::nullopt;
+  auto fired = timers_.extract(by_due_.begin()->second);
+  by_due_.erase(by_due_.begin());
+  return std::move(fired.mapped().command);
+}
+
+std::string agenda::encode() const {
+  std::string bytes;
+  wire_writer out{bytes};
+  out.put(static_cast<std::uint64_t>(now_)).put(last_effect_).put(std::uint64_t{effects_.size()});
+  for (const auto& each : effects_)
+    put_long_text(bytes, each.content.view());
+  out.put(std::uint64_t{timers_.size()});
+  for (const auto& [name, each] : timers_) {
+    put_long_text(bytes, name);
+    out.put(static_cast<std::uint64_t>(each.due));
+    put_long_text(bytes, each.command);
+  }
+  return bytes;
+}
+
+std::optional<agenda> agenda::decode(std::string_view bytes) {
+  wire_reader in{bytes};
+  agenda made;
+  const auto time = static_cast<std::int64_t>(in.take<std::uint64_t>());
+  const auto last = in.take<std::uint64_t>();
+  const auto effects = in.take<std::uint64_t>();
+  if (effects > last)
+    return std::nullopt;
+  for (made.last_effect_ = last - effects; made.last_effect_ < last && in.sound();)
+    made.emit(take_long_text(in));
+  for (auto left = in.take<std::uint64_t>(); left > 0 && in.sound(); --left) {
+    auto name = take_long_text(in);
+    const auto due = static_cast<std::int64_t>(in.take<std::uint64_t>());
+    auto command = take_long_text(in);
+    if (!TROUPE_MUTANT(G4))
+      made.set_timer(std::move(name), due, std::move(command));
+  }
+  made.now_ = time;
+  if (TROUPE_MUTANT(G1))
+    made.acknowledge(last);
+  return in.complete() ? std::optional{std::move(made)} : std::nullopt;
+}
+
+std::uint32_t agenda::checksum() const {
+  return last_effect_ == 0 && timers_.empty() ? 0 : crc32c(encode());
+}
+
+} // namespace troupe

@@ -1,0 +1,46 @@
+/// \file
+/// The way of effects and timers through a node (docs/decisions/0027-effects-and-timers.md).
+#pragma once
+
+#include "messages/wire.hpp"
+#include "troupe/agenda.hpp"
+
+#include <vector>
+
+namespace troupe {
+
+/// What an applier reports of its state machine's agenda.
+struct agenda_report {
+  /// `oldest` holds at most so many effects.
+  static constexpr std::size_t most_effects = 512;
+
+  std::optional<std::int64_t> next_due;
+  std::size_t effect_bytes = 0;
+  std::vector<effect> oldest;
+};
+
+/// From a leader to its courier: the effects that follow the earlier ones. None: the courier is to drop what it has.
+struct effects_due {
+  std::vector<effect> effects;
+};
+
+/// From the courier: its receiver has acknowledged the effect `id`, and so all before it are acknowledged.
+struct effect_done {
+  std::uint64_t id = 0;
+};
+
+/// The content of a `no_op` entry that acknowledges all effects up to `id`.
+[[nodiscard]] inline std::string encode_acknowledgement(std::uint64_t id) {
+  std::string content;
+  wire_writer{content}.put(id);
+  return content;
+}
+
+/// Returns 0 for any other content.
+[[nodiscard]] inline std::uint64_t decode_acknowledgement(std::string_view content) {
+  wire_reader in{content};
+  const auto id = in.take<std::uint64_t>();
+  return in.complete() ? id : 0;
+}
+
+} // namespace troupe

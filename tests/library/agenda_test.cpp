@@ -1,0 +1,235 @@
+// Effects and timers.
+#include "actors/logging.hpp"
+#include "messages/single_entry.hpp"
+#include "messages/snapshot_content.hpp"
+#include "tests/library/applier_rig.hpp"
+#include "tests/library/leases.hpp"
+#include "tests/library/nodes.hpp"
+#include "tests/support/seeds.hpp"
+#include "troupe/replicated.hpp"
+#include "troupe/snapshot.hpp"
+#include "troupe/stage.hpp"
+
+TROUPE_LOCAL_MESSAGE(library::hold)
+TROUPE_LOCAL_MESSAGE(library::is_held)
+TROUPE_LOCAL_MESSAGE(library::lease_over)
+TROUPE_LOCAL_MESSAGE(library::lease_taken)
+
+namespace troupe::library::agenda_test {
+
+constexpr auto cmd = entry_kind::command;
+
+/// Records each command with its index. A digit sets a timer so many microseconds ahead, and a `!` emits an effect.
+struct diary final : state_machine {
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    for (const auto& each : commands) {
+      const std::string content{each.content};
+      seen += content + '@' + std::to_string(each.index.value()) + ' ';
+      if (content == "!")
+        plans.emit("effect");
+      else if (std::isdigit(content.front()) != 0)
+        plans.set_timer(content, plans.now() + std::stoi(content), "t" + content);
+      answers.add(content);
+    }
+    return commands.size();
+  }
+  void query(std::string_view, answer_list& answers) override { answers.add(seen + std::to_string(plans.now())); }
+  std::unique_ptr<state_view> save() override { return view_of(seen); }
+  void load(chunk_source& chunks) override { seen = read_all(chunks); }
+  agenda* effects_and_timers() override { return &plans; }
+  bool needs_evaluation(std::string_view content) const override { return content == "?"; }
+  std::unique_ptr<state_machine> fork() override { return std::make_unique<diary>(*this); }
+  evaluation evaluate(const command&, const evaluation_limits&) override { return {seen, true}; }
+
+  std::string seen;
+  agenda plans;
+};
+
+struct diary_rig : applier_rig {
+  explicit diary_rig(std::shared_ptr<diary> made = std::make_shared<diary>())
+      : applier_rig{made}, machine{std::move(made)} {}
+  std::shared_ptr<diary> machine;
+};
+
+TEST_CASE("Timers fire in order at the first entry of their time, however the batches arrive") {
+  diary_rig whole;
+  diary_rig cut;
+  const std::vector log{whole.batch(10, {{cmd, "5"}, {cmd, "2"}, {cmd, "0"}, {cmd, "9"}}),
+                        whole.batch(10, {{cmd, "a"}}), whole.batch(15, {{cmd, "b"}, {cmd, "c"}}),
+                        whole.batch(19, {{entry_kind::no_op, ""}})};
+  whole.step(apply_entries{log, {awaiting{.address = {}, .count = 3, .first = log_index{5}}}});
+  for (const auto& each : log)
+    for (auto index = each.first(); index <= each.last(); index = index.next())
+      cut.step(apply_entries{{each.slice(index, index)}, {}});
+  CHECK(whole.machine->seen == "5@1 2@2 0@3 9@4 a@5 t0@6 t2@6 t5@6 b@6 c@7 t9@8 ");
+  CHECK(cut.machine->seen == whole.machine->seen);
+  REQUIRE(whole.replies.size() == 2);
+  CHECK(whole.replies.back().who.offset == 1);
+  CHECK(std::get<answer_list>(whole.replies.back().what).bytes == "bc");
+}
+
+TEST_CASE_FIXTURE(diary_rig, "A read gets the last applied time, and waits for a timer that is due by the clock") {
+  const auto read_at = [&](std::int64_t time) {
+    step(answer_queries{log_index{1}, {.address = {}, .deadline = instant::max()}, single_entry(cmd), time});
+  };
+  apply(10, {{cmd, "5"}});
+  read_at(14);
+  REQUIRE(replies.size() == 1);
+  CHECK(std::get<answer_list>(replies.back().what).bytes == "5@1 10");
+  read_at(15);
+  apply(14, {{cmd, "a"}});
+  CHECK(replies.size() == 1);
+  apply(16, {{entry_kind::no_op, ""}});
+  REQUIRE(replies.size() == 2);
+  CHECK(std::get<answer_list>(replies.back().what).bytes == "5@1 a@2 t5@3 16");
+}
+
+TEST_CASE_FIXTURE(diary_rig, "A request is evaluated behind the timers of its time") {
+  apply(10, {{cmd, "5"}});
+  step(evaluate_entries{1, {}, single_entry(cmd, "?"), {term_number{1}, next}, 15, 1s, 1000});
+  CHECK(first_entry(std::get<entries_evaluated>(reports.back()).block).content == "5@1 t5@2 ");
+  CHECK(machine->seen == "5@1 ");
+}
+
+TEST_CASE_FIXTURE(diary_rig, "A snapshot holds the agenda apart from the state, and a machine without one refuses it") {
+  apply(10, {{cmd, "!"}, {cmd, "!"}, {cmd, "5"}});
+  apply(11, {{entry_kind::no_op, encode_acknowledgement(1)}});
+  step(take_state_view{});
+  const auto taken = std::get<state_view_taken>(reports.back());
+  const auto saved = agenda::decode(taken.agenda).value();
+  CHECK(saved.now() == 11);
+  CHECK(saved.effects().size() == 1);
+  CHECK(saved.effects().front().id == 2);
+  CHECK(saved.next_due() == 15);
+  for (std::size_t size = 0; size < taken.agenda.size(); ++size)
+    CHECK_FALSE(agenda::decode(taken.agenda.substr(0, size)));
+
+  snapshot_content content{encode(snapshot_head{.members = {}, .removed = {}, .agenda = taken.agenda}), taken.view};
+  CHECK(state_in(read_all(content)) == machine->seen);
+
+  const auto plain = std::make_shared<counter>();
+  applier_rig other{plain};
+  other.step(load_snapshot{{{term_number{1}, log_index{4}}, 0, 1}});
+  other.step(state_built{plain->build(*view_of("1")), {}, 1, {}, taken.agenda});
+  CHECK(other.failure.find("it has no agenda") != std::string::npos);
+}
+
+/// The test's own actor receives all effects. It acknowledges only when the test asks for the next one.
+struct lease_nodes : nodes_of<replicated<leases>> {
+  using nodes_of::nodes_of;
+
+  void start_with_receiver(std::size_t i) {
+    start(i).deliver_effects(caf::actor_cast<effect_receiver_of<leases>>(test));
+  }
+  auto call(std::size_t i, auto message) { return caf::make_function_view((*this)[i].actor())(std::move(message)); }
+
+  /// Returns the next effect in words. Unless it `acknowledges`, the leader gets an error.
+  std::string next_effect(bool acknowledges = true) {
+    std::string words;
+    const auto take = [&](std::uint64_t id, const std::string& what) -> caf::result<void> {
+      words = std::to_string(id) + ' ' + what;
+      return acknowledges ? caf::result<void>{} : caf::make_error(caf::sec::runtime_error);
+    };
+    test->receive([&](std::uint64_t id, const lease_taken& m) { return take(id, "taken " + m.name); },
+                  [&](std::uint64_t id, const lease_over& m) { return take(id, "over " + m.name); },
+                  caf::after(patience) >> [] { FAIL("no effect comes"); });
+    return words;
+  }
+
+  /// Acknowledges effects until one with a new id comes, and returns that.
+  std::string next_new_effect() {
+    auto words = next_effect();
+    while (std::stoull(words) <= handled)
+      words = next_effect();
+    handled = std::stoull(words);
+    return words;
+  }
+
+  std::uint64_t handled = 0;
+};
+
+TEST_CASE_FIXTURE(lease_nodes, "Unacknowledged effects and timers survive a failover, snapshots and a restart of all") {
+  adjust = [](node_config& config) { config.options.snapshots = {.log_entries = 5, .trailing_entries = 0, .kept = 1}; };
+  for (std::size_t i = 0; i < 3; ++i)
+    start_with_receiver(i);
+  REQUIRE(call(0, hold{"long", 3'600'000}).engaged());
+  CHECK(next_effect(false) == "1 taken long");
+  CHECK(next_effect(false) == "1 taken long");
+  const auto old = leader();
+  const auto taken_at = call(old, hold{"short", 3000});
+  REQUIRE(taken_at.engaged());
+  CHECK(*taken_at - std::chrono::system_clock::now() < 1s);
+  CHECK(*taken_at - std::chrono::system_clock::now() > -patience);
+  nodes[old].reset();
+  const auto before = (*this)[old + 1].state().last;
+  REQUIRE(eventually([&] { return call(old + 1, hold{"other", 0}) && (*this)[old + 1].state().log_start > before; }));
+  for (auto& each : nodes)
+    each.reset();
+  for (std::size_t i = 0; i < 3; ++i)
+    start_with_receiver(i);
+  CHECK(next_new_effect() == "1 taken long");
+  CHECK(next_new_effect() == "2 taken short");
+  CHECK(next_new_effect() == "3 over short");
+  CHECK(std::chrono::system_clock::now() >= *taken_at + 2900ms);
+  CHECK(call(old, is_held{"short"}) == false);
+  CHECK(call(old, is_held{"long"}) == true);
+}
+
+TEST_CASE("At the bound of effects commands are refused as not run, until the receiver acknowledges") {
+  lease_nodes one{1};
+  one.adjust = [](node_config& config) { config.options.effect_bytes = 3 * agenda::effect_overhead_bytes; };
+  one.start(0);
+  for (const auto* name : {"a", "b", "c"}) {
+    REQUIRE(one.call(0, hold{name, 3'600'000}).engaged());
+    REQUIRE(one.call(0, is_held{name}) == true); // The leader has the applier's report by now.
+  }
+  const auto refused = one.call(0, hold{"d", 3'600'000});
+  REQUIRE_FALSE(refused.engaged());
+  CHECK(refusal_in(refused.error()) == refusal::busy);
+  CHECK(one.call(0, is_held{"d"}) == false);
+  one[0].deliver_effects(caf::actor_cast<effect_receiver_of<leases>>(one.test));
+  CHECK(one.next_new_effect() == "1 taken a");
+  CHECK(eventually([&] { return one.call(0, hold{"d", 3'600'000}).engaged(); }));
+  CHECK(one.next_new_effect() == "2 taken b");
+}
+
+TEST_CASE("A state machine of bytes has effects too, and one whose reply is late comes again") {
+  nodes_of one{1};
+  one.adjust = [](node_config& config) { config.options.client_deadline = 300ms; };
+  const auto receiver = caf::actor_cast<effect_actor>(one.test);
+  CHECK_THROWS_AS(deliver_effects(one.start(0, std::make_shared<counter>()), receiver), std::invalid_argument);
+  deliver_effects(one.start(0, std::make_shared<diary>()), receiver);
+  REQUIRE(eventually([&] { return one[0].submit("!").get().refused != refusal::no_leader; }));
+  caf::response_promise late;
+  one.test->receive([&](const effect&) { return late = one.test->make_response_promise(); });
+  const auto again = next_message<effect>(one.test);
+  CHECK(again.id == 1);
+  CHECK(again.content.view() == "effect");
+  late.deliver(caf::unit);
+}
+
+TEST_CASE("G1 to G8: effects and timers keep their promises in the simulator, under all faults") {
+  be_quiet();
+  lease_workload::totals counted;
+  over_seeds(15, [&](std::uint64_t seed) {
+    if (const auto result = play_leases(seed, &counted); result.violation)
+      throw story_failed{*result.violation};
+  });
+  MESSAGE(counted.timers << " timers, " << counted.effects << " effects, " << counted.repeats << " repeats");
+  CHECK(counted.timers > 0);
+  CHECK(counted.repeats > 0);
+}
+
+TEST_CASE("A replicated actor runs in the public simulator, and a seed gives the same run again") {
+  stage_options options;
+  options.seeds = 2;
+  options.lasts = 10s;
+  options.directory = "";
+  const auto run = [&] { return simulate([] { return std::make_unique<lease_workload>(); }, options); };
+  const auto first = run();
+  CHECK_MESSAGE(!first.found, to_string(first));
+  CHECK(first.answered > 0);
+  CHECK(run().trace == first.trace);
+}
+
+} // namespace troupe::library::agenda_test
