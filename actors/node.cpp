@@ -96,6 +96,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
     parts.members = configuration::of({parts.self}); // Not looked at any further.
   require_whole(parts);
   parts.on_fatal = once(parts.on_fatal ? std::move(parts.on_fatal) : abort_with);
+  auto on_disk = parts.machine ? checkpoints::resume(*parts.machine, levels.options.own.supported) : std::nullopt;
   peer_actor_parts made;
   made.self = parts.self;
   made.group = parts.group;
@@ -118,6 +119,10 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
     made.recovered = recover(system, made.persister, parts.group, tail_bytes);
   } else {
     made.recovered = parts.store->recover(parts.group, tail_bytes);
+    if (on_disk && on_disk->start().at.index > log_index{} && made.recovered.vote.current_term == term_number{}
+        && made.recovered.last == log_index{})
+      throw std::runtime_error{"the state machine has a state on disk, but this node's log is new. Start it with the "
+                               "data directory that belongs to that state, or move the state away"};
     if (known)
       made.members.logged = read_configurations(*parts.store, parts.group, made.recovered);
     made.disk_worker = spawn_disk_worker(system, parts.where.archivist, parts.on_fatal);
@@ -128,12 +133,13 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   made.is_state_hashed = parts.machine && parts.machine->state_hash().has_value();
   made.machine = parts.machine;
   made.has_state_views = bool{parts.machine};
+  made.is_state_on_disk = on_disk.has_value();
   // A service says when, and means it (the course's Snapshot()).
   if (parts.service && made.options.snapshots == snapshot_policy{}) {
     made.options.snapshots.trailing_entries = 0;
     made.options.snapshots.kept = 1;
   }
-  made.applier = spawn_applier(system, parts, made.persister, levels.options.own.supported);
+  made.applier = spawn_applier(system, parts, made.persister, levels.options.own.supported, std::move(on_disk));
   peer_troupe result{{}, made.persister, made.disk_worker, made.applier};
   result.peer = spawn_peer(system, parts.where.peer, std::move(made));
   return result;

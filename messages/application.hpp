@@ -100,7 +100,9 @@ struct load_snapshot {
 };
 
 /// Answered by `state_view_taken`.
-struct take_state_view {};
+struct take_state_view {
+  bool omits_state = false; ///< Only the node's own part is wanted, because the state is on disk.
+};
 
 /// A leader's block with requests, and the place that it will have in the log. Answered by `evaluation_begun`, and then
 /// by `entries_evaluated`.

@@ -20,7 +20,15 @@ constexpr std::size_t checksum_bytes = 4;
 constexpr std::size_t most_section_bytes = std::size_t{64} << 20;
 constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 
-enum class section : std::uint8_t { configuration = 1, sessions = 2, removed = 3, level = 4, members = 5, agenda = 6 };
+enum class section : std::uint8_t {
+  configuration = 1,
+  sessions = 2,
+  removed = 3,
+  level = 4,
+  members = 5,
+  agenda = 6,
+  omitted_state = 7
+};
 
 std::uint32_t content_version_at(feature_level level) {
   return level < 2 ? 1 : 2;
@@ -95,6 +103,7 @@ std::optional<decoded_sections> decode_sections(std::string_view bytes) {
     if (!size || !size->complete())
       return std::nullopt;
   }
+  head.omits_state = is_next(in, section::omitted_state) && take_section(in, section::omitted_state).has_value();
   const bool is_whole = members->complete() && sessions->complete() && removed->complete() && version->complete();
   return is_whole && in.complete() ? std::optional{std::move(head)} : std::nullopt;
 }
@@ -129,6 +138,8 @@ std::string encode(const snapshot_head& head) {
     wire_writer{size}.put(std::uint64_t{head.agenda.size()});
     put_section(sections, section::agenda, size);
   }
+  if (head.omits_state)
+    put_section(sections, section::omitted_state, {});
   std::string bytes{magic};
   wire_writer{bytes}.put(content_version_at(head.level)).put(static_cast<std::uint32_t>(sections.size()));
   return bytes + sections + head.agenda;

@@ -14,6 +14,7 @@
 ///           4  feature level: u32, 1 in content version 1
 ///           5  the members with disks and addresses (membership.hpp), only once there is a configuration entry
 ///           6  u64 bytes of the agenda, only if the state machine has one
+///           7  empty, only if the state is omitted because the state machine has it on its own disk
 ///      .  the agenda (messages/agenda.cpp), which may be larger than any head
 ///      .  the state, as the state machine saved it
 ///     -4  u32      CRC-32C of everything before
@@ -40,6 +41,7 @@ struct snapshot_head {
   std::optional<membership> changed_members = {};
   session_table sessions = {};
   std::string agenda = {}; ///< Encoded. Empty if there is none.
+  bool omits_state = false;
   friend bool operator==(const snapshot_head&, const snapshot_head&) = default;
 };
 

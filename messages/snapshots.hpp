@@ -89,6 +89,7 @@ struct state_view_taken {
   feature_level level = 1; ///< In force at `index`.
   session_table sessions = {};
   std::string agenda = {}; ///< Encoded. Empty if the state machine has none.
+  bool omits_state = false; ///< The view is empty. The state machine has the state durably on its own disk.
 };
 
 /// A view is to become a snapshot.

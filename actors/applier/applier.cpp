@@ -18,8 +18,10 @@ class applier_impl : public on_loop<applier_actor::base> {
   }
 
 public:
-  applier_impl(caf::actor_config& config, const peer_parts& parts, persister_actor persister, feature_level supported)
-      : on_loop{config}, core_{parts.self, parts.group, parts.machine, parts.options.limits.waiting_reads, supported},
+  applier_impl(caf::actor_config& config, const peer_parts& parts, persister_actor persister, feature_level supported,
+               std::optional<checkpoints> on_disk)
+      : on_loop{config}, core_{parts.self, parts.group, parts.machine, parts.options.limits.waiting_reads, supported,
+                               std::move(on_disk)},
         service_{parts.service}, persister_{std::move(persister)}, on_fatal_{parts.on_fatal} {
     if (service_)
       monitor(service_);
@@ -98,8 +100,9 @@ private:
 } // namespace
 
 applier_actor spawn_applier(caf::actor_system& system, const peer_parts& parts, persister_actor persister,
-                            feature_level supported) {
-  return spawn_at<applier_impl, applier_actor>(system, parts.where.applier, parts, std::move(persister), supported);
+                            feature_level supported, std::optional<checkpoints> on_disk) {
+  return spawn_at<applier_impl, applier_actor>(system, parts.where.applier, parts, std::move(persister), supported,
+                                               std::move(on_disk));
 }
 
 } // namespace troupe

@@ -2,6 +2,7 @@
 /// The applier's actor. Each peer has one, so entries are applied in the order of the log.
 #pragma once
 
+#include "actors/applier/checkpoints.hpp"
 #include "actors/placement.hpp"
 #include "messages/protocol.hpp"
 #include "troupe/peer.hpp"
@@ -10,6 +11,7 @@ namespace troupe {
 
 /// Runs `parts.machine`, or feeds `parts.service` and ends with that. States are built by way of `persister`.
 [[nodiscard]] applier_actor spawn_applier(caf::actor_system& system, const peer_parts& parts,
-                                          persister_actor persister, feature_level supported);
+                                          persister_actor persister, feature_level supported,
+                                          std::optional<checkpoints> on_disk = {});
 
 } // namespace troupe

@@ -30,9 +30,16 @@ public:
 };
 
 applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held,
-                           feature_level supported)
+                           feature_level supported, std::optional<checkpoints> on_disk)
     : group_{group}, service_{machine ? nullptr : std::make_shared<service_machine>(self)},
-      machine_{machine ? std::move(machine) : service_}, max_held_{max_held}, supported_{supported} {}
+      machine_{machine ? std::move(machine) : service_}, max_held_{max_held}, supported_{supported}, on_disk_{std::move(
+                                                                                                         on_disk)} {
+  if (!on_disk_)
+    return;
+  timed_ = resumed();
+  level_ = on_disk_->start().level;
+  sessions_ = on_disk_->start().sessions;
+}
 
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
 void applier_core::handle(work_on) try {
@@ -60,6 +67,8 @@ void applier_core::answer(answered_portion<awaiting> portion) {
 
 // A service gets more only when it is through, so its mailbox never holds more than the peer hands on at a time.
 void applier_core::advance(entries& batch) {
+  if (applied_ < resumed())
+    skip_resumed(batch);
   pass_time(batch);
   if (!batch.is_done()) {
     const auto place = batch.take_place();
@@ -69,6 +78,21 @@ void applier_core::advance(entries& batch) {
     pass_time(batch);
     finish_front();
   }
+}
+
+// The checkpoint has all that these entries did, also to sessions, effects and timers.
+void applier_core::skip_resumed(entries& batch) {
+  const auto& at = on_disk_->start().at;
+  if (batch.last() >= at.index && batch.batch_of(at.index).term() != at.term)
+    throw std::runtime_error{"its state on disk is not of this log: entry " + text(at.index)
+                             + " has another term. Start it with the state that belongs to this data directory"};
+  while (!batch.is_done() && batch.next_index() <= at.index)
+    if (const auto most = at.index.next() - batch.next_index(); !batch.take_place())
+      static_cast<void>(batch.skip(most));
+}
+
+void applier_core::store_checkpoint(bool must_sync) {
+  on_disk_->store(*machine_, {{applied_term_, applied_}, level_, sessions_}, must_sync);
 }
 
 // Time rises only where a leader's batch begins. So timers fire at the same index, however the batches were cut.
@@ -162,7 +186,12 @@ void applier_core::finish_front() {
   if (waits_)
     return out_.to_service.swap(service_->gathered);
   const auto* batch = std::get_if<entries>(&work_.front());
-  applied_ = batch != nullptr ? batch->last() : std::get<load_snapshot>(work_.front()).what.at.index;
+  const auto at =
+      batch != nullptr ? batch->batches().back().last_position() : std::get<load_snapshot>(work_.front()).what.at;
+  applied_ = at.index;
+  applied_term_ = at.term;
+  if (on_disk_ && applied_ > resumed() && (batch == nullptr || on_disk_->note_applied(batch->bytes())))
+    store_checkpoint(false);
   const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
   const auto offset = level_ >= 2 ? machine_->time_offset() : std::nullopt;
   const auto bytes = batch != nullptr ? batch->bytes() : 0;
@@ -264,7 +293,7 @@ void applier_core::advance(evaluation_workload& block) {
     if (tip_ && (tip_->ends_at() <= now_ || (tip_->epoch() != asked.epoch && !TROUPE_MUTANT(V5))))
       tip_.reset();
     if (!tip_)
-      tip_.emplace(*machine_, tip::origin{applied_, level_, sessions_, asked.epoch}, now_);
+      tip_.emplace(*machine_, tip::origin{std::max(applied_, resumed()), level_, sessions_, asked.epoch}, now_);
     tip_->add(asked.uncommitted);
   } else if (!block.began_at) {
     if (tip_->catch_up(now_))
@@ -290,15 +319,29 @@ void applier_core::drop_old_tip() {
 
 // -- snapshots -------------------------------------------------------------------------------------------------------
 
-void applier_core::advance(take_state_view) {
-  out_.to_peer.emplace_back(state_view_taken{group_, TROUPE_MUTANT(P9) ? applied_.before() : applied_, machine_->save(),
-                                             level_, sessions_, agenda_ != nullptr ? agenda_->encode() : ""});
+// The log may go up to a snapshot. So a state on disk must be durable up to there before the snapshot omits it.
+void applier_core::advance(take_state_view request) {
+  state_view_taken taken{group_, {}, nullptr};
+  if (applied_ >= resumed()) { // Otherwise the state is ahead of the log, and the peer asks again later.
+    if (on_disk_)
+      store_checkpoint(true);
+    taken = {group_,
+             TROUPE_MUTANT(P9) ? applied_.before() : applied_,
+             request.omits_state ? view_of({}) : machine_->save(),
+             level_,
+             sessions_,
+             agenda_ != nullptr ? agenda_->encode() : "",
+             request.omits_state};
+  }
+  out_.to_peer.emplace_back(std::move(taken));
   work_.pop_front();
 }
 
 // The disk worker builds the state beside the present one. All work behind it waits.
 void applier_core::advance(const load_snapshot& request) {
   tip_.reset();
+  if (on_disk_ && request.what.at.index <= resumed())
+    return finish_front();
   if (!built_.state) {
     waits_ = !skip_to_newest_snapshot();
     if (waits_)

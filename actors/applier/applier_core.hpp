@@ -2,6 +2,7 @@
 /// Applies committed entries and answers queries, in the order of their arrival.
 #pragma once
 
+#include "actors/applier/checkpoints.hpp"
 #include "actors/applier/tip.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
@@ -31,9 +32,9 @@ struct applier_output {
 class applier_core {
 public:
   /// Without `machine` a service holds the state. At most `max_held` batches of queries wait for their index.
-  /// The applier fails at an entry or snapshot above the level `supported`.
+  /// The applier fails at an entry or snapshot above the level `supported`. A state on disk comes with `on_disk`.
   applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held,
-               feature_level supported);
+               feature_level supported, std::optional<checkpoints> on_disk = {});
   applier_core(const applier_core&) = delete;
   applier_core& operator=(const applier_core&) = delete;
 
@@ -72,12 +73,16 @@ private:
 
   void advance(entries& batch);
   void apply_commands(entries& batch);
+  /// Returns the index up to which the state machine had applied the log before this start.
+  [[nodiscard]] log_index resumed() const { return on_disk_ ? on_disk_->start().at.index : log_index{}; }
+  void skip_resumed(entries& batch);
+  void store_checkpoint(bool must_sync);
   void advance(queries& batch);
   void advance(answer_queries& request);
   void pass_time(const entries& batch);
   [[nodiscard]] std::shared_ptr<const agenda_report> report_agenda() const;
   void advance(const load_snapshot& request);
-  void advance(take_state_view);
+  void advance(take_state_view request);
   void advance(evaluation_workload& block);
   void drop_old_tip();
   void wake_at(instant due);
@@ -100,6 +105,7 @@ private:
   log_index timed_;                                 ///< The agenda has the time of this entry.
   std::size_t max_held_;
   feature_level supported_;
+  std::optional<checkpoints> on_disk_;
   feature_level level_ = 1; ///< In force behind the last entry that was executed.
   session_table sessions_;
   awaited_commands own_;
@@ -108,6 +114,7 @@ private:
   bool waits_ = false; ///< For the service, the disk worker, or its next turn.
   state_built built_;  ///< For the snapshot at the front of `work_`.
   log_index applied_;
+  term_number applied_term_;
   std::deque<hashed_place> hashes_; ///< The newest few: the leader may speak of an earlier one than the last.
   std::multimap<log_index, answer_queries> held_;
   bool is_held_timer_set_ = false;

@@ -45,6 +45,10 @@ void apply_feed::handle(const applied& report) {
 void apply_feed::handle(const fetch_entries& request) {
   if (!peer_.core.is_current(request) || request.from > log_.last_index().next())
     return;
+  auto& copies = peer_.copies;
+  copies.waiting.erase(request.follower);
+  if (request.from <= log_.base().index && copies.is_state_on_disk && copies.newest != peer_.state.snapshot)
+    return static_cast<void>(copies.waiting.emplace(request.follower, request));
   if (request.from <= log_.base().index)
     return peer_.emit(to_replicator{request.follower, entries_fetched{{}, {}, peer_.state.snapshot}});
   if (request.from > log_.last_index())
@@ -53,6 +57,11 @@ void apply_feed::handle(const fetch_entries& request) {
     return answer(request, log_.entries(request.from, log_.last_index(), request.max_bytes));
   fetches_.emplace(++ticket_, request);
   peer_.emit(read_log{ticket_, {peer_.state.group, request.from, peer_.state.disk.durable_last(), request.max_bytes}});
+}
+
+void apply_feed::retry_waiting_for_copy() {
+  for (const auto& [id, request] : std::exchange(peer_.copies.waiting, {}))
+    handle(request);
 }
 
 void apply_feed::answer(const fetch_entries& request, std::vector<entry_batch> batches) {

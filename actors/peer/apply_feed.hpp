@@ -17,6 +17,8 @@ public:
   void handle(const applied& report);
   void handle(const fetch_entries& request);
   void handle(const log_read& read);
+  /// Due after each snapshot that this peer has written.
+  void retry_waiting_for_copy();
 
   [[nodiscard]] log_index fed_index() const { return fed_; }
   [[nodiscard]] log_index applied_index() const { return applied_; }

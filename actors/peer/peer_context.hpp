@@ -56,6 +56,13 @@ struct peer_output {
   std::string why_not = {};         ///< Answers `hand_over`.
 };
 
+/// Most snapshots of a state on disk omit that state. Followers are sent only the others, which are made on demand.
+struct state_copies {
+  bool is_state_on_disk = false;
+  std::optional<snapshot_mark> newest = {};      ///< Of this start's snapshots with the state.
+  std::map<peer_id, fetch_entries> waiting = {}; ///< Replicators that need one.
+};
+
 struct peer_context {
   raft& core;
   const raft_state& state = core.state();
@@ -63,6 +70,7 @@ struct peer_context {
   peer_output out = {};
   std::shared_ptr<const state_machine> machine = {}; ///< Only for `needs_evaluation`. May be null.
   bool has_too_many_effects = false;                 ///< See `peer_options::effect_bytes`.
+  state_copies copies = {};
 
   /// Returns the time that an entry would get now, as far as this peer knows.
   [[nodiscard]] std::int64_t log_time() const { return state.clock.stamp(state.log.last_time(), now); }

@@ -9,6 +9,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
       session_{peer_, requests_, parts.session}, snapshots_{peer_, parts.recovered, parts.has_state_views},
       is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels} {
   peer_.machine = parts.machine;
+  peer_.copies.is_state_on_disk = parts.is_state_on_disk;
   if (parts.levels.own.promised >= 2)
     raft_.expect_time_offset();
 }
@@ -319,7 +320,9 @@ void peer_core::handle(const take_snapshot& offer) {
 void peer_core::handle(const snapshot_written& report) {
   if (report.trouble.empty())
     run_raft(report);
-  compact(snapshots_.handle(report));
+  const auto plan = snapshots_.handle(report);
+  feed_.retry_waiting_for_copy();
+  compact(plan);
 }
 
 void peer_core::compact(snapshot_schedule::compaction plan) {

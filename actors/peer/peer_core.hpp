@@ -22,6 +22,7 @@ struct peer_core_parts {
   level_options levels = {};
   session_id session = {};
   std::shared_ptr<const state_machine> machine = {}; ///< Tells which commands need evaluation. Null: none does.
+  bool is_state_on_disk = false;
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.

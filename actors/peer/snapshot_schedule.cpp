@@ -9,17 +9,28 @@ constexpr auto snapshot_retry_after = std::chrono::seconds{1};
 
 void snapshot_schedule::look() {
   since_.entries = applied_ > newest().at.index ? applied_ - newest().at.index : 0;
-  if (is_snapshot_due(peer_.state.options.snapshots, since_, newest().size_bytes))
-    ask_for_view();
+  if (is_copy_needed())
+    ask_for_view(false);
+  else if (is_snapshot_due(peer_.state.options.snapshots, since_, newest().size_bytes))
+    ask_for_view(peer_.copies.is_state_on_disk);
   if (const auto offer = is_busy_ ? std::nullopt : std::exchange(offered_, {});
       offer && offer->index > newest().at.index)
     handle(state_view_taken{{}, offer->index, view_of(std::string{offer->state.view()})}); // It is at level 1.
 }
 
-bool snapshot_schedule::ask_for_view() {
+// A follower that does not answer needs nothing yet.
+bool snapshot_schedule::is_copy_needed() const {
+  return std::ranges::any_of(peer_.copies.waiting, [this](const auto& each) {
+    return peer_.core.is_current(each.second) && applied_ >= newest().at.index
+        && peer_.now - peer_.core.leadership()->followers().at(each.first).sent_at
+        < peer_.state.options.times.election_timeout_min;
+  });
+}
+
+bool snapshot_schedule::ask_for_view(bool omits_state) {
   if (is_busy_ || !has_state_views_ || peer_.now < retries_at_)
     return false;
-  peer_.emit(take_state_view{});
+  peer_.emit(take_state_view{omits_state});
   return is_busy_ = true;
 }
 
@@ -43,13 +54,15 @@ void snapshot_schedule::handle(const state_view_taken& taken) {
   if (!is_busy_)
     return;
   viewed_bytes_ = since_.bytes;
+  omits_state_ = taken.omits_state;
   const auto& members = peer_.state.history.at(index);
   const snapshot_head head{members.ids(),
                            {},
                            TROUPE_MUTANT(F2) ? 1 : taken.level,
                            members.version > 0 ? std::optional{members} : std::nullopt,
                            taken.sessions,
-                           taken.agenda};
+                           taken.agenda,
+                           taken.omits_state};
   peer_.emit(
       write_snapshot{peer_.state.group, {{log.term_at(index), index}, log.last_time(), 0}, encode(head), taken.view});
 }
@@ -63,6 +76,8 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
     return {};
   }
   peer_.log(fact::weight::info, "event=snapshot index=", index, " bytes=", report.what.size_bytes);
+  if (!omits_state_)
+    peer_.copies.newest = report.what;
   if (!known_.empty() && known_.back().at.index > index)
     return {}; // One that was received meanwhile reaches further.
   std::erase_if(known_, [&](const auto& each) { return each.at.index == index; }); // It replaces an unreadable one.
@@ -118,7 +133,7 @@ void snapshot_schedule::handle(const piece_read& read) {
   if (!read.trouble.empty()) {
     peer_.log(fact::weight::warn, "event=snapshot_not_readable index=", request.index, " follower=", request.follower,
               " why=", in_log_quotes(read.trouble));
-    if (newest().at.index == request.index && ask_for_view()) // The state is still there to make another.
+    if (newest().at.index == request.index && ask_for_view(false)) // The state is still there to make another.
       retries_at_ = peer_.now + snapshot_retry_after;
   }
   if (peer_.core.is_current(request))

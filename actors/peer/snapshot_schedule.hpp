@@ -41,7 +41,8 @@ private:
   };
 
   [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
-  bool ask_for_view();
+  bool ask_for_view(bool omits_state);
+  [[nodiscard]] bool is_copy_needed() const;
   [[nodiscard]] compaction compact();
   [[nodiscard]] std::optional<log_index> oldest_being_sent();
 
@@ -53,6 +54,7 @@ private:
   log_index applied_;
   std::size_t viewed_bytes_ = 0; ///< Of `since_`: what the snapshot that is being written stands for, or a little more.
   bool is_busy_ = false;
+  bool omits_state_ = false; ///< The snapshot that is being written.
   forgetting planned_;
   std::optional<take_snapshot> offered_;
   instant retries_at_{};

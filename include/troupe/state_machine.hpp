@@ -134,6 +134,12 @@ struct evaluation {
   bool has_spoiled_fork = false;
 };
 
+/// Where a state on disk stands. See `state_machine::store_checkpoint`.
+struct state_checkpoint {
+  log_index index;        ///< The state holds all entries up to here, and no later one.
+  std::string node_state; ///< The node's own bytes for that index: feature level, sessions, effects and timers.
+};
+
 /// A deterministic state machine (paper §2). Called by one applier only, one call at a time, in log order: it needs no
 /// lock. The same commands must give the same state and the same answers everywhere: no clock, no randomness, no
 /// iteration order of hashes.
@@ -199,6 +205,15 @@ public:
 
   /// A state machine with effects or timers returns its `agenda` (agenda.hpp), always the same one. A fork has a copy.
   [[nodiscard]] virtual agenda* effects_and_timers() { return nullptr; }
+
+  /// A state machine that keeps its state on disk returns the checkpoint of that state, or an empty one if it is new.
+  /// The node asks once, at its start, and applies only later entries. It calls `save` only when a follower needs it.
+  [[nodiscard]] virtual std::optional<state_checkpoint> stored_checkpoint() { return std::nullopt; }
+
+  /// Ends a transaction of a state on disk. All changes since the last call must reach the disk together with
+  /// `checkpoint`, or not at all. With `must_sync` they are durable when it returns. Otherwise a crash may undo the
+  /// newest transactions. Called like `apply`, after a run of entries or a loaded snapshot, and right before `save`.
+  virtual void store_checkpoint(const state_checkpoint& /*checkpoint*/, bool /*must_sync*/) {}
 };
 
 } // namespace troupe

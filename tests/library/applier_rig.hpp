@@ -9,7 +9,8 @@ namespace troupe::library {
 struct applier_rig {
   using entries = std::vector<std::pair<entry_kind, std::string>>;
 
-  explicit applier_rig(std::shared_ptr<state_machine> machine) : core{peer_id{1}, {}, std::move(machine), 10, 2} {}
+  explicit applier_rig(const std::shared_ptr<state_machine>& machine)
+      : core{peer_id{1}, {}, machine, 10, 2, checkpoints::resume(*machine, 2)} {}
 
   void step(auto event) {
     take(core.step(std::move(event), {}));

@@ -1,0 +1,37 @@
+/// \file
+/// The node's side of a state machine on disk (docs/decisions/0028-state-on-disk.md).
+#pragma once
+
+#include "messages/node_sessions.hpp"
+#include "troupe/state_machine.hpp"
+
+namespace troupe {
+
+/// What an applier has besides the state, after the entry `at`.
+struct applier_state {
+  log_position at;
+  feature_level level = 1;
+  session_table sessions = {};
+};
+
+/// Reads a state machine's checkpoint, and decides when it stores the next one.
+class checkpoints {
+public:
+  /// Returns nothing for a state machine in memory. Otherwise restores its agenda.
+  /// Throws `std::runtime_error` if the checkpoint is unreadable, or above the level `supported`.
+  [[nodiscard]] static std::optional<checkpoints> resume(state_machine& machine, feature_level supported);
+
+  /// Returns what the state machine had stored at the start.
+  [[nodiscard]] const applier_state& start() const { return start_; }
+
+  /// Notes applied entries of that size. Returns whether a checkpoint is due.
+  [[nodiscard]] bool note_applied(std::size_t bytes);
+  void store(state_machine& machine, const applier_state& present, bool must_sync);
+
+private:
+  applier_state start_;
+  std::size_t stored_bytes_ = 0;  ///< Of the last checkpoint.
+  std::size_t applied_bytes_ = 0; ///< Since then.
+};
+
+} // namespace troupe

@@ -1,0 +1,241 @@
+// A state machine that keeps its state on a disk of its own.
+#include "messages/feature_level.hpp"
+#include "tests/library/applier_rig.hpp"
+#include "tests/library/nodes.hpp"
+
+#include <atomic>
+
+namespace troupe::library::on_disk_test {
+
+/// Outlives the state machines that use it.
+struct model_disk {
+  struct transaction {
+    std::string text;
+    state_checkpoint checkpoint;
+  };
+  void lose_power() { written = synced; }
+
+  transaction written;
+  transaction synced;
+  std::atomic<int> applies = 0;
+  std::atomic<int> saves = 0;
+  std::atomic<int> loads = 0;
+  std::atomic<int> checkpoints = 0;
+};
+
+/// Appends each command to a text, so a repeated one shows. A `!` emits an effect, and a `t` sets a timer.
+class journal final : public state_machine {
+public:
+  explicit journal(model_disk& disk) : disk_{disk}, text_{disk.written.text} {}
+
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    for (const auto& each : commands) {
+      text_ += each.content;
+      ++disk_.applies;
+      if (each.content.starts_with('!'))
+        plans_.emit(std::string{each.content});
+      if (each.content == "t")
+        plans_.set_timer("t", plans_.now() + 5, "T");
+      answers.add(std::to_string(text_.size()));
+    }
+    return commands.size();
+  }
+  void query(std::string_view, answer_list& answers) override { answers.add(text_); }
+  std::unique_ptr<state_view> save() override { return ++disk_.saves, view_of(text_); }
+  void load(chunk_source& chunks) override { ++disk_.loads, text_ = read_all(chunks); }
+  std::optional<std::uint64_t> state_hash() const override { return crc32c(text_); }
+  agenda* effects_and_timers() override { return &plans_; }
+  std::optional<state_checkpoint> stored_checkpoint() override { return disk_.written.checkpoint; }
+  void store_checkpoint(const state_checkpoint& checkpoint, bool must_sync) override {
+    ++disk_.checkpoints;
+    disk_.written = {text_, checkpoint};
+    if (must_sync)
+      disk_.synced = disk_.written;
+  }
+
+private:
+  model_disk& disk_;
+  std::string text_;
+  agenda plans_;
+};
+
+constexpr auto cmd = entry_kind::command;
+
+applier_rig::entries::value_type header(std::uint64_t first, std::uint32_t count) {
+  return {entry_kind::session, encode(session_header{{{}, 1, 1}, first, count, 1})};
+}
+
+TEST_CASE("A restart at any entry repeats no apply, and ends with the same level, sessions, effects and timers") {
+  model_disk whole;
+  applier_rig first{std::make_shared<journal>(whole)};
+  const std::vector log{first.batch(1, {{entry_kind::level, encode_level(2)}}),
+                        first.batch(2, {header(1, 3), {cmd, "!"}, {cmd, "t"}, {cmd, "!"}}),
+                        first.batch(3, {{entry_kind::no_op, encode_acknowledgement(1)}}),
+                        first.batch(9, {header(2, 4), {cmd, "t"}, {cmd, "!"}, {cmd, "a"}, {cmd, "t"}})};
+  first.step(apply_entries{log, {}});
+  REQUIRE(whole.written.text == "!t!Tat");
+  for (log_index cut{1}; cut <= log.back().last(); cut = cut.next()) {
+    INFO("a restart after entry ", cut.value());
+    model_disk disk;
+    applier_rig before{std::make_shared<journal>(disk)};
+    for (const auto& each : log)
+      if (each.first() <= cut)
+        before.step(apply_entries{{each.slice(each.first(), std::min(cut, each.last()))}, {}});
+    CHECK(disk.written.checkpoint.index == cut);
+    applier_rig after{std::make_shared<journal>(disk)};
+    after.step(apply_entries{log, {}});
+    after.step(take_state_view{true});
+    CHECK(after.failure.empty());
+    CHECK(disk.applies == whole.applies);
+    CHECK(disk.synced.text == whole.written.text);
+    CHECK(disk.synced.checkpoint.node_state == whole.written.checkpoint.node_state);
+    CHECK(disk.saves == 0);
+  }
+}
+
+TEST_CASE("A state that is ahead of the log loads no older snapshot, and gives no view until the log has caught up") {
+  model_disk disk;
+  applier_rig first{std::make_shared<journal>(disk)};
+  const auto log = first.batch(1, {{cmd, "a"}, {cmd, "b"}, {cmd, "c"}});
+  first.step(apply_entries{{log}, {}});
+  applier_rig next{std::make_shared<journal>(disk)};
+  next.step(load_snapshot{{{term_number{1}, log_index{1}}, 0, 1}});
+  CHECK(next.builds == 0);
+  next.step(take_state_view{true});
+  CHECK_FALSE(std::get<state_view_taken>(next.reports.back()).view);
+  CHECK(disk.written.checkpoint.index == log_index{3});
+  next.step(apply_entries{{log.slice(log_index{2}, log_index{3})}, {}});
+  next.step(take_state_view{true});
+  CHECK(std::get<state_view_taken>(next.reports.back()).index == log_index{3});
+}
+
+TEST_CASE("A checkpoint that is damaged, too new or of another log is refused") {
+  model_disk disk;
+  applier_rig first{std::make_shared<journal>(disk)};
+  const auto log = first.batch(1, {{entry_kind::level, encode_level(2)}});
+  first.step(apply_entries{{log}, {}});
+  const auto resume = [&](feature_level supported) {
+    journal machine{disk};
+    static_cast<void>(checkpoints::resume(machine, supported));
+  };
+  CHECK_THROWS_WITH(resume(1), doctest::Contains("needs feature level 2"));
+  applier_rig other{std::make_shared<journal>(disk)};
+  other.step(apply_entries{{entry_batch::stamp({1, log.payload()}, term_number{2}, log_index{1}, 1)}, {}});
+  CHECK(other.failure.find("is not of this log") != std::string::npos);
+  const auto good = disk.written.checkpoint;
+  for (std::size_t i = 0; i < good.node_state.size(); ++i) {
+    disk.written.checkpoint.node_state[i] ^= 1;
+    CHECK_THROWS_WITH(resume(2), doctest::Contains("is damaged"));
+    disk.written.checkpoint.node_state = good.node_state.substr(0, i);
+    CHECK_THROWS_WITH(resume(2), doctest::Contains("is damaged"));
+    disk.written.checkpoint = good;
+  }
+}
+
+TEST_CASE("A large agenda is not stored again for each small entry") {
+  model_disk disk;
+  applier_rig rig{std::make_shared<journal>(disk)};
+  rig.apply(1, {{cmd, std::string(100'000, '!')}});
+  for (int i = 0; i < 1000; ++i)
+    rig.apply(1, {{cmd, std::string(200, 'a')}});
+  CHECK(disk.checkpoints == 3);
+}
+
+struct journal_nodes {
+  explicit journal_nodes(std::size_t count) : disks(count), nodes{count} {
+    nodes.adjust = [](node_config& config) {
+      config.max_feature_level = 2;
+      config.options.snapshots = {.log_entries = 20, .ratio_percent = 0, .trailing_entries = 0};
+      config.options.state_hash_entries = 7;
+    };
+    for (std::size_t i = 0; i < count; ++i)
+      start(i);
+  }
+
+  void start(std::size_t i) {
+    nodes.nodes[i].reset();
+    nodes.start(i, std::make_shared<journal>(disks[i]));
+  }
+  void write(std::size_t at) {
+    const std::string letter(1, static_cast<char>('a' + expected.size() % 16));
+    REQUIRE(nodes[at].submit(letter).get().answer == std::to_string((expected += letter).size()));
+  }
+  /// Writes until the log of that node begins behind `index`.
+  void compact_behind(std::size_t at, log_index index) {
+    REQUIRE(eventually([&] { return write(at), nodes[at].state().log_start > index; }));
+  }
+  /// Stops a node once it has applied all that was written at the node `at`, and returns the text on its disk.
+  std::string stop_up_to_date(std::size_t i, std::size_t at) {
+    const auto goal = nodes[at].state().last;
+    REQUIRE(eventually([&] { return nodes[i].state().applied >= goal; }));
+    nodes.nodes[i].reset();
+    return disks[i].written.text;
+  }
+
+  std::vector<model_disk> disks;
+  nodes_of<> nodes;
+  std::string expected;
+};
+
+TEST_CASE("A node with its state on disk compacts its log without copying that state, and survives power failures") {
+  journal_nodes one{1};
+  one.compact_behind(0, log_index{50});
+  CHECK(one.nodes[0].state().snapshot_bytes < 500);
+  one.start(0);
+  one.write(0);
+  CHECK(one.disks[0].applies == static_cast<int>(one.expected.size()));
+  for (int i = 0; i < 3; ++i) {
+    one.compact_behind(0, one.nodes[0].state().last);
+    one.write(0);
+    one.nodes.nodes[0].reset();
+    one.disks[0].lose_power();
+    one.start(0);
+    CHECK(one.nodes[0].read("").get().answer == one.expected);
+  }
+  CHECK(one.disks[0].saves == 0);
+  CHECK(one.disks[0].loads == 0);
+}
+
+TEST_CASE("The state is copied only once a follower that needs it is back") {
+  journal_nodes three{3};
+  REQUIRE(three.nodes[0].read("").get().is_answered());
+  const auto leader = three.nodes.leader();
+  const auto away = (leader + 1) % 3;
+  three.write(leader);
+  static_cast<void>(three.stop_up_to_date(away, leader));
+  REQUIRE(eventually([&] {
+    const auto followers = three.nodes[leader].state().followers;
+    return std::ranges::count(followers, false, &follower_state::connected) == 1;
+  }));
+  three.compact_behind(leader, three.nodes[leader].state().last + 60);
+  CHECK(three.disks[leader].saves == 0);
+  three.start(away);
+  CHECK(three.stop_up_to_date(away, leader) == three.expected);
+  CHECK(three.disks[leader].saves == 1);
+  CHECK(three.disks[away].loads == 1);
+
+  three.disks[away].lose_power(); // It has not synced the copy, so its own snapshot brings that again.
+  three.start(away);
+  three.write(leader);
+  CHECK(three.stop_up_to_date(away, leader) == three.expected);
+  CHECK(three.disks[away].loads == 2);
+  CHECK(three.disks[leader].saves == 1);
+}
+
+TEST_CASE("A node stops if its state on disk is lost, and does not start a new log under an old state") {
+  journal_nodes one{1};
+  one.compact_behind(0, log_index{1});
+  one.nodes.nodes[0].reset();
+  auto config = one.nodes.config(0);
+  model_disk empty;
+  std::promise<std::string> ended;
+  config.on_end = [&](const node_end& end) { ended.set_value(end.words); };
+  {
+    const node lost{config, std::make_shared<journal>(empty)};
+    CHECK(ended.get_future().get().find("on its own disk, and lacks that now") != std::string::npos);
+  }
+  config.data_directory += "-new";
+  CHECK_THROWS_WITH((node{config, std::make_shared<journal>(one.disks[0])}), doctest::Contains("log is new"));
+}
+
+} // namespace troupe::library::on_disk_test
