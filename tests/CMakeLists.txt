@@ -154,6 +154,7 @@ if(TARGET troupe)
   target_compile_definitions(process_tests PRIVATE TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>"
                              TROUPE_RELEASED="${CMAKE_CURRENT_SOURCE_DIR}/released" TROUPE_DOCS="${PROJECT_SOURCE_DIR}/docs")
   add_dependencies(process_tests disk_shim)
+  add_subdirectory(examples)
   add_subdirectory(programs)
   add_subdirectory(fuzz)
 endif()

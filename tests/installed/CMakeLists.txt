@@ -31,6 +31,8 @@ troupe_example_builds(counter)
 troupe_example_builds(bank)
 troupe_example_builds(client)
 troupe_example_builds(replicated_counter)
+troupe_example_builds(locks)
+troupe_example_builds(sqlite)
 
 add_test(NAME "installed: the client example counts in a demo cluster"
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/visits_counts.sh ${installed_prefix}/bin/troupe

@@ -1,0 +1,247 @@
+// The examples as their users run them, and kill them.
+#include "examples/sqlite/sql_machine.hpp"
+#include "tests/examples/example_process.hpp"
+#include "tests/process/chance.hpp"
+#include "tests/process/power_failure.hpp"
+#include "tests/support/free_ports.hpp"
+
+#include <array>
+#include <filesystem>
+#include <set>
+
+namespace troupe::examples {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+const std::string programs = TROUPE_EXAMPLES "/";
+
+[[nodiscard]] bool comes_true(const auto& holds) {
+  const auto until = std::chrono::steady_clock::now() + testing::longest_wait;
+  for (; std::chrono::steady_clock::now() < until; ::poll(nullptr, 0, 5))
+    if (holds())
+      return true;
+  return false;
+}
+
+struct three_processes {
+  three_processes() { REQUIRE(::mkdtemp(root.data()) != nullptr); }
+  three_processes(const three_processes&) = delete;
+  ~three_processes() {
+    for (auto& each : nodes)
+      each.reset();
+    std::error_code ignored;
+    std::filesystem::remove_all(root, ignored);
+  }
+
+  [[nodiscard]] std::string directory(std::size_t i) const { return root + '/' + std::to_string(i + 1); }
+
+  /// Runs `command`, with the id, the directory, `more` and all addresses behind it.
+  void start(std::size_t i, std::vector<std::string> command, const std::vector<std::string>& more = {}) {
+    command.insert(command.end(), {std::to_string(i + 1), directory(i)});
+    command.insert(command.end(), more.begin(), more.end());
+    for (const auto port : ports)
+      command.push_back("127.0.0.1:" + std::to_string(port));
+    nodes.at(i).emplace(std::move(command));
+  }
+
+  std::string root = std::filesystem::temp_directory_path() / "troupe-examples-XXXXXX";
+  std::vector<std::uint16_t> ports = testing::free_ports(3);
+  std::array<std::optional<example_process>, 3> nodes;
+};
+
+struct lock_cluster : three_processes {
+  void start_server(std::size_t i) {
+    start(i, {programs + "lock_server"}, {"127.0.0.1", std::to_string(client_ports[i])});
+  }
+
+  /// Its first server is `first`.
+  [[nodiscard]] example_process client(const std::string& owner, std::size_t first) const {
+    std::vector<std::string> command{programs + "lock_client", owner};
+    for (std::size_t i = 0; i < 3; ++i)
+      command.insert(command.end(), {"127.0.0.1", std::to_string(client_ports[(first + i) % 3])});
+    return example_process{command};
+  }
+
+  void read_servers() {
+    for (auto& each : nodes)
+      while (const auto line = each ? each->read_line(0ms) : std::nullopt)
+        if (line->starts_with("node "))
+          leader = std::stoul(line->substr(5)) - 1;
+        else
+          effects.insert(*line);
+  }
+
+  std::size_t await_leader() {
+    REQUIRE(comes_true([&] { return read_servers(), leader && nodes.at(*leader); }));
+    return *leader;
+  }
+
+  std::vector<std::uint16_t> client_ports = testing::free_ports(3);
+  std::optional<std::size_t> leader;
+  std::set<std::string> effects;
+};
+
+struct sql_cluster : three_processes {
+  [[nodiscard]] std::string journals(std::size_t i) const { return directory(i) + "-disk.undo"; }
+
+  void start_node(std::size_t i) {
+    std::filesystem::create_directories(journals(i));
+    start(i, {"DISK_FAULTS=" + directory(i) + "-disk", "LD_PRELOAD=" TROUPE_DISK_SHIM, programs + "sql_node"});
+  }
+
+  /// Takes from the node all that it has not synced, or any sectors of that.
+  void cut_power(std::size_t i) {
+    nodes.at(i).reset();
+    const auto survivors_in_ten = dice.below(2) == 0 ? 0 : dice.below(10);
+    lost_sectors += lose_power(directory(i), journals(i), [&] { return dice.below(10) < survivors_in_ten; }).lost;
+  }
+
+  [[nodiscard]] std::string next_insert() { return "insert into t values(" + std::to_string(++last) + ")"; }
+
+  /// Writes until so many more rows are acknowledged.
+  void write(std::size_t at, std::size_t rows) {
+    const auto goal = acknowledged.size() + rows;
+    REQUIRE(comes_true([&] {
+      if (nodes.at(at)->ask(next_insert()) == "ok")
+        acknowledged.push_back(last);
+      return acknowledged.size() == goal;
+    }));
+  }
+
+  /// Returns the rows in a node's own file.
+  [[nodiscard]] std::multiset<int> rows_at(std::size_t i) const {
+    std::multiset<int> rows;
+    for (const auto& row : database{directory(i) + "/data.sqlite"}.run("select n from t"))
+      rows.insert(std::stoi(row.front()));
+    return rows;
+  }
+
+  seeded_dice dice;
+  int last = 0;
+  std::vector<int> acknowledged;
+  std::uint64_t lost_sectors = 0;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(three_processes, "The replicated counter counts at any host, and after all were killed") {
+  const auto value_at = [&](std::size_t i) {
+    std::string reply;
+    REQUIRE(comes_true([&] { return !(reply = nodes.at(i)->ask("0")).starts_with("error"); }));
+    return reply;
+  };
+  for (std::size_t i = 0; i < 3; ++i)
+    start(i, {programs + "replicated_counter"});
+  CHECK(value_at(0) == "0");
+  const auto sum = nodes[0]->ask("5");
+  REQUIRE_MESSAGE((sum == "5" || sum.find("outcome unknown") != std::string::npos), sum); // The machine may be busy.
+  const auto value = value_at(1);
+  CHECK((value == "5" || sum != "5"));
+  for (std::size_t i = 0; i < 3; ++i)
+    nodes.at(i).reset();
+  for (std::size_t i = 1; i < 3; ++i)
+    start(i, {programs + "replicated_counter"});
+  CHECK((value_at(2) == "5" || sum != "5"));
+}
+
+TEST_CASE_FIXTURE(lock_cluster, "Plain CAF clients keep their locks while the leader is killed, and leases end") {
+  for (std::size_t i = 0; i < 3; ++i)
+    start_server(i);
+  const auto first = await_leader();
+  const auto ada = client("ada", first);
+  const auto bob = client("bob", first + 1);
+  CHECK(ada.ask("acquire printer 3600000") == "token 1");
+  CHECK(bob.ask("acquire printer 3600000") == "held by ada");
+  CHECK(ada.ask("acquire scanner 3600000") == "token 2");
+  CHECK(ada.ask("acquire scanner 1500") == "token 2");
+
+  bob.send("acquire plotter 3600000");
+  nodes.at(first).reset();
+  CHECK(bob.read_line(testing::longest_wait) == "token 3");
+  CHECK(ada.ask("acquire printer 3600000") == "token 1");
+  REQUIRE(comes_true([&] { return read_servers(), !effects.empty(); }));
+  CHECK(bob.ask("holder scanner") == "nobody");
+  CHECK(bob.ask("acquire scanner 3600000") == "token 4");
+  CHECK(ada.ask("release scanner 2") == "released");
+  CHECK(ada.ask("holder scanner") == "bob");
+
+  start_server(first);
+  nodes.at(await_leader()).reset();
+  CHECK(ada.ask("release printer 1") == "released");
+  CHECK(bob.ask("acquire printer 3600000") == "token 5");
+  read_servers();
+  CHECK(effects == std::set<std::string>{"effect 1: the lease of ada on scanner has ended"});
+}
+
+TEST_CASE_FIXTURE(sql_cluster, "The SQLite nodes lose no row and double none when the power fails") {
+  INFO(dice.words());
+  for (std::size_t i = 0; i < 3; ++i)
+    start_node(i);
+  REQUIRE(comes_true([&] { return nodes[0]->ask("create table if not exists t(n)") == "ok"; }));
+  for (int round = 0; round < rounds(8); ++round) {
+    const auto at = dice.below(3);
+    write(at, 1 + dice.below(60));
+    nodes.at(at)->send(next_insert());
+    const auto victim = dice.below(4); // The fourth stands for all.
+    if (victim != at && victim != 3) {
+      cut_power(victim);
+      if (nodes.at(at)->read_line(testing::longest_wait) == "ok")
+        acknowledged.push_back(last);
+      start_node(victim);
+      continue;
+    }
+    for (std::size_t i = 0; i < 3; ++i)
+      if (victim == i || victim == 3)
+        cut_power(i);
+    for (std::size_t i = 0; i < 3; ++i)
+      if (!nodes.at(i))
+        start_node(i);
+  }
+  cut_power(2);
+  write(0, 250); // The others compact their logs, so the third needs a copy.
+  start_node(2);
+  write(2, 1);
+  for (std::size_t i = 0; i < 3; ++i)
+    REQUIRE(comes_true([&] { return rows_at(i).contains(last); }));
+
+  const auto rows = rows_at(0);
+  CHECK(std::ranges::includes(rows, acknowledged));
+  CHECK(std::ranges::adjacent_find(rows) == rows.end());
+  CHECK(rows_at(1) == rows);
+  CHECK(rows_at(2) == rows);
+  CHECK(database{directory(2) + "/data.sqlite"}.run("pragma integrity_check") == database::rows{{"ok"}});
+  CHECK(lost_sectors > 0);
+}
+
+TEST_CASE_FIXTURE(three_processes, "Bad or nondeterministic SQL fails alone, and a view keeps its state") {
+  sql_machine machine{root + "/one"};
+  const auto run = [](sql_machine& on, std::string_view sql, bool is_read = false) {
+    answer_list answers;
+    const command one{{}, {}, 0, 0, sql};
+    is_read ? on.query(sql, answers) : static_cast<void>(on.apply({&one, 1}, answers));
+    return answers.bytes;
+  };
+  REQUIRE(run(machine, "create table t(n unique, at default current_timestamp); insert into t values(1, 0)") == "ok");
+  for (const auto* sql :
+       {"insert into t values(2, 0); insert into t values(1, 0)", "insert or rollback into t values(1, 0)",
+        "insert into t values(random(), 0)", "insert into t values(3, date('now'))", "insert into t(n) values(4)",
+        "commit", "release command", "pragma foreign_keys = on", "create temp table u(n)", "create table temp.u(n)",
+        "drop table troupe_checkpoint", "delete from troupe_checkpoint", "nonsense"})
+    CHECK_MESSAGE(run(machine, sql).starts_with("error: "), std::string{sql});
+  CHECK(run(machine, "select 1; delete from t", true).starts_with("error: "));
+  CHECK(run(machine, "select * from t", true) == "ok 1|0");
+
+  machine.store_checkpoint({log_index{7}, std::string{"a\0b", 3}}, true);
+  const auto view = machine.save();
+  REQUIRE(run(machine, "insert into t values(2, 0)") == "ok");
+  machine.store_checkpoint({log_index{8}, "c"}, false);
+  sql_machine other{root + "/other"};
+  other.load(*view);
+  CHECK(run(other, "select n from t", true) == "ok 1");
+  CHECK(other.stored_checkpoint().value().index == log_index{7});
+  CHECK(other.stored_checkpoint().value().node_state.size() == 3);
+}
+
+} // namespace troupe::examples
