@@ -161,6 +161,8 @@ endif()
 
 add_test(NAME "script/compare and script/growth refuse what makes no sense, and print medians and reasons"
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/measuring_test.py)
+add_test(NAME "CMake finds only CAF 0.17, and names another version"
+         COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/scripts/caf_version.sh ${PROJECT_SOURCE_DIR}/cmake)
 
 if(TARGET troupe)
   # Whole clusters with everything going wrong. Each is a minute or so of real time, and an hour and a half of virtual.

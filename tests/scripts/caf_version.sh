@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# usage: caf_version.sh CMAKE-DIRECTORY
+# Configures a project against the headers of several CAF versions. Only 0.17 is found, and the others are named.
+set -euo pipefail
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+cat >"$scratch/CMakeLists.txt" <<END
+cmake_minimum_required(VERSION 3.25)
+project(versions LANGUAGES CXX)
+list(APPEND CMAKE_MODULE_PATH "$1")
+find_package(CAF 0.17 REQUIRED)
+END
+
+# expect WORDS HEADER LINE: with LINE in that header, CMake prints WORDS.
+expect() {
+  local include said
+  include=$(mktemp -d -p "$scratch")
+  mkdir -p "$include/caf/detail"
+  touch "$include/caf/all.hpp" "$include/caf/config.hpp"
+  echo "$3" >"$include/caf/$2"
+  said=$({ cmake -S "$scratch" -B "$scratch/build" -DCAF_INCLUDE_DIR="$include" 2>&1 || true; } | tr -s ' \n' ' ')
+  [[ $said == *"$1"* ]] || {
+    echo "caf_version: with '$3', CMake does not say '$1': $said" >&2
+    exit 1
+  }
+}
+
+expect "Configuring done" config.hpp "#define CAF_VERSION 1706"
+expect "has CAF 0.16.5" config.hpp "#define CAF_VERSION 1605"
+expect "has CAF 0.18.6" detail/build_config.hpp "#define CAF_VERSION 1806"
+expect "has CAF 1.0.2" detail/build_config.hpp "#define CAF_VERSION 10002"
+expect "Troupe needs CAF 0.17" detail/build_config.hpp "#define CAF_VERSION_MAJOR 2"
