@@ -102,6 +102,8 @@ constexpr std::array rows{
     mutant_row{mutant::V8, "V8", "the effects of a script get another seed", "-"},
     mutant_row{mutant::V9, "V9", "the effects of a script omit PFCOUNT", "-"},
     mutant_row{mutant::V10, "V10", "the tip shares an upload", "-"},
+    mutant_row{mutant::V11, "V11", "reads are answered from the tip", "-"},
+    mutant_row{mutant::V12, "V12", "the effects of a transaction omit its watched keys", "-"},
 };
 
 } // namespace

@@ -112,6 +112,8 @@ enum class mutant : std::uint8_t {
   V8,
   V9,
   V10,
+  V11,
+  V12,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

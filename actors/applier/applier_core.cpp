@@ -279,7 +279,7 @@ void applier_core::advance(answer_queries& request) {
 }
 
 void applier_core::advance(queries& batch) {
-  answer(batch.advance(*machine_));
+  answer(batch.advance(TROUPE_MUTANT(V11) && tip_ ? tip_->fork() : *machine_));
   if (batch.is_done())
     work_.pop_front();
 }

@@ -34,6 +34,7 @@ public:
   /// Returns whether it was evaluated.
   bool append(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out);
 
+  [[nodiscard]] state_machine& fork() { return *fork_; }
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   [[nodiscard]] instant ends_at() const { return ends_at_.value_or(instant::max()); }
   /// Returns whether the fork differs from the log. It must be dropped then.

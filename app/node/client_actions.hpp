@@ -54,6 +54,7 @@ struct log_message {
 };
 struct log_failed_login {};
 struct log_own_password {}; ///< CONFIG SET has changed `requirepass`, and the other members keep theirs.
+struct log_failed_guard {}; ///< The effects of a script were refused, which only a bug can cause.
 struct audit {
   std::string user;
   std::string subcommand; ///< Refusals are throttled by it.
@@ -69,6 +70,6 @@ using client_actions =
                              client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
                              client_action::kill, client_action::unblock, client_action::push,
                              client_action::feed_monitors, client_action::log_message, client_action::log_failed_login,
-                             client_action::audit, client_action::log_own_password>>;
+                             client_action::audit, client_action::log_own_password, client_action::log_failed_guard>>;
 
 } // namespace troupe::resp

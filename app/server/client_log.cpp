@@ -34,6 +34,14 @@ void client_log::own_password() {
                        "restarts\" remedy=\"for all nodes, run ACL SETUSER default resetpass >PASSWORD\""});
 }
 
+void client_log::failed_guard() {
+  if (const auto times = throttle_.times("guard", node_.now); times > 0)
+    out_.add(action::log{action::log::warn,
+                         "event=script_guard_failed times=" + std::to_string(times)
+                             + " why=\"a script ran on another state than the replicas have, and "
+                               "had no effect\" remedy=\"retry it, and report this bug\""});
+}
+
 void client_log::debug_message(std::string_view text) {
   out_.add(action::log{action::log::warn, "event=client_says text=" + in_log_quotes(text)});
 }

@@ -19,6 +19,7 @@ public:
   void audit(const client_identity& who, const client_action::audit& entry);
   void failed_login(const client_identity& who);
   void own_password();
+  void failed_guard();
   void debug_message(std::string_view text);
   /// Logs nothing if `why` is empty.
   void client_ended(const connection& ended, std::size_t input_bytes, std::string_view why,

@@ -53,6 +53,14 @@ std::string effects_entry(std::string_view guard, std::string_view wrapper, cons
   return std::move(entry.append(effects.steps()));
 }
 
+std::string without_watched_keys(std::string_view transaction) {
+  std::string rest{transaction.front()};
+  for (kv::command_reader parts{transaction.substr(1)}; const auto part = parts.next();)
+    if (!part->starts_with('w'))
+      kv::append_argument(rest, *part);
+  return rest;
+}
+
 evaluation aborted(kv::databases& all, std::string_view error) {
   std::string reply;
   reply::append_error(reply, error);
@@ -148,6 +156,10 @@ std::optional<script_denial> take_denial(std::string_view& answer) {
   return std::nullopt;
 }
 
+bool is_failed_guard(std::string_view answer) {
+  return answer.starts_with('-') && answer.substr(1).starts_with(guard_failed);
+}
+
 std::string_view effect_log::add(char letter, std::string_view content) {
   kv::append_length(steps_, content.size() + 1);
   steps_.append(1, letter).append(content);
@@ -212,6 +224,8 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.
   const bool keeps_entry = is_wrapper(entry) || request.effects.steps().empty();
   evaluation result{effects_entry(guard, keeps_entry ? entry : "", request.effects)};
+  if (TROUPE_MUTANT(V12) && starts_with_code(entry, kv::opcode::exec))
+    result.content = effects_entry(guard, without_watched_keys(entry), request.effects);
   if (result.content.size() > limits.bytes)
     throw script_aborted{"ERR the script's writes and reply exceed " + std::to_string(limits.bytes)
                          + " bytes (--max-proposal); nothing was done"};

@@ -45,6 +45,9 @@ struct script_denial {
 /// Returns the denial that begins an answer, for ACL LOG, and removes it from `answer`.
 [[nodiscard]] std::optional<script_denial> take_denial(std::string_view& answer);
 
+/// Returns whether the answer says that effects were refused for their guard.
+[[nodiscard]] bool is_failed_guard(std::string_view answer);
+
 /// Ends a request that has exceeded a limit. None of its changes counts, and the client gets this error.
 struct script_aborted {
   std::string error;

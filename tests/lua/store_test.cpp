@@ -124,7 +124,7 @@ TEST_CASE("Effects that meet another state, and requests that reach the log, cha
   const auto request = request_of(entry_of({"EVAL", "return redis.call('incr','n')", "0"}));
   const auto effects = both.leader.fork()->evaluate(both.next(request), both.limits).content;
   both.ask({"SET", "n", "5"});
-  CHECK(both.apply(effects).starts_with("-TRYAGAIN"));
+  CHECK(commands::is_failed_guard(both.apply(effects)));
   CHECK(both.apply(request).starts_with("-ERR the leader gave up"));
   CHECK(both.apply(entry_of({"EVAL", "return redis.call('incr','n')", "0"})).starts_with("-ERR"));
   CHECK(both.ask({"GET", "n"}) == "$1\r\n5\r\n");

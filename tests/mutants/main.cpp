@@ -51,7 +51,7 @@ struct outcome {
 };
 
 bool needs_scripts(mutant awake) {
-  return awake >= mutant::V1 && awake <= mutant::V10;
+  return awake >= mutant::V1 && awake <= mutant::V12;
 }
 
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it

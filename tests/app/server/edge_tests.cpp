@@ -209,4 +209,21 @@ TEST_CASE("A node whose clock is off goes by the cluster's time") {
   CHECK_FALSE(clock.note(right + 1'000'100, now + 1s));
 }
 
+TEST_CASE("A script whose guard has failed is logged") {
+  struct : fake_gateway {
+    void note(const action::log& line) override { logged += line.text; }
+    std::string logged;
+  } node;
+  const auto client = node.client_comes();
+  node.says(client, "INCR n\r\n");
+  node.turn_ends();
+  const std::string error =
+      "-TRYAGAIN the script met another state than the replicas have; nothing was done; please report this bug\r\n";
+  auto answers = std::make_shared<answer_list>();
+  answers->add(error);
+  node.step(submission_answered{node.batches.rbegin()->first, 0, answers});
+  CHECK(node.hears(client) == error);
+  CHECK(node.logged.starts_with("event=script_guard_failed times=1"));
+}
+
 } // namespace troupe::resp::edge_tests
