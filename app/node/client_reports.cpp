@@ -62,7 +62,7 @@ std::string describe_client(const node_state& node, const client_state& client) 
   text += " qbuf=" + std::to_string(usage.input_bytes);
   text += " qbuf-free=0 argv-mem=0 multi-mem=" + std::to_string(usage.queued_bytes);
   text += " obl=" + std::to_string(usage.unsent_bytes) + " oll=" + std::to_string(usage.open_replies);
-  text += " omem=" + std::to_string(usage.held_bytes) + " tot-mem=";
+  text += " omem=" + std::to_string(usage.unsent_bytes + usage.held_bytes) + " tot-mem=";
   text += std::to_string(usage.input_bytes + usage.remembered_bytes + usage.unsent_bytes + usage.held_bytes);
   text += " events=r cmd=";
   text += client.last_command != nullptr ? client.last_command->listed_name() : "NULL";

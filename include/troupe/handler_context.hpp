@@ -56,15 +56,18 @@ public:
 
   /// Sets the timer `name`, or replaces it. After that much log time, the handler of `message` runs as a command.
   /// Its type must be in `State::timers`, which clients cannot send, or be a command in `State::messages`.
-  template <class Message>
-  void set_timer(std::string name, caf::timespan after, const Message& message) {
+  /// A span over 200 years counts as 200 years.
+  template <class Message, class Rep, class Period>
+  void set_timer(std::string name, std::chrono::duration<Rep, Period> after, const Message& message) {
     using timers = typename typed_parts::timers_of<State>::type;
     using list = std::conditional_t<timers::template has<Message>, timers, typename State::messages>;
     static_assert(list::template has<Message>,
                   "troupe: set_timer needs a type that is among the state's `timers` or `messages`");
     std::string content;
     list::save(message, content);
-    const auto span = std::chrono::ceil<std::chrono::microseconds>(std::clamp(after, {}, longest_timer));
+    using microseconds = std::chrono::microseconds;
+    const bool is_long = std::chrono::duration<double>{after} > longest_timer; // Converting it might overflow.
+    const auto span = is_long ? longest_timer : std::chrono::ceil<microseconds>(std::max(after, after.zero()));
     agenda_.set_timer(std::move(name), agenda_.now() + span.count(), std::move(content));
   }
 
@@ -72,7 +75,7 @@ public:
   bool cancel_timer(std::string_view name) { return agenda_.cancel_timer(name); }
 
 private:
-  static constexpr caf::timespan longest_timer = std::chrono::years{200};
+  static constexpr std::chrono::microseconds longest_timer = std::chrono::years{200};
 
   agenda& agenda_;
 };

@@ -68,6 +68,15 @@ TEST_CASE("Timers fire in order at the first entry of their time, however the ba
   CHECK(std::get<answer_list>(whole.replies.back().what).bytes == "bc");
 }
 
+TEST_CASE("A timer of any span is set between now and 200 years from now") {
+  agenda plans;
+  handler_context<leases> context{plans};
+  context.set_timer("far", std::chrono::milliseconds::max(), lease_over{"a"});
+  context.set_timer("past", std::chrono::hours::min(), lease_over{"a"});
+  CHECK(std::chrono::microseconds{plans.timers().at("far").due} == std::chrono::years{200});
+  CHECK(plans.timers().at("past").due == 0);
+}
+
 TEST_CASE_FIXTURE(diary_rig, "A read gets the last applied time, and waits for a timer that is due by the clock") {
   const auto read_at = [&](std::int64_t time) {
     step(answer_queries{log_index{1}, {.address = {}, .deadline = instant::max()}, single_entry(cmd), time});

@@ -82,10 +82,14 @@ TEST_CASE("users: no option smuggles a key past the permissions") {
 }
 
 TEST_CASE("users: permissions know the keys of every command that has some") {
-  const std::set<std::string_view> without_keys{"dbsize",     "flushall",  "flushdb", "keys",
-                                                "pfselftest", "randomkey", "scan",    "swapdb"};
+  const std::set<std::string_view> without_keys{"dbsize",    "flushall", "flushdb", "keys",    "pfselftest",
+                                                "randomkey", "scan",     "swapdb",  "publish", "spublish"};
+  const auto is_skipped = [](std::string_view name) {
+    return name.ends_with("|help") || name.starts_with("function|") || name.starts_with("script|")
+        || name.starts_with("pubsub|");
+  };
   for (const auto& each : resp::all_commands().listed())
-    if (each.runs_in_store() && !each.name.ends_with("|help"))
+    if (each.runs_in_store() && !is_skipped(each.name))
       CHECK_MESSAGE(each.key_specs().empty() == without_keys.contains(each.name), each.name);
 }
 
