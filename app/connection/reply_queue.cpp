@@ -39,7 +39,8 @@ void reply_queue::send(std::string_view bytes, shared_parts shared) {
 void reply_queue::written(std::size_t bytes) {
   TROUPE_ASSERT(bytes <= unsent_bytes_, "a socket writes no more than it was given");
   output_.written(bytes);
-  unsent_bytes_ -= bytes;
+  if (!is_overflowing()) // An overflow lasts: `send` may have dropped bytes, and nothing may follow that gap.
+    unsent_bytes_ -= bytes;
 }
 
 void reply_queue::hold(slot& place, std::string_view reply) {

@@ -135,6 +135,37 @@ TEST_CASE("channels: a subscription that no leader confirms ends with an error")
   CHECK(node.core.node().settings.value_of("notify-keyspace-events").empty());
 }
 
+TEST_CASE("channels: a subscriber that has lost a message is closed, even if it reads before its turn") {
+  struct busy_node : fake_gateway {
+    using fake_gateway::fake_gateway;
+    duration turn_time() const override { return hub != nullptr && !hub->has_work() ? duration{10ms} : duration{}; }
+    void report() {
+      for (const auto& each : std::exchange(news, {}))
+        step(each);
+    }
+    const channel_hub* hub = nullptr; ///< If set, each slice ends between the deliveries and their flush.
+  };
+  server_limits limits;
+  limits.each.output_bytes = 100; // A message takes 34.
+  busy_node node{limits};
+  node.core.node().level = 2;
+  std::uint64_t last = 0;
+  for (std::size_t i = 0; i < 2 * time_slice::clients_per_step; ++i) {
+    node.asks(last = node.client_comes(), "SUBSCRIBE news\r\n");
+    node.report();
+    REQUIRE(node.hears(last).ends_with(":1\r\n"));
+  }
+  const auto publisher = node.client_comes();
+  node.asks(publisher, "PUBLISH news 1\r\nPUBLISH news 2\r\n");
+  node.report();
+  node.asks(publisher, "PUBLISH news 3\r\nPUBLISH news 4\r\n");
+  node.hub = &node.core.node().channels;
+  node.report();
+  REQUIRE(!node.connections.at(last).ended);
+  CHECK(!node.hears(last).ends_with("4\r\n"));
+  CHECK(node.connections.at(last).ended == "it does not take its replies");
+}
+
 TEST_CASE("channels: DEBUG RELOAD keeps subscribers and cluster settings") {
   studio node;
   node.ask("CONFIG SET notify-keyspace-events KA");
