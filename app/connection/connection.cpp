@@ -18,6 +18,10 @@ namespace {
 /// Several clients share a longer line or message.
 constexpr std::size_t most_copied_bytes = 1024;
 
+constexpr std::string_view transaction_unconfirmed =
+    "UNCERTAIN the transaction has run, but its subscriptions have ended and its CONFIG SET may be lost; "
+    "do not repeat its writes";
+
 /// Returns whether `word` begins a line of an HTTP request. A web page could otherwise send commands to localhost.
 bool is_http(std::string_view word) {
   return is_word(word, "post") || is_word(word, "host:");
@@ -359,9 +363,12 @@ void connection::confirm_changes() {
 void connection::end_subscriptions(std::string_view error) {
   state_.client.subscribed = {};
   state_.unconfirmed_bytes = 0;
-  for (const auto& each : std::exchange(state_.unconfirmed, {}))
-    if (each.sequence != pipeline::preparation_sequence)
-      state_.requests.complete(each.sequence, error_reply(error));
+  for (const auto& each : std::exchange(state_.unconfirmed, {})) {
+    if (each.sequence == pipeline::preparation_sequence)
+      continue;
+    const bool has_run = state_.requests.replies().at(each.sequence).what == reply_queue::awaits::write;
+    state_.requests.complete(each.sequence, error_reply(has_run ? transaction_unconfirmed : error));
+  }
   close(error, {});
 }
 

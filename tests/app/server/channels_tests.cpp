@@ -166,6 +166,20 @@ TEST_CASE("channels: a subscriber that has lost a message is closed, even if it 
   CHECK(node.connections.at(last).ended == "it does not take its replies");
 }
 
+TEST_CASE("channels: a transaction that has run gets no CLUSTERDOWN when its subscription fails") {
+  studio node;
+  node.says(node.client, "MULTI\r\nINCR n\r\nSUBSCRIBE news\r\nEXEC\r\n");
+  node.turn_ends();
+  node.answers(node.answered = node.batches.rbegin()->first);
+  REQUIRE(node.hears(node.client) == "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
+  for (int i = 0; i < 5; ++i) {
+    node.passed += 1s;
+    node.wakes();
+  }
+  CHECK(node.hears(node.client).starts_with("-UNCERTAIN the transaction has run"));
+  CHECK(node.does(node.client_comes(), "GET n\r\n") == "$1\r\n1\r\n");
+}
+
 TEST_CASE("channels: DEBUG RELOAD keeps subscribers and cluster settings") {
   studio node;
   node.ask("CONFIG SET notify-keyspace-events KA");
