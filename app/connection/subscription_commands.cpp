@@ -38,7 +38,7 @@ std::string_view why_not_subscribed(const node_call& c, channel_kind kind) {
     if (count > subscriptions::most || std::max(name_bytes, all_bytes) > subscriptions::most_name_bytes)
       return "ERR a client may have 131072 subscriptions, with 8 MiB of names; nothing was subscribed";
     if (!c.node.channels.has_room(node_bytes))
-      return "ERR the subscriptions of this node would take over 128 MiB; nothing was subscribed, use another node";
+      return too_many_subscriptions;
     if (kind == channel_kind::pattern && !commands::glob::within_limits(name))
       return commands::glob::too_long_error;
   }
@@ -111,6 +111,17 @@ constexpr commands::command subscription_rows[] = {
 } // namespace
 
 const command_group subscription_commands{"pubsub", subscription_rows};
+
+std::size_t added_subscription_bytes(const client_state& client, const commands::command& row,
+                                     command_words arguments) {
+  if (row.run_queued != subscribe)
+    return 0;
+  const auto kind = channel_kind_of(row.name);
+  std::size_t bytes = 0;
+  for (const auto name : arguments.subspan(1))
+    bytes += client.subscribed.contains(kind, name) ? 0 : subscription_bytes(kind, name);
+  return bytes;
+}
 
 bool is_local_subscription(const connection_call& c) {
   const auto is_local = [&](auto name) { return commands::is_for_sentinel(channel_kind_of(c.row.name), name); };

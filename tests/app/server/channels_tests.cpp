@@ -180,6 +180,17 @@ TEST_CASE("channels: a transaction that has run gets no CLUSTERDOWN when its sub
   CHECK(node.does(node.client_comes(), "GET n\r\n") == "$1\r\n1\r\n");
 }
 
+TEST_CASE("channels: the subscriptions of a transaction count together towards the node's limit") {
+  studio node;
+  std::string commands = "MULTI\r\n";
+  for (int i = 0; i < 100; ++i)
+    commands += "PSUBSCRIBE " + std::string(1000, '?') + std::to_string(i) + "\r\n";
+  const auto replies = node.ask(commands + "EXEC");
+  CHECK(replies.find(":30\r\n") != std::string::npos);
+  CHECK(replies.find("-ERR the subscriptions of this node") != std::string::npos);
+  CHECK(node.core.node().channels.has_room(0));
+}
+
 TEST_CASE("channels: DEBUG RELOAD keeps subscribers and cluster settings") {
   studio node;
   node.ask("CONFIG SET notify-keyspace-events KA");
