@@ -38,12 +38,20 @@ bool sets_unused_password(const node_call& c) {
   return false;
 }
 
+/// Returns the value of a cluster setting that `given` has just set. CONFIG GET hides the class `n` behind `A`.
+std::string whole_value(const node_call& c, std::string_view name, std::string_view given) {
+  std::string value{c.node.settings.value_of(name)};
+  if (name == kv::cluster_settings::events_name && value.starts_with('A') && given.find('n') != std::string_view::npos)
+    value += 'n';
+  return value;
+}
+
 /// Below feature level 2 these parameters are only stored. From then on, they go through the log.
 void replicate_settings(node_call& c) {
   for (const auto name : {kv::cluster_settings::events_name, kv::cluster_settings::block_entries_name})
     for (std::size_t i = 2; c.node.level >= 2 && i < c.size(); i += 2)
       if (c.is(i, name))
-        c.client.subscribed.set_for_cluster(name, c.node.settings.value_of(name));
+        c.client.subscribed.set_for_cluster(name, whole_value(c, name, c[i + 1]));
 }
 
 void config_set(node_call& c) {
