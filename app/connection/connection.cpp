@@ -227,7 +227,7 @@ void connection::receive_answer(std::uint64_t sequence, std::string_view answer,
     state_.requests.resubmit(sequence, *query);
   else if (is_for_pending(sequence))
     step_pending(pending_command::answered{answer});
-  else
+  else if (state_.client.subscribed.empty() || !hold_behind_own_message(state_, sequence, answer))
     state_.requests.complete(sequence, answer, shared);
 }
 
@@ -367,7 +367,10 @@ void connection::end_subscriptions(std::string_view error) {
     if (each.sequence == pipeline::preparation_sequence)
       continue;
     const bool has_run = state_.requests.replies().at(each.sequence).what == reply_queue::awaits::write;
-    state_.requests.complete(each.sequence, error_reply(has_run ? transaction_unconfirmed : error));
+    if (has_run && each.text.starts_with(':')) // The reply to PUBLISH holds without the subscriptions.
+      state_.requests.complete(each.sequence, each.text);
+    else
+      state_.requests.complete(each.sequence, error_reply(has_run ? transaction_unconfirmed : error));
   }
   close(error, {});
 }

@@ -135,6 +135,16 @@ void submit_changes(connection_state& connection, std::uint64_t sequence, std::s
   connection.unconfirmed.push_back({sequence, std::move(reply)});
 }
 
+bool hold_behind_own_message(connection_state& connection, std::uint64_t sequence, std::string_view answer) {
+  const auto number = connection.requests.replies().at(sequence).mark.command;
+  const auto is_row = [&](std::string_view name) { return connection.node.table.find(name)->number == number; };
+  if (!answer.starts_with(':') || answer.starts_with(":0") || (!is_row("publish") && !is_row("spublish")))
+    return false;
+  connection.client.subscribed.fence();
+  submit_changes(connection, sequence, std::string{answer});
+  return true;
+}
+
 void drop_subscriptions(connection_state& connection) {
   connection.client.subscribed.remove_all();
   submit_changes(connection, pipeline::preparation_sequence, {});

@@ -22,6 +22,11 @@ inline constexpr std::string_view too_many_subscriptions =
 /// `sequence` may be `pipeline::preparation_sequence`, which has no slot.
 void submit_changes(connection_state& connection, std::uint64_t sequence, std::string reply);
 
+/// Holds back a subscriber's reply to PUBLISH until the node has delivered that message. Returns whether it does.
+/// Redis 7.0 sends a client its own message first, but the answer and the message reach the server in any order.
+[[nodiscard]] bool hold_behind_own_message(connection_state& connection, std::uint64_t sequence,
+                                           std::string_view answer);
+
 /// Ends all subscriptions without a reply.
 void drop_subscriptions(connection_state& connection);
 

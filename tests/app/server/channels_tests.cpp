@@ -191,6 +191,20 @@ TEST_CASE("channels: the subscriptions of a transaction count together towards t
   CHECK(node.core.node().channels.has_room(0));
 }
 
+TEST_CASE("channels: a subscriber's PUBLISH is answered behind its message, or when the subscriptions end") {
+  studio node;
+  node.ask("HELLO 3\r\nSUBSCRIBE a");
+  const std::string head = ">3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\n";
+  CHECK(node.ask("PUBLISH a 1\r\nPING\r\nPUBLISH b 2\r\nUNSUBSCRIBE b")
+            .starts_with(head + "1\r\n:1\r\n+PONG\r\n:0\r\n>3"));
+  node.asks(node.client, "PUBLISH a 3\r\n");
+  node.core.node().channels.end_all("CLUSTERDOWN test");
+  node.step(event::poll_users{});
+  node.turn_ends();
+  CHECK(node.hears(node.client) == ":1\r\n");
+  CHECK(node.connections.at(node.client).is_shut);
+}
+
 TEST_CASE("channels: DEBUG RELOAD keeps subscribers and cluster settings") {
   studio node;
   node.ask("CONFIG SET notify-keyspace-events KA");
