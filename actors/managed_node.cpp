@@ -188,6 +188,7 @@ struct node::inside {
     const auto left = [&] { return timeout - (std::chrono::steady_clock::now() - began); };
     while (leader == nobody && !is_over && timeout > duration::zero() && left() > duration::zero())
       self->receive(take, end, caf::after(std::min<duration>(left(), std::chrono::hours{1})) >> [] {});
+    self->demonitor(peer.address()); // Otherwise the peer keeps this actor's memory until it ends.
     return leader;
   }
 

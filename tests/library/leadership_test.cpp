@@ -1,6 +1,8 @@
 // A program follows and moves the leadership of its nodes.
 #include "tests/library/nodes.hpp"
 
+#include <malloc.h>
+
 namespace troupe::library::leadership_test {
 
 TEST_CASE("Operations before the first leader wait for it, and run in order") {
@@ -73,6 +75,17 @@ TEST_CASE("A callback and an actor receive the leadership, a transfer, new membe
   while (seen.role != "stopped")
     seen = next();
   CHECK(seen.leader == nobody);
+}
+
+TEST_CASE("A program that polls for the leader leaves no memory behind") {
+  nodes_of one{1};
+  REQUIRE(one.start(0, std::make_shared<counter>()).submit("1").get().is_answered());
+  constexpr std::size_t polls = 2000;
+  const auto before = ::mallinfo2().uordblks;
+  for (std::size_t i = 0; i < polls; ++i)
+    REQUIRE(one[0].wait_for_leader(0s) == peer_id{1});
+  REQUIRE(one[0].state().is_leader); // The peer has dropped its listeners by now.
+  CHECK(::mallinfo2().uordblks < before + 150 * polls);
 }
 
 } // namespace troupe::library::leadership_test
