@@ -1,7 +1,6 @@
 #include "actors/peer/agenda_driver.hpp"
 
 #include "messages/mutant.hpp"
-#include "messages/single_entry.hpp"
 
 namespace troupe {
 
@@ -18,7 +17,12 @@ std::optional<entry_block> agenda_driver::advance_with_report() {
     hand_out_effects();
   if (!may_propose() || peer_.now < retries_at_ || !wants_entry())
     return std::nullopt;
-  return single_entry(entry_kind::no_op, done_ > 0 ? encode_acknowledgement(done_) : "");
+  entry_block_builder entries;
+  if (done_ > 0)
+    entries.add(entry_kind::no_op, encode_acknowledgement(done_));
+  if (const auto due = next_due(); due && *due <= peer_.log_time())
+    entries.add(entry_kind::no_op, {}); // An acknowledgement alone does not move log time.
+  return entries.take();
 }
 
 // A leader that still replays its log would hand out effects that were acknowledged long ago.

@@ -10,7 +10,7 @@ namespace troupe {
 struct courier_ready {};
 
 /// Hands effects to the courier, and decides when an entry must acknowledge them or fire a timer.
-/// One such entry is under way at a time, and it does both.
+/// One block of such entries is under way at a time.
 class agenda_driver {
 public:
   explicit agenda_driver(peer_context& peer) : peer_{peer} {}
@@ -19,7 +19,7 @@ public:
   void handle(courier_ready) { has_courier_ = true; }
   void handle(effect_done done) { done_ = std::max(done_, done.id); }
 
-  /// Due at the end of each step. Returns an entry to propose, and then needs `note_proposed`.
+  /// Due at the end of each step. Returns entries to propose, and then needs `note_proposed`.
   [[nodiscard]] std::optional<entry_block> advance() { return report_ ? advance_with_report() : std::nullopt; }
   void note_proposed(bool is_accepted);
   [[nodiscard]] instant deadline() const { return report_ ? deadline_with_report() : instant::max(); }

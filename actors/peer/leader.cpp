@@ -7,6 +7,15 @@
 
 namespace troupe::role {
 
+namespace {
+
+/// Such a block leaves log time where it is. Otherwise it would fire timers, which may emit more than it acknowledges.
+bool only_acknowledges_effects(const entry_block& block) {
+  return block.count == 1 && first_entry(block).kind == entry_kind::no_op && !first_entry(block).content.empty();
+}
+
+} // namespace
+
 leader::leader(raft_state& peer) : peer_{peer} {
   for (const auto id : peer_.members().members())
     if (id != peer_.self)
@@ -88,6 +97,8 @@ bool leader::keep_time() {
 void leader::append(entry_block block, bool has_requests) {
   if (has_requests || (!held_.empty() && !TROUPE_MUTANT(V7)))
     held_.push(std::move(block), has_requests, peer_.now);
+  else if (only_acknowledges_effects(block))
+    append_at(std::move(block), peer_.log.last_time());
   else
     append_at(std::move(block), peer_.clock.stamp(peer_.log.last_time(), peer_.now));
 }

@@ -73,7 +73,12 @@ struct peer_context {
   state_copies copies = {};
 
   /// Returns the time that an entry would get now, as far as this peer knows.
-  [[nodiscard]] std::int64_t log_time() const { return state.clock.stamp(state.log.last_time(), now); }
+  /// After a restart of all nodes, log time is not set at first. This peer's wall clock stands in for it then.
+  [[nodiscard]] std::int64_t log_time() const {
+    const auto& clock = state.clock;
+    const auto time = clock.stamp(state.log.last_time(), now);
+    return clock.has_wall() && !clock.base() ? std::max(time, state.wall_time + clock.offset()) : time;
+  }
 
   void emit(auto action) {
     out.actions.reserve(4);

@@ -299,7 +299,8 @@ void peer_core::handle(const applied& report) {
   if (report.hashed && report.hashed->index > hashed_.index)
     hashed_ = *report.hashed;
   const auto every = state_.options.state_hash_entries;
-  if (is_state_hashed_ && every > 0 && raft_.is_leader() && report.up_to >= hash_due_) {
+  // At the bound of effects the entry waits, because it would fire timers.
+  if (is_state_hashed_ && every > 0 && raft_.is_leader() && report.up_to >= hash_due_ && !peer_.has_too_many_effects) {
     hash_due_ = report.up_to + every;
     run_raft(raft_event::propose{single_entry(entry_kind::state_hash, encode(hashed_))});
   }

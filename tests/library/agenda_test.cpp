@@ -184,6 +184,61 @@ TEST_CASE_FIXTURE(lease_nodes, "Unacknowledged effects and timers survive a fail
   CHECK(call(old, is_held{"long"}) == true);
 }
 
+TEST_CASE_FIXTURE(lease_nodes, "The first reads after a restart of all see no lease that has ended meanwhile") {
+  for (std::size_t i = 0; i < 3; ++i)
+    start(i);
+  REQUIRE(call(leader(), hold{"a", 3'600'000}).engaged());
+  for (std::size_t i = 0; i < 3; ++i)
+    REQUIRE(eventually([&] { return (*this)[i].state().level == 2; }));
+  for (auto& each : nodes)
+    each.reset();
+  adjust = [](node_config& config) {
+    config.options.wall_clock = [] { return (std::chrono::system_clock::now() + 2h).time_since_epoch() / 1us; };
+  };
+  for (std::size_t i = 0; i < 2; ++i) // One of the two will lead, and confirms its read before it has set log time.
+    test->send(start(i).actor(), is_held{"a"});
+  CHECK_FALSE(next_message<bool>(test));
+  CHECK_FALSE(next_message<bool>(test));
+}
+
+/// Each command is a timer that sets itself again. Its effect is the number of unacknowledged effects.
+struct metronome final : state_machine {
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    const std::string name{commands.front().content};
+    if (commands.front().is_timer)
+      plans.emit(std::to_string(plans.effects().size() + 1));
+    for (const auto& each : commands.front().is_timer ? std::vector{name} : std::vector<std::string>{"a", "b", "c"})
+      plans.set_timer(each, 0, each);
+    answers.add({});
+    return 1;
+  }
+  void query(std::string_view, answer_list& answers) override { answers.add({}); }
+  std::unique_ptr<state_view> save() override { return view_of({}); }
+  void load(chunk_source&) override {}
+  std::optional<std::uint64_t> state_hash() const override { return 0; }
+  agenda* effects_and_timers() override { return &plans; }
+
+  agenda plans;
+};
+
+TEST_CASE("Timers that emit faster than the receiver acknowledges stay near the bound of effects") {
+  nodes_of one{1};
+  one.adjust = [](node_config& config) {
+    config.options.effect_bytes = 4 * agenda::effect_overhead_bytes;
+    config.options.state_hash_entries = 2;
+  };
+  deliver_effects(one.start(0, std::make_shared<metronome>()), caf::actor_cast<effect_actor>(one.test));
+  REQUIRE(one[0].submit("start").get().is_answered());
+  int most = 0;
+  for (int i = 0; i < 60; ++i) {
+    const auto before = one[0].state().last;
+    most = std::max(most, std::stoi(std::string{next_message<effect>(one.test).content.view()}));
+    REQUIRE(eventually([&] { return one[0].state().applied > before; }));
+  }
+  CHECK(most >= 4);
+  CHECK(most <= 3 + 3 * 3); // Below the bound, entries for timers and state hashes may be under way together.
+}
+
 TEST_CASE("At the bound of effects commands are refused as not run, until the receiver acknowledges") {
   lease_nodes one{1};
   one.adjust = [](node_config& config) { config.options.effect_bytes = 3 * agenda::effect_overhead_bytes; };
