@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <limits>
 
 namespace {
 
@@ -32,6 +33,26 @@ std::string run_for_client(database& db, std::string_view sql, decltype(&authori
     for (const auto& value : row)
       line += (&value == &row.front() ? ' ' : '|') + value;
   return line;
+}
+
+/// Refuses the highest rowid. After it SQLite draws rowids at random, or fails as if the disk were full.
+std::string run_command(database& db, std::string_view sql) {
+  bool has_highest = false;
+  const auto watch = [](void* found, int, const char*, const char*, sqlite3_int64 rowid) {
+    if (rowid == std::numeric_limits<sqlite3_int64>::max())
+      *static_cast<bool*>(found) = true;
+  };
+  sqlite3_update_hook(db.handle(), watch, &has_highest);
+  const auto lift = [](sqlite3* handle) { sqlite3_update_hook(handle, nullptr, nullptr); };
+  const std::unique_ptr<sqlite3, decltype(lift)> until_return{db.handle(), lift};
+  try {
+    if (auto line = run_for_client(db, sql, authorize_command); !has_highest)
+      return line;
+  } catch (const std::runtime_error&) {
+    if (!has_highest)
+      throw;
+  }
+  throw sql_error{"the highest rowid would make later ones random: use a lower one"};
 }
 
 /// These functions would give each replica another result.
@@ -94,7 +115,7 @@ std::string sql_machine::apply_one(std::string_view sql) {
   db_.run("SAVEPOINT command");
   std::string answer;
   try {
-    answer = run_for_client(db_, sql, authorize_command);
+    answer = run_command(db_, sql);
     uncommitted_.emplace_back(sql);
   } catch (const sql_error& error) {
     answer = std::string{"error: "} + error.what();

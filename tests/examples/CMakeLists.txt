@@ -14,9 +14,10 @@ foreach(name replicated_counter lock_server)
 endforeach()
 
 add_executable(examples_tests $<TARGET_OBJECTS:troupe_tests_main> examples_test.cpp ../process/power_failure.cpp
-                              ${examples}/sqlite/database.cpp ${examples}/sqlite/sql_machine.cpp)
+                              ../hosts/network.cpp ${examples}/sqlite/database.cpp ${examples}/sqlite/sql_machine.cpp)
 target_link_libraries(examples_tests PRIVATE doctest::doctest troupe_messages SQLite::SQLite3)
 target_compile_definitions(examples_tests PRIVATE TROUPE_EXAMPLES="$<TARGET_FILE_DIR:sql_node>"
                                                   TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
 add_dependencies(examples_tests replicated_counter lock_server lock_client sql_node disk_shim)
-doctest_discover_tests(examples_tests PROPERTIES TIMEOUT 900 LABELS examples)
+doctest_discover_tests(examples_tests PROPERTIES TIMEOUT 900 LABELS examples
+                       SKIP_REGULAR_EXPRESSION "skipped: this test needs")

@@ -1,11 +1,13 @@
 // The examples as their users run them, and kill them.
 #include "examples/sqlite/sql_machine.hpp"
 #include "tests/examples/example_process.hpp"
+#include "tests/hosts/network.hpp"
 #include "tests/process/chance.hpp"
 #include "tests/process/power_failure.hpp"
 #include "tests/support/free_ports.hpp"
 
 #include <array>
+#include <cstdio>
 #include <filesystem>
 #include <set>
 
@@ -53,14 +55,14 @@ struct three_processes {
 
 struct lock_cluster : three_processes {
   void start_server(std::size_t i) {
-    start(i, {programs + "lock_server"}, {"127.0.0.1", std::to_string(client_ports[i])});
+    start(i, {programs + "lock_server"}, {client_host, std::to_string(client_ports[i])});
   }
 
   /// Its first server is `first`.
   [[nodiscard]] example_process client(const std::string& owner, std::size_t first) const {
     std::vector<std::string> command{programs + "lock_client", owner};
     for (std::size_t i = 0; i < 3; ++i)
-      command.insert(command.end(), {"127.0.0.1", std::to_string(client_ports[(first + i) % 3])});
+      command.insert(command.end(), {client_host, std::to_string(client_ports[(first + i) % 3])});
     return example_process{command};
   }
 
@@ -78,6 +80,7 @@ struct lock_cluster : three_processes {
     return *leader;
   }
 
+  std::string client_host = "127.0.0.1"; ///< Where the servers publish their actors.
   std::vector<std::uint16_t> client_ports = testing::free_ports(3);
   std::optional<std::size_t> leader;
   std::set<std::string> effects;
@@ -175,6 +178,23 @@ TEST_CASE_FIXTURE(lock_cluster, "Plain CAF clients keep their locks while the le
   CHECK(effects == std::set<std::string>{"effect 1: the lease of ada on scanner has ended"});
 }
 
+TEST_CASE_FIXTURE(lock_cluster, "A plain CAF client on another host keeps its lock while the leader is killed") {
+  if (const auto why = testing::no_network_because())
+    return static_cast<void>(std::printf("skipped: this test needs network namespaces: %s\n", why->c_str()));
+  const testing::host_network network{2};
+  client_host = testing::host_network::address_of(1);
+  const testing::inside at_servers{network.at(1)};
+  for (std::size_t i = 0; i < 3; ++i)
+    start_server(i);
+  const auto first = await_leader();
+  const testing::inside at_clients{network.at(2)};
+  const auto ada = client("ada", first);
+  CHECK(ada.ask("acquire printer 3600000") == "token 1");
+  nodes.at(first).reset();
+  CHECK(ada.ask("holder printer") == "ada");
+  CHECK(client("bob", first).ask("acquire printer 3600000") == "held by ada");
+}
+
 TEST_CASE_FIXTURE(sql_cluster, "The SQLite nodes lose no row and double none when the power fails") {
   INFO(dice.words());
   for (std::size_t i = 0; i < 3; ++i)
@@ -228,7 +248,9 @@ TEST_CASE_FIXTURE(three_processes, "Bad or nondeterministic SQL fails alone, and
        {"insert into t values(2, 0); insert into t values(1, 0)", "insert or rollback into t values(1, 0)",
         "insert into t values(random(), 0)", "insert into t values(3, date('now'))", "insert into t(n) values(4)",
         "commit", "release command", "pragma foreign_keys = on", "create temp table u(n)", "create table temp.u(n)",
-        "drop table troupe_checkpoint", "delete from troupe_checkpoint", "nonsense"})
+        "drop table troupe_checkpoint", "delete from troupe_checkpoint", "nonsense",
+        "insert into t(rowid, n, at) values(9223372036854775807, 5, 0)",
+        "create table u(n integer primary key autoincrement); insert into u values(9223372036854775807), (null)"})
     CHECK_MESSAGE(run(machine, sql).starts_with("error: "), std::string{sql});
   CHECK(run(machine, "select 1; delete from t", true).starts_with("error: "));
   CHECK(run(machine, "select * from t", true) == "ok 1|0");
