@@ -57,7 +57,7 @@ public:
   /// Sets the timer `name`, or replaces it. After that much log time, the handler of `message` runs as a command.
   /// Its type must be in `State::timers`, which clients cannot send, or be a command in `State::messages`.
   /// A span over 200 years counts as 200 years.
-  template <class Message, class Rep, class Period>
+  template <class Message, class Rep = caf::timespan::rep, class Period = caf::timespan::period>
   void set_timer(std::string name, std::chrono::duration<Rep, Period> after, const Message& message) {
     using timers = typename typed_parts::timers_of<State>::type;
     using list = std::conditional_t<timers::template has<Message>, timers, typename State::messages>;
