@@ -39,8 +39,6 @@ constexpr std::string_view script_help_lines[] = {
 void kill_script(node_call& c) {
   if (c.node.replica && c.node.replica->kill_script())
     c.reply.ok();
-  else if (c.node.members.members.size() > 1)
-    c.reply.error("NOTBUSY No scripts in execution right now at this node. Only the leader runs scripts.");
   else
     c.reply.error("NOTBUSY No scripts in execution right now.");
 }

@@ -74,7 +74,7 @@ TEST_CASE("A timer of any span is set between now and 200 years from now") {
   context.set_timer("far", std::chrono::milliseconds::max(), lease_over{"a"});
   context.set_timer("past", std::chrono::hours::min(), lease_over{"a"});
   CHECK(std::chrono::microseconds{plans.timers().at("far").due} == std::chrono::years{200});
-  CHECK(plans.timers().at("past").due == 0);
+  CHECK(plans.timers().at("past").due == 1); // The next microsecond.
 }
 
 TEST_CASE_FIXTURE(diary_rig, "A read gets the last applied time, and waits for a timer that is due by the clock") {
