@@ -67,7 +67,7 @@ public:
     list::save(message, content);
     using microseconds = std::chrono::microseconds;
     const bool is_long = std::chrono::duration<double>{after} > longest_timer; // Converting it might overflow.
-    const auto span = is_long ? longest_timer : std::chrono::ceil<microseconds>(std::max(after, after.zero()));
+    const microseconds span = is_long ? longest_timer : std::chrono::ceil<microseconds>(std::max(after, after.zero()));
     agenda_.set_timer(std::move(name), agenda_.now() + span.count(), std::move(content));
   }
 

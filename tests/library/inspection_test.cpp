@@ -1,6 +1,9 @@
 // Values as the bytes that logs and snapshots hold.
 #include "troupe/replicated_machine.hpp"
 
+#include <caf/optional.hpp>
+#include <caf/sec.hpp>
+#include <caf/variant.hpp>
 #include <doctest/doctest.h>
 
 #include <map>
