@@ -65,11 +65,11 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
   checker.service_begins(self);
   auto service = runtime.system().spawn(
       play_service,
-      [id = self, &checker, hears = on_command](const applied_command& command) {
+      [id = self, &checker = checker, hears = on_command](const applied_command& command) {
         checker.delivers(id, command.index, command.term, command.command.view());
         hears(command);
       },
-      [id = self, &checker, hears = on_snapshot](const installed_snapshot& snapshot) {
+      [id = self, &checker = checker, hears = on_snapshot](const installed_snapshot& snapshot) {
         checker.installs(id, snapshot.index);
         if (hears)
           hears(snapshot);
@@ -90,7 +90,7 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
   else
     made_of.service = service;
   made_of.where = placements::all_scheduled();
-  made_of.on_fatal = [&runtime, id = self, hears = on_end](const std::string& why) {
+  made_of.on_fatal = [&runtime = runtime, id = self, hears = on_end](const std::string& why) {
     if (hears)
       return hears(why);
     runtime.judge().fail("node " + std::to_string(id.value()) + " ended itself: " + why);
@@ -99,7 +99,9 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
                                {levels.options, levels.promises, disk->session()}),
                      caf::actor_cast<caf::strong_actor_ptr>(service), std::move(store)});
   network.put(self, caf::actor_cast<raft_actor>(life_->actors.peer));
-  const auto adopt = [&](const auto& actor) { runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(actor), self); };
+  const auto adopt = [&runtime = runtime, id = self](const auto& actor) {
+    runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(actor), id);
+  };
   adopt(life_->actors.peer);
   adopt(life_->actors.persister);
   adopt(life_->actors.disk_worker);
