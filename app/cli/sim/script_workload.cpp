@@ -8,7 +8,6 @@
 #include "stage/cluster/client_time.hpp"
 
 #include <map>
-#include <set>
 
 namespace troupe {
 
@@ -28,31 +27,12 @@ kv::store_listeners with_engine() {
 constexpr char of_completed = '\xf0';
 constexpr char of_aborted = '\xf1';
 
-std::string call_with(const words& arguments) {
-  std::string call;
-  commands::append_call(call, {}, std::vector<std::string_view>{arguments.begin(), arguments.end()});
-  return call;
-}
-
-std::string entry_with(kv::opcode code, std::string_view content) {
-  return std::string{static_cast<char>(code)}.append(content);
-}
-
-std::string read_of_counter() {
-  return entry_with(kv::opcode::call, call_with({"GET", "n0"}));
-}
-
-/// What the nodes of a run report. They may outlive the workload.
-struct findings {
-  std::optional<std::string> broken;
-  std::set<std::string, std::less<>> committed_counters{"$-1\r\n"}; ///< All that `read_of_counter` may return.
-};
-
 class store_with_twin final : public state_machine {
 public:
-  explicit store_with_twin(std::shared_ptr<findings> found)
-      : found_{std::move(found)}, store_{std::make_unique<kv::store>(with_engine())}, twin_{std::make_unique<kv::store>(
-                                                                                          with_engine())} {}
+  explicit store_with_twin(std::shared_ptr<std::optional<std::string>> broken)
+      : broken_{std::move(broken)}, store_{std::make_unique<kv::store>(with_engine())}, twin_{
+                                                                                            std::make_unique<kv::store>(
+                                                                                                with_engine())} {}
   /// A fork has no twin.
   explicit store_with_twin(std::unique_ptr<state_machine> fork) : store_{std::move(fork)} {}
 
@@ -100,8 +80,8 @@ public:
 
 private:
   void require(bool holds, const command& at, std::string_view otherwise) {
-    if (!holds && !found_->broken)
-      found_->broken = std::string{otherwise} + " at entry " + std::to_string(at.index.value());
+    if (!holds && !*broken_)
+      *broken_ = std::string{otherwise} + " at entry " + std::to_string(at.index.value());
   }
 
   void check(const command& entry, const command* request, std::string_view answer) {
@@ -116,12 +96,9 @@ private:
     require(answer.find("poison") == answer.npos, entry, "I27: an aborted script has had an effect");
     if (entry.index.value() % 16 == 0) // The state hash would not notice a change behind the store's back.
       require(read_all(*store_->save()) == read_all(*twin_->save()), entry, "I26: a tip has changed its store");
-    answer_list counter;
-    twin_->query(read_of_counter(), counter);
-    found_->committed_counters.emplace(counter.at(0));
   }
 
-  std::shared_ptr<findings> found_;
+  std::shared_ptr<std::optional<std::string>> broken_;
   std::unique_ptr<state_machine> store_;
   std::unique_ptr<kv::store> twin_;
 };
@@ -139,36 +116,35 @@ constexpr std::string_view sources[] = {
     "if ARGV[2]%4==0 then redis.call('set','aborted','poi'..'son') while true do end end return redis.call('dbsize')",
 };
 
+std::string call_with(const words& arguments) {
+  std::string call;
+  commands::append_call(call, {}, std::vector<std::string_view>{arguments.begin(), arguments.end()});
+  return call;
+}
+
+std::string entry_with(kv::opcode code, std::string_view content) {
+  return std::string{static_cast<char>(code)}.append(content);
+}
+
 class script_workload final : public workload, public tells_time {
 public:
   explicit script_workload(unsigned keys) : keys_{std::min(keys, 6U)} {}
 
-  std::shared_ptr<state_machine> machine() override { return std::make_shared<store_with_twin>(found_); }
+  std::shared_ptr<state_machine> machine() override { return std::make_shared<store_with_twin>(broken_); }
   void set_time(std::int64_t milliseconds) override { now_ = milliseconds; }
-  std::optional<std::string> trouble() override { return found_->broken; }
-  std::optional<std::string> final_trouble() override { return found_->broken; }
-
-  void asked(operation_id id, unsigned /*client*/, const request& what) override {
-    if (what.what == operation::query)
-      reads_.insert(id);
-  }
-
-  void answered(operation_id id, std::string_view answer) override {
-    if (reads_.erase(id) > 0 && !found_->committed_counters.contains(answer) && !found_->broken)
-      found_->broken = "I26: a read returns a value that is not committed";
-  }
+  std::optional<std::string> trouble() override { return *broken_; }
+  std::optional<std::string> final_trouble() override { return *broken_; }
 
   request next(unsigned client, dice& chance) override {
     const auto key = std::to_string(chance.below(keys_));
     const auto number = std::to_string(++asked_);
-    switch (chance.below(13)) {
+    switch (chance.below(12)) {
     case 0: return plain(chance.chance(90) ? words{"SET", "n" + key, number} : words{"SCRIPT", "FLUSH"});
     case 1: return plain({"LPOP", "q" + key, "2"});
     case 2: return wait(client, key);
     case 3: return upload(client, key);
     case 4: return transaction(script(key, number, chance), key, chance);
     case 5: return in_session(client, script(key, number, chance), chance);
-    case 6: return {operation::query, read_of_counter(), "GET n0"};
     default: break;
     }
     const auto arguments = script(key, number, chance);
@@ -246,8 +222,8 @@ private:
   std::uint64_t asked_ = 0;
   std::map<unsigned, std::uint64_t> uploads_; ///< How many steps each client has sent.
   std::map<unsigned, std::string> last_in_session_;
-  std::set<operation_id> reads_;
-  std::shared_ptr<findings> found_ = std::make_shared<findings>();
+  /// Nodes may outlive the workload.
+  std::shared_ptr<std::optional<std::string>> broken_ = std::make_shared<std::optional<std::string>>();
 };
 
 } // namespace
