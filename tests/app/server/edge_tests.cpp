@@ -209,6 +209,15 @@ TEST_CASE("A node whose clock is off goes by the cluster's time") {
   CHECK_FALSE(clock.note(right + 1'000'100, now + 1s));
 }
 
+TEST_CASE("CLIENT LIST counts unsent replies in omem, where monitors look for them") {
+  fake_gateway node;
+  const auto slow = node.client_comes();
+  node.says(slow, "ECHO " + std::string(20'000, 'x') + "\r\n");
+  node.turn_ends();
+  const auto list = node.asks(node.client_comes(), "CLIENT LIST\r\n");
+  CHECK_MESSAGE(list.find(" omem=20010 ") != list.npos, list);
+}
+
 TEST_CASE("A script whose guard has failed is logged") {
   struct : fake_gateway {
     void note(const action::log& line) override { logged += line.text; }
