@@ -138,13 +138,14 @@ public:
   request next(unsigned client, dice& chance) override {
     const auto key = std::to_string(chance.below(keys_));
     const auto number = std::to_string(++asked_);
-    switch (chance.below(12)) {
+    switch (chance.below(13)) {
     case 0: return plain(chance.chance(90) ? words{"SET", "n" + key, number} : words{"SCRIPT", "FLUSH"});
     case 1: return plain({"LPOP", "q" + key, "2"});
     case 2: return wait(client, key);
     case 3: return upload(client, key);
     case 4: return transaction(script(key, number, chance), key, chance);
     case 5: return in_session(client, script(key, number, chance), chance);
+    case 6: return {operation::query, entry_with(kv::opcode::call, call_with({"GET", "n0"})), "GET n0"};
     default: break;
     }
     const auto arguments = script(key, number, chance);
