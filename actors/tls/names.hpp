@@ -28,6 +28,8 @@ struct peer_rule {
   std::string host = {};         ///< A name or address that the certificate must have, if not empty.
   /// Says why a certificate with these URIs is refused; empty if it is not. May be null.
   std::function<std::string(const uri_list&)> objection = {};
+  /// With `needs_certificate`: a client may also show none. The owner then asks `session::has_certificate`.
+  bool allows_anonymous = false;
 };
 
 /// A node dials another.

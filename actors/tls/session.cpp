@@ -152,7 +152,8 @@ void session::begin() {
   SSL_set_info_callback(ssl_, callbacks::count_control);
   SSL_set_min_proto_version(ssl_, rule_.is_between_nodes ? TLS1_3_VERSION : TLS1_2_VERSION);
   if (rule_.needs_certificate)
-    SSL_set_verify(ssl_, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, callbacks::verify);
+    SSL_set_verify(ssl_, SSL_VERIFY_PEER | (rule_.allows_anonymous ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
+                   callbacks::verify);
   const auto* host = rule_.host.c_str();
   if (!rule_.host.empty() && X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_), host) != 1
       && (SSL_set1_host(ssl_, host) != 1 || SSL_set_tlsext_host_name(ssl_, host) != 1))
@@ -277,13 +278,17 @@ void session::renew(shared_credentials mine) {
     check_trust();
 }
 
+bool session::has_certificate() const {
+  return can_send() && rule_.needs_certificate && SSL_get0_peer_certificate(ssl_) != nullptr;
+}
+
 std::size_t session::memory_bytes() const {
   return sizeof *this + static_cast<std::size_t>(std::max<std::ptrdiff_t>(openssl_bytes_, 0));
 }
 
 /// Checks no signature again: a reload looks at thousands of connections.
 void session::check_trust() {
-  if (!rule_.needs_certificate)
+  if (!rule_.needs_certificate || (rule_.allows_anonymous && !has_certificate()))
     return;
   const auto* chain = SSL_get0_verified_chain(ssl_);
   bool is_trusted = false;

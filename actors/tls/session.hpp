@@ -53,6 +53,8 @@ public:
   /// It has failed because whom it dialed does not speak TLS.
   [[nodiscard]] bool was_answered_plainly() const { return was_answered_plainly_; }
   [[nodiscard]] const peer_rule& rule() const { return rule_; }
+  /// Returns whether the other end has shown a certificate, and that was accepted.
+  [[nodiscard]] bool has_certificate() const;
   /// The URIs of the other end's certificate, once it is open.
   [[nodiscard]] const uri_list& peer_uris() const { return peer_uris_; }
   /// Returns the bytes that it holds. Those within OpenSSL are included only after `count_memory`.

@@ -29,6 +29,7 @@ struct node_settings {
   endpoint listen;                 ///< Where the peers' links are accepted.
   endpoint client;                 ///< Where Redis clients are accepted.
   endpoint announced_client;       ///< Where Sentinel clients are sent. Without a host: `client`.
+  endpoint http;                   ///< Where HTTP is served. Without a host: nowhere.
   std::string sentinel_name;
   std::string data_directory;
   std::string cluster;
