@@ -59,7 +59,7 @@ endfunction()
 troupe_tests(cores LINK troupe_cores nlohmann_json::nlohmann_json)
 if(TARGET cores_tests)
   # What tells and judges runs is the stage's, and as plain as a core.
-  target_sources(cores_tests PRIVATE support/seeds.cpp)
+  target_sources(cores_tests PRIVATE support/seeds.cpp ${PROJECT_BINARY_DIR}/stage/page.cpp)
   foreach(part report/reading report/story report/teller report/story_lines report/disputed report/standing report/diagram
                checkers/call_order checkers/key_history checkers/key_oracle checkers/register_model)
     target_sources(cores_tests PRIVATE ${PROJECT_SOURCE_DIR}/stage/${part}.cpp)

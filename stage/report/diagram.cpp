@@ -1,5 +1,6 @@
 #include "stage/report/diagram.hpp"
 
+#include "stage/page/page.hpp"
 #include "stage/report/reading.hpp"
 
 #include <algorithm>
@@ -10,20 +11,6 @@
 namespace troupe {
 
 namespace {
-
-constexpr std::string_view page_begin =
-#include "stage/report/diagram_page.inc"
-    ;
-
-constexpr std::string_view page_end =
-#include "stage/report/diagram_run.inc"
-
-#include "stage/report/diagram_pens.inc"
-
-#include "stage/report/diagram_painting.inc"
-
-#include "stage/report/diagram_tools.inc"
-    ;
 
 /// As the script names them; the order is that of `trace_event::kind`.
 constexpr std::array<std::string_view, 14> event_names{"sends", "hears",   "loses",   "starts", "crashes",
@@ -259,7 +246,9 @@ private:
 } // namespace
 
 std::string draw(const std::vector<trace_event>& trace, const diagram_options& options) {
-  return std::string{page_begin} + painter{trace, options}.paint() + std::string{page_end};
+  constexpr std::string_view no_run = "null</script>";
+  std::string page{live_page()};
+  return page.replace(page.find(no_run), no_run.find('<'), painter{trace, options}.paint());
 }
 
 } // namespace troupe

@@ -1,4 +1,5 @@
-R"html(// ---- Colours ---------------------------------------------------------------------------------------------------
+'use strict';
+// ---- Colours ---------------------------------------------------------------------------------------------------
 
 const dark = matchMedia('(prefers-color-scheme: dark)');
 let ink = {};
@@ -109,5 +110,3 @@ function write(words, left, level, hue) {
   c.fillStyle = hue;
   c.fillText(words, left, level);
 }
-
-)html"

@@ -1,4 +1,5 @@
-R"html(// ---- Painting --------------------------------------------------------------------------------------------------
+'use strict';
+// ---- Painting --------------------------------------------------------------------------------------------------
 
 function paint() {
   view.top = scroller.scrollTop;
@@ -385,5 +386,3 @@ function repaint() {
   waiting = true;
   requestAnimationFrame(() => { waiting = false; paint(); });
 }
-
-)html"

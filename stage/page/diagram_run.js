@@ -1,5 +1,3 @@
-R"html(</script>
-<script>
 'use strict';
 const run = JSON.parse(document.getElementById('events').textContent);
 const $ = id => document.getElementById(id);
@@ -178,5 +176,3 @@ function relay(change) {
   if (anchor !== undefined) scroller.scrollTop = HEAD + 30 + y[anchor] - before;
   paint();
 }
-
-)html"

@@ -1,4 +1,5 @@
-R"html(// ---- Choosing --------------------------------------------------------------------------------------------------
+'use strict';
+// ---- Choosing --------------------------------------------------------------------------------------------------
 
 function say(element, [headline, rest]) {
   const head = document.createElement('b');
@@ -234,7 +235,3 @@ function begin() {
   dark.addEventListener('change', () => { readColours(); fillLegend(); repaint(); });
 }
 begin();
-</script>
-</body>
-</html>
-)html"
