@@ -61,6 +61,8 @@ void require_sound(const node_config& config) {
   require(config.max_feature_level >= 1 && config.max_feature_level <= highest_feature_level,
           "max_feature_level (" + std::to_string(config.max_feature_level) + ") must be from 1 to "
               + std::to_string(highest_feature_level));
+  require(config.options.times.read_lease == duration::zero() || config.max_feature_level >= 2,
+          "options.times.read_lease needs feature level 2; set max_feature_level = 2");
   constexpr auto least_segment = std::size_t{4} << 10;
   constexpr auto most_segment = std::size_t{1} << 30;
   require(config.segment_bytes >= least_segment && config.segment_bytes <= most_segment,

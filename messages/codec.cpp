@@ -18,8 +18,8 @@
 // `encode_with_times` adds these behind the head, unless all of them are zero:
 //
 //   vote_reply      wall i64
-//   append_entries  confirmed u64 | log time i64 | clock error i64
-//   append_reply    stamp u64 | wall i64
+//   append_entries  confirmed u64 | log time i64 | clock error i64 | lease in nanoseconds u32, unless zero
+//   append_reply    stamp u64 | wall i64 | lease in nanoseconds u32, unless zero
 //
 // Only append_entries, install_snapshot and forward have a tail.
 #include "troupe/message_codec.hpp"
@@ -27,6 +27,7 @@
 #include "messages/envelope_codec.hpp"
 #include "messages/wire.hpp"
 #include "troupe/assert.hpp"
+#include "troupe/peer_options.hpp"
 
 #include <bit>
 #include <limits>
@@ -97,6 +98,19 @@ bool is_time(std::int64_t time) {
   return time > -limit && time < limit;
 }
 
+void put_lease(wire_writer& out, duration lease) {
+  if (lease > duration::zero())
+    out.put(static_cast<std::uint32_t>(std::min(lease, longest_read_lease) / std::chrono::nanoseconds{1}));
+}
+
+/// Reads the lease behind the times, if there is one. Returns false if it is malformed.
+bool take_lease(wire_reader& in, duration& lease) {
+  if (in.left() == 0)
+    return true;
+  lease = std::chrono::nanoseconds{in.take<std::uint32_t>()};
+  return lease > duration::zero() && lease <= longest_read_lease;
+}
+
 /// Each of these reads the times behind a head, if there are any. Returns false if they are malformed.
 bool take_times(wire_reader& in, std::int64_t& wall) {
   if (in.left() == 0)
@@ -109,14 +123,14 @@ bool take_times(wire_reader& in, leader_times& times) {
   if (in.left() == 0)
     return true;
   times = {in.take<std::uint64_t>(), take_time(in), take_time(in)};
-  return times != leader_times{} && is_time(times.log_time) && is_time(times.clock_error);
+  return take_lease(in, times.lease) && times != leader_times{} && is_time(times.log_time) && is_time(times.clock_error);
 }
 
 bool take_times(wire_reader& in, follower_times& times) {
   if (in.left() == 0)
     return true;
   times = {in.take<std::uint64_t>(), take_time(in)};
-  return times != follower_times{} && is_time(times.wall);
+  return take_lease(in, times.lease) && times != follower_times{} && is_time(times.wall);
 }
 
 using decoded = std::optional<peer_message>;
@@ -404,14 +418,17 @@ encoded_message encode_with_times(const append_entries& m) {
   if (wire_writer out{message.head}; m.times != leader_times{}) {
     put_time(out.put(m.times.confirmed), m.times.log_time);
     put_time(out, m.times.clock_error);
+    put_lease(out, m.times.lease);
   }
   return message;
 }
 
 encoded_message encode_with_times(const append_reply& m) {
   auto message = encode(m);
-  if (wire_writer out{message.head}; m.times != follower_times{})
+  if (wire_writer out{message.head}; m.times != follower_times{}) {
     put_time(out.put(m.times.stamp), m.times.wall);
+    put_lease(out, m.times.lease);
+  }
   return message;
 }
 

@@ -104,6 +104,19 @@ constexpr std::array rows{
     mutant_row{mutant::V10, "V10", "the tip shares an upload", "-"},
     mutant_row{mutant::V11, "V11", "reads are answered from the tip", "-"},
     mutant_row{mutant::V12, "V12", "the effects of a transaction omit its watched keys", "-"},
+    mutant_row{mutant::K1, "K1", "a follower that finds its leader dead votes despite its promise", "-"},
+    mutant_row{mutant::K2, "K2", "a follower stands despite its promise", "-"},
+    mutant_row{mutant::K3, "K3", "a higher term ends a follower's promise", "-"},
+    mutant_row{mutant::K4, "K4", "a node votes right after its start", "-"},
+    mutant_row{mutant::K5, "K5", "a lease counts from later than its request", "-"},
+    mutant_row{mutant::K6, "K6", "a lease has no margin for drift", "-"},
+    mutant_row{mutant::K7, "K7", "a lease's clock stops while its node is suspended", "-"},
+    mutant_row{mutant::K8, "K8", "a lease is checked by a time from before the read", "-"},
+    mutant_row{mutant::K9, "K9", "one follower's promise makes a lease", "-"},
+    mutant_row{mutant::K10, "K10", "a lease goes on while members change", "-"},
+    mutant_row{mutant::K11, "K11", "a leader takes leases again after timeout_now", "-"},
+    mutant_row{mutant::K12, "K12", "a candidate does not ask again those who refused", "-"},
+    mutant_row{mutant::K13, "K13", "a read under a lease does not wait for the commit index", "-"},
 };
 
 } // namespace

@@ -114,6 +114,19 @@ enum class mutant : std::uint8_t {
   V10,
   V11,
   V12,
+  K1,
+  K2,
+  K3,
+  K4,
+  K5,
+  K6,
+  K7,
+  K8,
+  K9,
+  K10,
+  K11,
+  K12,
+  K13,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

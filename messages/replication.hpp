@@ -41,6 +41,8 @@ struct leader_news {
   std::optional<std::int64_t> time_base = {};
   /// For the follower that this copy is for. The replicator adds the log time.
   leader_times times = {};
+  /// The requests that first carry `read_round` ask for a read lease of this length.
+  duration read_lease = {};
 };
 
 /// Entries a replicator asked for.

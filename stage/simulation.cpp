@@ -49,6 +49,17 @@ void raise_levels(std::uint64_t seed, const simulation_options& options, run_opt
     add_level_faults(run.plan, chance, run.world.knobs.nodes, options.lasts, options.faults);
 }
 
+/// In two of three runs that raise the level. Rolled apart, too. The leaders' clocks drift as far as leases allow.
+void give_leases(std::uint64_t seed, run_options& run) {
+  dice chance{seed ^ 0x6c6561736573ull};
+  if (std::ranges::none_of(run.plan, [](const fault& f) { return f.what == fault_kind::raise; }) || !chance.chance(67))
+    return;
+  auto& knobs = run.world.knobs;
+  knobs.peers.times.read_lease =
+      chance.chance(50) ? longest_read_lease : std::chrono::milliseconds{5 + chance.below(100)};
+  knobs.lease_clock_percent = chance.chance(50) ? 76 : 76 + static_cast<unsigned>(chance.below(60));
+}
+
 } // namespace
 
 run_options plan_run(std::uint64_t seed, const simulation_options& options) {
@@ -64,6 +75,7 @@ run_options plan_run(std::uint64_t seed, const simulation_options& options) {
   give_clocks(seed, options, run);
   change_members(seed, options, run);
   raise_levels(seed, options, run);
+  give_leases(seed, run);
   if (options.gate)
     send_through_gates(seed, options.gate, run.world);
   return run;

@@ -20,7 +20,7 @@ public:
       granted_.insert(voter);
   }
 
-  /// Who has refused a pre-vote is asked again: it promised nothing.
+  /// Who has refused is asked again, and may grant then.
   void forget_refusals() { answered_ = granted_; }
 
   [[nodiscard]] bool has_answered(peer_id voter) const { return answered_.contains(voter); }

@@ -78,8 +78,9 @@ next_role candidate::count(peer_id voter, bool is_granted) {
 next_role candidate::tick() {
   if (peer_.now < asks_again_at_)
     return {};
-  if (is_pre_vote_ && cause_ == election_cause::death)
-    votes_.forget_refusals(); // Those voters may have heard the dead leader a moment before.
+  // Those voters may have heard the dead leader a moment before, or their promise of a read lease may have ended.
+  if (((is_pre_vote_ && cause_ == election_cause::death) || peer_.may_promise()) && !TROUPE_MUTANT(K12))
+    votes_.forget_refusals();
   ask_for_votes();
   return {};
 }

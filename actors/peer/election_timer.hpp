@@ -27,7 +27,6 @@ public:
   void hasten(instant at) { deadline_ = std::min(deadline_, at); }
 
   [[nodiscard]] instant deadline() const { return deadline_; }
-  [[nodiscard]] bool is_due(instant now) const { return now >= deadline_; }
 
   /// A number nobody else is likely to draw: names vote rounds apart across restarts.
   [[nodiscard]] std::uint64_t draw() { return rng_(); }

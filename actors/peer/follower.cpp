@@ -64,10 +64,14 @@ void follower::append(const append_entries& request, append_reply reply) {
   disk.send(reply, rests_on::log_up_to(reply.match));
 }
 
-// No read rests on this: each needs a quorum's echo of a later round. Loyalty only keeps a cluster calm.
+// No read rests on this: each needs a quorum's echo or promise. Loyalty only keeps a cluster calm.
 bool follower::is_loyal() const {
   return heard_at_ && peer_.now - *heard_at_ < peer_.options.times.election_timeout_min
       && !peer_.watch.is_dead(peer_.now);
+}
+
+instant follower::deadline() const {
+  return peer_.leader == nobody ? instant::max() : peer_.watch.runs_at(peer_.may_stand_at());
 }
 
 next_role follower::tick() {

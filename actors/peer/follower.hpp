@@ -18,7 +18,7 @@ public:
   [[nodiscard]] bool is_loyal() const;
 
   [[nodiscard]] next_role tick();
-  [[nodiscard]] instant deadline() const { return peer_.leader == nobody ? instant::max() : peer_.watch.runs_at(); }
+  [[nodiscard]] instant deadline() const;
 
 private:
   raft_state& peer_;

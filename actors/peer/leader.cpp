@@ -125,11 +125,26 @@ std::optional<refusal> leader::read(const raft_event::read& request) {
   return std::nullopt;
 }
 
-void leader::flush() {
+// Under a lease, a round is opened only to renew it. So a lease ends when no reads come.
+void leader::flush(instant lease_time) {
   flushes_ = true;
-  has_news_ = reads_.open_round(own_term_commit());
+  const bool takes_lease = reads_.has_fresh() && may_lease();
+  const bool is_leased = takes_lease && read_lease_.holds(lease_time);
+  has_news_ = (!is_leased || read_lease_.is_renewal_due(lease_time)) && reads_.open_round(own_term_commit());
+  if (has_news_ && takes_lease)
+    read_lease_.request(reads_.round(), lease_time);
   if (has_news_)
     confirm_reads(); // A leader alone is its own quorum.
+  if (is_leased) {
+    peer_.counters.lease_reads += reads_.size();
+    reads_.confirm_all(TROUPE_MUTANT(K13) ? log_index{} : peer_.commit, peer_.out.confirmed_reads);
+  }
+}
+
+// While members change, the voters who have promised may cease to be a quorum.
+bool leader::may_lease() const {
+  return read_lease_.is_enabled() && peer_.levels.in_force >= 2 && own_term_commit()
+      && (!are_members_changing() || TROUPE_MUTANT(K10));
 }
 
 // Entries go to the leader's disk and to the followers at the same time (thesis 10.2.1).
@@ -140,6 +155,7 @@ bool leader::finish_step() {
     peer_.out.news = {lease_until(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
     peer_.out.news->is_idle = is_idle();
     peer_.out.news->time_base = peer_.clock.base();
+    peer_.out.news->read_lease = read_lease_.length_for(reads_.round());
   }
   return writes;
 }
@@ -199,6 +215,10 @@ next_role leader::handle(const follower_heard& report) {
   one.is_disk_full = report.is_disk_full;
   if (report.times) {
     one.confirmed_at = std::max(one.confirmed_at, report.sent_at);
+    if (read_lease_.is_granted_by(report.times->lease))
+      one.lease_round = std::max(one.lease_round, report.read_round);
+    if (TROUPE_MUTANT(K9))
+      read_lease_.grant(one.lease_round);
     if (report.times->stamp != 0 || one.stamp == 0) { // The reply to a snapshot's piece has no times.
       one.stamp = report.times->stamp;
       one.stamp_read_at = peer_.now;
@@ -230,6 +250,8 @@ std::optional<log_index> leader::own_term_commit() const {
 }
 
 void leader::confirm_reads() {
+  if (read_lease_.awaits_promises())
+    read_lease_.grant(at_quorum(&follower_progress::lease_round, reads_.round()));
   acknowledged_round_ = at_quorum(&follower_progress::read_round, reads_.round());
   peer_.out.confirmed_reads =
       reads_.confirm(TROUPE_MUTANT(Q1) ? reads_.round() : acknowledged_round_, own_term_commit());

@@ -25,6 +25,7 @@ struct follower_progress {
   std::uint64_t stamp = 0;  ///< Of its newest reply (`follower_times`),
   instant stamp_read_at{};  ///< and when the leader read that.
   std::int64_t clock_error = 0;
+  std::uint64_t lease_round = 0; ///< The newest read round with which it has promised a lease.
 };
 
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
@@ -37,7 +38,7 @@ public:
   [[nodiscard]] std::optional<refusal> propose(entry_block block, bool has_requests = false);
   void handle(const raft_event::evaluated& event);
   [[nodiscard]] std::optional<refusal> read(const raft_event::read& request);
-  void flush();
+  void flush(instant lease_time);
   /// Sets or corrects log time. Returns false while commands must wait for that.
   [[nodiscard]] bool keep_time();
   /// Ends each step: makes the replicators' news, and says whether the new entries are written now.
@@ -95,6 +96,7 @@ private:
   void append(entry_block block, bool has_requests = false);
   void append_at(entry_block block, std::int64_t time);
   void confirm_reads();
+  [[nodiscard]] bool may_lease() const;
   [[nodiscard]] bool is_connected(const follower_progress& one) const;
   [[nodiscard]] bool is_idle() const;
   [[nodiscard]] bool has_room_at_quorum() const;
@@ -104,6 +106,7 @@ private:
   [[nodiscard]] peer_id successor(peer_id wanted, bool needs_all_entries = true, peer_id after = nobody) const;
   void advance_transfer();
 
+  [[nodiscard]] bool are_members_changing() const;
   [[nodiscard]] bool is_caught_up(peer_id id) const;
   [[nodiscard]] std::string why_not_now(const change_request& request) const;
   void append_configuration(const membership& next);
@@ -119,6 +122,7 @@ private:
   bool holds_configuration_ = false;
   read_index reads_;
   std::uint64_t acknowledged_round_ = 0; ///< The newest read round that a quorum has echoed.
+  read_lease read_lease_{peer_.options.times.read_lease};
   instant began_at_ = peer_.now;
   log_index sets_time_back_at_;                   ///< Its last entry of kind `time_offset`,
   std::optional<std::int64_t> offset_at_request_; ///< and the offset that this was to raise.

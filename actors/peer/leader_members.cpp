@@ -5,6 +5,10 @@
 
 namespace troupe::role {
 
+bool leader::are_members_changing() const {
+  return holds_configuration_ || peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty();
+}
+
 /// It answers, has room and a sound log, and holds durably all that was committed an election timeout ago.
 bool leader::is_caught_up(peer_id id) const {
   if (id == peer_.self)
@@ -18,7 +22,7 @@ std::string leader::why_not_now(const change_request& request) const {
   // Until then an earlier leader's change may be under way that this log knows nothing of.
   if (peer_.commit <= before_term_ && !TROUPE_MUTANT(M1))
     return "the leader has not committed an entry of its term yet";
-  if (holds_configuration_ || peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty())
+  if (are_members_changing())
     return "a change of members is under way, and no majority has it yet";
   if (request.what != change_request::kind::catch_up)
     return {};
@@ -68,6 +72,8 @@ change_step leader::change_members(const change_request& request) {
 }
 
 void leader::append_configuration(const membership& next) {
+  if (!TROUPE_MUTANT(K10))
+    read_lease_.release();
   holds_configuration_ = true;
   append(single_entry(entry_kind::configuration, encode(next)));
 }

@@ -56,6 +56,7 @@ void leader::advance_transfer() {
     until = peer_.now + 3 * timeout; // Two elections may fail.
   asked_at = peer_.now;
   peer_.info("event=hands_over heir=", next);
+  TROUPE_MUTANT(K11) ? read_lease_.release() : read_lease_.disable(); // A paused heir may read the request at any time.
   peer_.disk.send(timeout_now{peer_.to(next)});
 }
 

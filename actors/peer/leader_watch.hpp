@@ -63,8 +63,9 @@ public:
   }
 
   /// When this peer is to ask for pre-votes; never, while the leader is not known to be dead.
-  [[nodiscard]] instant runs_at() const {
-    const auto died = died_at();
+  /// The turns begin no sooner than `earliest`.
+  [[nodiscard]] instant runs_at(instant earliest = instant::min()) const {
+    const auto died = std::max(died_at(), earliest);
     if (died == instant::max() || stands_aside_)
       return instant::max();
     const auto mine = died + turn_ * pace;

@@ -5,6 +5,8 @@
 #include "actors/peer/handover.hpp"
 #include "actors/replicator/replicator.hpp"
 
+#include <ctime>
+
 namespace troupe {
 
 namespace {
@@ -34,7 +36,7 @@ public:
             [this](submit& m) {
               step(client_batch{{address_of(m.from), m.number}, m.what, std::move(m.block), m.reads});
             },
-            [this](flush_due) { step(raft_event::flush{}); },
+            [this](flush_due) { step(raft_event::flush{lease_time()}); },
             on<append_reply>(),
             on<follower_heard>(),
             on<applied>(),
@@ -128,6 +130,16 @@ private:
       for (const auto& each : leadership_listeners_)
         send(each, core_->leadership());
     return out;
+  }
+
+  [[nodiscard]] instant lease_time() const {
+    if (parts_.options.times.read_lease == duration::zero())
+      return {};
+    if (parts_.options.lease_clock)
+      return parts_.options.lease_clock();
+    timespec time{};
+    ::clock_gettime(CLOCK_BOOTTIME, &time);
+    return instant{std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec}};
   }
 
   void add_listener(const leadership_actor& listener) {

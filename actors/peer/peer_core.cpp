@@ -10,6 +10,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
       is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels} {
   peer_.machine = parts.machine;
   peer_.copies.is_state_on_disk = parts.is_state_on_disk;
+  raft_.set_levels(levels_.state());
   if (parts.levels.own.promised >= 2)
     raft_.expect_time_offset();
 }
@@ -274,6 +275,7 @@ level_agreement::context peer_core::level_context() const {
 // Listeners receive the new level before any request for it gets its reply.
 void peer_core::pass_on(const level_agreement::output& out) {
   if (out.changed) {
+    raft_.set_levels(*out.changed);
     peer_.log(fact::weight::info, "event=feature_level level=", out.changed->in_force,
               " promised=", out.changed->own.promised, " supported=", out.changed->own.supported);
     peer_.emit(*out.changed);
@@ -381,6 +383,7 @@ peer_state peer_core::describe(instant now) const {
     told.leader_heard_ago = now - *at;
   told.stale_replies_dropped = state_.counters.stale_replies_dropped + requests_.stale_replies();
   told.elections_started = state_.counters.elections_started;
+  told.lease_reads = state_.counters.lease_reads;
   told.leader_changes = state_.counters.leader_changes;
   told.longest_leader_silence = told.is_leader ? duration{} : state_.counters.longest_leader_silence;
   told.longest_pause = state_.counters.longest_pause;

@@ -23,6 +23,8 @@ void raft::handle_always(raft_event::begin) {
   phase_ = phase::active;
   peer_.began_at = peer_.now;
   peer_.timer.begin(peer_.now);
+  if (peer_.may_promise() && !TROUPE_MUTANT(K4)) // A promise is not durable, so it may have forgotten one.
+    peer_.promise.make(longest_read_lease, peer_.now);
   peer_.info("event=begin term=", peer_.term(), " last=", peer_.log.last_index());
   if (peer_.vote.lost != 0)
     peer_.warn("event=no_say loss=", peer_.vote.lost);
@@ -62,6 +64,8 @@ bool raft::adopt_higher_term(const envelope& about) {
   if (about.term <= peer_.term() || !peer_.history.hears(about.from))
     return false;
   peer_.vote = {about.term, nobody, peer_.vote.lost};
+  if (TROUPE_MUTANT(K3))
+    peer_.promise = {};
   become({next_role::follower});
   return true;
 }
@@ -77,7 +81,7 @@ void raft::handle(raft_event::tick event) {
   }
   if (is_leader())
     return become(leading()->tick(was_paused));
-  if (!peer_.timer.is_due(peer_.now))
+  if (peer_.now < election_deadline())
     return become(is_candidate() ? std::get<role::candidate>(role_).tick() : std::get<role::follower>(role_).tick());
   // With a full disk it runs only each third time: as leader it could take no commands.
   if ((!peer_.is_disk_full || ++deferred_elections_ % 3 == 0) && peer_.can_run())
@@ -88,7 +92,7 @@ void raft::handle(raft_event::tick event) {
 
 instant raft::next_deadline() const {
   const auto of_role = std::visit([](const auto& each) { return each.deadline(); }, role_);
-  return phase_ != phase::active ? instant::max() : is_leader() ? of_role : std::min(of_role, peer_.timer.deadline());
+  return phase_ != phase::active ? instant::max() : is_leader() ? of_role : std::min(of_role, election_deadline());
 }
 
 void raft::handle(const timeout_now& request) {
@@ -127,6 +131,7 @@ void raft::handle(const request_vote& request) {
 }
 
 // A peer that hears its leader gives no vote and adopts no term: a member that was cut off must not depose that leader.
+// Nor does one that has promised a read lease. A leader gives its lease up before it asks for a `transfer`.
 bool raft::grant_vote(const request_vote& request) {
   const auto from = request.about.from;
   const bool would_grant =
@@ -137,6 +142,8 @@ bool raft::grant_vote(const request_vote& request) {
   // Once members change, the candidate's log may make it a voter before this one does.
   const bool may_be_voter = peer_.history.committed().version > 0 || peer_.members().is_voter(from);
   if (!peer_.history.hears(from) || !may_be_voter || (is_loyal && !request.transfer && !TROUPE_MUTANT(E6)))
+    return false;
+  if (peer_.promise.binds(peer_.now) && !request.transfer && !(TROUPE_MUTANT(K1) && peer_.watch.is_dead(peer_.now)))
     return false;
   if (request.pre_vote)
     return would_grant;
@@ -186,6 +193,8 @@ void raft::handle(const append_entries& request) {
   reply.times = peer_.times();
   if (request.about.term < peer_.term())
     return peer_.disk.send(reply);
+  if (request.times.lease > duration::zero() && peer_.may_promise())
+    reply.times.lease = peer_.promise.make(request.times.lease, peer_.now);
   std::get<role::follower>(role_).append(request, reply);
 }
 
@@ -247,9 +256,9 @@ void raft::handle(const follower_heard& report) {
   ++peer_.counters.stale_replies_dropped;
 }
 
-void raft::handle(raft_event::flush) {
+void raft::handle(raft_event::flush event) {
   if (is_leader())
-    leading()->flush();
+    leading()->flush(event.lease_time);
 }
 
 void raft::handle(raft_event::check_time) {

@@ -37,6 +37,8 @@ public:
   }
   /// See `log_clock::expect_offset`.
   void expect_time_offset() { peer_.clock.expect_offset(); }
+  /// Read leases go by the feature levels. The first call comes before `raft_event::begin`.
+  void set_levels(const level_state& levels) { peer_.levels = levels; }
   /// The state machine has applied the log up to `index`.
   void set_applied(log_index index, std::optional<std::int64_t> time_offset);
 
@@ -80,7 +82,7 @@ private:
   void handle(const piece_stored& report) { receiver_.handle(report); }
   void handle(const reception_failed& report) { receiver_.handle(report); }
   void handle(raft_event::tick event);
-  void handle(raft_event::flush);
+  void handle(raft_event::flush event);
   void handle(raft_event::check_time);
   void handle(const raft_event::evaluated& event);
   void handle(raft_event::committed event);
@@ -104,6 +106,7 @@ private:
   [[nodiscard]] bool grant_vote(const request_vote& request);
   [[nodiscard]] bool accept_leader(const envelope& about, bool is_well_formed);
   void admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost);
+  [[nodiscard]] instant election_deadline() const { return std::max(peer_.timer.deadline(), peer_.may_stand_at()); }
   [[nodiscard]] role::leader* leading() { return std::get_if<role::leader>(&role_); }
   [[nodiscard]] bool serves() const { return is_leader() && !is_handing_over(); }
   [[nodiscard]] refusal why_not_served() const { return is_stopped() ? refusal::stopped : refusal::no_leader; }

@@ -39,7 +39,9 @@ struct read {
   peer_id for_follower = nobody;
 };
 /// Writes and sends the entries that have gathered, and opens one round for the reads.
-struct flush {};
+struct flush {
+  instant lease_time{}; ///< By `peer_options::lease_clock`, read after these reads have arrived. Only with leases.
+};
 /// A leader has named this entry as committed, in answer to a read that was sent at `asked_at`.
 struct committed {
   log_position entry;

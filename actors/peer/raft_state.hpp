@@ -9,6 +9,8 @@
 #include "actors/peer/log.hpp"
 #include "actors/peer/log_clock.hpp"
 #include "actors/peer/raft_events.hpp"
+#include "actors/peer/read_lease.hpp"
+#include "messages/feature_level.hpp"
 
 namespace troupe {
 
@@ -21,6 +23,7 @@ struct peer_counters {
   duration longest_leader_silence{}; ///< Between two messages of the leader last heard, in its term.
   duration longest_pause{};          ///< By how much the peer's own timer was late.
   std::int64_t time_set_back = 0;    ///< The microseconds that this peer has asked for as leader.
+  std::uint64_t lease_reads = 0;     ///< Batches of reads that it has confirmed without a round.
 };
 
 enum class election_cause : std::uint8_t {
@@ -47,6 +50,10 @@ struct raft_state {
   [[nodiscard]] instant disk_stalls_at() const { return disk.stalls_at(options.times.election_timeout_min); }
   /// A peer whose disk hangs could not record its own vote.
   [[nodiscard]] bool can_run() const { return history.may_run(self) && can_vote() && now < disk_stalls_at(); }
+  /// Returns whether it may promise a read lease. Only a node that will wait after each of its starts may.
+  [[nodiscard]] bool may_promise() const { return levels.own.promised >= 2; }
+  /// Returns from when it may stand for election, unless its leader asks for that.
+  [[nodiscard]] instant may_stand_at() const { return TROUPE_MUTANT(K2) ? instant{} : promise.until(); }
 
   /// A refusal so far. It names the request, so that the leader knows what it proves.
   template <class Reply>
@@ -89,6 +96,8 @@ struct raft_state {
   bool is_disk_full = false;
   election_timer timer;
   leader_watch watch;
+  lease_promise promise;
+  level_state levels;
   std::uint64_t vote_round;
   std::optional<instant> up_to_date_at; ///< When it last heard a leader, and had all that this one had committed.
   std::optional<instant> confirmed_at;  ///< See `confirm`. Stale reads go by it.

@@ -30,6 +30,12 @@ std::vector<confirmed_read> read_index::confirm(std::uint64_t acknowledged, std:
   return confirmed;
 }
 
+void read_index::confirm_all(log_index commit, std::vector<confirmed_read>& confirmed) {
+  for (auto* reads : {&waiting_, &fresh_})
+    for (; !reads->empty(); reads->pop_front())
+      confirmed.push_back({reads->front().ticket, commit});
+}
+
 std::vector<std::uint64_t> read_index::expire(instant arrival) {
   std::vector<std::uint64_t> expired;
   for (auto* reads : {&waiting_, &fresh_})

@@ -40,6 +40,9 @@ public:
   /// Reads that a quorum's acknowledgement of `acknowledged` confirms. None while `commit` is nothing.
   [[nodiscard]] std::vector<confirmed_read> confirm(std::uint64_t acknowledged, std::optional<log_index> commit);
 
+  /// Confirms all reads at `commit`, in their order, and opens no round: a lease holds.
+  void confirm_all(log_index commit, std::vector<confirmed_read>& confirmed);
+
   /// Takes out the reads that arrived at or before `arrival`: their deadline has passed.
   [[nodiscard]] std::vector<std::uint64_t> expire(instant arrival);
 

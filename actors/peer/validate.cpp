@@ -36,6 +36,10 @@ std::string validate(const peer_options& options) {
   if (times.election_timeout_max <= times.election_timeout_min)
     return must_be("times.election_timeout_max", times.election_timeout_max, "more than", "times.election_timeout_min",
                    times.election_timeout_min);
+  if (times.read_lease < none)
+    return must_be("times.read_lease", times.read_lease, "at least", "nothing", none);
+  if (times.read_lease > longest_read_lease)
+    return must_be("times.read_lease", times.read_lease, "at most", "longest_read_lease", longest_read_lease);
   if (options.client_deadline <= none)
     return must_be("client_deadline", options.client_deadline, "more than", "nothing", none);
   if (options.evaluation_limit <= none)

@@ -37,6 +37,7 @@ void progress::handle(const leader_news& news) {
   commit_ = std::max(commit_, news.commit);
   last_ = std::max(last_, news.last);
   read_round_ = std::max(read_round_, news.read_round);
+  read_lease_ = news.read_lease;
   spare_ = news.spare;
   is_idle_ = news.is_idle;
   time_base_ = news.time_base;
@@ -315,6 +316,7 @@ void progress::send(std::vector<entry_batch> batches, log_position previous) {
   in_flight_bytes_ += sent.bytes;
   in_flight_entries_ += sent.entries;
   in_flight_requests_ += sent.entries > 0 ? 1 : 0;
+  const bool is_new_round = read_round_ > round_told_;
   remember(sent);
   // A follower commits no further than the request proves.
   commit_sent_ = std::max(commit_sent_, std::min(commit_, sent.last.index));
@@ -329,6 +331,7 @@ void progress::send(std::vector<entry_batch> batches, log_position previous) {
   request.repair = repair_;
   request.times = times_;
   request.times.log_time = time_base_ ? *time_base_ + now_.time_since_epoch() / std::chrono::microseconds{1} : 0;
+  request.times.lease = is_new_round ? read_lease_ : duration::zero(); // So promises end when reads do.
   request.batches = std::move(batches);
   out_.send.push_back(std::move(request));
 }

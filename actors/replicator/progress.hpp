@@ -142,6 +142,7 @@ private:
   log_index last_; ///< The leader's last index.
   std::uint64_t read_round_ = 0;
   std::uint64_t round_told_ = 0;
+  duration read_lease_{}; ///< Asked for with `read_round_`.
   log_index commit_sent_;
 
   /// A snapshot goes if the follower needs entries that the log has dropped (paper §7). Meanwhile the outbox is empty,

@@ -126,6 +126,8 @@ struct peer_state {
   /// The time since it last heard a leader and had all that leader's committed entries. On a leader: the time since a
   /// quorum heard it. Nothing if that has not happened since its start.
   std::optional<duration> leader_heard_ago = {};
+  /// Batches of reads that it has confirmed as leader without a round (`timing::read_lease`).
+  std::uint64_t lease_reads = 0;
   /// The feature level in force at `applied`. After a restart it may lag until the log is applied again.
   feature_level level = 1;
   /// The highest level that this node supports.

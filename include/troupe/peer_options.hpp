@@ -11,6 +11,9 @@
 
 namespace troupe {
 
+/// No read lease is longer. A node at feature level 2 waits this long after a start before it votes or stands.
+inline constexpr duration longest_read_lease = std::chrono::milliseconds{200};
+
 /// Timing of one peer (paper §5.6: broadcast time << election timeout << time between failures).
 struct timing {
   /// How often a leader sends a heartbeat.
@@ -27,6 +30,10 @@ struct timing {
   /// Takes the place of `heartbeat` while the group is idle, if it is longer. Idle means: no entry and no read for
   /// `election_timeout_max`, and all members answer and have the whole log. Less than half of `election_timeout_min`.
   duration idle_heartbeat = {};
+  /// A leader answers reads without a round to its followers while these have promised not to vote, this long each time.
+  /// Zero: never. At most `longest_read_lease`; 20 ms suit a local network. It takes effect at feature level 2.
+  /// Reads then stay linearizable only while no member's clock runs a third faster than the leader's `lease_clock`.
+  duration read_lease = {};
 
   TROUPE_RELEASED_FIELDS(heartbeat, election_timeout_min, election_timeout_max, commit_notice)
 };
@@ -120,6 +127,9 @@ struct peer_options {
   /// Unacknowledged effects (agenda.hpp). From this size on, the leader refuses commands as `busy`, and timers wait.
   /// Commands that it has accepted before still emit theirs.
   std::size_t effect_bytes = std::size_t{16} << 20;
+  /// Returns the time by which a leader counts its `timing::read_lease`. It must run on while the machine is suspended.
+  /// Without it, that is `CLOCK_BOOTTIME`. The peer's actor calls it.
+  std::function<instant()> lease_clock = {};
 
   TROUPE_RELEASED_FIELDS(times, limits, term_start_no_op, snapshots, state_hash_entries, client_deadline, seed)
 };

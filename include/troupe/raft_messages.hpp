@@ -68,6 +68,7 @@ struct repair {
 struct follower_times {
   std::uint64_t stamp = 0; ///< Its monotonic clock in nanoseconds, plus a number that it draws at each start.
   std::int64_t wall = 0;   ///< Microseconds since 1970.
+  duration lease = {};     ///< From receiving the request, it grants no vote and does not stand for this long.
   friend bool operator==(const follower_times&, const follower_times&) = default;
 };
 
@@ -77,6 +78,7 @@ struct leader_times {
   std::uint64_t confirmed = 0;
   std::int64_t log_time = 0;    ///< What an entry would be stamped with now.
   std::int64_t clock_error = 0; ///< Microseconds by which the follower's wall clock is ahead, if it is off.
+  duration lease = {};          ///< The read lease that the leader asks for with the request's read round.
   friend bool operator==(const leader_times&, const leader_times&) = default;
 };
 

@@ -56,6 +56,7 @@ std::string_view name_of(sometimes mark) {
   case sometimes::change_unknown: return "a change of members ends unknown";
   case sometimes::cluster_restored: return "the best disk founds a new cluster";
   case sometimes::level_raised: return "the feature level rises";
+  case sometimes::lease_promised: return "a follower promises a read lease";
   case sometimes::count_: break;
   }
   return "?";

@@ -61,6 +61,7 @@ enum class sometimes : std::uint8_t {
   change_unknown,
   cluster_restored,
   level_raised,
+  lease_promised,
   count_
 };
 

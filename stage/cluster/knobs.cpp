@@ -100,6 +100,8 @@ std::string to_string(const stage_knobs& knobs) {
       + std::to_string(static_cast<int>(knobs.operations_per_second)) + " operations/s, up to "
       + std::to_string(knobs.most_in_a_batch) + " together, of " + std::to_string(knobs.value_bytes) + " bytes to "
       + std::to_string(knobs.keys) + " keys, " + std::to_string(knobs.read_percent) + " % reads";
+  if (times.read_lease > duration::zero())
+    line += ", read lease " + to_text(times.read_lease) + " at " + std::to_string(knobs.lease_clock_percent) + " %";
   line += knobs.wall_clocks ? ", wall clocks" : "";
   for (std::size_t i = 0; i < knobs.clock_percent.size(); ++i)
     line += (i == 0 ? ", clocks at " : "/") + std::to_string(knobs.clock_percent[i]);

@@ -19,6 +19,8 @@ struct stage_knobs {
   /// Of each node: how fast its clock runs, in percent. A peer reads its clock only for spans, so one that runs fast is
   /// one with shorter times.
   std::vector<unsigned> clock_percent;
+  /// How fast the clock runs by which a leader counts its read lease, in percent of its followers' clocks.
+  unsigned lease_clock_percent = 100;
   std::size_t segment_bytes = 64 << 10;
   sync_latency latency;
   unsigned clients = 4;

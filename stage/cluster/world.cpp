@@ -1,6 +1,7 @@
 #include "stage/cluster/world.hpp"
 
 #include "actors/link/dialer.hpp"
+#include "messages/mutant.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/trace_fields.hpp"
 #include "stage/engine/log_listener.hpp"
@@ -63,6 +64,8 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
   };
   network_.on_sent = [this, tell](std::uint64_t number, const peer_message& message) {
     observe(message); // Who rises says so with its first message, and has risen before.
+    if (const auto broken = leases_.leaves(message, runtime_.now()))
+      runtime_.judge().fail(*broken);
     if (const auto* append = std::get_if<append_entries>(&message)) {
       windows_.leaves(*append);
       const auto broken = clocks_.check(*append, true_time());
@@ -77,12 +80,16 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
     tell(trace_event::kind::hears, number, message);
     const auto& [group, from, to, term] = about(message);
     links_.carried(from, to);
+    leases_.arrives(message, runtime_.now());
     if (!is_alive(from))
       marks_.hit(sometimes::message_after_its_sender_died);
     if (const auto* append = std::get_if<append_entries>(&message))
       at(to).told_commit = std::max(at(to).told_commit, append->commit);
-    if (const auto* reply = std::get_if<append_reply>(&message))
+    if (const auto* reply = std::get_if<append_reply>(&message)) {
       windows_.arrives(*reply);
+      if (reply->times.lease > duration::zero())
+        marks_.hit(sometimes::lease_promised);
+    }
     if (std::holds_alternative<forward>(message)) {
       auto& last = at(from).passed_on[to];
       at(from).overtaken += number < last ? 1 : 0;
@@ -144,6 +151,7 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
     auto its_options = options_.knobs.options_of(id);
     if (options_.knobs.wall_clocks)
       its_options.wall_clock = [this, id] { return wall_time(id); };
+    its_options.lease_clock = [this, id] { return lease_time(id); };
     made.node = std::make_unique<stage_node>(
         stage_node_parts{runtime_,
                          network_,
@@ -185,6 +193,12 @@ std::int64_t stage_world::wall_time(peer_id id) {
   const auto ahead = at(id).clock_ahead / std::chrono::microseconds{1};
   clocks_.note_clock(id, ahead);
   return true_time() + ahead;
+}
+
+// The mutant's clock takes each pause for a suspend, as `CLOCK_MONOTONIC` would.
+instant stage_world::lease_time(peer_id id) {
+  const auto elapsed = TROUPE_MUTANT(K7) ? now() - at(id).paused_for : now();
+  return instant{std::chrono::hours{1} + elapsed * options_.knobs.lease_clock_percent / 100};
 }
 
 std::int64_t stage_world::true_time() {
@@ -260,6 +274,8 @@ void stage_world::start(peer_id id) {
   node.started = runtime_.now();
   node.told_commit = node.applied = {};
   const auto levels = levels_at_start(id);
+  if (levels.options.own.promised < 2)
+    leases_.forget(id);
   try {
     node.node->start(node.members, levels);
   } catch (const storage_error& refused) {

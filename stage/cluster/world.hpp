@@ -10,6 +10,7 @@
 
 #include "stage/checkers/agenda_checker.hpp"
 #include "stage/checkers/clock_checker.hpp"
+#include "stage/checkers/lease_checker.hpp"
 #include "stage/checkers/session_checker.hpp"
 #include "stage/cluster/clients.hpp"
 #include "stage/checkers/coverage.hpp"
@@ -139,6 +140,8 @@ private:
     instant started{};
     instant held_up_until{}; ///< By a disk that hung, or a pause.
     instant led_until{};
+    instant paused_at{};
+    duration paused_for{}; ///< In all pauses that are over.
     unsigned fills = 0;
     unsigned failing_syncs = 0;
     std::uint64_t failed_in = 0; ///< The life that was told of a failed sync.
@@ -178,6 +181,7 @@ private:
 
   trace_event* note(trace_event::kind what, peer_id node, const std::function<std::string()>& words,
                     term_number term = {});
+  [[nodiscard]] instant lease_time(peer_id id);
   void observe(const peer_message& message);
   void note_leader(peer_id id, term_number term);
   void note_write(peer_id id, const log_write& write);
@@ -251,6 +255,7 @@ private:
   session_checker sessions_{runtime_.judge()};
   agenda_checker agendas_{runtime_.judge()};
   clock_checker clocks_;
+  lease_checker leases_;
   request_windows windows_;
   operation_ledger ledger_;
   trace_log trace_;

@@ -102,8 +102,10 @@ void stage_world::begin_fault(const fault& f) {
   case fault_kind::crash: go_down(f.node); break;
   case fault_kind::kill: go_down_killed(f.node); break;
   case fault_kind::pause:
-    if (++node->pauses == 1)
+    if (++node->pauses == 1) {
+      node->paused_at = runtime_.now();
       runtime_.hold_all_of(f.node);
+    }
     break;
   case fault_kind::cut: cut(f.node, f.other, true); break;
   case fault_kind::isolate:
@@ -213,6 +215,7 @@ void stage_world::end_fault(const fault& f) {
                   && leaders_.at(node->node->disk().vote().current_term) == f.node)
         marks_.hit(sometimes::leader_paused_past_its_term);
       node->held_up_until = runtime_.now();
+      node->paused_for += runtime_.now() - node->paused_at;
       runtime_.release_all_of(f.node);
     }
     break;

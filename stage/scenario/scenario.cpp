@@ -61,6 +61,7 @@ private:
                                     "seed",
                                     "heartbeat",
                                     "election-timeout",
+                                    "read-lease",
                                     "clients",
                                     "value-bytes",
                                     "client-deadline",
@@ -103,6 +104,8 @@ private:
     else if (what == "election-timeout")
       std::tie(peers.times.election_timeout_min, peers.times.election_timeout_max) =
           line_.need_range("times such as 500ms..1s");
+    else if (what == "read-lease")
+      read_read_lease();
     else if (what == "clients")
       read_clients();
     else if (what == "value-bytes")
@@ -117,6 +120,21 @@ private:
       peers.term_start_no_op = need_on_or_off();
     else
       read_past(what == "log");
+  }
+
+  void read_read_lease() {
+    auto& knobs = story_.knobs;
+    knobs.peers.times.read_lease = line_.need_span();
+    if (knobs.peers.times.read_lease > longest_read_lease)
+      wrong("a read lease is at most " + to_text(longest_read_lease));
+    if (!line_.take("clock"))
+      return;
+    const auto rate = line_.peek();
+    const auto percent = rate.ends_with('%') ? parse_number(rate.substr(0, rate.size() - 1)) : std::nullopt;
+    if (!percent || *percent > 1000)
+      wrong("expected the rate of the leader's clock, from 0% to 1000%, found " + in_quotes(rate));
+    line_.next();
+    knobs.lease_clock_percent = static_cast<unsigned>(*percent);
   }
 
   void read_clients() {

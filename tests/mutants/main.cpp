@@ -82,6 +82,18 @@ std::string scenario_for(mutant awake) {
   case mutant::S2: return "tests/mutants/snapshot-within-the-log.scenario";
   case mutant::Q4: return "tests/mutants/late-refusal.scenario";
   case mutant::M1: return "stage/scenarios/change-in-a-new-term.scenario";
+  case mutant::K1:
+  case mutant::K2:
+  case mutant::K6: return "stage/scenarios/lease-cut-off-leader.scenario";
+  case mutant::K3: return "stage/scenarios/lease-in-a-higher-term.scenario";
+  case mutant::K4: return "stage/scenarios/lease-restarted-followers.scenario";
+  case mutant::K5: return "stage/scenarios/lease-late-promise.scenario";
+  case mutant::K7:
+  case mutant::K8: return "stage/scenarios/lease-suspended-leader.scenario";
+  case mutant::K9: return "stage/scenarios/lease-without-quorum.scenario";
+  case mutant::K10: return "stage/scenarios/lease-changing-members.scenario";
+  case mutant::K11: return "stage/scenarios/lease-paused-heir.scenario";
+  case mutant::K12: return "stage/scenarios/lease-refused-candidate.scenario";
   default: return {};
   }
 }

@@ -244,6 +244,12 @@ void add_timing(std::vector<setting>& table) {
       usual.spare_interval, 0us, 1s,
       [](program_options& options) -> duration& { return times_of(options).spare_interval; }));
   table.push_back(a_duration(
+      named("read-lease", section,
+            "Lets the leader answer reads without a round to its followers; 20ms suit a local network. Reads can then "
+            "be stale if the leader's clock runs a quarter slower than another node's, or stops. 0ms: no leases."),
+      usual.read_lease, 0us, longest_read_lease,
+      [](program_options& options) -> duration& { return times_of(options).read_lease; }));
+  table.push_back(a_duration(
       named("batch-wait", section,
             "How long a few commands wait, at most, for the answer to the batch before them, so that more can join "
             "them. 0ms: they go at once."),

@@ -1,0 +1,38 @@
+#include "actors/peer/read_lease.hpp"
+
+#include "messages/mutant.hpp"
+
+namespace troupe {
+
+// The last quarter is the margin for drift: a follower's clock may run a third faster than the leader's.
+duration read_lease::usable() const {
+  return TROUPE_MUTANT(K6) ? length_ : length_ - length_ / 4;
+}
+
+bool read_lease::holds(instant now) const {
+  return (TROUPE_MUTANT(K8) ? newest_.opened_at : now) < until_;
+}
+
+void read_lease::request(std::uint64_t round, instant now) {
+  while (!requested_.empty() && requested_.front().opened_at + usable() <= now)
+    requested_.pop_front();
+  newest_ = requested_.emplace_back(requested_lease{round, now});
+}
+
+void read_lease::grant(std::uint64_t round) {
+  for (; !requested_.empty() && requested_.front().round <= round; requested_.pop_front())
+    until_ = (TROUPE_MUTANT(K5) ? newest_ : requested_.front()).opened_at + usable();
+}
+
+void read_lease::release() {
+  requested_.clear();
+  newest_ = {};
+  until_ = {};
+}
+
+void read_lease::disable() {
+  release();
+  length_ = {};
+}
+
+} // namespace troupe
