@@ -197,17 +197,33 @@ resp_reply resp_client::read_reply(instant deadline) {
   }
 }
 
-std::vector<resp_reply> resp_client::call_all(const std::vector<std::vector<std::string>>& commands, duration timeout) {
-  auto deadline = now() + timeout;
-  std::string bytes;
-  for (const auto& words : commands)
-    bytes += encode(words);
+void resp_client::send_plain(std::string_view bytes, instant deadline) {
   if (tls_) {
     tls_->send(bytes, records_);
     send_records(deadline);
   } else if (is_open()) {
     send_all(bytes, deadline);
   }
+}
+
+void resp_client::send(const std::vector<std::string>& words, duration timeout) {
+  send_plain(encode(words), now() + timeout);
+}
+
+std::string resp_client::receive_bytes(duration wait) {
+  pollfd watched{socket_, POLLIN, 0};
+  const auto milliseconds = static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(wait).count());
+  if (is_open() && received_.held_bytes() == 0 && ::poll(&watched, 1, milliseconds) > 0)
+    receive_some(now());
+  return received_.take_held();
+}
+
+std::vector<resp_reply> resp_client::call_all(const std::vector<std::vector<std::string>>& commands, duration timeout) {
+  auto deadline = now() + timeout;
+  std::string bytes;
+  for (const auto& words : commands)
+    bytes += encode(words);
+  send_plain(bytes, deadline);
   std::vector<resp_reply> replies;
   while (replies.size() < commands.size())
     replies.push_back(is_open() ? read_reply(deadline) : lost(trouble_));

@@ -24,7 +24,8 @@ public:
 
   /// Connects, trying every address of the host until one accepts or `timeout` has passed. Check `is_open`.
   /// With `credentials` it speaks TLS, and the server's certificate must be for that host.
-  [[nodiscard]] static resp_client connect(const endpoint& to, duration timeout, const tls::shared_credentials& credentials = {});
+  [[nodiscard]] static resp_client connect(const endpoint& to, duration timeout,
+                                           const tls::shared_credentials& credentials = {});
 
   /// Shakes hands on a plain connection that has said nothing yet. Check `is_open`.
   void start_tls(const tls::shared_credentials& credentials, const tls::peer_rule& rule, duration timeout);
@@ -44,9 +45,15 @@ public:
   [[nodiscard]] std::vector<resp_reply> call_all(const std::vector<std::vector<std::string>>& commands,
                                                  duration timeout);
 
+  /// Sends a command, and awaits no reply. Check `is_open`.
+  void send(const std::vector<std::string>& words, duration timeout);
+  /// Returns the bytes that have arrived, unparsed. Waits up to `wait` for the first ones. Check `is_open`.
+  [[nodiscard]] std::string receive_bytes(duration wait);
+
   void close();
 
 private:
+  void send_plain(std::string_view bytes, instant deadline);
   bool send_all(std::string_view bytes, instant deadline);
   bool send_records(instant deadline);
   bool take_in(std::string_view bytes);

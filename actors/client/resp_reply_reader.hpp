@@ -29,6 +29,13 @@ public:
   /// Bytes of replies not taken yet.
   [[nodiscard]] std::size_t held_bytes() const { return received_.size() - read_; }
 
+  /// Returns those bytes, and forgets them.
+  [[nodiscard]] std::string take_held() {
+    auto held = received_.substr(read_);
+    clear();
+    return held;
+  }
+
   void clear() { *this = {}; }
 
 private:

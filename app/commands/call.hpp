@@ -64,6 +64,10 @@ public:
 
   /// Milliseconds since 1970: the entry's, or of a read the later of the last entry's and the asking node's.
   [[nodiscard]] std::int64_t now() const { return all.read_time(); }
+  /// Returns whether a key that gets this deadline is removed at once. During an import, only its source removes keys.
+  [[nodiscard]] bool has_passed(std::int64_t deadline) const {
+    return deadline <= (all.shared().notes.is_importing() ? 0 : now());
+  }
 
   /// Throws `refused` with Redis's words, or with `error`.
   [[nodiscard]] std::int64_t integer(std::size_t i, std::string_view error = not_an_integer) const;

@@ -48,6 +48,9 @@ private:
 
 /// The groups whose handlers run in the store.
 [[nodiscard]] std::span<const command_group* const> store_groups();
+
+/// Returns whether a step of TROUPE IMPORT may have this command.
+[[nodiscard]] bool is_importable(const command& row);
 /// The table of those groups.
 [[nodiscard]] const command_table& store_commands();
 
@@ -66,6 +69,7 @@ extern const command_group geo_commands;
 extern const command_group sorting_commands;
 extern const command_group object_commands;
 extern const command_group dump_commands;
+extern const command_group import_commands;
 extern const command_group inspection_commands;
 extern const command_group scripting_commands;
 extern const command_group publishing_commands;

@@ -205,8 +205,11 @@ std::optional<dispatch_result> authorize(const connection_call& c) {
 }
 
 void audit(connection_state& connection, const client_request& request) {
-  // A backup is one use, however many pieces it has.
-  if (request.row.name != "troupe|backup" || is_word(request.arguments[2], "begin"))
+  // A backup is one use, however many pieces it has. So is an import.
+  const bool is_piece = request.row.name == "troupe|backup"
+      ? !is_word(request.arguments[2], "begin")
+      : request.row.name == "troupe|import" && is_word(request.arguments[2], "apply");
+  if (!is_piece)
     connection.actions.emplace_back(audit_of(connection.node, connection.client, request.arguments, true));
 }
 

@@ -7,20 +7,28 @@ namespace troupe::resp {
 
 namespace {
 
+/// A backup must not raise the feature level, so it is not recorded below level 2.
+dispatch_result record_backup(connection_call& c) {
+  if (c.connection.node.level < 2)
+    return c.error("ERR the time of a backup is recorded from feature level 2 on; see troupe upgrade finish");
+  return c.submit({.bytes = 1}, [](std::string& out) { kv::append_opcode(out, kv::opcode::backup_done); });
+}
+
 /// The leader writes the backup, and each READ fetches one piece.
 dispatch_result troupe_backup(connection_call& c) {
   using commands::backup_step;
   if (!c.connection.requests.is_idle())
     return dispatch_result::postponed(); // Behind an entry this query would go through the log, too.
+  if (c.size() == 3 && c.is(2, "done"))
+    return record_backup(c);
   const bool is_begin = c.size() == 3 && c.is(2, "begin");
   const bool is_read = c.size() == 5 && c.is(2, "read");
   const bool is_end = c.size() == 4 && c.is(2, "end");
   const auto name = is_begin ? c.connection.encoder.draw() | 1 : is_read || is_end ? commands::backup_named(c[3]) : 0;
   const auto number = is_read ? strict_integer(c[4]) : std::int64_t{0};
   if (name == 0 || !number || *number < 0)
-    return c.error(
-        "ERR TROUPE BACKUP takes BEGIN, READ with the name that BEGIN gave and 1, 2, 3 and so on, or END with "
-        "the name");
+    return c.error("ERR TROUPE BACKUP takes BEGIN, READ with the name that BEGIN gave and 1, 2, 3 and so on, END with "
+                   "the name, or DONE");
   const auto step = is_begin ? backup_step::begin : is_read ? backup_step::read : backup_step::end;
   const auto query =
       commands::backup_query(step, name, static_cast<std::uint64_t>(*number), c.connection.node.unix_time());

@@ -68,6 +68,7 @@ std::optional<opcode> command_reader::code() {
   case opcode::once:
   case opcode::request:
   case opcode::effects:
+  case opcode::backup_done:
   case opcode::subscriptions:
   case opcode::users:
   case opcode::get:

@@ -36,6 +36,7 @@ enum class opcode : std::uint8_t {
   once = 18,          ///< a command or transaction of a client session: see app/store/sessions.hpp.
   request = 19,       ///< an entry with scripts, which the leader replaces: see app/store/effects.hpp.
   effects = 20,       ///< what replaces it: see there.
+  backup_done = 21,   ///< nothing. Records the time at which a backup was completed.
   subscriptions = 25, ///< a node's changes of subscriptions and settings: see app/kv/channel_table.hpp.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.

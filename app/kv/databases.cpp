@@ -22,13 +22,14 @@ std::uint64_t databases::state_hash() const {
   for (unsigned number = 1; number < count; ++number)
     if (const auto its = all_[number].state_hash(); its != 0)
       sum += entry_hash(number, its, 0);
-  return sum + scripts_.state_hash() + shared_->channels.state_hash();
+  return sum + scripts_.state_hash() + shared_->channels.state_hash() + shared_->notes.state_hash();
 }
 
 databases databases::fork() {
   databases made;
   *made.shared_ = *shared_;
   made.shared_->channels = shared_->channels.fork();
+  made.shared_->notes = shared_->notes.fork();
   made.context() = {.limits = context().limits};
   for (unsigned number = 0; number < count; ++number)
     made.all_[number].fork_from(all_[number]);
@@ -59,7 +60,7 @@ std::int64_t databases::set_time_back(std::int64_t log_time, std::int64_t offset
 }
 
 void databases::expire(std::uint64_t most) {
-  if (shared_->expiring == 0)
+  if (shared_->expiring == 0 || shared_->notes.is_importing())
     return;
   for (auto& each : all_)
     if (most > 0 && each.expiring() > 0)
@@ -68,7 +69,7 @@ void databases::expire(std::uint64_t most) {
 
 std::int64_t databases::next_deadline() const {
   std::int64_t next = 0;
-  if (shared_->expiring > 0)
+  if (shared_->expiring > 0 && !shared_->notes.is_importing())
     for (const auto& each : all_)
       if (const auto its = each.next_deadline(); its != 0 && (next == 0 || its < next))
         next = its;

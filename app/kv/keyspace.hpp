@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/kv/channel_table.hpp"
+#include "app/kv/cluster_notes.hpp"
 #include "app/kv/encoding.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/record.hpp"
@@ -66,6 +67,7 @@ struct shared_state {
   machine_clock clock;
   apply_context context;
   channel_table channels;
+  cluster_notes notes;
   bool is_full = false;       ///< The leader's memory is full: commands that may take more of it are refused.
   std::uint64_t expiring = 0; ///< Keys with a deadline, in all databases.
   std::uint64_t expired_keys = 0;
@@ -106,7 +108,7 @@ template <class T>
 class opened;
 
 /// The keys of one database. A key is gone as soon as the log's time is past its deadline, whether or not it was
-/// removed yet; only entries move that time, so all replicas agree.
+/// removed yet; only entries move that time, so all replicas agree. No key expires during an import.
 class keyspace {
 public:
   /// `shared` must outlive it.
@@ -202,7 +204,7 @@ private:
   friend class opened;
 
   [[nodiscard]] bool is_due(const record& of) const {
-    if (of.deadline() == 0)
+    if (of.deadline() == 0 || shared_->notes.is_importing())
       return false;
     shared_->context.is_in_doubt = shared_->context.is_in_doubt || shared_->context.asked_at > of.deadline();
     return shared_->clock.now > of.deadline();

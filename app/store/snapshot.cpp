@@ -14,8 +14,8 @@
 //
 //     the highest end that was removed | { key | row } per session (see sessions.hpp) | an empty argument
 //
-// One that has scripts, functions, subscriptions or cluster settings begins with "TKV6". It is a "TKV5" whose sessions
-// may be unused. Before them stands
+// One that has scripts, functions, subscriptions, cluster settings or notes begins with "TKV6". It is a "TKV5" whose
+// sessions may be unused. Before them stands
 //
 //     { tag | { key | row } | an empty argument } per section that has rows, in order of the tags | an empty argument
 //
@@ -144,6 +144,10 @@ constexpr snapshot_section snapshot_sections[] = {
     {"functions", [](store_state& of) { return of.all.scripts().view_of_libraries(); },
      [](store_state& to, std::string_view key, std::string_view row) {
        return command_reader{row}.next() == key && to.all.scripts().add_library(row);
+     }},
+    {"notes", [](store_state& of) { return of.all.shared().notes.view(); },
+     [](store_state& to, std::string_view key, std::string_view row) {
+       return to.all.shared().notes.read_row(key, row);
      }},
     {"patterns", [](store_state& of) { return of.all.shared().channels.view_of_patterns(); }, read_channel_row},
     {"scripts", [](store_state& of) { return of.all.scripts().view_of_sources(); },

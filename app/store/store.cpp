@@ -1,10 +1,10 @@
-#include "app/store/short_entries.hpp"
 #include "app/store/store.hpp"
+#include "app/store/short_entries.hpp"
 
+#include "app/protocol/reply.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/prefetch.hpp"
 #include "app/store/transaction.hpp"
-#include "app/protocol/reply.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -101,7 +101,8 @@ bool store::needs_evaluation(std::string_view content) const {
 }
 
 store_state store_state::fork() {
-  return {all.fork(), TROUPE_MUTANT(V2) ? commands::waiting_clients{} : waiting, users, uploads.fork(), sessions.fork()};
+  return {all.fork(), TROUPE_MUTANT(V2) ? commands::waiting_clients{} : waiting, users, uploads.fork(),
+          sessions.fork()};
 }
 
 std::unique_ptr<state_machine> store::fork() {
@@ -125,7 +126,8 @@ evaluation store::evaluate(const command& request, const evaluation_limits& limi
   const auto microseconds = std::max(request.leader_time - all_.clock().offset, 1000 * all_.clock().now);
   auto left = limits;
   left.bytes -= std::min(left.bytes, author.size());
-  auto result = commands::evaluate_request(as_effect_target(), *listeners_.scripts, content.substr(1), microseconds, left);
+  auto result =
+      commands::evaluate_request(as_effect_target(), *listeners_.scripts, content.substr(1), microseconds, left);
   result.content.insert(0, author);
   if (!result.has_spoiled_fork)
     state_.waiting.serve(all_);
@@ -189,7 +191,8 @@ void store::report_events(bool is_new_state) {
   if (is_new_state)
     events.emplace_back(commands::state_replaced{});
   if (!changes_.steps.empty())
-    events.emplace_back(commands::keys_changed{std::make_shared<const commands::key_changes>(std::exchange(changes_, {}))});
+    events.emplace_back(
+        commands::keys_changed{std::make_shared<const commands::key_changes>(std::exchange(changes_, {}))});
   if (auto waiters = state_.waiting.take_changed(); !waiters.empty())
     events.emplace_back(commands::waiters_changed{std::move(waiters)});
   if (auto strings = dropped_.take(); !strings.empty())
@@ -280,12 +283,16 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::uploaded_call: return state_.uploads.execute_call(all_, arguments.rest(), out);
   case opcode::once: return state_.sessions.execute(all_, arguments.rest(), out);
   case opcode::request: reply::append_error(out, commands::not_evaluated); return true;
-  case opcode::effects:
-    all_.use_new_forms();
-    return commands::apply_effects(as_effect_target(), arguments.rest(), out);
+  case opcode::effects: all_.use_new_forms(); return commands::apply_effects(as_effect_target(), arguments.rest(), out);
   case opcode::subscriptions:
     if (!all_.shared().channels.apply(arguments.rest(), all_.clock().now, all_.context().feed))
       return false;
+    out += reply::ok;
+    return true;
+  case opcode::backup_done:
+    if (!arguments.ended())
+      return false;
+    all_.shared().notes.set_last_backup(all_.clock().now);
     out += reply::ok;
     return true;
   case opcode::set_user:

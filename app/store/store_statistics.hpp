@@ -38,6 +38,11 @@ public:
   /// Whether commands that may take more memory are refused.
   [[nodiscard]] bool is_full() const { return is_full_.load(std::memory_order_relaxed); }
 
+  /// When the last backup was completed, in milliseconds since 1970; 0 if none was.
+  [[nodiscard]] std::int64_t last_backup() const { return last_backup_.load(std::memory_order_relaxed); }
+  /// Whether an import is under way, so that clients cannot write.
+  [[nodiscard]] bool is_importing() const { return is_importing_.load(std::memory_order_relaxed); }
+
   /// Whether the log holds entries that release 0.1 cannot read.
   [[nodiscard]] bool has_new_forms() const { return has_new_forms_.load(std::memory_order_relaxed); }
   /// The memory of large values that are under way (uploads.hpp).
@@ -101,6 +106,8 @@ public:
     expired_keys_.store(all.shared().expired_keys, std::memory_order_relaxed);
     changes_.store(all.shared().changes, std::memory_order_relaxed);
     is_full_.store(all.shared().is_full, std::memory_order_relaxed);
+    last_backup_.store(all.shared().notes.last_backup(), std::memory_order_relaxed);
+    is_importing_.store(all.shared().notes.is_importing(), std::memory_order_relaxed);
     const auto& catalog = all.scripts();
     scripts_[0].store(catalog.source_bytes() + catalog.library_bytes(), std::memory_order_relaxed);
     scripts_[1].store(catalog.source_count(), std::memory_order_relaxed);
@@ -118,6 +125,8 @@ private:
   std::atomic<std::uint64_t> expired_keys_{0};
   std::atomic<std::uint64_t> changes_{0};
   std::atomic<bool> is_full_{false};
+  std::atomic<std::int64_t> last_backup_{0};
+  std::atomic<bool> is_importing_{false};
   std::atomic<bool> has_new_forms_{false};
   std::atomic<std::uint64_t> upload_bytes_{0};
   std::atomic<std::uint64_t> session_bytes_{0};

@@ -309,6 +309,8 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
   try {
     if (has_no_room(all, who.first, one.call))
       call::refuse(no_room_words);
+    if (all.shared().notes.is_importing() && (one.reads_group || one.wants != kv::kind::stream))
+      call::refuse(kv::import_refuses_writes);
     if (!commands::serve_from(present, key.second, undo))
       return;
   } catch (const refused& why) {

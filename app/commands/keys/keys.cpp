@@ -72,7 +72,7 @@ void expire_by(call& c, time_unit unit, std::string_view name) {
       || (if_greater && (old == 0 || deadline <= old)) || (if_less && old != 0 && deadline >= old);
   if (is_refused)
     return c.reply.integer(0);
-  if (deadline <= c.now())
+  if (c.has_passed(deadline))
     c.erase(c[1]);
   else
     c.set_deadline(c[1], deadline);

@@ -53,8 +53,8 @@ void restore(call& c) {
   auto made = dump::value_from(from, c.db.now(), c[1]);
 
   // A time that is too far away counts as past, as in Redis.
-  const bool is_past =
-      deadline != 0 && ((!is_absolute && __builtin_add_overflow(deadline, c.now(), &deadline)) || deadline <= c.now());
+  const bool is_past = deadline != 0
+      && ((!is_absolute && __builtin_add_overflow(deadline, c.now(), &deadline)) || c.has_passed(deadline));
   if (is_past) {
     c.erase(c[1]);
   } else {

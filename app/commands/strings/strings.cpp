@@ -140,7 +140,7 @@ void getex(call& c) {
   reply_string(c, value);
   if (!value)
     return;
-  if (time_at && deadline <= c.now())
+  if (time_at && c.has_passed(deadline))
     c.erase(c[1]);
   else if (time_at || (persists && c.db.find(c[1])->deadline() != 0))
     c.set_deadline(c[1], deadline);

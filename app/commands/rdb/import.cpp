@@ -1,0 +1,178 @@
+// TROUPE IMPORT: the steps by which `troupe import` copies another server. See docs/decisions/0030-import.md.
+// Every form may be sent again, and may arrive late.
+#include "app/commands/call.hpp"
+#include "app/commands/table.hpp"
+
+#include <limits>
+#include <string>
+#include <vector>
+
+namespace troupe::commands {
+
+namespace {
+
+constexpr std::string_view import_is_superseded = "SUPERSEDED another run of troupe import has taken over";
+constexpr std::size_t most_position_bytes = 256;
+
+struct imported_command {
+  const command* row;
+  unsigned database;
+  command_words arguments;
+};
+
+std::uint64_t import_number_at(const call& c, std::size_t i) {
+  return static_cast<std::uint64_t>(c.integer_within(i, 1, std::numeric_limits<std::int64_t>::max()));
+}
+
+/// Returns the run that argument 3 names. Throws `refused` if a later run has taken over.
+std::uint64_t import_run_of(const call& c) {
+  const auto run = import_number_at(c, 3);
+  if (run < c.all.shared().notes.last_import().run)
+    call::refuse(import_is_superseded);
+  return run;
+}
+
+std::uint64_t keys_and_libraries(const kv::databases& all) {
+  std::uint64_t sum = all.scripts().library_count();
+  for (unsigned number = 0; number < kv::databases::count; ++number)
+    sum += all.at(number).size();
+  return sum;
+}
+
+void reply_import_state(call& c) {
+  const auto& state = c.all.shared().notes.last_import();
+  c.reply.array(5);
+  c.reply.integer(state.run);
+  c.reply.integer(state.is_following ? 1 : 0);
+  c.reply.bulk(state.position);
+  c.reply.bulk(state.failure);
+  c.reply.integer(keys_and_libraries(c.all));
+}
+
+void begin_import(call& c, bool flushes) {
+  auto& notes = c.all.shared().notes;
+  if (const auto run = import_run_of(c); run != notes.last_import().run) {
+    if (!flushes && keys_and_libraries(c.all) > 0)
+      call::refuse("ERR the cluster has keys or functions already; nothing was done");
+    c.all.clear();
+    c.all.scripts().clear_libraries();
+    notes.set_import({.run = run, .is_following = true});
+  }
+  c.reply.ok();
+}
+
+void resume_import(call& c) {
+  auto state = c.all.shared().notes.last_import();
+  const auto run = import_run_of(c);
+  if (!state.is_following)
+    call::refuse(import_is_superseded);
+  if (std::exchange(state.run, run) != run) {
+    state.step = 0;
+    c.all.shared().notes.set_import(std::move(state));
+  }
+  reply_import_state(c);
+}
+
+void end_import(call& c) {
+  c.all.shared().notes.set_import({.run = import_run_of(c)});
+  c.reply.ok();
+}
+
+/// Returns the commands of a step. Throws `refused` if any of them cannot run.
+std::vector<imported_command> imported_commands(const call& c) {
+  std::vector<imported_command> all;
+  for (std::size_t at = 6; at < c.size();) {
+    if (c.size() - at < 3)
+      call::refuse(syntax_error);
+    const auto database = static_cast<unsigned>(c.integer_within(at, 0, kv::databases::count - 1));
+    const auto count =
+        static_cast<std::size_t>(c.integer_within(at + 1, 1, static_cast<std::int64_t>(c.size() - at - 2)));
+    const auto arguments = c.arguments.subspan(at + 2, count);
+    // A later release refuses its new commands likewise, because their level is higher.
+    const auto* row = store_commands().find(arguments);
+    if (row == nullptr || row->since > c.all.context().level || !is_importable(*row))
+      call::refuse("ERR an import cannot have " + upper_case(arguments.front().substr(0, 32)) + "; nothing was done");
+    if (const auto error = check_arguments(*row, arguments); !error.empty())
+      call::refuse(error);
+    if (c.all.shared().is_full && row->takes_memory())
+      call::refuse(out_of_memory);
+    all.push_back({row, database, arguments});
+    at += 2 + count;
+  }
+  return all;
+}
+
+/// Executes the commands up to the first that fails. Returns its name, first argument and error; else nothing.
+std::string execute_imported(kv::databases& all, const std::vector<imported_command>& commands) {
+  constexpr std::uint64_t most_work = std::uint64_t{4} << 30; // As in a transaction.
+  std::uint64_t work = 0;
+  std::string reply;
+  for (const auto& each : commands) {
+    reply.clear();
+    call one{each.arguments, all, each.database, reply_writer{reply, false}, 0};
+    one.limit_work(*each.row);
+    if (work > most_work)
+      one.forbid_work();
+    try {
+      std::get<store_handler>(each.row->run)(one);
+    } catch (const refused& why) {
+      reply = '-' + why.text + "\r\n";
+    }
+    work += one.spent();
+    if (reply.starts_with('-'))
+      return upper_case(each.arguments[0]).append(" ").append(one.size() > 1 ? one[1].substr(0, 120) : "") + ": "
+          + reply.substr(1, std::min<std::size_t>(reply.size() - 3, 400));
+  }
+  return {};
+}
+
+void apply_import_step(call& c) {
+  auto state = c.all.shared().notes.last_import();
+  const auto step = import_number_at(c, 4);
+  if (import_run_of(c) != state.run || !state.is_following)
+    call::refuse(import_is_superseded);
+  if (c[5].size() > most_position_bytes || (step != state.step && step != state.step + 1))
+    call::refuse("ERR the step is out of turn, or its position is too long; nothing was done");
+  if (step != state.step && state.failure.empty()) {
+    state.failure = execute_imported(c.all, imported_commands(c));
+    state.step = step;
+    state.position = c[5];
+    c.all.shared().notes.set_import(state);
+  }
+  if (state.failure.empty())
+    c.reply.ok();
+  else
+    c.reply.error("IMPORTFAILED " + state.failure);
+}
+
+void troupe_import(call& c) {
+  if (c.is(2, "state") && c.size() == 3)
+    reply_import_state(c);
+  else if (c.is(2, "begin") && (c.size() == 4 || (c.size() == 5 && c.is(4, "flush"))))
+    begin_import(c, c.size() == 5);
+  else if (c.is(2, "resume") && c.size() == 4)
+    resume_import(c);
+  else if (c.is(2, "apply") && c.size() >= 6)
+    apply_import_step(c);
+  else if (c.is(2, "end") && c.size() == 4)
+    end_import(c);
+  else
+    call::refuse("ERR TROUPE IMPORT does not take these words; see TROUPE HELP");
+}
+
+// clang-format off
+constexpr command import_rows[] = {
+    {.name = "troupe|import", .arity = -3, .flags = admin | audited | logged | noscript | alone | local_reply,
+     .run = troupe_import, .since = 2},
+};
+// clang-format on
+
+} // namespace
+
+bool is_importable(const command& row) {
+  return row.runs_in_store() && (row.has(write) || row.name == "pfcount") && !row.has(evaluated);
+}
+
+const command_group import_commands{"generic", import_rows};
+
+} // namespace troupe::commands
