@@ -1,5 +1,5 @@
 # `cpack` makes two Debian packages of a build: `troupe`, the program as a service of systemd, and `libtroupe-dev`, the
-# library and the stage.
+# library and the stage. The target `tarball` packs the program with its libraries.
 set(packaging ${PROJECT_SOURCE_DIR}/packaging)
 set(CPACK_PACKAGE_CONTACT "The Troupe maintainers" CACHE STRING "Maintainer that packages name: Name <address>")
 set(CPACK_DEBIAN_PACKAGE_MAINTAINER "${CPACK_PACKAGE_CONTACT}")
@@ -27,8 +27,13 @@ if(TROUPE_PROGRAM)
           EXCLUDE_FROM_ALL)
   install(FILES ${PROJECT_SOURCE_DIR}/docs/operations.md ${PROJECT_SOURCE_DIR}/docs/members.md
           DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
+  install(CODE "execute_process(COMMAND python3 \"${packaging}/manuals.py\" \"$<TARGET_FILE:troupe>\"
+                                        \"\$ENV{DESTDIR}/usr/share\" COMMAND_ERROR_IS_FATAL ANY)
+                execute_process(COMMAND chmod -R u=rwX,go=rX \"\$ENV{DESTDIR}/usr/share\" COMMAND_ERROR_IS_FATAL ANY)"
+          COMPONENT service EXCLUDE_FROM_ALL)
   install_package_documents(troupe service)
   set(CPACK_COMPONENTS_ALL program service)
+  add_custom_target(tarball COMMAND ${packaging}/tarball $<TARGET_FILE:troupe> ${PROJECT_BINARY_DIR} DEPENDS troupe VERBATIM)
 endif()
 install_package_documents(libtroupe-dev development_files)
 list(APPEND CPACK_COMPONENTS_ALL library stage development_files)

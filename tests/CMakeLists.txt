@@ -156,6 +156,7 @@ if(TARGET troupe)
   add_dependencies(process_tests disk_shim)
   add_subdirectory(examples)
   add_subdirectory(programs)
+  add_subdirectory(packaging)
   add_subdirectory(fuzz)
 endif()
 

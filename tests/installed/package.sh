@@ -58,6 +58,11 @@ fi
 [ "$(stat -c %a "$settings")" = 640 ] || fail "other users can read a password in the settings"
 [ -z "$(find "$machine/etc/systemd" -name 'troupe*' 2>/dev/null)" ] || fail "a node would start that nobody has set up"
 
+for file in man/man1/troupe-node.1.gz bash-completion/completions/troupe zsh/vendor-completions/_troupe \
+  fish/vendor_completions.d/troupe.fish; do
+  [ "$(stat -c %a "$machine/usr/share/$file")" = 644 ] || fail "users lack $file"
+done
+
 # As it comes, a node does not start, says what is missing, and the unit does not try again.
 status=0
 said=$("$troupe" node --config "$settings" 2>&1) || status=$?

@@ -1,0 +1,9 @@
+# Debian's Python has the modules that script/setup installs, even if another comes first in PATH.
+function(troupe_packaging_test file name)
+  add_test(NAME "packaging: ${name}" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} $<TARGET_FILE:troupe>)
+  set_tests_properties("packaging: ${name}" PROPERTIES TIMEOUT 900 LABELS packaging
+                       SKIP_REGULAR_EXPRESSION "skipped: this test needs")
+endfunction()
+
+troupe_packaging_test(tarball_test.py "the tarball serves without further libraries, and has their licences")
+troupe_packaging_test(manuals_test.py "man pages and completions have every command and flag")
