@@ -24,6 +24,9 @@ constexpr auto say_alive_every = std::chrono::milliseconds{20};
 /// Pongs wait no further behind each other than this.
 constexpr std::size_t most_pong_bytes = 65536;
 
+/// A health report has some hundred bytes for each member.
+constexpr std::size_t most_health_bytes = std::size_t{1} << 20;
+
 /// A connection somebody dialed.
 struct inward {
   stream* socket = nullptr;
@@ -74,6 +77,11 @@ private:
         [this](const members_committed& m) { carry_out(checks_.step(m.members)); },
         [this](const level_state& m) { follow_levels(m); },
         [this](const announce& m) { begin_announcing(m); },
+        [this](const watch_health& m) { report_links(m); },
+        [this](const health_frame& m) {
+          for (const auto& [id, dialer] : dialers_)
+            send(dialer, m);
+        },
         [this](stop_link) { stop(); },
     };
   }
@@ -84,6 +92,7 @@ private:
     witness_ = nullptr;
     listener_ = nullptr;
     program_ = nullptr;
+    health_ = nullptr;
     founding_.reset();
   }
 
@@ -203,6 +212,33 @@ private:
   void report_announcements() {
     if (program_)
       send(program_, announced_);
+  }
+
+  // --- Health --------------------------------------------------------------------------------------------------------
+
+  void report_links(const watch_health& m) {
+    for (const auto& [id, dialer] : dialers_)
+      send(dialer, m);
+    const auto now = clock().now();
+    inbound_links links;
+    for (const auto& [id, at] : last_contacts_)
+      links.members[id] = {false, versions_.at(id) < levels_protocol_version, now - at};
+    for (const auto& [id, link] : connections_)
+      if (link.peer != nobody && !link.leaving)
+        links.members[link.peer] = {true, link.version < levels_protocol_version, now - link.heard};
+    send(health_ = m.listener, std::move(links));
+  }
+
+  void receive_health(inward& link, const frame& came) {
+    if (link.version < levels_protocol_version || came.head.size() > most_health_bytes || !came.tail.empty())
+      return dismiss(link, {link_refusal::malformed, "malformed health report"});
+    if (health_ && !link.removed_at)
+      send(health_, health_frame{std::string{came.head}, link.peer});
+  }
+
+  void notify_health() {
+    if (health_)
+      send(health_, health_changed{});
   }
 
   // --- Certificates --------------------------------------------------------------------------------------------------
@@ -384,6 +420,7 @@ private:
     case link_frame::closing: return hear_closing(link, came);
     case link_frame::promise: return receive_promise(link, came);
     case link_frame::announcement: return receive_announcement(link, came);
+    case link_frame::health: return receive_health(link, came);
     default: return deliver(link, came);
     }
   }
@@ -479,6 +516,7 @@ private:
       report_announcements();
     tell_peer();
     report_levels(link.peer, link.disk, link.levels);
+    notify_health();
     link.parser.limit(frame_limit_bytes);
     put(link, link_frame::hello_ack, encode(introduce(options_.me, words.from, words.version)));
     logs().debug("event=inward_up peer={} boot={}", words.from.value(), words.boot);
@@ -516,6 +554,8 @@ private:
     link.left = clock().now();
     if (std::exchange(link.leaving, true) || link.peer == nobody)
       return;
+    last_contacts_[link.peer] = link.heard;
+    notify_health();
     report_levels(link.peer, link.disk, link.levels);
     if (const auto found = announced_.members.find(link.peer); found != announced_.members.end()) {
       found->second.is_connected = false;
@@ -634,6 +674,8 @@ private:
   link_listener listener_;
   announcements_listener program_; ///< Null until it sends `announce`.
   announcements announced_;
+  health_listener health_;                   ///< Null until it sends `watch_health`.
+  std::map<peer_id, instant> last_contacts_; ///< On each member's last link that has ended.
   std::vector<int> sockets_;
   std::map<peer_id, std::uint16_t> versions_; ///< Of the protocol, as each member spoke it last.
   std::optional<founding_progress> founding_; ///< Until the cluster is founded.

@@ -89,6 +89,8 @@ private:
           options_.announced = m;
           send_announcement();
         },
+        [this](const watch_health& m) { send(health_ = m.listener, traffic()); },
+        [this](const health_frame& m) { send_health(m); },
         [this](stop_link) { stop(); },
     };
   }
@@ -97,6 +99,7 @@ private:
     voucher_ = nullptr;
     witness_ = nullptr;
     listener_ = nullptr;
+    health_ = nullptr;
     asking_.reset();
   }
 
@@ -110,6 +113,8 @@ private:
     auto message = link_->version >= levels_protocol_version ? encode_with_times(m) : encode(m);
     if (!has_room(message))
       return false;
+    ++traffic_.messages;
+    traffic_.bytes += frame_bytes(message);
     if constexpr (std::is_same_v<Message, append_entries>)
       link_->waiting.add(std::move(message), m.previous.index);
     else
@@ -185,6 +190,29 @@ private:
       return;
     link_->waiting.add({static_cast<message_type>(link_frame::announcement), {}, encode(*options_.announced), {}});
     feed_socket();
+  }
+
+  // --- Health --------------------------------------------------------------------------------------------------------
+
+  void send_health(const health_frame& report) {
+    if (progress_ != progress::up || link_->version < levels_protocol_version || queued_bytes() > options_.queue_bytes)
+      return;
+    link_->waiting.add({static_cast<message_type>(link_frame::health), {}, report.bytes, {}});
+    feed_socket();
+  }
+
+  [[nodiscard]] link_traffic traffic() const {
+    auto present = traffic_;
+    present.peer = remote_;
+    present.is_up = progress_ == progress::up;
+    if (present.connects > 0)
+      present.silent_for = clock().now() - (present.is_up ? link_->heard : last_contact_);
+    return present;
+  }
+
+  void notify_health() {
+    if (health_)
+      send(health_, health_changed{});
   }
 
   // --- Attempts ------------------------------------------------------------------------------------------------------
@@ -404,6 +432,9 @@ private:
     if (m.notice)
       return refuse(*m.notice);
     progress_ = progress::up;
+    ++traffic_.connects;
+    traffic_.trouble.clear();
+    notify_health();
     backoff_.reset();
     said_ = log_throttle{};
     logs().info("event=link_up peer={} boot={} disk={} tls={}", remote_.value(), link_->boot, to_string(link_->disk),
@@ -588,6 +619,9 @@ private:
     if (progress_ == progress::up) {
       logs().info("event=link_down peer={} why={}", remote_.value(), in_log_quotes(why));
       send(listener_, link_down{remote_, std::string{why}});
+      last_contact_ = link_->heard;
+      traffic_.trouble = without_controls(why);
+      notify_health();
       drop_connection();
       return wait();
     }
@@ -612,6 +646,7 @@ private:
 
   /// Says what is wrong once a minute while there is no link, not at every attempt.
   void note_trouble(std::string_view what, spdlog::level::level_enum level = spdlog::level::info) {
+    traffic_.trouble = without_controls(what);
     if (const auto times = said_.times(what, clock().now()); times > 0)
       logs().log(level, "event=link_waiting peer={} address={} times={} why={}", remote_.value(), to_string(where_),
                  times, in_log_quotes(what));
@@ -632,6 +667,9 @@ private:
   link_listener listener_;
   acceptor_actor voucher_;
   link_witness witness_;
+  health_listener health_; ///< Null until it sends `watch_health`.
+  link_traffic traffic_;
+  instant last_contact_; ///< On the last link that was up.
   backoff backoff_;
   std::vector<socket_address> addresses_;
   bool numeric_;

@@ -10,6 +10,7 @@
 #include "actors/link/options.hpp"
 #include "actors/link/sighting.hpp"
 #include "actors/link/socket.hpp"
+#include "actors/link/traffic.hpp"
 #include "actors/members/messages.hpp"
 #include "messages/protocol.hpp"
 
@@ -40,6 +41,17 @@ struct announce {
   announcements_listener listener;
 };
 
+using health_listener = caf::typed_actor<caf::reacts_to<link_traffic>, caf::reacts_to<inbound_links>,
+                                         caf::reacts_to<health_frame>, caf::reacts_to<health_changed>>;
+
+/// From the node's program to the acceptor or the peer: `listener` receives `health_changed` from now on.
+/// The acceptor also passes on other members' reports. It replies with `inbound_links`, and each dialer with `link_traffic`.
+struct watch_health {
+  health_listener listener;
+};
+
+using watched_peer = caf::typed_actor<caf::reacts_to<watch_health>>;
+
 struct vouch_for;
 struct peer_noted;
 struct founding_progress;
@@ -50,7 +62,8 @@ using acceptor_actor =
     caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_progress>,
                      caf::reacts_to<open_to_peers>, caf::reacts_to<link_due>,
                      caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
-                     caf::reacts_to<level_state>, caf::reacts_to<announce>, caf::reacts_to<stop_link>>;
+                     caf::reacts_to<level_state>, caf::reacts_to<announce>, caf::reacts_to<watch_health>,
+                     caf::reacts_to<health_frame>, caf::reacts_to<stop_link>>;
 
 /// The record of `peer` has changed: it is new, it has restarted, or an older copy of it was refused. The receiver
 /// makes the record durable and then sends `peer_noted` to `to`. Until then the node does not listen to that peer. So
@@ -128,7 +141,8 @@ using dialer_actor =
     raft_actor::extend<caf::reacts_to<ask_standing>, caf::reacts_to<begin_dialing>, caf::reacts_to<dialed_by_peer>, caf::reacts_to<vouched>,
                        caf::reacts_to<addresses_resolved>, caf::reacts_to<link_flush_due>, caf::reacts_to<link_due>,
                        caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
-                       caf::reacts_to<level_state>, caf::reacts_to<announcement>, caf::reacts_to<stop_link>>;
+                       caf::reacts_to<level_state>, caf::reacts_to<announcement>, caf::reacts_to<watch_health>,
+                       caf::reacts_to<health_frame>, caf::reacts_to<stop_link>>;
 
 /// Asks whether the node that answered a dialer has the expected id and disk.
 struct vouch_for {
@@ -148,6 +162,11 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::credentials_reloaded)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::announce)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::announcement)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::announcements)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch_health)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::health_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::health_frame)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_traffic)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::inbound_links)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_up)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_down)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_refused)

@@ -39,6 +39,7 @@ enum class link_frame : std::uint16_t {
   closing = 5, ///< Last before an end closes: u16 `link_refusal`, then words (u16 length and text).
   promise = 6, ///< From version 4 on: the dialing end has promised this feature level (u32) since its hello.
   announcement = 7, ///< From version 4 on: where the dialing end serves clients; see announcement.hpp.
+  health = 8,       ///< From version 4 on: the dialing end's health report; see traffic.hpp.
 };
 
 /// Bytes on the wire, header included.

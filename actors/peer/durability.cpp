@@ -110,7 +110,11 @@ instant durability::stalls_at(duration patience) const {
   if (pending_.empty())
     return instant::max();
   const auto largest = std::ranges::max_element(pending_, {}, &pending_write::size)->size;
-  return std::max(pending_.front().issued_at, reported_at_) + patience * std::max(largest, 1);
+  return *busy_since() + patience * std::max(largest, 1);
+}
+
+std::optional<instant> durability::busy_since() const {
+  return pending_.empty() ? std::nullopt : std::optional{std::max(pending_.front().issued_at, reported_at_)};
 }
 
 } // namespace troupe

@@ -58,6 +58,8 @@ public:
   [[nodiscard]] bool is_congested() const { return held_.size() >= 4096; }
   /// When the disk will have owed a report for `patience`, or longer for a large entry. Never, while it is idle.
   [[nodiscard]] instant stalls_at(duration patience) const;
+  /// Returns since when the disk owes a report; nothing while it is idle.
+  [[nodiscard]] std::optional<instant> busy_since() const;
 
 private:
   struct pending_write {

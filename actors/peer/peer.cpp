@@ -11,7 +11,7 @@ namespace troupe {
 
 namespace {
 
-using whole_peer = peer_actor::extend_with<link_witness, governed_peer, member_changer, level_actor>;
+using whole_peer = peer_actor::extend_with<link_witness, governed_peer, member_changer, level_actor, watched_peer>;
 
 class peer_impl : public on_loop<whole_peer::base> {
   template <class Message>
@@ -77,6 +77,7 @@ public:
             on<level_promised>(),
             [this](const watch_level& m) { send(level_listeners_.emplace_back(m.listener), core_->levels()); },
             [this](const watch_leader& m) { send(leader_listener_ = m.listener, leader_changed{core_->leader()}); },
+            [this](const watch_health& m) { health_listener_ = m.listener; },
             [this](const add_leadership_listener& m) { add_listener(m.listener); },
             [this](const set_courier& m) { courier_ = m.courier, step(courier_ready{}); },
             [this](want_level m) {
@@ -108,6 +109,7 @@ public:
     level_askers_.clear();
     level_listeners_.clear();
     leader_listener_ = nullptr;
+    health_listener_ = nullptr;
     leadership_listeners_.clear();
     courier_ = nullptr;
     watchers_ = {};
@@ -125,6 +127,9 @@ private:
     auto out = core_->step(event, now);
     if (core_->leader() != leader && leader_listener_)
       send(leader_listener_, leader_changed{core_->leader()});
+    if (health_listener_)
+      if (const std::pair health{core_->leader(), core_->lacks_room(now)}; std::exchange(health_, health) != health)
+        send(health_listener_, health_changed{});
     carry_out_all(out.actions);
     if (!leadership_listeners_.empty() && std::exchange(notified_, core_->standing()) != core_->standing())
       for (const auto& each : leadership_listeners_)
@@ -245,6 +250,8 @@ private:
   std::vector<level_listener> level_listeners_;
   std::map<std::uint64_t, caf::typed_response_promise<level_outcome>> level_askers_;
   leader_listener leader_listener_;
+  health_listener health_listener_;
+  std::pair<peer_id, bool> health_; ///< The leader, and whether it lacks room, as last notified.
   effects_listener courier_;
   std::vector<leadership_actor> leadership_listeners_;
   peer_core::leadership_key notified_; ///< What they have received last.

@@ -1,5 +1,6 @@
 #include "actors/peer/peer_core.hpp"
 
+#include "actors/peer/quorum.hpp"
 #include "messages/single_entry.hpp"
 
 namespace troupe {
@@ -55,6 +56,7 @@ peer_output peer_core::finish_step() {
     run_raft(*entries);
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
+  latencies_.note_log(raft_.is_leader(), state_.log.last_index(), state_.commit, peer_.now);
   const auto due = std::min({raft_.next_deadline(), requests_.deadline(), session_.deadline(), levels_.deadline(),
                              agenda_.deadline(), changes_.is_empty() ? instant::max() : changes_due_});
   if (due < timer_due_) {
@@ -77,6 +79,12 @@ timer_slack peer_core::slack_of_timer(duration after) const {
 void peer_core::handle(raft_event::flush event) {
   is_flush_due_ = false;
   run_raft(event);
+}
+
+void peer_core::handle(const persisted& report) {
+  if (const auto since = state_.disk.busy_since())
+    latencies_.note_sync(*since, peer_.now);
+  run_raft(report);
 }
 
 void peer_core::handle(const deadline_due& timer) {
@@ -349,6 +357,19 @@ leadership_change peer_core::leadership() const {
   return {leading, term, std::string{role}, raft_.is_leader(), members().listed()};
 }
 
+bool peer_core::lacks_room(instant now) const {
+  if (!raft_.is_leader())
+    return false;
+  const auto& followers = raft_.leadership()->followers();
+  const auto has_room = [&](peer_id id) {
+    const auto found = followers.find(id);
+    return found == followers.end()
+        || (!found->second.is_disk_full && now - found->second.sent_at < state_.options.times.election_timeout_max);
+  };
+  const bool is_any_full = std::ranges::any_of(followers, [](const auto& each) { return each.second.is_disk_full; });
+  return state_.is_disk_full || (is_any_full && !is_quorum(state_.members(), has_room));
+}
+
 peer_state peer_core::describe(instant now) const {
   const auto& members = state_.history.latest();
   const auto snapshot = state_.snapshot.value_or(snapshot_mark{});
@@ -391,6 +412,17 @@ peer_state peer_core::describe(instant now) const {
     for (const auto& [id, one] : raft_.leadership()->followers())
       told.followers.push_back(
           {id, one.match, now - one.sent_at < state_.options.times.election_timeout_max, one.can_vote});
+  told.durable = state_.disk.durable_last();
+  latencies_.describe(told, now);
+  told.sync_pending_for = now - state_.disk.busy_since().value_or(now);
+  if (state_.is_disk_full)
+    told.full_disks.push_back(state_.self);
+  if (told.is_leader)
+    for (const auto& [id, one] : raft_.leadership()->followers())
+      if (one.is_disk_full)
+        told.full_disks.push_back(id);
+  std::ranges::sort(told.full_disks);
+  told.lacks_room = lacks_room(now);
   return told;
 }
 

@@ -6,6 +6,7 @@
 #include "actors/peer/apply_feed.hpp"
 #include "actors/peer/clock_warnings.hpp"
 #include "actors/peer/evaluations.hpp"
+#include "actors/peer/latency_meter.hpp"
 #include "actors/peer/snapshot_schedule.hpp"
 #include "messages/founding.hpp"
 
@@ -64,6 +65,8 @@ public:
   [[nodiscard]] const level_state& levels() const { return levels_.state(); }
   [[nodiscard]] peer_id leader() const { return state_.leader; }
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
+  /// See `peer_state::lacks_room`.
+  [[nodiscard]] bool lacks_room(instant now) const;
 
   /// The leader, its term, this peer's role and the members' version.
   using leadership_key = std::tuple<peer_id, term_number, std::string_view, std::uint64_t>;
@@ -85,6 +88,7 @@ private:
   void handle(raft_event::stop event);
   void handle(raft_event::flush event);
   void handle(const deadline_due& timer);
+  void handle(const persisted& report);
   void handle(const member_introduced& member);
   void handle(const link_sighting& seen);
   void handle(const linked_members& linked);
@@ -165,6 +169,7 @@ private:
 
   level_agreement levels_;
   clock_warnings clock_warnings_;
+  latency_meter latencies_;
 
   std::string waits_for_; ///< Why its cluster is not founded yet.
   bool is_flush_due_ = false;

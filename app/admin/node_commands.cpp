@@ -60,7 +60,7 @@ void rewrite_in_background(node_call& c) {
 }
 
 void troupe_status(node_call& c) {
-  c.reply.bulk(status_json(c.status->peer, c.status->tls));
+  c.reply.bulk(status_json(*c.status));
 }
 
 void troupe_reads(node_call& c) {

@@ -112,6 +112,10 @@ struct node_state {
   std::vector<peer_id> listed_peers;                         ///< The ids in its `--peers`; none if it has a ticket.
   std::shared_ptr<const commands::store_statistics> replica; ///< Of the node's own replica. May be null.
 
+  // The causes that `-BUSY` names if the peer refuses. Empty: none is known.
+  std::string why_writes_are_busy;
+  std::string why_reads_are_busy;
+
   // Clients.
   std::map<std::uint64_t, client_state*> clients; ///< Each connection adds and removes its own.
   std::set<std::uint64_t> monitors;               ///< The clients that sent MONITOR.

@@ -1,5 +1,6 @@
 #include "app/node/status.hpp"
 
+#include "app/node/diagnosis.hpp"
 #include "app/node/version.hpp"
 #include "messages/membership.hpp"
 
@@ -21,7 +22,65 @@ std::uint64_t microseconds(duration span) {
   return static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(span).count());
 }
 
+template <class T>
+nlohmann::ordered_json or_null(const std::optional<T>& value) {
+  return value ? nlohmann::ordered_json(*value) : nlohmann::ordered_json{};
+}
+
+nlohmann::ordered_json member_json(const member_health& one) {
+  const auto report = one.report.value_or(health_report{});
+  const auto reported = [&](const nlohmann::ordered_json& value) {
+    return one.report ? value : nlohmann::ordered_json{};
+  };
+  auto json = nlohmann::ordered_json{};
+  json["id"] = one.member.id.value();
+  json["address"] = one.member.address;
+  json["role"] = one.role;
+  json["term"] = reported(report.term.value());
+  json["release"] = or_null(one.release.empty() ? std::nullopt : std::optional{one.release});
+  json["reachable"] = one.is_reachable;
+  json["last_contact_ms"] = or_null(one.silent_for ? std::optional{microseconds(*one.silent_for) / 1000} : std::nullopt);
+  json["log_start"] = reported(report.log_start.value());
+  json["last"] = reported(report.last.value());
+  json["durable"] = reported(report.durable.value());
+  json["commit"] = reported(report.commit.value());
+  json["applied"] = reported(report.applied.value());
+  json["lag"] = or_null(one.lag);
+  json["disk_free_bytes"] = or_null(report.disk_free_bytes);
+  json["disk_full"] = or_null(one.is_disk_full);
+  json["sync_us"] = or_null(report.recent_sync ? std::optional{microseconds(*report.recent_sync)} : std::nullopt);
+  json["sync_pending_ms"] = reported(microseconds(report.sync_pending_for) / 1000);
+  json["clock_offset_ms"] = or_null(one.clock_offset ? std::optional{*one.clock_offset / 1000} : std::nullopt);
+  json["commit_count"] = reported(report.commit_count);
+  json["commit_sum_us"] = reported(microseconds(report.commit_sum));
+  json["receives_from"] = reported(nlohmann::ordered_json::array());
+  json["sent"] = reported(nlohmann::ordered_json::object());
+  for (const auto& link : report.links) {
+    if (link.is_inbound_up)
+      json["receives_from"].push_back(link.peer.value());
+    json["sent"][std::to_string(link.peer.value())] = {{"messages", link.messages}, {"bytes", link.bytes}};
+  }
+  return json;
+}
+
+void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found) {
+  for (const auto& each : found.members())
+    json["cluster"].push_back(member_json(each));
+  json["problems"] = nlohmann::ordered_json::array();
+  for (const auto& each : found.problems())
+    json["problems"].push_back({{"code", each.code},
+                                {"node", or_null(each.node == nobody ? std::nullopt : std::optional{each.node.value()})},
+                                {"text", each.text},
+                                {"remedy", each.remedy}});
+}
+
 } // namespace
+
+void node_status::set_health(std::shared_ptr<const health_records> records) {
+  health = std::move(records);
+  disk_free_bytes = health ? health->own.disk_free_bytes : std::nullopt;
+  links = health ? health->links : std::vector<link_traffic>{};
+}
 
 void append_raft_lines(std::string& out, const peer_state& peer) {
   line(out, "raft_node_id", peer.id.value());
@@ -63,7 +122,9 @@ void append_raft_lines(std::string& out, const peer_state& peer) {
              + ",can_vote=" + (follower.has_say ? "1" : "0"));
 }
 
-std::string status_json(const peer_state& peer, const tls_status& tls) {
+std::string status_json(const node_status& status) {
+  const auto& peer = status.peer;
+  const auto& tls = status.tls;
   auto json = nlohmann::ordered_json{};
   json["id"] = peer.id.value();
   json["version"] = release_version;
@@ -110,6 +171,7 @@ std::string status_json(const peer_state& peer, const tls_status& tls) {
     json["tls"] = {{"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
   if (!tls.warning.empty())
     json["tls"]["warning"] = tls.warning;
+  add_diagnosis(json, diagnosis{peer, status.health ? *status.health : health_records{}});
   return json.dump();
 }
 

@@ -2,15 +2,20 @@
 /// What a node tells about itself.
 #pragma once
 
+#include "actors/link/traffic.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::resp {
+
+struct health_records;
 
 struct tls_status {
   std::string_view nodes = "off"; ///< The modes for both kinds of connection.
@@ -30,13 +35,20 @@ struct node_status {
   std::int64_t process = 0; ///< Its id in the operating system.
   std::size_t blocked_clients = 0;
   tls_status tls = {};
+  // The rest is a second or two old at most, and empty in the simulator.
+  std::optional<std::uint64_t> disk_free_bytes = {}; ///< In the data directory.
+  std::vector<link_traffic> links = {};
+  std::shared_ptr<const health_records> health = {};
+
+  /// Sets these three. `records` may be null.
+  void set_health(std::shared_ptr<const health_records> records);
 };
 
 /// Appends the lines of INFO's section about Raft. Each `can_vote` also appears under its released name, `has_say`.
 void append_raft_lines(std::string& out, const peer_state& peer);
 
-/// Returns the reply to TROUPE STATUS, in one line. docs/operations.md lists its fields.
+/// Returns the reply to TROUPE STATUS, in one line, with the diagnosis. docs/operations.md lists its fields.
 /// `can_vote` and `age_ms` also appear under their released names, `has_say` and `leader_heard_ago_ms`.
-[[nodiscard]] std::string status_json(const peer_state& peer, const tls_status& tls = {});
+[[nodiscard]] std::string status_json(const node_status& status);
 
 } // namespace troupe::resp

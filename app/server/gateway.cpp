@@ -67,8 +67,11 @@ private:
     send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
     send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
     send(caf::actor_cast<governed_peer>(peer_), watch_leader{caf::actor_cast<leader_listener>(this)});
-    if (const auto links = std::exchange(options_.links, nullptr))
+    if (const auto links = std::exchange(options_.links, nullptr)) {
       send(links, announce{{options_.announced, options_.run_id}, caf::actor_cast<announcements_listener>(this)});
+      spawn_health_actor(system(), peer_, links, std::string{server_.node().settings.value_of("dir")},
+                         caf::actor_cast<health_subscriber>(this));
+    }
     set_down_handler([this](const caf::down_msg& m) { lose_peer(m.reason); });
     run(event::watch_memory{});
     run(event::poll_users{});
@@ -87,6 +90,7 @@ private:
         [this](const level_state& m) { server_.node().promised = m.own.promised, note_level(m.in_force); },
         [this](leader_changed m) { run(event::leader_changed{m.leader}); },
         [this](const announcements& m) { run(m); },
+        [this](const health_updated& m) { note_health(m); },
         [this](status_due) { look_at_question(); },
         [this](parted_due) { look_who_is_left(); },
         [this](part_from_clients) { return begin_parting(); },
@@ -404,12 +408,20 @@ private:
       known = members;
   }
 
+  void note_health(const health_updated& update) {
+    health_ = update.records;
+    server_.node().why_writes_are_busy = update.why_writes_are_busy;
+    server_.node().why_reads_are_busy = update.why_reads_are_busy;
+  }
+
   void tell_status(peer_state state) {
     state.level = std::max(state.level, server_.node().level);
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
     server_.node().io = to_string(loop().its_sockets().interface());
-    run(node_status{state, server_.size(), most_clients(), port_, uptime,
-                            static_cast<std::int64_t>(::getpid()), server_.blocked(), state_of_tls()});
+    node_status status{state, server_.size(), most_clients(), port_, uptime,
+                       static_cast<std::int64_t>(::getpid()), server_.blocked(), state_of_tls()};
+    status.set_health(health_);
+    run(status);
   }
 
   [[nodiscard]] tls_status state_of_tls() const {
@@ -436,6 +448,7 @@ private:
   std::string local_address_;
   std::uint16_t port_;
   server server_;
+  std::shared_ptr<const health_records> health_; ///< Null until the first report.
   instant started_;
   std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
   instant parts_until_;

@@ -8,6 +8,7 @@
 #include "actors/tls/names.hpp"
 #include "app/store/store_statistics.hpp"
 #include "app/protocol/limits.hpp"
+#include "app/server/health_actor.hpp"
 #include "app/server/server_events.hpp"
 #include "app/server/replica_relay.hpp"
 #include "app/node/server_settings.hpp"
@@ -43,7 +44,7 @@ struct gateway_options {
   std::string cluster; ///< Its name, for tickets.
   std::string sentinel_name = "mymaster";
   endpoint announced;   ///< Where Sentinel clients are sent. Without a host: the address that is bound.
-  acceptor_actor links; ///< They exchange that address with the other members. May be null.
+  acceptor_actor links; ///< They exchange that address and health reports with the other members. May be null.
   /// See `node_state::listed_peers`.
   std::vector<peer_id> listed_peers;
   /// Redis's settings that differ from its defaults: `requirepass`, `dir`, `enable-debug-command`.
@@ -86,7 +87,7 @@ using gateway_actor =
                          caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
                          caf::reacts_to<members_committed>, caf::reacts_to<level_state>,
                          caf::reacts_to<leader_changed>, caf::reacts_to<announcements>,
-                         caf::reacts_to<parted_due>, caf::reacts_to<status_due>,
+                         caf::reacts_to<parted_due>, caf::reacts_to<status_due>, caf::reacts_to<health_updated>,
                          caf::replies_to<part_from_clients>::with<bool>>;
 
 /// An open gateway.

@@ -8,6 +8,7 @@
 #include "troupe/shared_bytes.hpp"
 #include "troupe/state_machine.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -86,6 +87,33 @@ struct follower_state {
   bool has_say = true;
 };
 
+/// Counts durations in fixed buckets.
+struct duration_histogram {
+  /// Each bucket's upper bound in microseconds, included.
+  static constexpr std::array<std::int64_t, 16> bounds_us{50,      100,       250,       500,      1'000,   2'500,
+                                                          5'000,   10'000,    25'000,    50'000,   100'000, 250'000,
+                                                          500'000, 1'000'000, 2'500'000, 5'000'000};
+
+  /// A duration counts in one bucket only. The last is for those above all bounds.
+  std::array<std::uint64_t, bounds_us.size() + 1> counts{};
+  duration sum{};
+
+  void add(duration took) {
+    std::size_t bucket = 0;
+    while (bucket < bounds_us.size() && took > std::chrono::microseconds{bounds_us[bucket]})
+      ++bucket;
+    ++counts[bucket];
+    sum += took;
+  }
+
+  [[nodiscard]] std::uint64_t count() const {
+    std::uint64_t all = 0;
+    for (const auto each : counts)
+      all += each;
+    return all;
+  }
+};
+
 /// What a peer knows of itself, at one instant.
 struct peer_state {
   peer_id id;
@@ -142,6 +170,21 @@ struct peer_state {
   /// The members whose wall clocks are off by over 500 ms, and the microseconds by which each is ahead.
   /// A leader knows that of all members, and a follower only of itself.
   std::vector<std::pair<peer_id, std::int64_t>> clock_errors = {};
+  /// The last entry of its log that is durable on its own disk.
+  log_index durable = {};
+  /// How long the log's writes took to become durable, since the start. Writes that share a sync count once.
+  duration_histogram sync_times = {};
+  /// How long batches took from their append to their commit, since the start. Only a leader measures that.
+  duration_histogram commit_times = {};
+  /// The median of the last five syncs, and the time since the last. Both are 0 before the first.
+  duration recent_sync = {};
+  duration since_last_sync = {};
+  /// How long the present sync has been under way; 0 if there is none.
+  duration sync_pending_for = {};
+  /// The members whose disks are full, in order of id. A leader knows that of all, and a follower only of itself.
+  std::vector<peer_id> full_disks = {};
+  /// It leads, and refuses commands because of those disks.
+  bool lacks_room = false;
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
                          is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,

@@ -78,6 +78,7 @@ struct status_settings {
   duration timeout{};
   server_access access;
   bool waits = false; ///< Until all members have caught up.
+  bool watches = false; ///< Prints the status again each second.
 };
 
 /// `troupe member`. What is empty or 0 was not given.

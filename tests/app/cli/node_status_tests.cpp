@@ -20,7 +20,7 @@ TEST_CASE("the table of troupe status has the numbers of its JSON") {
   peer.log_start = log_index{100};
   peer.snapshot = log_index{223};
   peer.snapshot_bytes = 4935;
-  const auto json = resp::status_json(peer);
+  const auto json = resp::status_json({peer});
   CHECK(json.find("\"log_start\":100,") != json.npos);
   const auto read = read_status(json);
   REQUIRE(read);
@@ -54,7 +54,7 @@ TEST_CASE("the table of troupe status shows whether an upgrade can be finished o
 TEST_CASE("the table of troupe status shows that a node cannot vote, and why") {
   peer_state peer;
   peer.role = "follower";
-  const auto said = [&] { return status_table_text(read_status(resp::status_json(peer)).value()); };
+  const auto said = [&] { return status_table_text(read_status(resp::status_json({peer})).value()); };
   CHECK(said().find("\ncan_vote ") == std::string::npos);
   peer.has_say = false;
   CHECK(said().ends_with("\ncan_vote  no: its log was damaged, it neither votes nor leads until a leader has "
@@ -66,7 +66,7 @@ TEST_CASE("the table of troupe status shows each follower's progress, and whethe
   peer.role = "leader";
   peer.last = log_index{12};
   peer.followers = {{peer_id{1}, log_index{12}, true}, {peer_id{3}, log_index{4}, true, false}};
-  const auto read = read_status(resp::status_json(peer));
+  const auto read = read_status(resp::status_json({peer}));
   REQUIRE(read);
   CHECK(status_table_text(*read).ends_with("\n\n"
                                            "follower  match         lag           connected  can_vote\n"

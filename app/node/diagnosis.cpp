@@ -1,0 +1,324 @@
+#include "app/node/diagnosis.hpp"
+
+#include "actors/members/change.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace troupe::resp {
+
+namespace {
+
+/// Returns "node 2", "nodes 2 and 3", or "nodes 2, 3 and 4".
+std::string node_names(const std::vector<peer_id>& ids) {
+  std::string text = ids.size() == 1 ? "node " : "nodes ";
+  for (std::size_t i = 0; i < ids.size(); ++i)
+    text += (i == 0 ? "" : i + 1 == ids.size() ? " and " : ", ") + std::to_string(ids[i].value());
+  return text;
+}
+
+std::string rounded_time(std::int64_t microseconds) {
+  const auto ms = std::abs(microseconds) / 1000;
+  if (ms < 2000)
+    return std::to_string(ms) + " ms";
+  const auto seconds = (ms + 500) / 1000;
+  if (seconds < 120)
+    return std::to_string(seconds) + " s";
+  return seconds < 7200 ? std::to_string((seconds + 30) / 60) + " min" : std::to_string((seconds + 1800) / 3600) + " h";
+}
+
+std::string rounded_time(duration span) {
+  return rounded_time(span / std::chrono::microseconds{1});
+}
+
+std::string full_disks_text(const std::vector<peer_id>& ids) {
+  return ids.size() == 1 ? "the disk of " + node_names(ids) + " is full"
+                         : "the disks of " + node_names(ids) + " are full";
+}
+
+std::string trouble_text(const link_report* link) {
+  return link == nullptr || link->trouble.empty() ? "" : " (" + link->trouble + ")";
+}
+
+bool is_voting(const member_health& one) {
+  return one.member.role == member_role::voter || one.member.role == member_role::leaving;
+}
+
+} // namespace
+
+diagnosis::diagnosis(const peer_state& peer, const health_records& records) : self_{peer.id} {
+  list_members(peer, records);
+  center_clocks();
+  if (!peer.waits_for.empty()) {
+    problems_.push_back({"not_founded", nobody, "the cluster is not founded yet: " + peer.waits_for,
+                         "start all nodes, with the same --peers and --cluster"});
+    check_disk(*find(self_));
+    return;
+  }
+  check_leader();
+  check_room();
+  check_links(*find(self_));
+  for (const auto& each : members_)
+    check_links(each);
+  for (const auto& each : members_) {
+    check_contact(each);
+    check_disk(each);
+    check_log(each);
+  }
+  check_clocks();
+}
+
+// -- members ---------------------------------------------------------------------------------------------------------
+
+void diagnosis::list_members(const peer_state& peer, const health_records& records) {
+  for (const auto& each : peer.members)
+    members_.push_back({each});
+  if (find(self_) == nullptr) // It is joining, or was removed.
+    members_.push_back({{self_, member_role::learner, {}, {}}});
+  std::ranges::sort(members_, {}, [](const member_health& each) { return each.member.id; });
+
+  for (auto& one : members_) {
+    const auto id = one.member.id;
+    if (id == self_) {
+      one.report.emplace(records.own).update(peer);
+      one.release = one.report->release;
+      one.is_reachable = true;
+      one.silent_for = duration{};
+      one.clock_offset = 0;
+    } else if (const auto found = records.others.find(id); found != records.others.end()) {
+      const auto* link = records.own.link_to(id);
+      one.report = found->second.report;
+      one.release = found->second.release;
+      one.is_reachable = link != nullptr && (link->is_inbound_up || link->is_outbound_up);
+      one.silent_for = found->second.silent_for;
+      one.clock_offset = found->second.clock_ahead;
+    }
+  }
+
+  // Raft itself knows a little of members that send no reports.
+  const auto* leader = leader_report();
+  for (auto& one : members_) {
+    const auto id = one.member.id;
+    const auto* led = leader != nullptr ? leader->follower(id) : nullptr;
+    const bool is_led = led != nullptr && led->is_connected;
+    if (one.report && one.report->role != "stopped")
+      one.role = one.report->role;
+    else if (one.is_reachable && (id == peer.leader || is_led))
+      one.role = is_led ? "follower" : "leader";
+    if (one.role == "follower" && !is_voting(one))
+      one.role = "learner";
+    if (one.report || is_led)
+      one.is_disk_full = (one.report && one.report->has_full_disk(id)) || (is_led && leader->has_full_disk(id));
+    if (one.report && &*one.report == leader)
+      one.lag = 0;
+    else if (is_led || (led != nullptr && led->match > log_index{}))
+      one.lag = led->match < leader->last ? leader->last - led->match : 0;
+  }
+}
+
+// Of two medians, the one nearer to this node's clock counts.
+void diagnosis::center_clocks() {
+  std::vector<std::int64_t> offsets;
+  for (const auto& each : members_)
+    if (each.clock_offset)
+      offsets.push_back(*each.clock_offset);
+  std::ranges::sort(offsets);
+  const auto median = std::clamp<std::int64_t>(0, offsets[(offsets.size() - 1) / 2], offsets[offsets.size() / 2]);
+  for (auto& each : members_)
+    if (each.clock_offset)
+      *each.clock_offset -= median;
+}
+
+const member_health* diagnosis::find(peer_id id) const {
+  const auto found = std::ranges::find(members_, id, [](const member_health& each) { return each.member.id; });
+  return found == members_.end() ? nullptr : &*found;
+}
+
+const health_report* diagnosis::leader_report() const {
+  const health_report* newest = nullptr;
+  for (const auto& each : members_)
+    if (each.report && each.report->role == "leader" && (newest == nullptr || each.report->term > newest->term))
+      newest = &*each.report;
+  return newest;
+}
+
+// A member runs if some node that reports has a link with it.
+bool diagnosis::is_running(peer_id id) const {
+  return id == self_ || std::ranges::any_of(members_, [id](const member_health& each) {
+           const auto* link = each.report ? each.report->link_to(id) : nullptr;
+           return link != nullptr && (link->is_inbound_up || link->is_outbound_up);
+         });
+}
+
+bool diagnosis::has_problem(peer_id id) const {
+  return std::ranges::find(problems_, id, &cluster_problem::node) != problems_.end();
+}
+
+// -- the whole cluster -----------------------------------------------------------------------------------------------
+
+void diagnosis::check_leader() {
+  if (own().leader != nobody)
+    return;
+  for (const auto& each : members_)
+    if (each.report && each.report->leader != nobody && each.report->leader != self_)
+      if (const auto* link = own().link_to(each.report->leader);
+          link != nullptr && !(link->is_inbound_up && link->is_outbound_up) && is_running(link->peer))
+        return problems_.push_back({"no_leader", self_,
+                                    node_name(self_) + " has no leader: it is cut off from " + node_name(link->peer)
+                                        + ", which leads the others",
+                                    "send clients to another node until the network is repaired"});
+  std::size_t voters = 0;
+  std::vector<peer_id> missing;
+  std::vector<peer_id> unable;
+  for (const auto& each : members_) {
+    if (!is_voting(each))
+      continue;
+    ++voters;
+    const auto id = each.member.id;
+    const auto* link = own().link_to(id);
+    if (id != self_ && (link == nullptr || !link->is_inbound_up || !link->is_outbound_up))
+      missing.push_back(id);
+    else if (each.report && (!each.report->can_vote || each.report->sync_pending_for >= hanging_sync))
+      unable.push_back(id);
+  }
+  const auto quorum = voters / 2 + 1;
+  const auto linked = voters - missing.size();
+  const auto needed = "a leader needs " + std::to_string(quorum) + " of " + std::to_string(voters) + " voters";
+  if (linked < quorum && !missing.empty())
+    problems_.push_back(
+        {"no_quorum", nobody,
+         "no quorum: " + needed + ", and " + node_name(self_) + " is cut off from " + node_names(missing),
+         "bring back " + std::to_string(quorum - linked)
+             + " of them; if their disks are lost for good, see troupe recover --help"});
+  else if (linked - unable.size() < quorum && !unable.empty())
+    problems_.push_back({"no_quorum", nobody, "no quorum: " + needed + ", and " + node_names(unable) + " cannot vote",
+                         "repair what is listed for " + node_names(unable) + ", or bring back another voter"});
+  else
+    problems_.push_back({"no_leader", nobody,
+                         "no leader yet: enough voters are connected, and they are electing one after term "
+                             + std::to_string(own().term.value()),
+                         "wait a few seconds; if this recurs, raise --election-timeout"});
+}
+
+void diagnosis::check_room() {
+  if (const auto* leader = leader_report(); leader != nullptr && leader->lacks_room)
+    problems_.push_back({"no_room", nobody, "writes are refused: " + full_disks_text(leader->full_disks),
+                         "free some space there; reads go on, and writes resume by themselves"});
+}
+
+// The leader knows the error of each clock, and a follower only that of its own.
+void diagnosis::check_clocks() {
+  const auto* leader = leader_report();
+  for (const auto& [id, ahead] : (leader != nullptr ? *leader : own()).clock_errors)
+    problems_.push_back(
+        {"clock_off", id,
+         "the clock of " + node_name(id) + " is " + rounded_time(ahead) + (ahead > 0 ? " ahead" : " behind"),
+         "check the clocks of all nodes, and run NTP"});
+  if (leader != nullptr && leader->time_ahead > 0)
+    problems_.push_back(
+        {"time_ahead", nobody,
+         "the cluster's time is " + rounded_time(leader->time_ahead) + " ahead of the clocks, so keys expire too early",
+         "the leader sets it back from feature level 2 on: see troupe upgrade finish --help"});
+}
+
+std::string diagnosis::why_busy(bool is_write) const {
+  const auto* leader = leader_report();
+  const std::string many = is_write ? "too many writes wait " : "too many reads wait ";
+  if (is_write && leader != nullptr && leader->lacks_room)
+    return full_disks_text(leader->full_disks);
+  if (own().leader == nobody)
+    return many + "for a leader to be elected (--max-forwarded)";
+  if (own().leader != self_ && is_write && leader == nullptr)
+    return "the leader, " + node_name(own().leader) + ", is not taking writes: see troupe status there";
+  if (own().leader != self_)
+    return many + "for the leader, " + node_name(own().leader);
+  return many + (is_write ? "to be committed and applied (--max-uncommitted)" : "to be answered (--max-waiting-reads)");
+}
+
+// -- links -----------------------------------------------------------------------------------------------------------
+
+// Each finding rests on one node's view of both directions. Two nodes' reports may be of different times.
+void diagnosis::check_links(const member_health& observer) {
+  if (!observer.report)
+    return;
+  for (const auto& link : observer.report->links) {
+    const auto* other = find(link.peer);
+    if (other == nullptr || link.unchanged_for < partition_after || (link.is_inbound_up && link.is_outbound_up))
+      continue;
+    const auto& from = (link.is_outbound_up ? *other : observer).member;
+    const auto& to = (link.is_outbound_up ? observer : *other).member;
+    const auto why = trouble_text(link.is_outbound_up ? nullptr : &link);
+    if (link.is_inbound_up != link.is_outbound_up)
+      add_partition({"one_way", to.id,
+                     "one-way partition: " + node_name(from.id) + " cannot reach " + node_name(to.id) + why + ", but "
+                         + node_name(to.id) + " reaches " + node_name(from.id),
+                     "check firewalls, routes and names from " + node_name(from.id) + " to " + to.address},
+                    from.id, to.id);
+    else if (is_running(to.id))
+      add_partition({"partition", to.id,
+                     "partition: " + node_names({std::min(from.id, to.id), std::max(from.id, to.id)})
+                         + " are running, but cannot reach each other" + why,
+                     "check the network between " + from.address + " and " + to.address
+                         + "; packets lost in one direction break both"},
+                    from.id, to.id);
+  }
+}
+
+void diagnosis::add_partition(cluster_problem found, peer_id from, peer_id to) {
+  const std::pair pair{std::min(from, to), std::max(from, to)};
+  if (std::ranges::find(partitions_, pair) != partitions_.end())
+    return;
+  partitions_.push_back(pair);
+  problems_.push_back(std::move(found));
+}
+
+// -- one member ------------------------------------------------------------------------------------------------------
+
+void diagnosis::check_contact(const member_health& one) {
+  const auto id = one.member.id;
+  const auto* link = own().link_to(id);
+  const std::pair pair{std::min(self_, id), std::max(self_, id)};
+  if (one.member.role == member_role::invited)
+    problems_.push_back({"not_joined", id, node_name(id) + " is invited, and has not joined",
+                         "start it with its ticket, or run troupe member remove " + std::to_string(id.value())});
+  else if (!one.is_reachable && link != nullptr && std::ranges::find(partitions_, pair) == partitions_.end())
+    problems_.push_back(
+        {"unreachable", id,
+         node_name(id) + " is unreachable: no contact "
+             + (one.silent_for ? "for " + rounded_time(*one.silent_for) : "since " + node_name(self_) + " started")
+             + trouble_text(link),
+         "start it, or check its machine and the network to " + one.member.address
+             + "; if its disk is lost, see troupe member --help"});
+}
+
+void diagnosis::check_disk(const member_health& one) {
+  const auto id = one.member.id;
+  const auto disk = "the disk of " + node_name(id);
+  if (one.is_disk_full.value_or(false))
+    problems_.push_back({"disk_full", id, disk + " is full",
+                         "free some space on that disk, or enlarge it; delete nothing in the data directory"});
+  else if (one.report && one.report->sync_pending_for >= hanging_sync)
+    problems_.push_back({"disk_hangs", id,
+                         disk + " hangs: a sync has not finished for " + rounded_time(one.report->sync_pending_for),
+                         "check that disk, and the kernel's log on its machine"});
+  else if (one.report && one.report->is_disk_slow)
+    problems_.push_back({"disk_slow", id,
+                         disk + " is slow: a sync takes " + rounded_time(one.report->recent_sync.value_or(duration{})),
+                         "stop other load on that disk, or move the node to a faster one"});
+}
+
+void diagnosis::check_log(const member_health& one) {
+  const auto id = one.member.id;
+  const auto* leader = leader_report();
+  const auto* led = leader != nullptr ? leader->follower(id) : nullptr;
+  if (one.report && !one.report->can_vote)
+    problems_.push_back({"cannot_vote", id, node_name(id) + " cannot vote: its log was damaged",
+                         "keep it running: a leader repairs its log"});
+  else if (led != nullptr && led->behind_for >= lagging_after && led->is_connected && !has_problem(id))
+    problems_.push_back({"lagging", id,
+                         node_name(id) + " lags: it has been behind for " + rounded_time(led->behind_for)
+                             + ", and lacks " + std::to_string(one.lag.value_or(0)) + " entries",
+                         "wait while that number falls; otherwise check its processor, disk and network"});
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,72 @@
+/// \file
+/// Turns a node's health records into words: what is wrong with the cluster, and what to do.
+/// `troupe status` and the web page show these words unchanged.
+#pragma once
+
+#include "app/node/health_report.hpp"
+
+namespace troupe::resp {
+
+/// One member, as the diagnosing node sees it. What is not known is empty.
+struct member_health {
+  member_info member;
+  std::string role = "unknown"; ///< Or "leader", "follower", "candidate", "learner".
+  std::string release = {};
+  bool is_reachable = false; ///< At least one of the two links with it is up.
+  std::optional<duration> silent_for = {};
+  std::optional<health_report> report = {};
+  std::optional<std::uint64_t> lag = {}; ///< Entries of the leader's log that it lacks.
+  std::optional<bool> is_disk_full = {};
+  std::optional<std::int64_t> clock_offset = {}; ///< Microseconds ahead of the median clock.
+};
+
+struct cluster_problem {
+  std::string_view code; ///< docs/operations.md lists them.
+  peer_id node;          ///< `nobody` if it is the whole cluster's.
+  std::string text;
+  std::string remedy;
+};
+
+class diagnosis {
+public:
+  /// Links must stay as they are for this long to count as a partition. Until then they may just be reconnecting.
+  static constexpr duration partition_after = std::chrono::seconds{3};
+  /// A follower lags if it lacks a committed entry for this long.
+  static constexpr duration lagging_after = std::chrono::seconds{5};
+
+  /// `peer` may be newer than `records`.
+  diagnosis(const peer_state& peer, const health_records& records);
+
+  /// Returns the members in order of id.
+  [[nodiscard]] const std::vector<member_health>& members() const { return members_; }
+  /// Returns the problems. Those that stop the whole cluster come first.
+  [[nodiscard]] const std::vector<cluster_problem>& problems() const { return problems_; }
+  /// Returns why the peer would refuse such an operation as busy now.
+  [[nodiscard]] std::string why_busy(bool is_write) const;
+
+private:
+  void list_members(const peer_state& peer, const health_records& records);
+  void center_clocks();
+  void check_leader();
+  void check_room();
+  void check_links(const member_health& observer);
+  void check_contact(const member_health& one);
+  void check_disk(const member_health& one);
+  void check_log(const member_health& one);
+  void check_clocks();
+
+  [[nodiscard]] const member_health* find(peer_id id) const;
+  [[nodiscard]] const health_report& own() const { return *find(self_)->report; }
+  /// Returns the report of the leader with the highest term; null if there is none.
+  [[nodiscard]] const health_report* leader_report() const;
+  [[nodiscard]] bool is_running(peer_id id) const;
+  [[nodiscard]] bool has_problem(peer_id id) const;
+  void add_partition(cluster_problem found, peer_id from, peer_id to);
+
+  peer_id self_;
+  std::vector<member_health> members_;
+  std::vector<cluster_problem> problems_;
+  std::vector<std::pair<peer_id, peer_id>> partitions_; ///< The pairs that `problems_` names, lower id first.
+};
+
+} // namespace troupe::resp

@@ -1,0 +1,153 @@
+#include "app/node/health_report.hpp"
+
+#include "actors/link/hello.hpp"
+#include "app/node/version.hpp"
+#include "messages/wire.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+/// An idle disk's last syncs count for this long.
+constexpr auto syncs_count_for = std::chrono::seconds{60};
+/// The first syncs after a start are often slow.
+constexpr std::uint64_t fewest_slow_syncs = 3;
+constexpr std::size_t longest_report_text = 300;
+/// A report's times must be within this bound, so that their sums cannot overflow.
+constexpr std::int64_t largest_report_time = std::int64_t{1} << 60;
+
+/// Passes the members of a report, or of one of its parts, in their order on the wire.
+template <class Visitor, class Part>
+void visit_members(Visitor& visit, Part& of) {
+  using plain = std::remove_const_t<Part>;
+  const auto all = [&](auto&... members) { (visit(members), ...); };
+  if constexpr (std::is_same_v<plain, health_report>)
+    all(of.release, of.role, of.term, of.leader, of.log_start, of.last, of.durable, of.commit, of.applied, of.can_vote,
+        of.disk_free_bytes, of.full_disks, of.lacks_room, of.recent_sync, of.is_disk_slow, of.sync_pending_for,
+        of.commit_count, of.commit_sum, of.stamp, of.wall_time, of.time_ahead, of.clock_errors, of.links, of.followers);
+  else if constexpr (std::is_same_v<plain, link_report>)
+    all(of.peer, of.is_outbound_up, of.is_inbound_up, of.unchanged_for, of.messages, of.bytes, of.trouble, of.echo);
+  else if constexpr (std::is_same_v<plain, follower_report>)
+    all(of.id, of.match, of.is_connected, of.behind_for);
+  else
+    all(of.first, of.second);
+}
+
+struct report_writer {
+  void operator()(bool value) { out.flag(value); }
+  void operator()(std::uint64_t value) { out.put(value); }
+  void operator()(std::int64_t value) { out.put(static_cast<std::uint64_t>(value)); }
+  void operator()(duration value) { out.put(static_cast<std::uint64_t>(value.count())); }
+  void operator()(const std::string& value) { out.text(std::string_view{value}.substr(0, longest_report_text)); }
+  template <class Tag>
+  void operator()(const number<Tag, std::uint64_t>& value) {
+    out.put(value.value());
+  }
+  template <class T>
+  void operator()(const std::optional<T>& value) {
+    out.flag(value.has_value());
+    (*this)(value.value_or(T{}));
+  }
+  template <class T>
+  void operator()(const std::vector<T>& values) {
+    out.put(static_cast<std::uint16_t>(values.size()));
+    for (const auto& each : values)
+      (*this)(each);
+  }
+  void operator()(const auto& part) { visit_members(*this, part); }
+
+  wire_writer out;
+};
+
+struct report_reader {
+  void operator()(bool& value) { value = in.flag(); }
+  void operator()(std::uint64_t& value) { value = in.take<std::uint64_t>(); }
+  void operator()(std::int64_t& value) {
+    value = std::clamp(static_cast<std::int64_t>(in.take<std::uint64_t>()), -largest_report_time, largest_report_time);
+  }
+  void operator()(duration& value) { value = duration{static_cast<duration::rep>(in.take<std::uint64_t>())}; }
+  void operator()(std::string& value) { value = without_controls(in.text().substr(0, longest_report_text)); }
+  template <class Tag>
+  void operator()(number<Tag, std::uint64_t>& value) {
+    value = number<Tag, std::uint64_t>{in.take<std::uint64_t>()};
+  }
+  template <class T>
+  void operator()(std::optional<T>& value) {
+    const bool is_set = in.flag();
+    (*this)(value.emplace());
+    if (!is_set)
+      value.reset();
+  }
+  template <class T>
+  void operator()(std::vector<T>& values) {
+    for (auto left = in.take<std::uint16_t>(); left > 0 && in.sound(); --left)
+      (*this)(values.emplace_back());
+  }
+  void operator()(auto& part) { visit_members(*this, part); }
+
+  wire_reader in;
+};
+
+} // namespace
+
+void health_report::update(const peer_state& peer) {
+  release = release_version;
+  role = peer.role;
+  term = peer.term;
+  leader = peer.leader;
+  log_start = peer.log_start;
+  last = peer.last;
+  durable = peer.durable;
+  commit = peer.commit;
+  applied = peer.applied;
+  can_vote = peer.has_say;
+  full_disks = peer.full_disks;
+  lacks_room = peer.lacks_room;
+  recent_sync = peer.sync_times.count() > 0 ? std::optional{peer.recent_sync} : std::nullopt;
+  is_disk_slow = peer.sync_times.count() >= fewest_slow_syncs && peer.recent_sync >= slow_sync
+      && peer.since_last_sync < syncs_count_for;
+  sync_pending_for = peer.sync_pending_for;
+  commit_count = peer.commit_times.count();
+  commit_sum = peer.commit_times.sum;
+  time_ahead = peer.time_ahead;
+  clock_errors = peer.clock_errors;
+  std::vector<follower_report> present;
+  for (const auto& each : peer.followers) {
+    const auto* before = follower(each.id);
+    const bool is_still_behind = before != nullptr && each.match < peer.commit;
+    present.push_back({each.id, each.match, each.connected, is_still_behind ? before->behind_for : duration{}});
+  }
+  followers = std::move(present);
+}
+
+bool health_report::has_full_disk(peer_id id) const {
+  return std::ranges::find(full_disks, id) != full_disks.end();
+}
+
+const link_report* health_report::link_to(peer_id id) const {
+  const auto found = std::ranges::find(links, id, &link_report::peer);
+  return found == links.end() ? nullptr : &*found;
+}
+
+const follower_report* health_report::follower(peer_id id) const {
+  const auto found = std::ranges::find(followers, id, &follower_report::id);
+  return found == followers.end() ? nullptr : &*found;
+}
+
+std::string encode(const health_report& report) {
+  std::string bytes;
+  report_writer{wire_writer{bytes}}(report);
+  return bytes;
+}
+
+std::optional<health_report> decode_health_report(std::string_view bytes) {
+  health_report report;
+  report_reader read{wire_reader{bytes}};
+  read(report);
+  return read.in.sound() ? std::optional{std::move(report)} : std::nullopt;
+}
+
+} // namespace troupe::resp

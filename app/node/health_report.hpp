@@ -1,0 +1,96 @@
+/// \file
+/// What each node reports to all other members about itself, and what a node has gathered of such reports.
+#pragma once
+
+#include "actors/link/traffic.hpp"
+#include "troupe/client_messages.hpp"
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe::resp {
+
+/// A disk is slow if its recent syncs take this long.
+inline constexpr duration slow_sync = std::chrono::milliseconds{100};
+/// A disk hangs if one sync has been under way for this long.
+inline constexpr duration hanging_sync = std::chrono::seconds{1};
+
+/// The reporter's two links with one member.
+struct link_report {
+  peer_id peer;
+  bool is_outbound_up = false;
+  bool is_inbound_up = false;
+  duration unchanged_for{};   ///< Since one of the two last came up or went down.
+  std::uint64_t messages = 0; ///< See `link_traffic`.
+  std::uint64_t bytes = 0;
+  std::string trouble = {};
+  /// That member's last `stamp`, plus the time that the reporter has held it. The member derives the round trip.
+  std::optional<std::int64_t> echo = {};
+};
+
+/// One follower, as its leader sees it.
+struct follower_report {
+  peer_id id;
+  log_index match;
+  bool is_connected = false;
+  duration behind_for{}; ///< For so long it has lacked some committed entry.
+};
+
+/// The members are as in `peer_state`, where that has them.
+struct health_report {
+  std::string release;
+  std::string role;
+  term_number term;
+  peer_id leader;
+  log_index log_start;
+  log_index last;
+  log_index durable;
+  log_index commit;
+  log_index applied;
+  bool can_vote = true;
+  std::optional<std::uint64_t> disk_free_bytes;
+  std::vector<peer_id> full_disks;
+  bool lacks_room = false;
+  std::optional<duration> recent_sync;
+  bool is_disk_slow = false;
+  duration sync_pending_for{};
+  std::uint64_t commit_count = 0;
+  duration commit_sum{};
+  std::int64_t stamp = 0;     ///< The monotonic clock, in microseconds.
+  std::int64_t wall_time = 0; ///< At `stamp`, in microseconds since 1970.
+  std::int64_t time_ahead = 0;
+  std::vector<std::pair<peer_id, std::int64_t>> clock_errors;
+  std::vector<link_report> links;
+  std::vector<follower_report> followers;
+
+  /// Replaces all that the peer knows. The rest stays.
+  void update(const peer_state& peer);
+  [[nodiscard]] bool has_full_disk(peer_id id) const;
+  /// Returns null if there is no entry for that member.
+  [[nodiscard]] const link_report* link_to(peer_id id) const;
+  [[nodiscard]] const follower_report* follower(peer_id id) const;
+};
+
+[[nodiscard]] std::string encode(const health_report& report);
+/// Returns nothing for malformed input. Ignores further bytes, so that a later release can append members.
+[[nodiscard]] std::optional<health_report> decode_health_report(std::string_view bytes);
+
+/// What a node knows of another member.
+struct member_record {
+  std::optional<health_report> report;     ///< Nothing unless it is recent, and its link is still up.
+  std::string release;                     ///< The last one known, or empty.
+  std::optional<duration> silent_for;      ///< Nothing without contact since this node started.
+  std::optional<std::int64_t> clock_ahead; ///< Of this node's wall clock, in microseconds.
+};
+
+/// What a node knows of its cluster's health, at one instant.
+struct health_records {
+  health_report own;
+  std::vector<link_traffic> links;
+  std::map<peer_id, member_record> others;
+};
+
+} // namespace troupe::resp

@@ -1,0 +1,147 @@
+#include "app/server/health_actor.hpp"
+
+#include "actors/logging.hpp"
+#include "actors/loop/loop_actor.hpp"
+#include "app/node/diagnosis.hpp"
+#include "app/node/health_monitor.hpp"
+
+#include <filesystem>
+
+namespace troupe::resp {
+
+/// Only the timer that was set last counts.
+struct health_due {
+  std::uint64_t epoch = 0;
+};
+
+struct measure_disk_room {};
+
+struct measured_disk_room {
+  std::optional<std::uint64_t> free_bytes;
+};
+
+} // namespace troupe::resp
+
+TROUPE_LOCAL_MESSAGE(resp::health_due)
+TROUPE_LOCAL_MESSAGE(resp::measure_disk_room)
+TROUPE_LOCAL_MESSAGE(resp::measured_disk_room)
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr auto between_disk_measurements = std::chrono::seconds{2};
+
+using disk_gauge = caf::typed_actor<caf::replies_to<measure_disk_room>::with<measured_disk_room>>;
+
+/// Runs in a thread of its own, because a file system may hang.
+disk_gauge::behavior_type measure_disk(const std::string& directory) {
+  return {[directory](measure_disk_room) {
+    std::error_code failure;
+    const auto space = std::filesystem::space(directory, failure);
+    return failure ? measured_disk_room{} : measured_disk_room{space.available};
+  }};
+}
+
+using health_handle = health_listener::extend<caf::reacts_to<health_due>>;
+
+/// One round: it polls the links, then asks the peer, and then reports. At most one round is under way.
+class health_actor : public on_loop<health_handle::base> {
+public:
+  health_actor(caf::actor_config& config, peer_actor peer, acceptor_actor links, disk_gauge gauge,
+               health_subscriber subscriber)
+      : on_loop{config}, peer_{std::move(peer)}, links_{std::move(links)}, gauge_{std::move(gauge)},
+        subscriber_{std::move(subscriber)} {}
+
+private:
+  behavior_type make_behavior() override {
+    monitor(subscriber_);
+    set_down_handler([this](const caf::down_msg&) { quit(); });
+    send(caf::actor_cast<watched_peer>(peer_), watch_health{caf::actor_cast<health_listener>(this)});
+    begin_round();
+    return {
+        [this](const link_traffic& m) { monitor_.note(m); },
+        [this](const inbound_links& m) {
+          monitor_.note(m);
+          request(peer_, caf::infinite, ask_state{})
+              .then([this](const peer_state& state) { finish_round(state); }, [this](const caf::error&) { quit(); });
+        },
+        [this](const health_frame& m) {
+          monitor_.note(m, clock().now());
+          publish();
+        },
+        [this](health_changed) { begin_round(); },
+        [this](health_due m) {
+          if (m.epoch == epoch_)
+            begin_round();
+        },
+    };
+  }
+
+  // The gauge ends with its last handle.
+  void on_exit() override {
+    peer_ = nullptr;
+    links_ = nullptr;
+    gauge_ = nullptr;
+    subscriber_ = nullptr;
+  }
+
+  void begin_round() {
+    is_round_wanted_ = std::exchange(is_in_round_, true);
+    if (is_round_wanted_)
+      return;
+    send(links_, watch_health{caf::actor_cast<health_listener>(this)});
+    if (clock().now() < measures_at_)
+      return;
+    measures_at_ = instant::max();
+    request(gauge_, caf::infinite, measure_disk_room{})
+        .then(
+            [this](const measured_disk_room& m) {
+              monitor_.note_disk_room(m.free_bytes);
+              measures_at_ = clock().now() + between_disk_measurements;
+            },
+            [](const caf::error&) {});
+  }
+
+  void finish_round(const peer_state& state) {
+    const auto wall_time = std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
+    auto out = monitor_.step(state_.emplace(state), wall_time, clock().now());
+    send(links_, health_frame{std::move(out.report)});
+    for (const auto& line : out.lines)
+      logs().log(line.is_warning ? spdlog::level::warn : spdlog::level::info, "{}", line.text);
+    publish();
+    is_in_round_ = false;
+    if (is_round_wanted_)
+      begin_round();
+    else
+      delayed_send(this, out.next_in, health_due{++epoch_}, {.late = out.next_in / 4});
+  }
+
+  void publish() {
+    if (!state_)
+      return;
+    auto records = monitor_.records(clock().now());
+    const diagnosis found{*state_, *records};
+    send(subscriber_, health_updated{std::move(records), found.why_busy(true), found.why_busy(false)});
+  }
+
+  peer_actor peer_;
+  acceptor_actor links_;
+  disk_gauge gauge_;
+  health_subscriber subscriber_;
+  health_monitor monitor_;
+  std::optional<peer_state> state_; ///< Of the last round.
+  bool is_in_round_ = false;
+  bool is_round_wanted_ = false; ///< Something has changed during the present one.
+  std::uint64_t epoch_ = 0;
+  instant measures_at_{};
+};
+
+} // namespace
+
+void spawn_health_actor(caf::actor_system& system, const peer_actor& peer, const acceptor_actor& links,
+                        const std::string& directory, const health_subscriber& subscriber) {
+  spawn_on_loop<health_actor>(system, peer, links, system.spawn<caf::detached>(measure_disk, directory), subscriber);
+}
+
+} // namespace troupe::resp

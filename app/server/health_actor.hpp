@@ -1,0 +1,31 @@
+/// \file
+/// The actor around `health_monitor`: it polls the peer and the links, and exchanges reports with the other members.
+#pragma once
+
+#include "actors/link/dialer.hpp"
+
+#include <caf/all.hpp>
+
+#include <memory>
+#include <string>
+
+namespace troupe::resp {
+
+struct health_records;
+
+/// Follows each report, be it this node's or another's.
+struct health_updated {
+  std::shared_ptr<const health_records> records;
+  std::string why_writes_are_busy; ///< See `diagnosis::why_busy`.
+  std::string why_reads_are_busy;
+};
+
+using health_subscriber = caf::typed_actor<caf::reacts_to<health_updated>>;
+
+/// Starts the actor on the event loop. It ends when `subscriber` does. It measures the room in `directory`.
+void spawn_health_actor(caf::actor_system& system, const peer_actor& peer, const acceptor_actor& links,
+                        const std::string& directory, const health_subscriber& subscriber);
+
+} // namespace troupe::resp
+
+TROUPE_LOCAL_MESSAGE(resp::health_updated)
