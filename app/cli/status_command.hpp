@@ -1,5 +1,5 @@
 /// \file
-/// `troupe status`: ask a node who leads and how far everybody is.
+/// `troupe status`: shows the cluster and its problems, as one node sees them.
 #pragma once
 
 #include "app/cli/options/exit_code.hpp"

@@ -1,11 +1,29 @@
 #include "app/cli/members/catching_up.hpp"
 
+#include "app/cli/cluster_table.hpp"
 #include "app/cli/tool_client.hpp"
 
 #include <iostream>
+#include <set>
 #include <thread>
 
 namespace troupe {
+
+namespace {
+
+/// Prints each problem once. `printed` has their subjects.
+void print_new_problems(tool_client& client, std::set<std::string>& printed) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{2};
+  const auto reply = status_in(client.call_any({"TROUPE", "STATUS"}, deadline).replies.front());
+  const auto* status = std::get_if<node_status>(&reply);
+  if (status == nullptr || !status->waits_for.empty()) // The reply to TROUPE WAIT names what the founding lacks.
+    return;
+  for (const auto& each : problems_in(*status))
+    if (printed.insert(each.subject).second)
+      std::cerr << "troupe status: problem: " << each.text << "\ntroupe status: remedy: " << each.remedy << '\n';
+}
+
+} // namespace
 
 exit_code wait_for_members(const status_settings& settings) {
   using namespace std::chrono_literals;
@@ -14,6 +32,7 @@ exit_code wait_for_members(const status_settings& settings) {
   const auto left = [until] { return until - std::chrono::steady_clock::now(); };
   tool_client client{settings.at, settings.access, settings.timeout};
   std::string told;
+  std::set<std::string> problems;
   for (; left() > 0s; std::this_thread::sleep_for(50ms)) {
     const auto result = client.call_any({"TROUPE", "WAIT"}, until);
     const auto& answer = result.replies.front();
@@ -27,6 +46,8 @@ exit_code wait_for_members(const status_settings& settings) {
     }
     if (why != told && (left() > 0s || told.empty()))
       std::cerr << "troupe status: waiting: " << (told = why) << '\n';
+    if (lags || answer.is_error("CLUSTERDOWN"))
+      print_new_problems(client, problems);
   }
   std::cerr << "troupe status: " << to_string(settings.at) << ": --timeout is over: " << told << '\n';
   return client.has_connected() ? exit_code::failed : exit_code::unreachable;

@@ -18,7 +18,7 @@ usage: troupe VERB [--SETTING VALUE]...
 verbs
   node      run one node of a cluster, until SIGTERM or SIGINT
   demo      run a whole cluster on this machine, or prove that it survives kill -9 (--once)
-  status    ask a node who leads and how far everybody is
+  status    show the whole cluster, what is wrong with it, and what to do
   member    list, add, remove, promote, replace or move members
   transfer  have another node lead
   upgrade   finish an upgrade: turn on what is new, once every member runs the new release
@@ -90,9 +90,9 @@ examples
   troupe demo --once --client-port 0
 )";
 
-constexpr std::string_view status_about = R"(troupe status - ask a node who leads and how far everybody is
+constexpr std::string_view status_about = R"(troupe status - show the whole cluster, what is wrong with it, and what to do
 
-Prints what the node knows of itself, entries by their index; the same numbers as --output json, which has more.
+First comes what the node knows of itself, entries by their index; the same numbers as --output json, which has more.
   version    the release that the node runs
   commit     the last entry that is known to be on a majority
   applied    the last one whose effect is in the state
@@ -103,12 +103,21 @@ Prints what the node knows of itself, entries by their index; the same numbers a
   can_vote   shown as no while the node's damaged log waits for its repair
 A leader lists each follower: match is the last entry it is known to have, and lag how many it lacks.
 
+A table of all members follows. A dash is a value that this node does not know.
+  contact    when this node last received something from that member
+  disk_free  the room in its data directory's file system
+  sync       the median time of its last five syncs
+  clock      how far its wall clock is ahead of the members' median
+Last come the problems, each with a remedy. They do not change the exit code.
+
 With several addresses in --at, it shows the first node that knows a leader.
+--config also takes a node's own file, for its client address, password and CA.
 Exit code 3 if the node knows no leader, 4 if it does not answer, 1 if --wait has waited in vain.
 
 examples
   troupe status --at 127.0.0.1:7001
   troupe status --at 127.0.0.1:7001,127.0.0.1:7002 --output json
+  troupe status --at 127.0.0.1:7001 --watch
 )";
 
 constexpr std::string_view transfer_about = R"(troupe transfer - have another node lead

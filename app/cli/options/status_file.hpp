@@ -1,0 +1,15 @@
+/// \file
+/// `troupe status --config` also takes a node's own file, and then asks that node.
+#pragma once
+
+#include "app/cli/options/sources.hpp"
+
+#include <string>
+
+namespace troupe {
+
+/// Reads a file of either kind. From a node's file it takes the client address, the password, and the CA if clients
+/// must use TLS.
+[[nodiscard]] collected_file collect_status_file(const std::string& path, const surroundings& world);
+
+} // namespace troupe
