@@ -163,16 +163,22 @@ class Troupe(Processes):
 
 
 class Redis(Processes):
-    """One node, which syncs its log before it answers."""
+    """One master, which syncs its log before it answers. Its replicas sync theirs, and listen on the next ports."""
 
-    def __init__(self, directory: str, port: int) -> None:
+    def __init__(self, directory: str, port: int, replicas: int = 0) -> None:
         super().__init__(directory)
-        self.at = port
-        self.start(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", directory, "--save", "",
-                    "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"], "redis")
+        self.at, self.replicas = port, replicas
+        for number in range(replicas + 1):
+            os.makedirs(place := f"{directory}/{number}", exist_ok=True)
+            role = ["--replicaof", "127.0.0.1", str(port)] if number > 0 else ["--repl-diskless-sync-delay", "0"]
+            self.start(["redis-server", "--port", str(port + number), "--bind", "127.0.0.1", "--dir", place,
+                        "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+                        "--auto-aof-rewrite-percentage", "0", *role], f"redis-{number}")
 
     def await_ready(self) -> None:
         self.until("the start of redis-server", lambda: ask(self.at, "PING") == "+PONG")
+        self.until("the start of its replicas",
+                   lambda: ask(self.at, "INFO", "replication").count("state=online") == self.replicas)
 
     def port(self) -> int:
         return self.at

@@ -158,6 +158,38 @@ TEST_CASE("Q1 Q3 a leader that was stopped by SIGSTOP serves nothing stale when 
              + " errors; meanwhile " + others.tally());
 }
 
+TEST_CASE("Lease reads stay linearizable while leaders are stopped and killed") {
+  seeded_dice dice;
+  INFO(dice.words());
+  auto flags = wide;
+  flags.insert(flags.end(), {"--read-lease", "200ms"});
+  real_cluster three{3, flags};
+  INFO(three.log_tails());
+  three.start_all();
+  register_clients others{three.doors(), 6, 3, dice.seed};
+  for (int i = 0; i < 6; ++i) {
+    const auto key = "leased:" + std::to_string(i);
+    auto leader = nobody;
+    REQUIRE(comes_true([&] {
+      leader = three.await_leader();
+      return three.info(leader).find("raft_lease_reads:0\r") == std::string::npos;
+    }));
+    REQUIRE(three.info(leader).find("raft_lease_reads:") != std::string::npos);
+    three.set(leader, key, "old");
+    stopped_leader stopped{three, leader, key};
+    stopped.overwrite("new");
+    stopped.ask_into_the_socket();
+    stopped.go_on();
+    for (const auto& reply : stopped.answers())
+      REQUIRE_MESSAGE((is_error_or_lost(reply) || reply.text == "new"), reply.text);
+  }
+  const auto killed = three.await_leader();
+  three.cluster.kill_hard(killed);
+  CHECK(three.get(three.await_leader(killed), "leased:5") == "new");
+  const auto wrong = others.judge();
+  CHECK_MESSAGE(wrong.empty(), wrong);
+}
+
 TEST_CASE("A leader that was paused under load says so in its log and in INFO, and does not blame its disk") {
   seeded_dice dice;
   INFO(dice.words());
