@@ -64,8 +64,8 @@ void entry_block_builder::add(entry_kind kind, std::string_view content) {
 
 void entry_block_builder::begin_entry(entry_kind kind) {
   open_at_ = payload_.size();
-  payload_.append(4, '\0');
-  payload_ += static_cast<char>(kind);
+  const char head[entry_overhead_bytes] = {0, 0, 0, 0, static_cast<char>(kind)};
+  payload_.append(head, sizeof head);
 }
 
 void entry_block_builder::end_entry() {

@@ -16,10 +16,11 @@ static_assert(zeros_per_sync % file::write_back_bytes == 0);
 } // namespace
 
 bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes) {
-  const std::string zeros(static_cast<std::size_t>(std::min<std::uint64_t>(size_bytes, file::write_back_bytes)), '\0');
+  static const std::string most_zeros(file::write_back_bytes, '\0');
+  const auto zeros = std::string_view{most_zeros}.substr(0, static_cast<std::size_t>(size_bytes));
   return if_room([&] {
     for (auto at = from; at < behind; at += zeros.size()) {
-      target.write_at(at, std::string_view{zeros}.substr(0, static_cast<std::size_t>(size_bytes - at)));
+      target.write_at(at, zeros.substr(0, static_cast<std::size_t>(size_bytes - at)));
       if (const auto end = at + zeros.size(); end >= size_bytes || end % zeros_per_sync == 0)
         target.sync_data();
       else

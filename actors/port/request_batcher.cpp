@@ -4,24 +4,27 @@ namespace troupe {
 
 std::string& request_batcher::begin(operation what, std::size_t bytes, std::size_t answer_bytes,
                                     const read_policy& reads) {
-  adds_stale_read_ = reads.what == read_policy::kind::stale;
-  auto& waiting = (adds_stale_read_ ? kinds_.back() : of(what)).waiting;
+  auto& kind = reads.what == read_policy::kind::stale ? kinds_.back() : of(what);
+  auto& waiting = kind.waiting;
   const auto is_full = [&](const request_batch& last) {
     return last.block.count() > 0
         && (last.block.size_bytes() + bytes > limits_.lot_bytes
             || last.answer_bytes + answer_bytes > limits_.lot_answer_bytes);
   };
-  if (waiting.empty() || is_full(waiting.back()) || waiting.back().reads != reads)
+  if (waiting.empty() || is_full(waiting.back()) || waiting.back().reads != reads) {
     waiting.emplace_back().reads = reads;
-  waiting.back().answer_bytes += answer_bytes;
-  auto& block = waiting.back().block;
+    waiting.back().block.payload().reserve(std::exchange(kind.expected_bytes, 0));
+  }
+  gathering_ = &waiting.back();
+  gathering_->answer_bytes += answer_bytes;
+  auto& block = gathering_->block;
   size_before_ = block.size_bytes();
   block.begin_entry(entry_kind::command);
   return block.payload();
 }
 
-void request_batcher::end(operation what, std::uint64_t client, std::uint64_t sequence) {
-  auto& batch = (adds_stale_read_ ? kinds_.back() : of(what)).waiting.back();
+void request_batcher::end(operation, std::uint64_t client, std::uint64_t sequence) {
+  auto& batch = *gathering_;
   batch.block.end_entry();
   const auto bytes = batch.block.size_bytes() - size_before_;
   waiting_bytes_ += bytes;
@@ -47,6 +50,7 @@ std::optional<request_batcher::submission> request_batcher::next(kind& kind, ope
   auto batch = std::move(kind.waiting.front());
   kind.waiting.pop_front();
   waiting_bytes_ -= batch.block.size_bytes();
+  kind.expected_bytes = std::min(batch.block.size_bytes(), most_reserved_bytes);
   auto next = submission{++last_number_, what, batch.block.take(), batch.reads};
   TROUPE_ASSERT(next.block.count > 0, "a batch holds at least one operation");
   if (what == operation::query)

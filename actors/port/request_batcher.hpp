@@ -153,6 +153,7 @@ public:
 
 private:
   static constexpr std::uint32_t everything = 0xffffffff;
+  static constexpr std::size_t most_reserved_bytes = std::size_t{512} << 10;
 
   struct request_batch {
     entry_block_builder block;
@@ -189,6 +190,7 @@ private:
     std::deque<request_batch> waiting; ///< The last one is gathering.
     std::optional<std::uint64_t> unaccepted;
     std::uint64_t last_submitted = 0;
+    std::size_t expected_bytes = 0; ///< The next batch begins with room for as much as the last one held.
   };
 
   template <class F>
@@ -215,7 +217,7 @@ private:
 
   gather_limits limits_;
   std::array<kind, 3> kinds_;
-  bool adds_stale_read_ = false; ///< Between `begin` and `end`.
+  request_batch* gathering_ = nullptr; ///< Between `begin` and `end`.
   std::map<std::uint64_t, request_batch> submitted_;
   std::uint64_t last_number_ = 0;
   std::size_t waiting_bytes_ = 0;

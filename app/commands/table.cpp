@@ -121,7 +121,7 @@ command_words command_table::unwrap(command_words arguments) const {
 }
 
 const command& resolve(const command& named, command_words arguments) {
-  if (arguments.size() < 2)
+  if (arguments.size() < 2 || (named.subcommands.empty() && named.unlisted_subcommands.empty()))
     return named;
   for (const auto& row : named.subcommands)
     if (is_word(arguments[1], own_name(row)))

@@ -12,7 +12,7 @@ void append_length(std::string& out, std::size_t length) {
   out += static_cast<char>(length);
 }
 
-void append_argument(std::string& out, std::string_view argument) {
+[[gnu::flatten]] void append_argument(std::string& out, std::string_view argument) {
   append_length(out, argument.size());
   out += argument;
 }
@@ -105,15 +105,7 @@ command_reader::length_part command_reader::length() const {
   return found;
 }
 
-std::optional<std::string_view> command_reader::next() {
-  if (!rest_.empty() && static_cast<unsigned char>(rest_.front()) < 0x80) { // As most are: the length is one byte.
-    const std::size_t length = static_cast<unsigned char>(rest_.front());
-    if (length >= rest_.size())
-      return std::nullopt;
-    const std::string_view argument{rest_.data() + 1, length};
-    rest_.remove_prefix(1 + length);
-    return argument;
-  }
+[[gnu::flatten]] std::optional<std::string_view> command_reader::next_of_any_length() {
   const auto [length, begin, is_damaged] = this->length();
   if (begin == 0 || length > rest_.size() - begin)
     return std::nullopt;

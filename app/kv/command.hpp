@@ -96,7 +96,14 @@ public:
   [[nodiscard]] std::optional<opcode> code();
 
   /// The next argument. Nothing at the end, and if what is left is not an argument; `ended` tells which.
-  [[nodiscard]] std::optional<std::string_view> next();
+  [[nodiscard]] std::optional<std::string_view> next() {
+    const std::size_t length = rest_.empty() ? 0 : static_cast<unsigned char>(rest_.front());
+    if (length >= 0x80 || length >= rest_.size()) // Most lengths take one byte.
+      return next_of_any_length();
+    const std::string_view argument{rest_.data() + 1, length};
+    rest_.remove_prefix(1 + length);
+    return argument;
+  }
 
   /// After `next` gave nothing: what is left is the beginning of an argument, or nothing at all. Otherwise no bytes to
   /// come could make it one.
@@ -115,6 +122,7 @@ private:
     bool is_damaged = false;
   };
   [[nodiscard]] length_part length() const;
+  [[nodiscard]] std::optional<std::string_view> next_of_any_length();
 
   std::string_view rest_;
 };

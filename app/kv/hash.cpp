@@ -42,7 +42,8 @@ std::uint64_t last_word(std::string_view bytes, std::size_t at) {
 struct sip_state {
   std::uint64_t v0, v1, v2, v3;
 
-  void rounds(int n) {
+  [[gnu::always_inline]] void rounds(int n) {
+#pragma GCC unroll 4
     for (; n > 0; --n) {
       v0 += v1;
       v2 += v3;
@@ -83,7 +84,7 @@ template std::uint64_t sip_hash<1, 3>(std::string_view, std::uint64_t, std::uint
 template std::uint64_t sip_hash<2, 4>(std::string_view, std::uint64_t,
                                       std::uint64_t); // The one with published examples.
 
-std::uint64_t key_hash(std::string_view key) {
+[[gnu::flatten]] std::uint64_t key_hash(std::string_view key) {
   return sip_hash<1, 3>(key, 0x7472756f70652d6b, 0x762d736e61702d32);
 }
 
@@ -91,7 +92,9 @@ std::uint64_t words_sum(std::string_view bytes, std::uint64_t first_word) {
   std::uint64_t sum = 0;
   auto place = (first_word + 1) * golden;
   std::size_t at = 0;
-  for (; at + 8 <= bytes.size(); at += 8, place += golden)
+  const auto whole = bytes.size() / 8 * 8;
+#pragma GCC unroll 4
+  for (; at != whole; at += 8, place += golden)
     sum += mix(word_at(bytes.data() + at) + place);
   if (at < bytes.size())
     sum += mix(last_word(bytes, at) + place);

@@ -57,13 +57,15 @@ struct leaf_node : trie_node {
       at += static_cast<std::size_t>(slots[at + left / 2].hash < hash) * (left - left / 2);
     return at;
   }
-  [[nodiscard]] std::size_t place(std::uint64_t hash, std::string_view key) const {
+  /// Returns where the key is or belongs, and whether it is there.
+  [[nodiscard]] std::pair<std::size_t, bool> place(std::uint64_t hash, std::string_view key) const {
     const auto first = first_from(hash);
-    if (first == slots.size() || !slots[first].is_before(hash, key)) // Hardly ever do two keys have the same hash.
-      return first;
+    const bool has_hash = first < slots.size() && slots[first].hash == hash;
+    if (!has_hash || slots[first].entry.key() == key) // Hardly ever do two keys have the same hash.
+      return {first, has_hash};
     const auto at = std::partition_point(slots.begin(), slots.end(),
                                          [&](const leaf_slot& each) { return each.is_before(hash, key); });
-    return static_cast<std::size_t>(at - slots.begin());
+    return {static_cast<std::size_t>(at - slots.begin()), at != slots.end() && at->is(hash, key)};
   }
   void prefetch_records() const {
     for (const auto& slot : slots)
@@ -136,14 +138,22 @@ void gather(const trie_node& node, std::vector<leaf_slot>& into) {
         gather(*child, into);
 }
 
+/// Begins to load a node's head, and the link to its child `next` in case it is a branch. `node` may be null.
+void prefetch_node(const trie_node* node, std::size_t next) {
+  constexpr auto link_bytes = sizeof(std::shared_ptr<trie_node>);
+  const auto link = reinterpret_cast<std::uintptr_t>(node) + sizeof(trie_branch) - (ways - next) * link_bytes;
+  __builtin_prefetch(node);
+  __builtin_prefetch(reinterpret_cast<const void*>(link)); // NOLINT(performance-no-int-to-ptr)
+  asm volatile(""); // GCC drops functions that only prefetch.
+}
+
 const leaf_slot* find_slot(const trie_node* node, std::uint64_t hash, std::string_view key) {
   for (std::size_t depth = 0; node && !node->is_leaf; ++depth)
     node = as_inner(*node).children[way(hash, depth)].get();
   if (!node)
     return nullptr;
-  const auto& slots = as_leaf(*node).slots;
-  const auto at = as_leaf(*node).place(hash, key);
-  return at < slots.size() && slots[at].is(hash, key) ? &slots[at] : nullptr;
+  const auto [at, is_there] = as_leaf(*node).place(hash, key);
+  return is_there ? &as_leaf(*node).slots[at] : nullptr;
 }
 
 } // namespace
@@ -231,15 +241,15 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
   for (;; ++depth) {
     if (!*link)
       *link = std::make_shared<leaf_node>(now_);
-    auto& node = writable(*link, now_);
+    auto& node = (*link)->made == now_ ? **link : writable(*link, now_); // Spares most levels a call.
     if (node.is_leaf)
       break;
     path[depth] = &as_inner(node);
     link = &path[depth]->children[way(hash, depth)];
   }
   auto& leaf = as_leaf(**link);
-  const auto at = leaf.place(hash, key);
-  if (at < leaf.slots.size() && leaf.slots[at].is(hash, key)) {
+  const auto [at, is_there] = leaf.place(hash, key);
+  if (is_there) {
     auto& entry = leaf.slots[at].entry;
     state_hash_ -= entry.state_hash(hash);
     how(entry);
@@ -310,7 +320,7 @@ bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* drop
     link = &inner.children[way(hash, depth)];
   }
   auto& leaf = as_leaf(**link);
-  leaf.slots.erase(leaf.slots.begin() + static_cast<std::ptrdiff_t>(leaf.place(hash, key)));
+  leaf.slots.erase(leaf.slots.begin() + static_cast<std::ptrdiff_t>(leaf.place(hash, key).first));
   if (leaf.slots.empty() && link != &root_)
     link->reset();
   else if (leaf.slots.capacity() > 2 * leaf.slots.size() + leaf_entries / 2)
@@ -356,7 +366,7 @@ void trie_prefetch::run() {
     for (auto& [node, hash] : all)
       if (node && !node->is_leaf) {
         node = as_inner(*node).children[way(hash, depth)].get();
-        prefetch_bytes(node, sizeof(trie_branch));
+        prefetch_node(node, way(hash, std::min<std::size_t>(depth + 1, max_depth - 1)));
         descends = true;
       }
   for (const auto& [node, hash] : all)

@@ -38,19 +38,19 @@ std::string beyond(std::string_view words, std::uint64_t is, std::string_view op
 
 /// Reads a number behind `first` and the two bytes that end its line, and moves behind them. Returns 0 for all but
 /// numbers of one to seven digits that begin with 1 to 9.
-std::size_t small_number(const char*& at, const char* end, char first) {
+[[gnu::always_inline]] inline std::size_t small_number(const char*& at, const char* end, char first) {
   constexpr std::ptrdiff_t most_digits = 7;
-  if (at == end || *at != first)
+  const auto value = [](char digit) { return static_cast<std::size_t>(static_cast<unsigned char>(digit - '0')); };
+  if (end - at < 4 || *at != first || value(at[1]) - 1 > 8)
     return 0;
-  const auto* digit = at + 1;
-  const auto* stop = end - digit > most_digits ? digit + most_digits : end;
-  std::size_t number = 0;
-  for (; digit != stop && *digit >= '0' && *digit <= '9'; ++digit)
-    if (number = 10 * number + static_cast<std::size_t>(*digit - '0'); number == 0)
+  auto number = value(at[1]);
+  const auto* next = at + 2;
+  for (; *next != '\r'; ++next) { // Two bytes are left at `next`.
+    if (value(*next) > 9 || next - at > most_digits || end - next < 3)
       return 0;
-  if (end - digit < 2 || *digit != '\r')
-    return 0;
-  at = digit + 2;
+    number = 10 * number + value(*next);
+  }
+  at = next + 2;
   return number;
 }
 

@@ -20,7 +20,7 @@ inline void append_header(std::string& out, char type, std::int64_t number) {
   auto* end = std::to_chars(text + 1, text + sizeof text - 2, number).ptr;
   *end++ = '\r';
   *end++ = '\n';
-  out.append(text, end);
+  out.append(text, static_cast<std::size_t>(end - text));
 }
 
 inline void append_integer(std::string& out, std::int64_t value) {
@@ -48,9 +48,12 @@ inline void append_bulk(std::string& out, std::string_view bytes) {
     out.append(text, static_cast<std::size_t>(end - text));
     return;
   }
-  out.reserve(out.size() + bytes.size() + 26); // Otherwise the line's end could have megabytes moved.
+  if (const auto needed = out.size() + bytes.size() + 26; needed > out.capacity())
+    out.reserve(needed); // Otherwise the line's end could have megabytes moved.
   append_header(out, '$', static_cast<std::int64_t>(bytes.size()));
-  out.append(bytes).append("\r\n");
+  out.append(bytes);
+  out += '\r';
+  out += '\n';
 }
 
 /// A status line. `text` holds no line end.
