@@ -134,9 +134,9 @@ std::optional<dispatch_result> await_users(const connection_call& c) {
   if (c.row.has(no_auth))
     return deny(c, users_unknown);
   const auto why = connection.prepared.users_refused.value_or(refusal::no_leader);
-  return deny(c,
-              refusal_text(why == refusal::busy || why == refusal::stopped ? why : refusal::no_leader, false,
-                           connection.node.waits_for));
+  return deny(
+      c,
+      refusal_text(why == refusal::busy || why == refusal::stopped ? why : refusal::no_leader, false, connection.node));
 }
 
 std::string_view login_error(const node_state& node, const client_state& client) {

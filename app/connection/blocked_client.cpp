@@ -19,7 +19,7 @@ public:
     auto next = command_.step(*own, connection.node.now);
     connection.encoder.set_last_waiter(command_.who());
     if (next.refused)
-      next.reply = error_reply(refusal_text(*next.refused, true, connection.node.waits_for));
+      next.reply = error_reply(refusal_text(*next.refused, true, connection.node));
     if (!next.reply)
       return {.entry = std::move(next.entry)};
     connection.client.last_active = connection.node.now;

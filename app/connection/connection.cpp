@@ -236,7 +236,7 @@ void connection::receive_refusal(const operation_run& run, refusal why) {
     const auto sequence = run.first_sequence + i;
     const bool is_write = sequence != pipeline::preparation_sequence
         && state_.requests.replies().at(sequence).what == reply_queue::awaits::write;
-    auto text = refusal_text(why, is_write, state_.node.waits_for);
+    auto text = refusal_text(why, is_write, state_.node);
     if (is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once)
       text = once_uncertain;
     else if (is_write && why == refusal::uncertain && state_.node.level < 2)

@@ -23,10 +23,10 @@ void pipeline::close_if_cut_off(std::string_view error) {
     client_.is_closing = true;
 }
 
-bool pipeline::admit(std::size_t bytes, bool is_write) {
+bool pipeline::admit(std::size_t bytes) {
   const bool has_room = batcher_.has_room(bytes);
   if (!has_room)
-    reply_error(refusal_text(refusal::busy, is_write));
+    reply_error(gateway_busy_text);
   return has_room;
 }
 

@@ -70,7 +70,7 @@ public:
   /// Submits an entry whose answer nobody needs.
   void submit_unanswered(std::string_view entry);
   /// Returns whether the node has room for an operation of `bytes`. If not, the client gets the error.
-  [[nodiscard]] bool admit(std::size_t bytes, bool is_write);
+  [[nodiscard]] bool admit(std::size_t bytes);
 
   /// Gives a slot its reply, and sends all replies that are then in order.
   void complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared = {});
@@ -116,7 +116,7 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
   if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values))
     return admission::postponed;
   const auto bytes = plan.bytes + (client_.caching ? commands::author_bytes : 0);
-  if (!admit(bytes, !plan.is_read))
+  if (!admit(bytes))
     return admission::refused;
   const auto way = plan.is_read && entries_ == 0 ? operation::query : operation::command;
   // Release 0.1 does not know the request for a read index alone.

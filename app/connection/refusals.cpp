@@ -1,5 +1,6 @@
 #include "app/connection/refusals.hpp"
 
+#include "app/node/node_state.hpp"
 #include "app/protocol/reply.hpp"
 
 #include <algorithm>
@@ -9,8 +10,7 @@ namespace troupe::resp {
 std::string_view refusal_text(refusal why, bool is_write) {
   switch (why) {
   case refusal::no_leader: return "CLUSTERDOWN no leader is known; nothing was done, try again in a moment";
-  case refusal::busy:
-    return "BUSY too many operations are waiting, or disks are full; nothing was done, try again later";
+  case refusal::busy: return "BUSY too many operations are waiting; nothing was done, try again later";
   case refusal::too_large: return "ERR command is larger than an entry may be; nothing was done";
   case refusal::uncertain:
     return is_write ? "UNCERTAIN the outcome is not known: the write may have been carried out, may yet be, or may be "
@@ -25,7 +25,8 @@ std::string_view refusal_text(refusal why, bool is_write) {
 std::string level_error(const commands::command& row) {
   auto name = row.runs_in_store() ? "this command" : upper_case(row.name);
   std::replace(name.begin(), name.end(), '|', ' ');
-  return "ERR " + name + " is not served yet: not every node of the cluster runs a release that knows it; nothing was done";
+  return "ERR " + name
+      + " is not served yet: not every node of the cluster runs a release that knows it; nothing was done";
 }
 
 std::string error_reply(std::string_view text) {
@@ -34,10 +35,13 @@ std::string error_reply(std::string_view text) {
   return whole;
 }
 
-std::string refusal_text(refusal why, bool is_write, std::string_view waits_for) {
-  if (why != refusal::no_leader || waits_for.empty())
-    return std::string{refusal_text(why, is_write)};
-  return std::string{"CLUSTERDOWN the cluster is not founded yet: "}.append(waits_for).append("; nothing was done");
+std::string refusal_text(refusal why, bool is_write, const node_state& node) {
+  const auto& why_busy = is_write ? node.why_writes_are_busy : node.why_reads_are_busy;
+  if (why == refusal::busy && !why_busy.empty())
+    return "BUSY " + why_busy + "; nothing was done, try again later";
+  if (why == refusal::no_leader && !node.waits_for.empty())
+    return "CLUSTERDOWN the cluster is not founded yet: " + node.waits_for + "; nothing was done";
+  return std::string{refusal_text(why, is_write)};
 }
 
 } // namespace troupe::resp

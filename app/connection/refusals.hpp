@@ -10,12 +10,18 @@
 
 namespace troupe::resp {
 
+struct node_state;
+
+/// The error for an operation that the gateway has no room for.
+inline constexpr std::string_view gateway_busy_text = "BUSY too many operations wait at this node (--max-gathered, "
+                                                      "--max-unanswered); nothing was done, try again later";
+
 /// Returns the error for a refused operation: an error code, what is known, and what to do. Only writes get
 /// `UNCERTAIN`: a lost read has no effect and may be repeated.
 [[nodiscard]] std::string_view refusal_text(refusal why, bool is_write);
 
-/// Like the overload above. If the cluster is not founded yet, `waits_for` explains why there is no leader.
-[[nodiscard]] std::string refusal_text(refusal why, bool is_write, std::string_view waits_for);
+/// Like the overload above. It names the cause where `node` knows it: why the peer is busy, or not founded.
+[[nodiscard]] std::string refusal_text(refusal why, bool is_write, const node_state& node);
 
 /// Returns the error for a command that needs a higher feature level than the cluster has.
 [[nodiscard]] std::string level_error(const commands::command& row);

@@ -57,7 +57,7 @@ dispatch_result submit_piece(const connection_call& c, upload& value, std::size_
   if (const auto piece = value.step(is_paced, now)) {
     const auto key = position > 1 && c[1].size() <= most_upload_key_bytes ? c[1] : std::string_view{};
     const auto bytes = piece->count + key.size() + commands::upload_overhead_bytes;
-    if (!connection.requests.admit(bytes, true))
+    if (!connection.requests.admit(bytes))
       return dispatch_result::done();
     connection.requests.submit_preparation(operation::command, bytes, [&](std::string& out) {
       commands::append_piece(out, connection.encoder.last_upload(), key, c[position], piece->offset, piece->count);
@@ -88,7 +88,7 @@ dispatch_result submit_upload(const connection_call& c) {
   if (value->refused == refusal::uncertain)
     return c.error("CLUSTERDOWN the leader was lost while the large value was sent; nothing was done, try again");
   if (value->refused)
-    return c.error(refusal_text(*value->refused, true, connection.node.waits_for));
+    return c.error(refusal_text(*value->refused, true, connection.node));
   return value->is_sent() ? submit_uploaded_call(c, position) : submit_piece(c, *value, position);
 }
 

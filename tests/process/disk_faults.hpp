@@ -28,6 +28,8 @@ public:
     stall(node);
     std::ofstream{file(node, "stall-writes")} << "";
   }
+  /// Each sync takes this much longer.
+  void slow_down(peer_id node, std::chrono::milliseconds by) const { std::ofstream{file(node, "slow")} << by.count(); }
   /// Syncs fail.
   void fail(peer_id node) const { std::ofstream{file(node, "fail")} << ""; }
   /// One sync fails: the `count`th of the next process, from 1.
@@ -46,7 +48,7 @@ public:
   }
 
   void mend(peer_id node) const {
-    for (const auto* word : {"stall", "stall-writes", "fail", "fail-at", "full", "short"})
+    for (const auto* word : {"stall", "stall-writes", "slow", "fail", "fail-at", "full", "short"})
       std::filesystem::remove(file(node, word));
   }
 

@@ -3,6 +3,7 @@
 //
 //   /tmp/d.stall         while it exists, fdatasync and fsync do not return
 //   /tmp/d.stall-writes  while it exists, pwrite and pwritev do not return
+//   /tmp/d.slow          holds a number: each fdatasync and fsync takes that many milliseconds longer
 //   /tmp/d.fail          while it exists, fdatasync and fsync fail with EIO, and _exit takes half a second
 //   /tmp/d.fail-at       holds a number: that fdatasync or fsync of the process, counted from 1, fails with EIO
 //   /tmp/d.full          while it exists, pwrite and pwritev fail with ENOSPC
@@ -123,6 +124,8 @@ Call next(const char* name) {
 
 int sync(const char* name, int file) {
   wait_while("stall");
+  if (const auto delay_ms = control_file{"slow"}.number(); delay_ms > 0)
+    ::usleep(static_cast<useconds_t>(delay_ms * 1000));
   if (is_to_fail()) {
     errno = EIO;
     return -1;

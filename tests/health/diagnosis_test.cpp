@@ -1,0 +1,289 @@
+// Three health monitors exchange reports on a virtual clock, and each node's diagnosis is read.
+#include "actors/peer/latency_meter.hpp"
+#include "app/node/diagnosis.hpp"
+#include "app/node/health_monitor.hpp"
+
+#include <doctest/doctest.h>
+
+#include <set>
+
+namespace troupe::diagnosis_test {
+
+namespace {
+
+using namespace std::chrono_literals;
+using lines = std::vector<std::string>;
+
+struct virtual_node {
+  peer_state peer;
+  resp::health_monitor monitor;
+  std::int64_t clock_ahead = 0;
+  bool is_running = true;
+  bool is_of_old_release = false;
+  lines log;
+};
+
+/// Node 1 leads, and all have 100 entries.
+struct virtual_cluster {
+  virtual_cluster() {
+    for (const std::uint64_t id : {1, 2, 3}) {
+      auto& peer = nodes[id].peer;
+      peer.id = peer_id{id};
+      peer.is_leader = id == 1;
+      peer.role = id == 1 ? "leader" : "follower";
+      peer.term = term_number{4};
+      peer.leader = peer_id{1};
+      peer.last = peer.durable = peer.commit = peer.applied = log_index{100};
+      for (const std::uint64_t member : {1, 2, 3})
+        peer.members.push_back({peer_id{member}, member_role::voter, "host" + std::to_string(member) + ":7100", {}});
+      if (id != 1)
+        at(1).followers.push_back({peer.id, peer.last, true});
+    }
+    run(3s);
+  }
+
+  peer_state& at(std::uint64_t id) { return nodes[id].peer; }
+
+  void lose_leader() {
+    for (auto& [id, node] : nodes) {
+      node.peer.leader = nobody;
+      node.peer.role = "candidate";
+      node.peer.is_leader = false;
+      node.peer.followers.clear();
+    }
+  }
+
+  void set_sync(std::uint64_t id, duration took) {
+    for (int i = 0; i < 5; ++i)
+      at(id).sync_times.add(at(id).recent_sync = took);
+  }
+
+  bool is_up(std::uint64_t from, std::uint64_t to) {
+    return nodes[from].is_running && nodes[to].is_running && !cuts.contains({from, to});
+  }
+
+  /// Each node reports once a second. A report takes 10 ms.
+  void run(std::chrono::seconds span) {
+    for (const auto until = now + span; now < until; now += 970ms)
+      for (auto& [id, node] : nodes) {
+        inbound_links inbound;
+        for (const auto& [other, its] : nodes)
+          if (other != id) {
+            node.monitor.note(link_traffic{peer_id{other}, is_up(id, other), 1, 1, 1, 7s});
+            inbound.members[peer_id{other}] = {is_up(other, id), its.is_of_old_release, 7s};
+          }
+        node.monitor.note(inbound);
+        const auto out = node.monitor.step(node.peer, now.time_since_epoch() / 1us + node.clock_ahead, now);
+        for (const auto& line : out.lines)
+          node.log.push_back(line.text);
+        now += 10ms;
+        for (auto& [other, its] : nodes)
+          if (other != id && is_up(id, other) && !node.is_of_old_release)
+            its.monitor.note(health_frame{out.report, peer_id{id}}, now);
+      }
+  }
+
+  resp::diagnosis seen_by(std::uint64_t id) { return {at(id), *nodes[id].monitor.records(now)}; }
+
+  /// Returns the texts of the problems, a line each.
+  std::string problems(std::uint64_t id) {
+    const auto found = seen_by(id);
+    std::string all;
+    for (const auto& each : found.problems()) {
+      CHECK(!each.remedy.empty());
+      all += (all.empty() ? "" : "\n") + each.text;
+    }
+    return all;
+  }
+
+  std::map<std::uint64_t, virtual_node> nodes;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> cuts; ///< The first cannot dial the second.
+  instant now{1h};
+};
+
+} // namespace
+
+TEST_CASE("A healthy cluster has no problems, and a follower knows each member's role and lag") {
+  virtual_cluster three;
+  three.at(1).followers[1].match = log_index{93};
+  three.run(2s);
+  for (const std::uint64_t id : {1, 2, 3})
+    CHECK(three.problems(id).empty());
+  const auto members = three.seen_by(2).members();
+  CHECK(members[0].role == "leader");
+  CHECK(members[2].role == "follower");
+  CHECK(members[0].lag == 0U);
+  CHECK(members[2].lag == 7U);
+  three.run(5s);
+  CHECK(three.problems(2) == "node 3 lags: it has been behind for 7 s, and lacks 7 entries");
+}
+
+TEST_CASE("A follower that trails a growing log does not lag") {
+  virtual_cluster three;
+  for (int i = 0; i < 20; ++i) {
+    auto& leader = three.at(1);
+    leader.followers[0].match = leader.followers[1].match = leader.commit;
+    leader.commit = leader.last = leader.last + 1'000'000;
+    three.run(1s);
+    CHECK(three.problems(1).empty());
+  }
+}
+
+TEST_CASE("A stopped node is unreachable, and its old numbers are not shown") {
+  virtual_cluster three;
+  three.nodes[3].is_running = false;
+  for (int i = 0; i < 10; ++i) {
+    three.run(1s);
+    CHECK(three.problems(2) == "node 3 is unreachable: no contact for 7 s");
+  }
+  const auto stopped = three.seen_by(2).members()[2];
+  CHECK(stopped.role == "unknown");
+  CHECK(!stopped.report);
+  CHECK(!stopped.release.empty());
+}
+
+TEST_CASE("The diagnosis names why there is no leader") {
+  virtual_cluster three;
+  three.lose_leader();
+  std::string expected;
+  SUBCASE("an election") {
+    expected = "no leader yet: enough voters are connected";
+  }
+  SUBCASE("two nodes are down") {
+    three.nodes[2].is_running = three.nodes[3].is_running = false;
+    expected = "no quorum: a leader needs 2 of 3 voters, and node 1 is cut off from nodes 2 and 3\n";
+  }
+  SUBCASE("a learner does not count") {
+    three.at(1).members[1].role = member_role::learner;
+    three.nodes[3].is_running = false;
+    expected = "no quorum: a leader needs 2 of 2 voters, and node 1 is cut off from node 3\n";
+  }
+  SUBCASE("a damaged log and a hanging disk") {
+    three.at(2).has_say = false;
+    three.at(3).sync_pending_for = 9s;
+    expected = "no quorum: a leader needs 2 of 3 voters, and nodes 2 and 3 cannot vote\n"
+               "node 2 cannot vote: its log was damaged\n"
+               "the disk of node 3 hangs: a sync has not finished for 9 s";
+  }
+  SUBCASE("only this node lacks the leader") {
+    three.at(2).leader = three.at(3).leader = peer_id{3};
+    three.cuts = {{1, 3}, {3, 1}};
+    expected = "node 1 has no leader: it is cut off from node 3, which leads the others\n"
+               "partition: nodes 1 and 3 are running, but cannot reach each other";
+  }
+  SUBCASE("the cluster is not founded") {
+    three.at(1).waits_for = "no answer yet from node 3";
+    expected = "the cluster is not founded yet: no answer yet from node 3";
+  }
+  three.run(5s);
+  CHECK(three.problems(1).substr(0, expected.size()) == expected);
+}
+
+TEST_CASE("All nodes name a one-way partition alike, but not a link that is just reconnecting") {
+  virtual_cluster three;
+  three.cuts = {{2, 3}};
+  three.run(2s);
+  for (const std::uint64_t id : {1, 2, 3})
+    CHECK(three.problems(id).empty());
+  three.run(3s);
+  for (const std::uint64_t id : {1, 2, 3})
+    CHECK(three.problems(id) == "one-way partition: node 2 cannot reach node 3, but node 3 reaches node 2");
+}
+
+TEST_CASE("A node whose clock is wrong sees itself as off, and not the others") {
+  virtual_cluster three;
+  three.nodes[2].clock_ahead = -300'000;
+  three.run(3s);
+  for (const std::uint64_t id : {1, 2, 3}) {
+    const auto members = three.seen_by(id).members();
+    CHECK(members[0].clock_offset == 0);
+    CHECK(members[1].clock_offset == -300'000);
+    CHECK(members[2].clock_offset == 0);
+  }
+}
+
+TEST_CASE("A slow disk is logged once at its node and at the leader, and so is its recovery") {
+  virtual_cluster three;
+  for (const auto took : {300ms, 90ms, 110ms, 2ms}) {
+    three.set_sync(2, took);
+    three.run(3s);
+    CHECK(three.problems(3).starts_with("the disk of node 2 is slow") == (took >= 100ms));
+  }
+  const lines expected{"event=disk_slow node=2 sync_ms=300", "event=disk_recovered node=2 sync_ms=2"};
+  CHECK(three.nodes[1].log == expected);
+  CHECK(three.nodes[2].log == expected);
+  CHECK(three.nodes[3].log.empty());
+}
+
+TEST_CASE("Syncs of long ago make no disk slow") {
+  virtual_cluster three;
+  three.set_sync(2, 300ms);
+  three.at(2).since_last_sync = 2min;
+  three.run(2s);
+  CHECK(three.problems(1).empty());
+}
+
+TEST_CASE("A write that waits for room is no hanging disk, and only disks that stop writes are the cause of BUSY") {
+  virtual_cluster three;
+  three.at(2).sync_pending_for = 9s;
+  three.at(1).full_disks = three.at(2).full_disks = {peer_id{2}};
+  three.run(2s);
+  CHECK(three.problems(3) == "the disk of node 2 is full");
+  CHECK(three.nodes[1].log == lines{"event=follower_disk_full node=2"});
+  CHECK(three.seen_by(1).why_busy(true) == "too many writes wait to be committed and applied (--max-uncommitted)");
+  CHECK(three.seen_by(3).why_busy(true) == "too many writes wait for the leader, node 1");
+  three.at(1).full_disks.emplace_back(3);
+  three.at(1).lacks_room = true;
+  three.run(2s);
+  CHECK(three.seen_by(3).why_busy(true) == "the disks of nodes 2 and 3 are full");
+  CHECK(three.seen_by(3).why_busy(false) == "too many reads wait for the leader, node 1");
+}
+
+TEST_CASE("A member of release 0.2 sends no reports, and is no problem") {
+  virtual_cluster three;
+  three.nodes[3].is_of_old_release = true;
+  three.run(10s);
+  CHECK(three.problems(2).empty());
+  const auto old = three.seen_by(2).members()[2];
+  CHECK(old.release == "0.2 or older");
+  CHECK(old.role == "follower");
+  CHECK(old.lag == 0U);
+}
+
+TEST_CASE("A report survives the wire without its control characters, and a cut one is refused") {
+  resp::health_report report;
+  report.release = "0.3\033[2J";
+  report.disk_free_bytes = 77;
+  report.clock_errors = {{peer_id{2}, -5}};
+  report.links = {{peer_id{2}, true, false, 3s, 4, 5, "refused", 6}};
+  report.followers = {{peer_id{2}, log_index{9}, true, 1s}};
+  const auto bytes = encode(report);
+  const auto read = resp::decode_health_report(bytes + "members of a later release");
+  REQUIRE(read);
+  report.release = "0.3?[2J";
+  CHECK(encode(*read) == encode(report));
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    CHECK(!resp::decode_health_report(bytes.substr(0, size)));
+}
+
+TEST_CASE("The meter counts each batch that a leader commits, and one slow sync is not the recent time") {
+  latency_meter meter;
+  const instant start{1h};
+  meter.note_log(false, log_index{5}, log_index{0}, start);
+  meter.note_log(true, log_index{9}, log_index{5}, start);
+  meter.note_log(true, log_index{20}, log_index{5}, start + 1ms);
+  meter.note_log(true, log_index{30}, log_index{20}, start + 2ms);
+  meter.note_log(false, log_index{30}, log_index{30}, start + 9s);
+  for (const auto took : {900ms, 900ms, 1ms, 2ms, 9000ms, 3ms, 4ms})
+    meter.note_sync(start, start + took);
+  peer_state state;
+  meter.describe(state, start + 10ms);
+  CHECK(state.commit_times.count() == 2);
+  CHECK(state.commit_times.sum == 3ms);
+  CHECK(state.commit_times.counts[4] == 1); // Up to and including 1 ms.
+  CHECK(state.sync_times.counts.back() == 1);
+  CHECK(state.recent_sync == 3ms);
+  CHECK(state.since_last_sync == 6ms);
+}
+
+} // namespace troupe::diagnosis_test
