@@ -87,11 +87,12 @@ std::vector<std::string> demo_cluster::flags(const member& of) const {
 }
 
 std::optional<std::string> demo_cluster::launch(member& one) {
-  // What the environment says of heartbeats and bounds is for the nodes; these two are not.
+  // What the environment says of heartbeats and bounds is for the nodes; these are not.
   std::string why;
   one.connection.close();
   one.process.reset();
-  one.process = child_process::start(program_, flags(one), one.log, {"TROUPE_CONFIG", "TROUPE_LISTEN"}, why);
+  one.process = child_process::start(program_, flags(one), one.log,
+                                     {"TROUPE_CONFIG", "TROUPE_LISTEN", "TROUPE_LOG_FORMAT", "TROUPE_UNIX_SOCKET"}, why);
   if (one.process)
     return std::nullopt;
   return "node " + std::to_string(one.id.value()) + " cannot be started: " + why;

@@ -6,6 +6,7 @@
 #include "app/cli/demo_command.hpp"
 #include "app/cli/log_command.hpp"
 #include "app/cli/members/member_command.hpp"
+#include "app/cli/node/node_log.hpp"
 #include "app/cli/node_command.hpp"
 #include "app/cli/options/parse.hpp"
 #include "app/cli/recover/recover_command.hpp"
@@ -19,12 +20,28 @@
 
 using namespace troupe;
 
+namespace {
+
+/// Parses the command line, and then prints the warnings: only then is a node's log format known.
+std::variant<program_options, early_end> parse_and_warn(const std::vector<std::string>& arguments) {
+  std::vector<std::string> warnings;
+  auto world = real_surroundings();
+  world.warn = [&](const std::string& line) { warnings.push_back(line); };
+  auto parsed = parse_command_line(arguments, world);
+  const auto* node = std::get_if<node_settings>(std::get_if<program_options>(&parsed));
+  for (const auto& each : warnings)
+    write_message(node != nullptr ? node->logs_as : log_format::text, "warning", each);
+  return parsed;
+}
+
+} // namespace
+
 int main(int argc, char** argv) {
   // A client that hangs up must not end a node.
   std::signal(SIGPIPE, SIG_IGN);
   tls::count_memory();
   const std::vector<std::string> arguments{argv + 1, argv + argc};
-  auto parsed = parse_command_line(arguments, real_surroundings());
+  auto parsed = parse_and_warn(arguments);
   if (auto end = std::get_if<early_end>(&parsed)) {
     (end->code == exit_code::ok ? std::cout : std::cerr) << end->text << std::flush;
     return static_cast<int>(end->code);

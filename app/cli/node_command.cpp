@@ -1,6 +1,5 @@
 #include "app/cli/node_command.hpp"
 
-#include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/event_loop.hpp"
 #include "actors/peer/handover.hpp"
@@ -9,14 +8,14 @@
 #include "app/scripts/lua_engine.hpp"
 #include "app/store/store.hpp"
 #include "app/cli/members/joining.hpp"
-#include "app/cli/options/reload.hpp"
-#include "app/cli/output_files.hpp"
+#include "app/cli/node/node_log.hpp"
+#include "app/cli/node/pod.hpp"
+#include "app/cli/node/reloader.hpp"
 #include "app/server/gateway.hpp"
 #include "app/cli/stop_signals.hpp"
 #include "persistence/errors.hpp"
 
 #include <spdlog/async.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
 #include <poll.h>
@@ -28,7 +27,6 @@
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
-#include <iostream>
 #include <random>
 #include <stdexcept>
 #include <vector>
@@ -37,37 +35,12 @@ namespace troupe {
 
 namespace {
 
-constexpr std::size_t log_queue_lines = 8192;
 // Files of the log, links, CAF's own: far more than they are.
 constexpr std::uint64_t other_descriptors = 128;
 // What a last word and the log's last lines may take.
 constexpr unsigned last_seconds = 3;
 // What clients and peers may take to hear of the end.
 constexpr auto farewell = std::chrono::seconds{1};
-
-// Logging never blocks Raft: lines wait in a queue for a thread that writes them, and if that one is slower, the oldest
-// are overwritten.
-void set_up_logging(const std::string& level) {
-  spdlog::init_thread_pool(log_queue_lines, 1);
-  auto logger =
-      std::make_shared<spdlog::async_logger>("troupe", std::make_shared<spdlog::sinks::stderr_sink_mt>(),
-                                             spdlog::thread_pool(), spdlog::async_overflow_policy::overrun_oldest);
-  logger->set_pattern("time=%Y-%m-%dT%H:%M:%S.%fZ level=%l %v", spdlog::pattern_time_type::utc);
-  logger->set_level(spdlog::level::from_str(level));
-  log_to(std::move(logger));
-}
-
-// `level` is one of redis.log's, from LOG_DEBUG to LOG_WARNING.
-void log_for_script(int level, std::string_view text) {
-  const auto weight = level < 2 ? spdlog::level::debug : level == 2 ? spdlog::level::info : spdlog::level::warn;
-  logs().log(weight, "event=script_log text={}", in_log_quotes(text.substr(0, 4096)));
-}
-
-// The last line on stderr. Written past the queue of the log: nothing may come between it and the end.
-void say_last(const std::string& words) {
-  auto line = "troupe node: " + words + '\n';
-  [[maybe_unused]] auto written = ::write(STDERR_FILENO, line.data(), line.size());
-}
 
 template <exit_code code>
 void exit_now(int) {
@@ -83,33 +56,33 @@ void end_soon() {
 
 // Ends the process from whatever thread has found that the node cannot go on. Nothing is cleaned up: what was promised
 // is on the disk, and everything else is better left unsaid.
-[[noreturn]] void end_at_once(const node_end& end) {
+[[noreturn]] void end_at_once(const node_end& end, log_format format) {
   const bool bad_data = end.why == node_end::reason::bad_data;
   bad_data ? end_soon<exit_code::bad_data>() : end_soon<exit_code::failed>();
   // The log's thread writes through this stream, so it can add no line now. The lock is never given back, and the alarm
   // bounds the wait for it.
   ::flockfile(stderr);
-  say_last(end.words);
+  write_message(format, "critical", "troupe node: " + end.words);
   ::_exit(static_cast<int>(bad_data ? exit_code::bad_data : exit_code::failed));
 }
 
 // A removed node answers its clients first: the main thread, which waits for signals, does that.
-void end_node(const node_end& end) {
+void end_node(const node_end& end, log_format format) {
   if (!end.is_removed)
-    end_at_once(end);
+    end_at_once(end, format);
   ::kill(::getpid(), SIGUSR1);
 }
 
 // Ends a process whose node has stopped. Its actors are not taken down one by one: whatever was promised is on the disk,
 // and one of them may wait for a disk that hangs.
-[[noreturn]] void leave(bool is_removed) {
+[[noreturn]] void leave(bool is_removed, log_format format) {
   is_removed ? end_soon<exit_code::bad_data>() : end_soon<exit_code::ok>();
   // Not spdlog::shutdown: actors that are still ending may log, and would find no logger. Nor can an asynchronous
   // logger be asked to wait for its last line.
   while (spdlog::thread_pool()->queue_size() > 0)
     ::poll(nullptr, 0, 1);
   if (is_removed)
-    end_at_once({node_end::reason::bad_data, removed_from_cluster});
+    end_at_once({node_end::reason::bad_data, removed_from_cluster}, format);
   ::_exit(static_cast<int>(exit_code::ok));
 }
 
@@ -226,6 +199,8 @@ node_options options_of(const node_settings& settings) {
 resp::gateway_options gateway_options_of(const node_settings& settings, std::uint64_t max_clients) {
   resp::gateway_options options;
   options.listen = settings.client;
+  options.unix_socket = settings.unix_socket;
+  options.unix_socket_mode = settings.unix_socket_mode;
   options.insecure = settings.insecure;
   options.tls = settings.tls_clients;
   options.tls_of_nodes = settings.tls;
@@ -248,6 +223,8 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.settings = {{"requirepass", settings.client_password},
                       {"enable-debug-command", settings.debug_command},
                       {"maxmemory", std::to_string(settings.max_memory)},
+                      {"unixsocket", settings.unix_socket},
+                      {"unixsocketperm", fmt::format("{:o}", settings.unix_socket.empty() ? 0 : settings.unix_socket_mode)},
                       {"dir", settings.data_directory}};
   std::random_device dice;
   constexpr std::string_view digits = "0123456789abcdef";
@@ -256,49 +233,25 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   return options;
 }
 
-std::string listed(const std::vector<std::string>& words) {
-  std::string all;
-  for (const auto& each : words)
-    all += (all.empty() ? "" : ",") + each;
-  return all.empty() ? "none" : in_log_quotes(all);
-}
-
-// What SIGHUP asks for. A configuration that is wrong changes nothing; the log is opened anew all the same.
-void reload(node_settings& settings, const configuration_reader& read_again, const output_files& outputs) {
-  const auto logs_now = outputs.reopen();
-  const auto read = read_again();
-  const auto* options = std::get_if<program_options>(&read);
-  if (options == nullptr) {
-    logs().error("event=reload_refused reopened={} not_reopened={} why={}", listed(logs_now.paths),
-                 listed(logs_now.wrong), listed(std::get<early_end>(read).wrong));
-    return;
-  }
-  const auto change = take_over(settings, std::get<node_settings>(*options));
-  const auto level = spdlog::level::from_str(settings.log_level);
-  logs().set_level(std::min(level, logs().level())); // The line that says so is for both levels.
-  logs().info("event=reloaded reopened={} not_reopened={} taken={} needs_restart={} log_level={}",
-              listed(logs_now.paths), listed(logs_now.wrong), listed(change.taken), listed(change.needs_restart),
-              settings.log_level);
-  logs().set_level(level);
-}
-
-// The files are read here, beside the event loop. If one is wrong, all stays as it was.
-void reload_certificates(const node_settings& settings, const running_node& node, const resp::gateway_actor& gateway) {
-  try {
-    const auto loaded = credentials_of(settings);
-    if (!loaded)
-      return;
-    caf::anon_send(node.acceptor(), credentials_reloaded{loaded});
-    caf::anon_send(gateway, credentials_reloaded{loaded});
-    logs().info("event=certificates_reloaded expires={}", in_log_quotes(tls::date_of(loaded->expires_at())));
-  } catch (const tls_error& wrong) {
-    logs().error("event=certificates_refused why={}", in_log_quotes(wrong.what()));
+// Returns the signal that ends the node. A pod with a new ticket ends as by SIGTERM: its next start uses the ticket.
+stop_signals::arrival await_stop(const node_settings& settings, stop_signals& signals, reloader& files,
+                                 const reloader::certificate_renewal& renew) {
+  while (true) {
+    const bool watches_files = settings.is_pod || !settings.certificates.certificate.empty();
+    const auto signal = watches_files ? signals.wait(std::chrono::seconds{1}) : signals.wait();
+    if (signal && signal->number != SIGHUP)
+      return *signal;
+    signal ? files.reload(renew) : files.check_certificates(renew);
+    if (settings.is_pod && has_new_ticket(settings)) {
+      logs().info("event=new_ticket why=\"the node stops, and joins with this ticket at its next start\"");
+      return {SIGTERM, static_cast<std::uint32_t>(::getpid())};
+    }
   }
 }
 
 // Serves until a signal comes, and ends the process. Throws what `running_node` throws.
-[[noreturn]] void serve(node_settings& settings, std::uint64_t max_clients, stop_signals& stop,
-                        const configuration_reader& read_again, const output_files& outputs) {
+[[noreturn]] void serve(const node_settings& settings, std::uint64_t max_clients, stop_signals& stop,
+                        reloader& changes) {
   node_system_config config;
   caf::put(config.content, std::string{event_loop::io_setting}, settings.io);
   auto files = real_file_system(); // Outlives every actor that writes.
@@ -310,7 +263,8 @@ void reload_certificates(const node_settings& settings, const running_node& node
   const auto scripts = scripts::make_lua_engine(resp::all_commands(), {.replica = statistics, .log = log_for_script});
   const auto store = std::make_shared<kv::store>(kv::store_listeners{
       .statistics = statistics, .notify = resp::notifier_of(relay), .shares_values = true, .scripts = scripts});
-  running_node node{system, *files, options, store, end_node};
+  const auto on_end = [format = settings.logs_as](const node_end& end) { end_node(end, format); };
+  running_node node{system, *files, options, store, on_end};
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;
   for_clients.links = node.acceptor();
@@ -322,13 +276,16 @@ void reload_certificates(const node_settings& settings, const running_node& node
   auto& listening = std::get<resp::open_gateway>(opened);
   node.tell_founding_to(caf::actor_cast<founding_watcher>(listening.gateway));
   caf::anon_send(relay, resp::listen_to_replica{caf::actor_cast<resp::replica_listener>(listening.gateway)});
-  std::cout << "ready id=" << settings.id.value() << " client=" << to_string(listening.bound)
-            << " peer=" << to_string(node.bound()) << std::endl;
-  auto signal = stop.wait();
-  for (; signal.number == SIGHUP; signal = stop.wait()) {
-    reload(settings, read_again, outputs);
-    reload_certificates(settings, node, listening.gateway);
-  }
+  print_ready(settings.logs_as, "id=" + std::to_string(settings.id.value()) + " client=" + to_string(listening.bound)
+                                    + " peer=" + to_string(node.bound()));
+  const auto signal = await_stop(settings, stop, changes, [&] {
+    auto loaded = credentials_of(settings);
+    if (loaded) {
+      caf::anon_send(node.acceptor(), credentials_reloaded{loaded});
+      caf::anon_send(listening.gateway, credentials_reloaded{loaded});
+    }
+    return loaded;
+  });
   const bool is_removed = signal.number == SIGUSR1 && signal.sender == static_cast<std::uint32_t>(::getpid());
   if (!is_removed)
     logs().info("event=stopping signal={} sender={}", signal.number, signal.sender);
@@ -344,19 +301,21 @@ void reload_certificates(const node_settings& settings, const running_node& node
   caf::anon_send_exit(gateway, caf::exit_reason::user_shutdown);
   node.stop();
   await_end(system, {gateway, peer});
-  leave(is_removed);
+  leave(is_removed, settings.logs_as);
 }
 
 } // namespace
 
 exit_code run_node(node_settings settings, const configuration_reader& read_again) {
   stop_signals stop{SIGHUP, SIGUSR1};
-  const output_files outputs;
-  set_up_logging(settings.log_level);
+  reloader changes{settings, read_again};
+  set_up_logging(settings);
   auto code = exit_code::failed;
   std::string words;
   try {
-    serve(settings, make_room_for_clients(settings.max_clients), stop, read_again, outputs);
+    if (settings.is_pod && !prepare_pod(settings, stop))
+      leave(false, settings.logs_as);
+    serve(settings, make_room_for_clients(settings.max_clients), stop, changes);
   } catch (const storage_error& fault) {
     code = exit_code::bad_data;
     words = fault.what();
@@ -370,7 +329,7 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
     words = fault.what();
   }
   spdlog::shutdown();
-  say_last(words);
+  write_message(settings.logs_as, "critical", "troupe node: " + words);
   return code;
 }
 

@@ -40,10 +40,10 @@ std::optional<stop_signals::arrival> stop_signals::take() {
   return arrival{static_cast<int>(taken.ssi_signo), taken.ssi_pid};
 }
 
-bool stop_signals::wait_for(duration timeout) {
+std::optional<stop_signals::arrival> stop_signals::wait(duration timeout) {
   pollfd watched{descriptor_, POLLIN, 0};
   ::poll(&watched, 1, static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(timeout).count()));
-  return take().has_value();
+  return take();
 }
 
 stop_signals::arrival stop_signals::wait() {

@@ -30,8 +30,11 @@ public:
   /// Waits until a signal comes.
   arrival wait();
 
-  /// Waits until a signal comes or `timeout` has passed; true if one came.
-  [[nodiscard]] bool wait_for(duration timeout);
+  /// Waits until a signal comes or `timeout` has passed.
+  [[nodiscard]] std::optional<arrival> wait(duration timeout);
+
+  /// The same; true if one came.
+  [[nodiscard]] bool wait_for(duration timeout) { return wait(timeout).has_value(); }
 
   /// Gives SIGINT and SIGTERM their usual effect back: the next one ends the process. Others stay blocked.
   void let_go();

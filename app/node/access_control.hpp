@@ -19,6 +19,7 @@ namespace troupe::resp {
 struct client_origin {
   bool is_loopback = true;
   bool has_certificate = false; ///< TLS has verified a client certificate.
+  bool is_unix_socket = false;
 };
 
 /// The user that a connection is logged in as.

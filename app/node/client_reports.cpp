@@ -51,6 +51,7 @@ std::string describe_client(const node_state& node, const client_state& client) 
   flags += client.caching ? "t" : "";
   flags += client.caching && client.caching->is_broken ? "R" : "";
   flags += client.caching && client.caching->mode().is_broadcast ? "B" : "";
+  flags += who.origin.is_unix_socket ? "U" : "";
   flags += client.no_evict ? "e" : "";
   auto text = "id=" + std::to_string(who.id) + " addr=" + who.address + " laddr=" + who.local_address;
   text += " fd=" + std::to_string(who.id) + " name=" + client.name + " age=" + seconds_since(who.since);
@@ -74,8 +75,9 @@ std::string describe_client(const node_state& node, const client_state& client) 
 std::string monitor_line(const node_state& node, const client_state& client, command_words arguments) {
   const auto now = node.unix_microseconds;
   const auto fraction = std::to_string(1'000'000 + now % 1'000'000).substr(1);
+  const auto& address = client.who.address;
   auto line = "+" + std::to_string(now / 1'000'000) + "." + fraction + " [" + std::to_string(client.database) + " "
-      + client.who.address + "]";
+      + (client.who.origin.is_unix_socket ? "unix:" + address.substr(0, address.rfind(':')) : address) + "]";
   const auto shown = without_secrets(node.table, arguments);
   std::size_t count = 0;
   for (; count < shown.size() && line.size() < most_monitor_bytes; ++count) {

@@ -6,6 +6,7 @@
 #include "actors/loop/loop_actor.hpp"
 #include "app/node/process_memory.hpp"
 #include "app/server/server.hpp"
+#include "app/server/unix_socket.hpp"
 
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -34,7 +35,7 @@ struct line {
   std::uint64_t client = 0;
   stream* socket = nullptr;
   bool has_spoken = false;
-  bool has_tls = false; ///< Or may still turn out to have it.
+  bool has_tls = false; ///< Or may still turn out to have it, or needs none on the Unix socket.
   bool lingering = false; ///< Its last word is out, and no more can be said.
 };
 
@@ -101,6 +102,8 @@ private:
     lines_.clear(); // Their sockets are closed with this actor.
     for (const int socket : sockets_)
       ::close(socket);
+    if (!options_.unix_socket.empty())
+      ::unlink(options_.unix_socket.c_str());
     peer_ = nullptr;
   }
 
@@ -141,8 +144,16 @@ private:
       ++server_.node().traffic.refused_connections;
       return from.close();
     }
-    notice_vanished(from.descriptor(), options_.vanished_after);
     const auto full = server_.size() >= most_clients();
+    !options_.unix_socket.empty() && is_unix_socket(from.descriptor()) ? add_unix_client(from) : add_tcp_client(from);
+    if (!full)
+      return;
+    ++server_.node().traffic.refused_connections;
+    run(event::dismiss{last_client_, "ERR max number of clients reached"});
+  }
+
+  void add_tcp_client(stream& from) {
+    notice_vanished(from.descriptor(), options_.vanished_after);
     const auto address = other_end_of(from.descriptor());
     lines_.emplace(from.id(), line{++last_client_, &from, false, options_.tls != tls_mode::off});
     tls_lines_ += options_.tls != tls_mode::off ? 1 : 0;
@@ -151,10 +162,14 @@ private:
       from.start_tls(options_.credentials, options_.clients);
       delayed_send(this, handshake_deadline, handshake_due{from.id()});
     }
-    if (!full)
-      return;
-    ++server_.node().traffic.refused_connections;
-    run(event::dismiss{last_client_, "ERR max number of clients reached"});
+  }
+
+  /// As in Redis, such a client counts as loopback, uses no TLS, and has the address `PATH:0`.
+  void add_unix_client(stream& from) {
+    lines_.emplace(from.id(), line{.client = ++last_client_, .socket = &from, .has_spoken = true, .has_tls = true});
+    ++tls_lines_;
+    const auto address = options_.unix_socket + ":0";
+    run(event::connected{{last_client_, address, address, now(), {.is_unix_socket = true}}, from.id()});
   }
 
   void hear(stream& from, std::string_view bytes) override {
@@ -468,7 +483,15 @@ std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system,
   auto listening = listen_on(options.listen);
   if (auto* words = std::get_if<std::string>(&listening))
     return std::move(*words);
-  const auto& opened = std::get<listening_sockets>(listening);
+  auto& opened = std::get<listening_sockets>(listening);
+  if (!options.unix_socket.empty()) {
+    auto local = listen_on_unix_socket(options.unix_socket, options.unix_socket_mode);
+    if (auto* words = std::get_if<std::string>(&local)) {
+      std::ranges::for_each(opened.sockets, ::close);
+      return std::move(*words);
+    }
+    opened.sockets.push_back(std::get<int>(local));
+  }
   const auto bound = endpoint{options.listen.host, opened.port};
   auto handle = spawn_on_loop<gateway>(system, peer, options, bound, opened.sockets);
   return open_gateway{std::move(handle), bound};

@@ -27,6 +27,8 @@ namespace troupe::resp {
 struct gateway_options {
   endpoint listen;       ///< Port 0: any free one.
   bool insecure = false; ///< Turns protected mode off: other machines need neither password nor certificate.
+  std::string unix_socket; ///< A path at which it listens, too, and which it removes at its end. May be empty.
+  unsigned unix_socket_mode = 0600;
   tls_mode tls = tls_mode::off;
   tls_mode tls_of_nodes = tls_mode::off; ///< For INFO.
   tls::shared_credentials credentials;   ///< Not null, unless `tls` is off.

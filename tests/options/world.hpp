@@ -42,7 +42,8 @@ struct made_up_world {
               auto found = homes.find(user);
               return found == homes.end() ? std::nullopt : std::optional{found->second};
             },
-            [](const std::string&) { return std::optional<std::string>{}; }};
+            [](const std::string&) { return std::optional<std::string>{}; },
+            "troupe-1"};
   }
 
   [[nodiscard]] std::variant<program_options, early_end> run(const std::vector<std::string>& arguments) const {
@@ -56,6 +57,8 @@ struct made_up_world {
       {"peers", {"1=127.0.0.1:1", "1=127.0.0.1:2", "1=[::1]:3"}},
       {"election-timeout", {"301ms..900ms", "302ms..900ms", "303ms..900ms"}},
       {"log-level", {"debug", "warn", "trace"}},
+      {"log-format", {"json", "text", "json"}},
+      {"unix-socket-mode", {"660", "666", "770"}},
       {"output", {"json", "table", "json"}},
       {"tls", {"off", "allow", "require"}},
       {"tls-clients", {"off", "allow", "require"}},

@@ -5,5 +5,7 @@ function(troupe_packaging_test file name)
                        SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 endfunction()
 
+troupe_packaging_test(kubernetes_test.py "the StatefulSet starts, renews certificates, replaces a volume and grows")
 troupe_packaging_test(tarball_test.py "the tarball serves without further libraries, and has their licences")
 troupe_packaging_test(manuals_test.py "man pages and completions have every command and flag")
+troupe_packaging_test(node_test.py "the JSON log, the Unix socket, and TLS files that change")

@@ -2,9 +2,9 @@
 
 #include "actors/client/resp_client.hpp"
 #include "actors/members/remedies.hpp"
+#include "app/cli/node/node_log.hpp"
 #include "persistence/data_directory.hpp"
 
-#include <iostream>
 #include <thread>
 
 namespace troupe {
@@ -41,13 +41,16 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
   }
   // A node's certificate is no client's. The members still check it, and the ticket, on their own ports.
   if (client.trouble().starts_with("TLS: the other end refuses")) {
-    std::cerr << "troupe node: --join " << to_string(at)
-              << " does not accept this node's certificate from a client; calling the members that the ticket names\n";
+    write_message(
+        node.logs_as, "info",
+        "troupe node: --join " + to_string(at)
+            + " does not accept this node's certificate from a client; calling the members that the ticket names");
     return ticket;
   }
   if (node.client_password.empty() && client.call({"PING"}, 1s).is_error("NOAUTH"))
-    std::cerr << "troupe node: warning: " << to_string(at)
-              << " wants a password, and this node has none of its own; give it the same --password-file\n";
+    write_message(node.logs_as, "warning",
+                  "troupe node: warning: " + to_string(at)
+                      + " wants a password, and this node has none of its own; give it the same --password-file");
   if (const auto checked = parse_ticket(answer.text);
       checked && checked->id == ticket.id && checked->members.cluster_id == ticket.members.cluster_id)
     return *checked;

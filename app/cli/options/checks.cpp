@@ -1,5 +1,6 @@
 #include "app/cli/options/checks.hpp"
 
+#include "app/cli/options/shown.hpp"
 #include "app/cli/options/units.hpp"
 
 #include <algorithm>
@@ -103,6 +104,27 @@ void derive_idle_heartbeat(timing& times, std::vector<resolved_value>& values) {
 }
 
 } // namespace
+
+problem complete_by_host_name(node_settings& node, std::vector<resolved_value>& values, const std::string& host_name) {
+  if (!node.is_pod)
+    return std::nullopt;
+  const auto label = host_name.substr(0, host_name.find('.'));
+  const auto dash = label.rfind('-');
+  const auto ordinal = dash == std::string::npos ? std::nullopt : parse_count(label.substr(dash + 1));
+  const auto place = "stateful-set: the host name " + shown(host_name);
+  if (!ordinal)
+    return place + " does not end in an ordinal, as troupe-0 does; outside a StatefulSet, give --id instead";
+  if (is_given(values, "id") && node.id.value() != *ordinal + 1)
+    return place + " does not fit " + said(values, "id") + "; leave the id out";
+  node.id = peer_id{*ordinal + 1};
+  const auto id = find_value(values, "id");
+  id->from = std::min(id->from, source::fallback);
+  id->text = std::to_string(node.id.value());
+  if (is_given(values, "peers") && own_entry(node) == nullptr)
+    return place + " makes this node " + id->text + ", which " + said(values, "peers")
+        + " lacks; add it there, or lower the StatefulSet's replicas";
+  return std::nullopt;
+}
 
 void derive(node_settings& node, std::vector<resolved_value>& values) {
   lower_defaults(node, values);

@@ -23,6 +23,10 @@ void derive(bench_settings& bench, std::vector<resolved_value>& values);
 /// Decides between `--at` and `--data`.
 [[nodiscard]] std::vector<std::string> choose_target(restore_settings& restore, const std::vector<resolved_value>& values);
 
+/// With `--stateful-set`, takes the id from the host name: `troupe-0` is node 1.
+[[nodiscard]] problem complete_by_host_name(node_settings& node, std::vector<resolved_value>& values,
+                                            const std::string& host_name);
+
 /// Reads `--ticket`, and takes id, cluster and peers from it where they are not given.
 [[nodiscard]] problem complete_by_ticket(node_settings& node, std::vector<resolved_value>& values, const surroundings& world);
 

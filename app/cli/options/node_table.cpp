@@ -5,6 +5,8 @@
 #include "app/cli/options/units.hpp"
 #include "app/cli/options/value_kinds.hpp"
 
+#include <sys/un.h>
+
 #include <algorithm>
 
 namespace troupe {
@@ -121,6 +123,12 @@ void add_identity(std::vector<setting>& table) {
   };
   table.push_back(std::move(id));
 
+  table.push_back(a_toggle(named("stateful-set", section,
+                                 "Run as a pod of a Kubernetes StatefulSet. The id is the host name's ordinal plus 1. The "
+                                 "node waits until its own name resolves. After a lost volume it waits for the file "
+                                 "ticket in --data."),
+                           [](program_options& options) -> bool& { return node_of(options).is_pod; }));
+
   auto peers =
       named("peers", section, "The founders, this one included, each with the address at which the others reach it. Once members have"
             " changed, it only says where to look first.");
@@ -172,6 +180,35 @@ void add_identity(std::vector<setting>& table) {
                                 "open, also in a new cluster."),
                           highest_feature_level, 1, highest_feature_level,
                           [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
+}
+
+void add_unix_socket(std::vector<setting>& table) {
+  const std::string section = "Clients on a Unix socket";
+  auto path = a_file(named("unix-socket", section,
+                           "Also accept Redis clients at this path. They count as loopback clients, and use no TLS."),
+                     "/run/troupe/troupe.sock",
+                     [](program_options& options, std::string_view text) { node_of(options).unix_socket = text; });
+  path.take = [take = path.take](program_options& options, std::string_view text) -> problem {
+    if (text.size() >= sizeof(sockaddr_un::sun_path))
+      return "is longer than the 107 bytes that a socket's path may have";
+    if (std::ranges::any_of(text, [](unsigned char each) { return each <= ' '; }))
+      return "has a blank or a control character, which would break the lines of CLIENT LIST";
+    return take(options, text);
+  };
+  table.push_back(std::move(path));
+
+  // Redis's users write 700 or 770. A socket's x bits have no meaning.
+  auto mode = a_choice(named("unix-socket-mode", section,
+                             "Who may connect there, as for chmod: this user (600), also its group (660), or all (666)."),
+                       {"600", "660", "666", "700", "770", "777"}, "600",
+                       [](program_options& options, std::string_view word) {
+                         node_of(options).unix_socket_mode = std::stoul(std::string{word}, nullptr, 8);
+                       });
+  mode.form = setting::shape::count;
+  mode.take = [take = mode.take](program_options& options, std::string_view text) {
+    return take(options, text.substr(text.starts_with('0') ? 1 : 0));
+  };
+  table.push_back(std::move(mode));
 }
 
 void add_sentinel(std::vector<setting>& table) {
@@ -421,6 +458,7 @@ std::vector<setting> node_table() {
   add_storage(table);
   add_peer_bounds(table);
   add_client_access(table);
+  add_unix_socket(table);
   add_sentinel(table);
   add_client_bounds(table);
   auto level = a_choice(named("log-level", "Logging (to stderr)",
@@ -429,6 +467,10 @@ std::vector<setting> node_table() {
                         [](program_options& options, std::string_view word) { node_of(options).log_level = word; });
   level.is_reloadable = true;
   table.push_back(std::move(level));
+  table.push_back(a_choice(named("log-format", table.back().section, "One line for each event: key=value pairs, or a JSON object."),
+                           {"text", "json"}, "text", [](program_options& options, std::string_view word) {
+                             node_of(options).logs_as = word == "json" ? log_format::json : log_format::text;
+                           }));
   return table;
 }
 

@@ -141,6 +141,9 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
     for (const auto& each : complete_security(options, values, world)) // Who only looks need not be able to read secrets.
       flags.print_config ? world.warn(program + ": " + each) : wrong.push_back(each);
   if (auto* node = std::get_if<node_settings>(&options); node != nullptr && wrong.empty())
+    if (const auto fault = complete_by_host_name(*node, values, world.host_name))
+      flags.print_config ? world.warn(program + ": " + *fault) : wrong.push_back(*fault);
+  if (auto* node = std::get_if<node_settings>(&options); node != nullptr && wrong.empty())
     if (const auto fault = complete_by_ticket(*node, values, world))
       flags.print_config ? world.warn(program + ": " + *fault) : wrong.push_back(*fault);
   if (wrong.empty())

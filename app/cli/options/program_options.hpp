@@ -22,6 +22,8 @@ struct peer_address {
   endpoint address;
 };
 
+enum class log_format { text, json };
+
 /// `troupe node`.
 struct node_settings {
   peer_id id;
@@ -30,6 +32,9 @@ struct node_settings {
   endpoint client;                 ///< Where Redis clients are accepted.
   endpoint announced_client;       ///< Where Sentinel clients are sent. Without a host: `client`.
   endpoint http;                   ///< Where HTTP is served. Without a host: nowhere.
+  std::string unix_socket;         ///< A path at which clients are accepted, too. May be empty.
+  unsigned unix_socket_mode = 0;   ///< As for chmod.
+  bool is_pod = false;             ///< `--stateful-set`.
   std::string sentinel_name;
   std::string data_directory;
   std::string cluster;
@@ -43,6 +48,7 @@ struct node_settings {
   bool wants_client_certificates = false;
   std::uint64_t segment_bytes = 0;
   std::string log_level;
+  log_format logs_as = log_format::text;
   std::string io;                  ///< `io_uring` or `epoll`.
   bool has_applier_thread = false; ///< The state machine runs beside the event loop, not on it.
   std::uint64_t max_feature_level = highest_feature_level;

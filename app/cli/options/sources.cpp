@@ -8,6 +8,7 @@
 
 #include <pwd.h>
 #include <sys/stat.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -50,6 +51,11 @@ std::optional<std::string> real_home_of(const std::string& user) {
     return own;
   const auto* entry = user.empty() ? ::getpwuid(::getuid()) : ::getpwnam(user.c_str());
   return entry != nullptr && entry->pw_dir != nullptr ? std::optional<std::string>{entry->pw_dir} : std::nullopt;
+}
+
+std::string real_host_name() {
+  utsname names{};
+  return ::uname(&names) == 0 ? names.nodename : "";
 }
 
 /// Root may give a secret to a service through a group, as the package does with `node.toml`.
@@ -109,7 +115,8 @@ surroundings real_surroundings() {
           [](const std::string& line) { std::cerr << line << '\n'; },
           look_at_real,
           real_home_of,
-          real_remedy_if_exposed};
+          real_remedy_if_exposed,
+          real_host_name()};
 }
 
 collected_variables collect_variables(verb which, const surroundings& world) {

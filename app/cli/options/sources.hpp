@@ -37,6 +37,7 @@ struct surroundings {
   std::function<std::optional<std::string>(const std::string&)> home_of;
   /// If a file's mode lets other users read it, the shell command that stops this. Otherwise nothing.
   std::function<std::optional<std::string>(const std::string&)> remedy_if_exposed;
+  std::string host_name = {};
 };
 
 /// The process's own environment and file system.

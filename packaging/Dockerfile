@@ -1,0 +1,20 @@
+# From the top of the repository: docker build -f packaging/Dockerfile -t troupe .
+
+FROM debian:12-slim AS build
+WORKDIR /src
+COPY script/setup script/
+RUN script/setup --package
+COPY . .
+RUN cmake --preset package && cmake --build --preset package --target tarball \
+ && mkdir /opt/troupe && tar -xf build/package/troupe-*.tar.gz -C /opt/troupe --strip-components=1
+
+FROM debian:13-slim
+COPY --from=build /opt/troupe /opt/troupe
+RUN groupadd --gid 10001 troupe && useradd --uid 10001 --gid 10001 --home-dir /var/lib/troupe troupe \
+ && install -d -o troupe -g troupe /var/lib/troupe
+ENV PATH=/opt/troupe/bin:/usr/bin:/bin
+USER 10001:10001
+WORKDIR /var/lib/troupe
+EXPOSE 6379 7100 8080
+ENTRYPOINT ["troupe"]
+CMD ["--help"]

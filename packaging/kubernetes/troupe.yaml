@@ -1,0 +1,139 @@
+# Three Troupe nodes. They need the Secrets troupe-certificates and troupe-password: see docs/kubernetes.md.
+
+# Gives each pod a name, such as troupe-0.troupe-nodes.
+apiVersion: v1
+kind: Service
+metadata:
+  name: troupe-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # No pod is ready before the nodes have found each other.
+  selector:
+    app.kubernetes.io/name: troupe
+  ports:
+    - {name: redis, port: 6379}
+    - {name: peers, port: 7100}
+    - {name: http, port: 8080}
+---
+# For clients: any node that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: troupe
+spec:
+  selector:
+    app.kubernetes.io/name: troupe
+  ports:
+    - {name: redis, port: 6379}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: troupe
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: troupe
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: troupe
+spec:
+  serviceName: troupe-nodes
+  replicas: 3 # One for each entry of --peers. Changing only this number changes no members.
+  podManagementPolicy: Parallel # The first start needs all nodes.
+  minReadySeconds: 10 # In a rolling update, a node's time to catch up before the next one stops.
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: troupe
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: troupe
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: troupe
+      containers:
+        - name: troupe
+          image: troupe:latest
+          imagePullPolicy: IfNotPresent
+          args:
+            - node
+            - --stateful-set
+            - --peers=1=troupe-0.troupe-nodes:7100,2=troupe-1.troupe-nodes:7100,3=troupe-2.troupe-nodes:7100
+            - --client=0.0.0.0:6379
+            - --http=0.0.0.0:8080
+            - --data=/var/lib/troupe
+            - --tls-cert=/etc/troupe/certificates/$(POD_NAME).crt
+            - --tls-key=/etc/troupe/certificates/$(POD_NAME).key
+            - --tls-ca=/etc/troupe/certificates/ca.crt
+            - --tls-crl=/etc/troupe/certificates/ca.crl
+            - --tls-clients=allow
+            - --max-memory=1GiB
+            - --log-format=json
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            # With these two, `kubectl exec troupe-0 -- troupe status` needs no flags.
+            - {name: TROUPE_PASSWORD_FILE, value: /etc/troupe/password/password}
+            - {name: TROUPE_AT, value: "127.0.0.1:6379"}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: peers, containerPort: 7100}
+            - {name: http, containerPort: 8080}
+          # A pod that waits for its name or for a ticket does not listen yet. It gets an hour.
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 4
+            failureThreshold: 1800
+          livenessProbe:
+            httpGet: {path: /livez, port: http}
+            timeoutSeconds: 4
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 4
+          resources:
+            requests: {cpu: 500m, memory: 2Gi}
+            limits: {memory: 2Gi} # Keep it well above --max-memory.
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts: # No subPath: Kubernetes would not update such a file.
+            - {name: data, mountPath: /var/lib/troupe}
+            - {name: certificates, mountPath: /etc/troupe/certificates, readOnly: true}
+            - {name: password, mountPath: /etc/troupe/password, readOnly: true}
+      volumes:
+        - name: certificates
+          secret: {secretName: troupe-certificates, defaultMode: 0440}
+        - name: password
+          secret: {secretName: troupe-password, defaultMode: 0440}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}

@@ -1,0 +1,193 @@
+"""Plays the manifest's own command line and probes, and the commands of docs/kubernetes.md."""
+
+import itertools
+import json
+import os
+import re
+import ssl
+import subprocess
+import sys
+from pathlib import Path
+
+import redis
+import yaml
+
+from pods import Pod, shell, write_secret
+from support import PROGRAM, TOP, Case, enter_namespaces, json_lines, main, run, until
+
+MANIFEST = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe.yaml").read_text()))
+DOCKERFILE = (TOP / "packaging/Dockerfile").read_text()
+IMAGE = {
+    "program": Path(PROGRAM),
+    "entrypoint": json.loads(re.search(r"^ENTRYPOINT (.*)", DOCKERFILE, re.MULTILINE)[1]),
+    "path": re.search(r"^ENV PATH=(.*)", DOCKERFILE, re.MULTILINE)[1],
+}
+NUMBERS = itertools.count(2)
+
+
+def documented(heading, block=0):
+    """Returns a block of commands under a heading of the manual."""
+    section = (TOP / "docs/kubernetes.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+    return re.findall(r"(?:^    .*\n)+", section, re.MULTILINE)[block]
+
+
+class StatefulSet(Case):
+    def setUp(self):
+        super().setUp()
+        [stateful_set] = (each["spec"] for each in MANIFEST if each["kind"] == "StatefulSet")
+        self.set = json.loads(json.dumps(stateful_set))
+        self.container = self.set["template"]["spec"]["containers"][0]
+        # The only change: a busy machine must cause no elections, and needs no large files.
+        self.container["env"] += [{"name": "TROUPE_ELECTION_TIMEOUT", "value": "3s..6s"},
+                                  {"name": "TROUPE_SEGMENT_SIZE", "value": "1MiB"}]
+        self.pods = {}
+        for each in ("names", "root", "work"):
+            (self.dir / each).mkdir()
+        self.publish_names()
+        self.addCleanup(lambda: [each.delete("KILL") for each in self.pods.values()])
+        self.assertTrue(self.execute(documented("Secrets")))
+
+    def execute(self, commands):
+        kubectl = f'kubectl() {{ {sys.executable} -B {TOP}/tests/packaging/pods.py "$@"; }}\n'
+        variables = {"CLUSTER": str(self.dir), "PATH": f"{Path(PROGRAM).parent}:{os.environ['PATH']}"}
+        return subprocess.run(["bash", "-euo", "pipefail", "-c", kubectl + commands], cwd=self.dir / "work",
+                              env=variables, stdin=subprocess.DEVNULL).returncode == 0
+
+    def create(self, ordinal):
+        pod = self.pods[ordinal] = Pod(self.dir, self.set["template"], f"troupe-{ordinal}", next(NUMBERS))
+        pod.start(IMAGE)
+        return pod
+
+    def publish_names(self):
+        lines = [f"{each.address} {each.name}.{self.set['serviceName']}\n" for each in self.pods.values()]
+        (self.dir / "names/next").write_text("".join(lines))
+        (self.dir / "names/next").rename(self.dir / "names/hosts")
+
+    def until(self, condition):
+        def checked():
+            for pod in self.pods.values():
+                pod.restart_if_ended(IMAGE)
+            return condition()
+
+        return until(checked, lambda: "".join(f"\n{each.name}:\n{each.log.read_text()[-3000:]}"
+                                              for each in self.pods.values()))
+
+    def await_event(self, pod, event, words=""):
+        return self.until(lambda: [each for each in json_lines(pod.log)
+                                   if each.get("event") == event and words in each.get("why", "")])[-1]
+
+    def await_ready(self):
+        self.until(lambda: all(pod.probe(kind) == 200 for pod in self.pods.values()
+                               for kind in ("startup", "liveness", "readiness")))
+
+    def start_all(self):
+        for ordinal in range(self.set["replicas"]):
+            self.create(ordinal)
+        self.publish_names()
+        self.await_ready()
+        self.client(0).set("greeting", "hello")
+
+    def client(self, ordinal):
+        [service] = (each for each in MANIFEST if (each["kind"], each["metadata"]["name"]) == ("Service", "troupe"))
+        return self.enterContext(redis.Redis(self.pods[ordinal].address, service["spec"]["ports"][0]["port"],
+                                             password=(self.dir / "work/password").read_text().strip()))
+
+    def await_voters(self, count):
+        self.await_ready()
+        self.until(lambda: [each[1] for each in self.client(0).execute_command("TROUPE", "MEMBER", "LIST")]
+                   == [b"voter"] * count)
+        for ordinal in self.pods:
+            self.assertEqual(self.client(ordinal).get("greeting"), b"hello")
+            self.assertEqual(self.client(ordinal).info()["raft_node_id"], ordinal + 1)
+
+    def recreate(self, ordinal, loses_volume=False):
+        self.assertEqual(self.pods[ordinal].delete("TERM"), 0)
+        if loses_volume:
+            self.pods[ordinal].delete_volume()
+        return self.create(ordinal)
+
+    def test_first_start_new_addresses_and_new_certificates(self):
+        self.await_event(self.create(0), "waiting_for_name", "cannot resolve troupe-0.troupe-nodes")
+        first = self.recreate(0)
+        self.publish_names()
+        self.until(lambda: (first.probe("liveness"), first.probe("readiness")) == (200, 503))
+        self.create(1)
+        self.create(2)
+        self.publish_names()
+        self.await_ready()
+        self.client(0).set("greeting", "hello")
+        self.assertTrue(self.execute("kubectl exec troupe-0 -- troupe status --wait"))
+
+        for ordinal in (2, 1, 0):  # A rolling update. At first each name leads to the old address.
+            self.await_event(self.recreate(ordinal), "waiting_for_name", "cannot listen")
+            self.publish_names()
+            self.await_voters(3)
+
+        before = (self.dir / "work/secret/troupe-0.crt").read_text()
+        self.assertTrue(self.execute(documented("Renew certificates")))
+        self.assertNotEqual((self.dir / "work/secret/troupe-0.crt").read_text(), before)
+        for pod in self.pods.values():
+            renewed = (self.dir / f"work/secret/{pod.name}.crt").read_text()
+            self.until(lambda: ssl.get_server_certificate((pod.address, 6379)) == renewed)
+            self.assertEqual(pod.exit_codes, [])
+        self.await_voters(3)
+
+    def test_a_pod_that_lost_its_volume_comes_back(self):
+        self.start_all()
+        for _ in range(2):
+            pod = self.recreate(1, loses_volume=True)
+            self.publish_names()
+            self.assertIn("troupe member replace 2", self.await_event(pod, "waiting_for_ticket")["remedy"])
+            self.assertTrue(self.execute("echo oops | kubectl exec -i troupe-1 -- dd of=/var/lib/troupe/ticket"))
+            self.await_event(pod, "waiting_for_ticket", "holds no ticket")
+            self.until(lambda: self.execute(documented("A lost volume")))
+            self.await_voters(3)
+            self.assertEqual(pod.exit_codes, [5])
+        self.recreate(1)
+        self.publish_names()
+        self.await_voters(3)
+
+    def test_a_pod_comes_back_that_was_replaced_while_it_was_away(self):
+        self.start_all()
+        self.pods[1].delete("KILL")
+        self.pods.pop(1).delete_volume()
+        self.until(lambda: self.execute("kubectl exec troupe-0 -- troupe member replace 2 >/dev/null"))
+        pod = self.create(1)
+        self.publish_names()
+        self.until(lambda: {"not_founded", "waiting_for_ticket"} & {each.get("event") for each in json_lines(pod.log)})
+        self.until(lambda: self.execute(documented("A lost volume")))
+        self.await_voters(3)
+
+    def test_a_fourth_pod_joins(self):
+        self.start_all()
+        self.assertTrue(self.execute(documented("Add a pod")))
+        pod = self.create(3)
+        self.assertEqual(pod.process.wait(120), 2)
+        self.assertIn('"troupe-3" makes this node 4', pod.log.read_text())
+        pod.log.write_text("")
+        self.container["args"] = [each + ",4=troupe-3.troupe-nodes:7100" * each.startswith("--peers=")
+                                  for each in self.container["args"]]
+        self.publish_names()
+        self.await_event(pod, "not_founded")
+        self.until(lambda: self.execute(documented("Add a pod", 1)))
+        self.await_voters(4)
+        for ordinal in (3, 0):
+            self.recreate(ordinal)
+            self.publish_names()
+            self.await_voters(4)
+
+    def test_root_may_use_the_secret_unless_all_can_read_it(self):
+        self.set["template"]["spec"]["securityContext"].update(runAsUser=0, runAsGroup=0)
+        pod = self.create(0)
+        self.publish_names()
+        self.until(lambda: pod.probe("liveness") == 200 and "ready" in pod.log.read_text())
+        files = {each.name: each.read_text() for each in (self.dir / "work/secret").iterdir()}
+        self.assertNotIn("ca.key", files)
+        write_secret(self.dir / "secrets/troupe-certificates", files, 0o644)
+        self.await_event(pod, "certificates_refused", "set defaultMode: 0440")
+
+
+enter_namespaces("--net")
+run("mount", "-t", "tmpfs", "run", "/run")
+shell("ip link set lo up; ip link add pods up type bridge; ip address add 10.77.0.1/24 dev pods")
+main()
