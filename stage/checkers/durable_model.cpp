@@ -38,7 +38,8 @@ void durable_model::view::apply(const log_write& write, const durable_model& mod
     log.resize(write.truncate_from->value() - 1);
   for (const auto& batch : write.append)
     for (const auto entry : batch)
-      log.push_back({batch.term(), checksum_of(entry), entry_overhead_bytes + entry.content.size()});
+      log.push_back({batch.term(), checksum_of(entry), entry_overhead_bytes + entry.content.size(),
+                     entry.kind != entry_kind::command});
 }
 
 std::size_t durable_model::size_bytes() const {
@@ -110,7 +111,7 @@ std::optional<std::string> durable_model::recovered(const recovered_group& group
     for (auto i = group.terms[run].first; i < end; i = i.next()) {
       const auto* known = written_.at(i);
       const bool same = known != nullptr && known->term == group.terms[run].term;
-      found.log.push_back({group.terms[run].term, same ? known->checksum : std::nullopt, same ? known->bytes : 0});
+      found.log.push_back(same ? *known : logged_entry{group.terms[run].term, std::nullopt});
     }
   }
   if (group.start.before.index > log_index{}

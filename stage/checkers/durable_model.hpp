@@ -16,6 +16,7 @@ struct logged_entry {
   term_number term;
   std::optional<std::uint32_t> checksum;
   std::size_t bytes = 0; ///< As encoded; 0 if it was not seen.
+  bool is_internal = false; ///< It is known to be no command, so no state machine sees it.
 };
 
 /// Two views of a node's storage, kept from what passes the storage seam: as written, and as durable. Survives the

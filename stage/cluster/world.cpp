@@ -3,6 +3,7 @@
 #include "actors/link/dialer.hpp"
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"
+#include "stage/cluster/timeline_recorder.hpp"
 #include "stage/cluster/trace_fields.hpp"
 #include "stage/engine/log_listener.hpp"
 #include "stage/report/state_words.hpp"
@@ -474,8 +475,11 @@ run_result play(std::uint64_t seed, const world_options& options, const workload
   run_result result;
   stage_world world{seed, options, clients(options.knobs)};
   std::optional<log_listener> listener;
-  if (options.tells)
+  std::optional<timeline_recorder> recorder;
+  if (options.tells) {
     listener.emplace([&](std::string_view line) { world.overhear(line); });
+    recorder.emplace(world);
+  }
   try {
     story(world);
     world.runtime().judge().demand();
@@ -494,6 +498,7 @@ run_result play(std::uint64_t seed, const world_options& options, const workload
   if (options.tells) {
     result.details = world.runtime().judge().details();
     result.standings = world.standings();
+    result.changes = recorder->finish();
   }
   result.hash = world.trace().hash();
   result.events = world.trace().take();

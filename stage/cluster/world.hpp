@@ -27,6 +27,7 @@
 #include "stage/engine/runtime.hpp"
 #include "stage/checkers/safety_checker.hpp"
 #include "stage/report/standing.hpp"
+#include "stage/report/timeline.hpp"
 #include "stage/engine/trace_log.hpp"
 #include "troupe/workload.hpp"
 
@@ -87,6 +88,8 @@ public:
   void strike(const fault& f);
   /// Ends faults that have befallen, now.
   void end_faults(const std::function<bool(const fault&)>& which);
+  /// The faults that are in effect, by the order in which they began.
+  [[nodiscard]] const std::map<std::uint64_t, fault>& present_faults() const { return present_faults_; }
   /// Has all faults of a plan befall at their times, counted from now.
   void follow(const fault_plan& plan);
 
@@ -300,6 +303,7 @@ struct run_result {
   coverage marks;
   // If it was told:
   std::vector<trace_event> events;
+  timeline changes;
   std::vector<std::string> details;     ///< What is known of the violation beyond its words.
   std::vector<node_standing> standings; ///< When it ended.
 };

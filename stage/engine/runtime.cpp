@@ -223,6 +223,8 @@ bool stage_runtime::step() {
 }
 
 bool stage_runtime::let_time_pass(instant limit) {
+  if (before_time_passes)
+    before_time_passes();
   engine_->played = nobody;
   const auto timer = engine_->next_timer();
   const auto item = agenda_.empty() ? std::optional<instant>{} : agenda_.begin()->first;

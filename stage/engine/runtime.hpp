@@ -45,6 +45,9 @@ public:
   /// Messages handled so far.
   [[nodiscard]] std::uint64_t steps() const { return steps_; }
 
+  /// Called, if set, whenever no message waits. It must only read.
+  std::function<void()> before_time_passes;
+
   /// Calls `act` when the clock reaches `when` and no message is waiting.
   void at(instant when, std::function<void()> act);
   void after(duration delay, std::function<void()> act) { at(now() + delay, std::move(act)); }

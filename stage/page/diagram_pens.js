@@ -11,10 +11,10 @@ function readColours() {
 /// A term's colour: a band, a leader or a line. Red is kept for what is wrong.
 function colour(term, use) {
   if (!term) return use === 'band' ? ink.rule : ink.faint;
-  const hue = 25 + (185 + term * 137.508) % 310;
+  const hue = termHue(term);
   const [s, l] = dark.matches ? {band: [34, 30], leader: [62, 56], line: [68, 68]}[use]
                               : {band: [62, 83], leader: [62, 47], line: [68, 34]}[use];
-  return `hsl(${hue.toFixed(0)} ${s}% ${l}%)`;
+  return `hsl(${hue} ${s}% ${l}%)`;
 }
 const styleOf = {
   heartbeats: {width: 1, dash: [], alpha: 0.55}, entries: {width: 1.6, dash: [], alpha: 1},

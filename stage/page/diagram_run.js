@@ -1,6 +1,7 @@
 'use strict';
-const run = JSON.parse(document.getElementById('events').textContent);
-const $ = id => document.getElementById(id);
+const embedded = JSON.parse($('events').textContent);
+const isLive = embedded === null;
+const run = embedded ?? {kinds: [], nodes: [], events: [], messages: [], lives: [], terms: [], leaderships: []};
 
 // ---- What there is ---------------------------------------------------------------------------------------------
 
@@ -155,14 +156,7 @@ function layOut() {
 const screenY = i => HEAD + 30 + y[i] - view.top;
 
 /// The first visible event not above a place on the page.
-function firstBelow(place) {
-  let low = 0, high = visible.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (y[visible[middle]] < place) low = middle + 1; else high = middle;
-  }
-  return low;
-}
+const firstBelow = place => countBefore(visible, i => y[i] < place);
 
 /// Changes the layout, and keeps in place what is chosen or in the middle.
 function relay(change) {

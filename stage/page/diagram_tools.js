@@ -7,7 +7,15 @@ function say(element, [headline, rest]) {
   element.replaceChildren(head, rest);
 }
 
+/// The player follows what the reader does in the diagram.
+const diagramListener = {onChoice() {}, onFilter() {}};
+
 function choose(i, bring) {
+  mark(i, bring);
+  if (i >= 0) diagramListener.onChoice(i);
+}
+
+function mark(i, bring) {
   view.top = scroller.scrollTop;
   chosen = i;
   if (i < 0) $('chosen').textContent = 'Nothing is chosen.';
@@ -85,6 +93,7 @@ function toggle(name) {
   relay(() => { shown[name] = !shown[name]; });
   filterButtons[name].setAttribute('aria-pressed', shown[name]);
   find();
+  diagramListener.onFilter();
 }
 
 function setOrder(byOrder) {
@@ -135,8 +144,8 @@ function showBroken() {
   if (run.violation >= 0) choose(run.violation, 'low');
 }
 
-document.addEventListener('keydown', e => {
-  if (e.target.tagName === 'INPUT' || e.ctrlKey || e.metaKey || e.altKey) return;
+function pressKey(e) {
+  if (e.target.closest('input, select') || e.ctrlKey || e.metaKey || e.altKey) return;
   const keys = {
     ArrowDown: () => step(1), ArrowUp: () => step(-1), j: () => step(1), k: () => step(-1), b: showBroken,
     h: () => toggle('heartbeats'), t: () => setOrder(!view.byOrder), Escape: () => choose(-1),
@@ -146,16 +155,15 @@ document.addEventListener('keydown', e => {
   if (!keys[e.key] || (e.target.closest('#leaders') && e.key.startsWith('Arrow'))) return;
   e.preventDefault();
   keys[e.key]();
-});
+}
 
 // ---- Words around the picture ------------------------------------------------------------------------------------
 
 function fillIn() {
   document.title = run.title;
   document.querySelector('h1').textContent = run.title;
-  const heading = [...run.heading];
-  if (run.leftOut) heading.push(run.leftOut + ' earlier events are left out');
-  $('heading').textContent = heading.join(' \u00b7 ');
+  $('subtitle').textContent = run.leftOut ? run.leftOut + ' earlier events are left out' : '';
+  $('heading').textContent = run.heading.join('\n');
   if (run.violation >= 0) {
     const e = events[run.violation];
     $('broken').hidden = false;
@@ -222,7 +230,8 @@ function fillLegend() {
   $('signs').replaceChildren(...entries.flat());
 }
 
-function begin() {
+function startDiagram() {
+  document.addEventListener('keydown', pressKey);
   readColours();
   fillIn();
   size();
@@ -234,4 +243,3 @@ function begin() {
   new ResizeObserver(() => { size(); paint(); }).observe(scroller);
   dark.addEventListener('change', () => { readColours(); fillLegend(); repaint(); });
 }
-begin();

@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string_view>
+#include <utility>
 
 namespace troupe {
 
@@ -19,6 +21,9 @@ constexpr std::array<std::string_view, 14> event_names{"sends", "hears",   "lose
 
 /// As the script names them; the order is that of `topic`.
 constexpr std::array<std::string_view, 6> topics{"heartbeats", "entries", "votes", "snapshots", "forwards", "others"};
+
+/// As the page shows them; the order is that of `shown_role`.
+constexpr std::array<std::string_view, 5> role_names{"down", "follower", "pre-candidate", "candidate", "leader"};
 
 /// Writes JSON that may stand within a script element.
 class json_writer {
@@ -92,9 +97,9 @@ private:
 
 class painter {
 public:
-  painter(const std::vector<trace_event>& trace, const diagram_options& options)
-      : trace_{trace}, options_{options}, read_{read(trace)}, first_{trace.size()
-                                                                     - std::min(trace.size(), options.most)} {}
+  painter(const std::vector<trace_event>& trace, const diagram_options& options, const timeline& changes)
+      : trace_{trace}, options_{options}, changes_{changes}, read_{read(trace)},
+        first_{trace.size() - std::min(trace.size(), options.most)} {}
 
   std::string paint() && {
     to_.object([&] {
@@ -115,6 +120,9 @@ public:
       to_.name("lives").array([&] { lives(); });
       to_.name("terms").array([&] { terms(); });
       to_.name("leaderships").array([&] { leaderships(); });
+      to_.name("roles").array([&] { names(role_names); });
+      to_.name("frames").array([&] { frames(); });
+      to_.name("faults").array([&] { faults(); });
       to_.name("violation").number(place(read_.violation));
     });
     return std::move(to_).take();
@@ -123,7 +131,7 @@ public:
 private:
   template <class Names>
   void names(const Names& all) {
-    for (const auto name : all)
+    for (const auto& name : all)
       to_.text(name);
   }
 
@@ -235,8 +243,64 @@ private:
       });
   }
 
+  /// Writes how many drawn events came before, and microseconds.
+  void moment(timeline::moment when) {
+    number(when.events - std::min(when.events, first_));
+    to_.number(std::chrono::round<std::chrono::microseconds>(when.at).count());
+  }
+
+  /// Of the frames before what is drawn, only each node's last one is written.
+  void frames() {
+    const auto& all = changes_.nodes;
+    std::map<peer_id, std::size_t> needed_from;
+    for (std::size_t i = 0; i < all.size() && all[i].when.events <= first_; ++i)
+      needed_from[all[i].node] = i;
+    std::map<peer_id, const std::vector<term_span>*> written;
+    for (std::size_t i = 0; i < all.size(); ++i)
+      if (const auto* spans = all[i].frame.terms.get(); i >= needed_from[all[i].node])
+        frame(all[i], std::exchange(written[all[i].node], spans) != spans);
+  }
+
+  /// [events, microseconds, node, role, term, start, last, durable, commit, applied, [cut from..]], and then
+  /// [[first, term]..] if the log's terms have changed.
+  void frame(const timeline::node_change& change, bool has_new_terms) {
+    const auto& node = change.frame;
+    to_.array([&] {
+      moment(change.when);
+      number(change.node.value());
+      number(static_cast<std::uint64_t>(node.role));
+      number(node.term.value());
+      for (const auto index : {node.start, node.last, node.durable, node.commit, node.applied})
+        number(index.value());
+      to_.array([&] {
+        for (const auto id : node.cut_from)
+          number(id.value());
+      });
+      if (has_new_terms && node.terms)
+        to_.array([&] {
+          for (const auto& span : *node.terms)
+            to_.array([&] {
+              number(span.first.value());
+              number(span.term.value());
+            });
+        });
+    });
+  }
+
+  /// [events, microseconds, [words..]]
+  void faults() {
+    const auto& all = changes_.faults;
+    for (std::size_t i = 0; i < all.size(); ++i)
+      if (i + 1 == all.size() || all[i + 1].when.events > first_)
+        to_.array([&] {
+          moment(all[i].when);
+          to_.array([&] { names(all[i].faults); });
+        });
+  }
+
   const std::vector<trace_event>& trace_;
   const diagram_options& options_;
+  const timeline& changes_;
   reading read_;
   event_number first_;
   std::vector<std::int64_t> place_of_message_;
@@ -245,10 +309,10 @@ private:
 
 } // namespace
 
-std::string draw(const std::vector<trace_event>& trace, const diagram_options& options) {
+std::string draw(const std::vector<trace_event>& trace, const diagram_options& options, const timeline& changes) {
   constexpr std::string_view no_run = "null</script>";
   std::string page{live_page()};
-  return page.replace(page.find(no_run), no_run.find('<'), painter{trace, options}.paint());
+  return page.replace(page.find(no_run), no_run.find('<'), painter{trace, options, changes}.paint());
 }
 
 } // namespace troupe

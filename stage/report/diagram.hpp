@@ -1,8 +1,9 @@
 /// \file
-/// A run as a space-time diagram: one page for a browser, which needs nothing but itself.
+/// A run as a space-time diagram with a player: one page for a browser, which needs nothing but itself.
 #pragma once
 
 #include "stage/engine/trace.hpp"
+#include "stage/report/timeline.hpp"
 
 #include <cstddef>
 #include <string>
@@ -21,7 +22,8 @@ struct diagram_options {
 
 /// Draws a run: nodes are lanes, beside them one for clients and one for faults; time goes down; messages are arrows.
 /// Returns HTML, UTF-8, that opens from disk and loads nothing. Whatever the words of events contain, it is shown and
-/// never run. Pure: equal events, equal page.
-[[nodiscard]] std::string draw(const std::vector<trace_event>& trace, const diagram_options& options = {});
+/// never run. Pure: equal events, equal page. `changes` gives the roles and logs beside the diagram.
+[[nodiscard]] std::string draw(const std::vector<trace_event>& trace, const diagram_options& options = {},
+                               const timeline& changes = {});
 
 } // namespace troupe

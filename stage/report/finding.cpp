@@ -34,6 +34,9 @@ run_options until_it_broke(run_options run, const run_result& result) {
   return run;
 }
 
+/// Keeps the page of a passing run small, and quick to make.
+constexpr duration longest_drawn_run = std::chrono::seconds{60};
+
 } // namespace
 
 stage_finding explain(std::uint64_t seed, const run_options& run, const run_result& result,
@@ -61,7 +64,7 @@ stage_finding explain(std::uint64_t seed, const run_options& run, const run_resu
   diagram_options diagram;
   diagram.title = "seed " + std::to_string(seed) + ": " + told.violation.value_or("nothing broken");
   diagram.heading = story.heading;
-  found.diagram = draw(told.events, diagram);
+  found.diagram = draw(told.events, diagram, told.changes);
   story.last = lines_for_a_terminal;
   found.end_of_story = tell(told.events, story);
   return found;
@@ -126,6 +129,20 @@ story_options story_of(const run_result& told, std::vector<std::string> heading)
   story.details = told.details;
   story.standings = to_table(told.standings);
   return story;
+}
+
+std::string draw_run(std::uint64_t seed, run_options run, const workload_maker& clients) {
+  diagram_options diagram;
+  diagram.title = "seed " + std::to_string(seed);
+  if (run.lasts > longest_drawn_run) {
+    diagram.title += ": the first minute";
+    run.lasts = longest_drawn_run;
+    run.demands_liveness = false;
+    std::erase_if(run.plan, [](const fault& f) { return f.at > longest_drawn_run; });
+  }
+  diagram.heading = heading_of(seed, run);
+  const auto told = play_in_words(seed, run, clients);
+  return draw(told.events, diagram, told.changes);
 }
 
 std::string tell_run(std::uint64_t seed, const run_options& run, const workload_maker& clients) {

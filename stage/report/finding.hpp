@@ -42,6 +42,9 @@ inline constexpr std::size_t lines_for_a_terminal = 40;
 /// How a run that was played in words is told, whole: under this heading, with all that is known at its end.
 [[nodiscard]] story_options story_of(const run_result& told, std::vector<std::string> heading);
 
+/// Plays a run in words and returns its page. Of a longer run, it plays only the first virtual minute.
+[[nodiscard]] std::string draw_run(std::uint64_t seed, run_options run, const workload_maker& clients);
+
 /// Plays a run in words and tells its whole story.
 [[nodiscard]] std::string tell_run(std::uint64_t seed, const run_options& run, const workload_maker& clients);
 

@@ -128,3 +128,21 @@ TEST_CASE("An empty run is a page too") {
 TEST_CASE("Equal runs have equal pages") {
   CHECK(draw(a_short_run().events()) == draw(a_short_run().events()));
 }
+
+TEST_CASE("A page of the last events keeps each node's state, and the faults, from before them") {
+  const auto run = a_short_run();
+  const auto end = run.events().size();
+  node_frame frame;
+  frame.terms = std::make_shared<const std::vector<term_span>>(1, term_span{log_index{1}, term_number{7}});
+  timeline changes;
+  for (const auto events : {std::size_t{1}, std::size_t{2}, end - 1}) {
+    frame.last = frame.last.next();
+    changes.nodes.push_back({{{}, events}, peer_id{2}, frame});
+    changes.faults.push_back({{{}, events}, {"fault " + std::to_string(frame.last.value())}});
+  }
+  diagram_options options;
+  options.most = 5;
+  const auto drawn = run_in(draw(run.events(), options, changes));
+  CHECK(drawn["frames"] == nlohmann::json::parse("[[0,0,2,0,0,0,2,0,0,0,[],[[1,7]]], [4,0,2,0,0,0,3,0,0,0,[]]]"));
+  CHECK(drawn["faults"] == nlohmann::json::parse(R"([[0, 0, ["fault 2"]], [4, 0, ["fault 3"]]])"));
+}

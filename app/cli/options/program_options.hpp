@@ -130,6 +130,7 @@ struct sim_settings {
   std::string scenario; ///< A file; empty: none.
   std::string mutant;   ///< A bug to be found, in a build that has them.
   std::string out = ".";
+  bool writes_page = false; ///< `--out` was given: the first run gets its page, also if it passes.
   bool tells = false;
   bool no_shrink = false;
   bool coverage = false;

@@ -41,7 +41,7 @@ what to play
 
 what to say
   --out DIR         where the plan, the story and the diagram of a run that broke a promise are written; made if it is
-                    not there (default .)
+                    not there (default .). If given, the first seed's diagram is written even if nothing was broken
   --print-run       print the story of the run even if nothing was broken (one seed)
   --no-shrink       do not look for a smaller plan that breaks the same promise
   --coverage        list how often each rare state was met; exit 1 if one never was
@@ -60,6 +60,7 @@ examples
   troupe sim
   troupe sim --seeds 1000 --hours 0.1 --peers 5 --faults network,crash
   troupe sim --seed 42 --print-run | less
+  troupe sim --scenario stage/scenarios/figure-8-overwritten.scenario --out .
   troupe sim --seed 42 --plan ./troupe-sim-42.plan
 )";
 
@@ -115,7 +116,7 @@ std::variant<program_options, early_end> parse_sim(const std::vector<std::string
   app.add_option("--knobs", knobs);
   auto* plan = app.add_option("--plan", settings.plan);
   auto* scenario = app.add_option("--scenario", settings.scenario);
-  app.add_option("--out", settings.out);
+  auto* out = app.add_option("--out", settings.out);
   app.add_option("--mutant", settings.mutant);
   app.add_flag("--print-run,--tell", settings.tells); // The second is its name in releases 0.1 and 0.2.
   app.add_flag("--no-shrink", settings.no_shrink);
@@ -146,6 +147,7 @@ std::variant<program_options, early_end> parse_sim(const std::vector<std::string
       return sim_usage_error(shown(*path) + " " + *meant.wrong);
     *path = meant.text;
   }
+  settings.writes_page = out->count() > 0;
   if (seed->count() > 0 && seeds->count() == 0)
     settings.seeds = 1;
   if (scenario->count() > 0 && seed->count() == 0)

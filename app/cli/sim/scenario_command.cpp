@@ -1,6 +1,7 @@
 #include "app/cli/sim/scenario_command.hpp"
 
 #include "app/cli/options/plain_text.hpp"
+#include "app/cli/sim/run_files.hpp"
 #include "stage/report/diagram.hpp"
 #include "stage/report/finding.hpp"
 #include "stage/scenario/scenario.hpp"
@@ -8,7 +9,6 @@
 #include <cinttypes>
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <iostream>
 
 namespace troupe {
@@ -19,24 +19,24 @@ std::vector<std::string> heading(const std::string& name, std::uint64_t seed) {
   return {"scenario " + name, "seed " + std::to_string(seed)};
 }
 
-void write_file(const std::string& path, const std::string& text) {
-  std::ofstream file{path, std::ios::binary};
-  file << text;
-  if (!file.flush())
-    std::cerr << "troupe sim: cannot write " << path << '\n';
+/// Returns the path of a run's files, without their endings.
+std::string scenario_files(const sim_settings& settings, std::uint64_t seed) {
+  return settings.out + "/" + std::filesystem::path{settings.scenario}.stem().string() + "-" + std::to_string(seed);
 }
 
-void show(const std::string& name, std::uint64_t seed, const run_result& told, const std::string& directory) {
-  auto story = story_of(told, heading(name, seed));
-  diagram_options diagram;
-  diagram.title = name + ", seed " + std::to_string(seed);
-  diagram.heading = story.heading;
-  const auto path = directory + "/" + std::filesystem::path{name}.stem().string() + "-" + std::to_string(seed);
-  write_file(path + ".txt", tell(told.events, story));
-  write_file(path + ".html", draw(told.events, diagram));
+std::string scenario_page(const std::string& name, std::uint64_t seed, const run_result& told) {
+  return draw(told.events, {name + ", seed " + std::to_string(seed), heading(name, seed)}, told.changes);
+}
+
+void show(const sim_settings& settings, std::uint64_t seed, const run_result& told) {
+  auto story = story_of(told, heading(settings.scenario, seed));
+  const auto path = scenario_files(settings, seed);
+  const bool is_written = write_run_file(path + ".txt", tell(told.events, story));
   story.last = lines_for_a_terminal;
-  std::cout << tell(told.events, story) << "story     " << path << ".txt\ndiagram   " << path
-            << ".html (open it in a browser)\n";
+  std::cout << tell(told.events, story);
+  if (is_written)
+    std::cout << "story     " << path << ".txt\n";
+  write_run_page(path + ".html", scenario_page(settings.scenario, seed, told), false);
 }
 
 exit_code play_story(const scenario& story, const sim_settings& settings) {
@@ -45,17 +45,21 @@ exit_code play_story(const scenario& story, const sim_settings& settings) {
   std::uint64_t hash = 0;
   double virtual_seconds = 0;
   for (auto seed = first; seed < first + settings.seeds; ++seed) {
-    const auto result = play_scenario(story, seed, settings.tells);
+    const bool wants_page = settings.writes_page && seed == first;
+    const auto result = play_scenario(story, seed, settings.tells || wants_page);
     virtual_seconds += std::chrono::duration<double>(result.virtual_time).count();
     hash = add_trace(hash, result.hash);
     if (settings.tells)
       std::cout << tell(result.events, story_of(result, heading(settings.scenario, seed)));
+    if (wants_page && (!result.violation || settings.tells))
+      write_run_page(scenario_files(settings, seed) + ".html", scenario_page(settings.scenario, seed, result),
+                     settings.quiet);
     if (!result.violation)
       continue;
     ++violations;
     std::cout << headline(seed, result.virtual_time, *result.violation) << '\n';
     if (!settings.tells)
-      show(settings.scenario, seed, play_scenario(story, seed, true), settings.out);
+      show(settings, seed, play_scenario(story, seed, true));
   }
   std::printf("seeds=%" PRIu64 " violations=%" PRIu64 " virtual_s=%.0f trace=%016" PRIx64 "\n", settings.seeds,
               violations, virtual_seconds, hash);

@@ -8,7 +8,8 @@
 namespace troupe {
 
 /// Reads the story in `settings.scenario`, to be played. A run that is not as the story says is told, and its story and
-/// diagram are written to files. The settings must outlive what is returned.
+/// diagram are written to files. With `--out`, so is the first seed's diagram.
+/// The settings must outlive what is returned.
 [[nodiscard]] prepared_command prepare_scenario(const sim_settings& settings);
 
 } // namespace troupe

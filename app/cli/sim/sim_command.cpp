@@ -7,6 +7,7 @@
 #include "app/cli/sim/prepared_command.hpp"
 #include "app/cli/sim/progress.hpp"
 #include "app/cli/sim/resp_gate.hpp"
+#include "app/cli/sim/run_files.hpp"
 #include "app/cli/sim/scenario_command.hpp"
 #include "messages/mutant.hpp"
 #include "stage/report/finding.hpp"
@@ -102,6 +103,9 @@ private:
     operations_.answered += result.operations.answered;
     operations_.refused += result.operations.refused;
     operations_.uncertain += result.operations.uncertain;
+    if (settings_.writes_page && seed == settings_.seed && (!result.violation || settings_.tells))
+      write_run_page(settings_.out + "/troupe-sim-" + std::to_string(seed) + ".html", draw_run(seed, run, clients_of),
+                     settings_.quiet);
     if (result.violation) {
       ++violations_;
       progress_.clear();
