@@ -65,6 +65,7 @@ add_subdirectory(stage)
 include(cmake/library.cmake)
 
 if(TROUPE_PROGRAM)
+  find_package(Boost 1.74 REQUIRED)
   find_package(CLI11 REQUIRED)
   find_package(tomlplusplus REQUIRED)
   find_package(nlohmann_json REQUIRED)

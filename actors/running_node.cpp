@@ -39,7 +39,7 @@ public:
         [](const link_down&) {},
         [this](const link_refused& m) {
           if (ends_node(m.reason))
-            end_refused(m.words);
+            end_refused(*directory_, on_end_, m.words);
         },
         [this](const peer_identified& m) { remember(m); },
         [this](const members_committed& m) {
@@ -62,15 +62,6 @@ public:
   }
 
 private:
-  void end_refused(const std::string& words) {
-    try {
-      directory_->remember_refusal();
-    } catch (const std::exception& failure) {
-      logs().error("event=refusal_not_noted why={}", in_log_quotes(failure.what())); // It ends anyway.
-    }
-    on_end_({node_end::reason::bad_data, words});
-  }
-
   /// Only the last record of each peer counts. One without a reply address is our own retry after a full disk.
   void remember(const peer_identified& m) {
     if (m.to)

@@ -16,7 +16,7 @@ function(troupe_plain_app_target target)
 endfunction()
 
 # From the bottom up. cmake/check_layers.cmake reads this list, and holds includes to it.
-set(folders protocol kv users commands store node scripts admin connection server cli)
+set(folders protocol kv users commands store node scripts admin connection server http cli)
 set(below)
 foreach(folder ${folders})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${folder}/*.cpp)
@@ -28,6 +28,7 @@ foreach(folder ${folders})
   set(below troupe_app_${folder})
 endforeach()
 target_link_libraries(troupe_app_scripts PUBLIC LUAJIT::luajit)
+target_link_libraries(troupe_app_http PRIVATE Boost::headers)
 
 add_library(troupe_app_tools OBJECT ${tools})
 troupe_plain_app_target(troupe_app_tools)

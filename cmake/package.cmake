@@ -20,12 +20,15 @@ endfunction()
 
 if(TROUPE_PROGRAM)
   # These have their places on a Debian machine. Only the package brings them, not `cmake --install`.
-  install(FILES ${packaging}/troupe.service DESTINATION /lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
-  install(FILES ${packaging}/node.toml DESTINATION /etc/troupe PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ
-          COMPONENT service EXCLUDE_FROM_ALL)
+  install(FILES ${packaging}/troupe.service ${packaging}/troupe-backup.service ${packaging}/troupe-backup.timer
+          DESTINATION /lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
+  install(FILES ${packaging}/node.toml ${packaging}/backup.toml DESTINATION /etc/troupe
+          PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ COMPONENT service EXCLUDE_FROM_ALL)
   install(FILES ${packaging}/sysusers.conf DESTINATION /usr/lib/sysusers.d RENAME troupe.conf COMPONENT service
           EXCLUDE_FROM_ALL)
   install(FILES ${PROJECT_SOURCE_DIR}/docs/operations.md ${PROJECT_SOURCE_DIR}/docs/members.md
+                ${PROJECT_SOURCE_DIR}/docs/monitoring.md ${PROJECT_SOURCE_DIR}/docs/migration.md
+                ${packaging}/prometheus/alerts.yml ${packaging}/grafana/dashboard.json
           DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
   install(CODE "execute_process(COMMAND python3 \"${packaging}/manuals.py\" \"$<TARGET_FILE:troupe>\"
                                         \"\$ENV{DESTDIR}/usr/share\" COMMAND_ERROR_IS_FATAL ANY)

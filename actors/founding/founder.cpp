@@ -50,7 +50,7 @@ private:
     if (out.tell)
       tell();
     if (out.end)
-      parts_.on_end({node_end::reason::bad_data, *out.end});
+      end_refused(*parts_.directory, parts_.on_end, *out.end);
     if (out.begin)
       return begin();
     report();
@@ -136,6 +136,15 @@ private:
 };
 
 } // namespace
+
+void end_refused(data_directory& directory, const node_end_handler& on_end, const std::string& words) {
+  try {
+    directory.remember_refusal();
+  } catch (const std::exception& failure) {
+    logs().error("event=refusal_not_noted why={}", in_log_quotes(failure.what())); // It ends anyway.
+  }
+  on_end({node_end::reason::bad_data, words});
+}
 
 founder_actor spawn_founder(caf::actor_system& system, founder_parts parts) {
   return system.spawn<founder, caf::detached>(std::move(parts));

@@ -34,6 +34,9 @@ struct founder_parts {
   node_end_handler on_end;
 };
 
+/// Ends a node that a peer has refused for its disk. First records that in `directory`, for the next start.
+void end_refused(data_directory& directory, const node_end_handler& on_end, const std::string& words);
+
 /// In a thread of its own: it writes to the disk.
 [[nodiscard]] founder_actor spawn_founder(caf::actor_system& system, founder_parts parts);
 

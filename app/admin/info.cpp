@@ -1,6 +1,6 @@
 #include "app/admin/info.hpp"
 
-#include "app/node/process_memory.hpp"
+#include "app/admin/metrics.hpp"
 #include "app/node/version.hpp"
 
 #include <sys/utsname.h>
@@ -18,6 +18,7 @@ struct info_writer {
   std::string& out;
   const node_status& status;
   const node_state& node;
+  const metric_source& metrics;
   std::int64_t now; ///< Milliseconds since 1970.
 
   void line(std::string_view key, std::string_view value) const {
@@ -39,6 +40,10 @@ struct info_writer {
   /// Writes a size twice: in bytes, and as `<key>_human`.
   void bytes(const std::string& key, std::uint64_t value) const {
     line(key, value);
+    human(key, value);
+  }
+  /// Writes `<key>_human` alone, for a size that is a metric.
+  void human(const std::string& key, std::uint64_t value) const {
     auto unit = std::string_view{"BKMGTP"};
     auto amount = static_cast<double>(value);
     for (; amount >= 1024 && unit.size() > 1; unit.remove_prefix(1))
@@ -69,26 +74,21 @@ void server(const info_writer& to) {
   to.line("run_id", to.node.run_id);
   to.line("tcp_port", to.status.port);
   to.line("server_time_usec", static_cast<std::uint64_t>(to.now) * 1000);
-  to.line("uptime_in_seconds", static_cast<std::uint64_t>(to.status.uptime.count()));
   to.line("uptime_in_days", static_cast<std::uint64_t>(to.status.uptime.count()) / 86'400);
   to.line("hz", to.node.settings.value_of("hz"));
   to.line("configured_hz", to.node.settings.value_of("hz"));
 }
 
 void clients(const info_writer& to) {
-  to.line("connected_clients", to.status.clients);
   to.line("cluster_connections", 0);
-  to.line("maxclients", to.status.max_clients);
-  to.line("blocked_clients", to.status.blocked_clients);
-  to.line("tracking_clients", to.node.tracked->clients());
   to.none({"clients_in_timeout_table"});
 }
 
 void memory(const info_writer& to) {
-  const auto seen = read_process_memory();
+  const auto& seen = to.metrics.memory();
   const auto peak = std::max(seen.peak, seen.used);
-  to.bytes("used_memory", seen.used);
-  to.bytes("used_memory_rss", seen.resident);
+  to.human("used_memory", seen.used);
+  to.human("used_memory_rss", seen.resident);
   to.bytes("used_memory_peak", peak);
   to.line("used_memory_peak_perc", std::to_string(static_cast<int>(100 * fraction(seen.used, peak))) + ".00%");
   to.line("allocator_allocated", seen.used);
@@ -101,9 +101,8 @@ void memory(const info_writer& to) {
   to.line("number_of_cached_scripts", scripts[1]);
   to.line("number_of_functions", scripts[2]);
   to.line("number_of_libraries", scripts[3]);
-  to.line("mem_not_counted_for_evict", to.node.log_window_bytes);
   to.line("mem_client_sessions", to.node.replica ? to.node.replica->session_bytes() : 0);
-  to.bytes("maxmemory", to.node.settings.now().max_memory);
+  to.human("maxmemory", to.node.settings.now().max_memory);
   to.line("maxmemory_policy", to.node.settings.value_of("maxmemory-policy"));
   to.real("allocator_frag_ratio", fraction(seen.held, seen.used));
   to.real("allocator_rss_ratio", fraction(seen.resident, seen.held));
@@ -135,20 +134,11 @@ void persistence(const info_writer& to) {
 }
 
 void stats(const info_writer& to) {
-  const auto& seen = to.node.traffic;
-  to.line("total_connections_received", seen.connections);
-  to.line("total_commands_processed", to.node.statistics.total_calls());
   to.line("instantaneous_ops_per_sec", to.node.statistics.calls_per_second());
-  to.line("total_net_input_bytes", seen.input_bytes);
-  to.line("total_net_output_bytes", seen.output_bytes);
   to.none({"instantaneous_input_kbps", "instantaneous_output_kbps"});
-  to.line("rejected_connections", seen.refused_connections);
   to.none({"sync_full", "sync_partial_ok", "sync_partial_err"});
-  to.line("expired_keys", to.node.expired_keys());
   to.none({"expired_stale_perc", "expired_time_cap_reached_count", "evicted_keys", "evicted_clients", "keyspace_hits",
            "keyspace_misses"});
-  to.line("pubsub_channels", to.node.channels.names(channel_kind::plain));
-  to.line("pubsub_patterns", to.node.channels.names(channel_kind::pattern));
   to.line("pubsubshard_channels", to.node.channels.names(channel_kind::sharded));
   to.none({"latest_fork_usec", "total_forks", "migrate_cached_sockets", "active_defrag_hits", "active_defrag_misses",
            "active_defrag_key_hits", "active_defrag_key_misses"});
@@ -175,27 +165,38 @@ void replication(const info_writer& to) {
 }
 
 void cpu(const info_writer& to) {
-  const auto spent = read_process_time();
-  to.real("used_cpu_sys", spent.system, 6);
-  to.real("used_cpu_user", spent.user, 6);
   to.real("used_cpu_sys_children", 0.0, 6);
   to.real("used_cpu_user_children", 0.0, 6);
 }
 
 void modules(const info_writer&) {}
 
+/// Each `can_vote` also appears under its released name, `has_say`.
 void raft(const info_writer& to) {
-  append_raft_lines(to.out, to.status.peer);
+  const auto& peer = to.status.peer;
+  to.line("raft_has_say", peer.has_say ? 1 : 0);
+  to.line("raft_role", peer.role);
+  to.line("raft_leader_id", peer.leader == nobody ? std::string{"none"} : std::to_string(peer.leader.value()));
+  if (!peer.waits_for.empty())
+    to.line("raft_waits_for", peer.waits_for);
+  std::string clocks;
+  for (const auto& [id, error] : peer.clock_errors)
+    clocks += (clocks.empty() ? "" : ",") + std::to_string(id.value()) + '=' + std::to_string(error / 1000);
+  to.line("raft_clocks_off", clocks);
+  std::size_t n = 0;
+  for (const auto& follower : peer.followers)
+    to.line("raft_follower" + std::to_string(n++),
+            "id=" + std::to_string(follower.id.value()) + ",match=" + std::to_string(follower.match.value())
+                + ",connected=" + (follower.connected ? "1" : "0") + ",has_say=" + (follower.has_say ? "1" : "0")
+                + ",can_vote=" + (follower.has_say ? "1" : "0"));
 }
 
 void encryption(const info_writer& to) {
   const auto& tls = to.status.tls;
   to.line("tls_nodes", tls.nodes);
   to.line("tls_clients", tls.clients);
-  to.line("tls_plain_clients", tls.plain_clients);
   if (!tls.expires_at)
     return;
-  to.line("tls_certificate_expires_at", *tls.expires_at);
   to.line("tls_certificate_expires_soon", tls.warning.empty() ? 0 : 1);
   if (!tls.warning.empty())
     to.line("tls_warning", tls.warning);
@@ -252,6 +253,7 @@ void keyspace(const info_writer& to) {
 
 enum class shown : std::uint8_t { by_default, if_asked };
 
+/// A section has its metrics (metric_list.cpp), and then what `write` adds.
 struct section {
   std::string_view title;
   std::string_view name;
@@ -293,6 +295,7 @@ bool is_named(std::string_view names, std::string_view name) {
 std::string info_text(const node_status& status, const node_state& node, std::string_view sections, std::int64_t now) {
   const auto all = is_named(sections, "all") || is_named(sections, "everything");
   const auto usual = sections.empty() || is_named(sections, "default");
+  const metric_source metrics{status, node};
   auto text = std::string{};
   for (const auto& one : all_sections) {
     if (!all && !(usual && one.when == shown::by_default) && !is_named(sections, one.name))
@@ -300,7 +303,8 @@ std::string info_text(const node_status& status, const node_state& node, std::st
     if (!text.empty())
       text += "\r\n";
     text.append("# ").append(one.title).append("\r\n");
-    one.write({text, status, node, now});
+    append_info_metrics(text, one.name, metrics);
+    one.write({text, status, node, metrics, now});
   }
   return text;
 }

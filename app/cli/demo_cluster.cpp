@@ -18,6 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint16_t peer_port_offset = 100;
+constexpr std::uint16_t http_port_offset = 200;
 constexpr duration status_patience = 200ms;
 
 bool is_free(std::uint16_t port) {
@@ -42,7 +43,7 @@ std::uint16_t pick_client_port(std::uint64_t peers) {
     auto first = any(seed);
     bool all_free = true;
     for (std::uint16_t i = 0; i < peers && all_free; ++i)
-      all_free = is_free(first + i) && is_free(first + peer_port_offset + i);
+      all_free = is_free(first + i) && is_free(first + peer_port_offset + i) && is_free(first + http_port_offset + i);
     if (all_free)
       return first;
   }
@@ -69,6 +70,8 @@ demo_cluster::demo_cluster(const demo_plan& plan, std::string program)
     one.id = peer_id{i + 1u};
     one.client = {"127.0.0.1", static_cast<std::uint16_t>(first + i)};
     one.peer = {"127.0.0.1", static_cast<std::uint16_t>(first + peer_port_offset + i)};
+    if (const auto http = first + http_port_offset + i; plan.serves_http && http <= 65'535 && is_free(http))
+      one.http = {"127.0.0.1", static_cast<std::uint16_t>(http)};
     one.data_directory = plan.directory + "/node-" + std::to_string(i + 1);
     one.log = one.data_directory + ".log";
     members_.push_back(std::move(one));
@@ -82,6 +85,8 @@ std::vector<std::string> demo_cluster::flags(const member& of) const {
   std::vector<std::string> result{
       "node",   "--id",           std::to_string(of.id.value()), "--peers", peers, "--client", to_string(of.client),
       "--data", of.data_directory};
+  if (!of.http.host.empty())
+    result.insert(result.end(), {"--http", to_string(of.http)});
   result.insert(result.end(), extra_flags_.begin(), extra_flags_.end());
   return result;
 }
@@ -92,7 +97,8 @@ std::optional<std::string> demo_cluster::launch(member& one) {
   one.connection.close();
   one.process.reset();
   one.process = child_process::start(program_, flags(one), one.log,
-                                     {"TROUPE_CONFIG", "TROUPE_LISTEN", "TROUPE_LOG_FORMAT", "TROUPE_UNIX_SOCKET"}, why);
+                                     {"TROUPE_CONFIG", "TROUPE_HTTP", "TROUPE_LISTEN", "TROUPE_LOG_FORMAT", "TROUPE_UNIX_SOCKET"},
+                                     why);
   if (one.process)
     return std::nullopt;
   return "node " + std::to_string(one.id.value()) + " cannot be started: " + why;

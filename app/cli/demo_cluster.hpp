@@ -22,6 +22,7 @@ struct demo_plan {
   std::uint16_t client_port = 0;
   /// Flags that every node gets besides.
   std::vector<std::string> extra_flags;
+  bool serves_http = false; ///< Each node then does, 200 above its client port, if that port is free.
 };
 
 /// Node processes with consecutive ids from 1 and what is known of each. Whatever still runs when this goes is killed.
@@ -31,6 +32,7 @@ public:
     peer_id id;
     endpoint client;
     endpoint peer;
+    endpoint http; ///< Without a host: none.
     std::string data_directory;
     std::string log; ///< The file its stderr goes to.
     std::optional<child_process> process;

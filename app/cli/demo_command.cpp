@@ -56,10 +56,14 @@ struct workplace {
   }
 };
 
+std::string url_of(const demo_cluster::member& one) {
+  return one.http.host.empty() ? "no live view: its port is taken" : "http://" + to_string(one.http) + "/";
+}
+
 void print_addresses(demo_cluster& cluster) {
   for (auto& each : cluster.members())
     std::cout << "  node " << each.id.value() << "   client " << to_string(each.client) << "   peer "
-              << to_string(each.peer) << "   pid " << each.process->id() << '\n';
+              << to_string(each.peer) << "   " << url_of(each) << "   pid " << each.process->id() << '\n';
   std::cout.flush();
 }
 
@@ -74,7 +78,9 @@ void print_what_to_try(demo_cluster& cluster) {
   auto port = [&](std::size_t i) {
     return std::to_string(cluster.members()[i % cluster.members().size()].client.port);
   };
+  const auto& first = cluster.members().front();
   std::cout << "\ntry\n"
+            << (first.http.host.empty() ? "" : "  open " + url_of(first) + " in a browser\n")
             << "  redis-cli -p " << port(0) << " set greeting hello\n"
             << "  redis-cli -p " << port(1) << " get greeting\n"
             << "  redis-cli -p " << port(2) << " incr visits\n"
@@ -180,8 +186,8 @@ exit_code run_demo(const demo_settings& settings) {
   auto code = exit_code::failed;
   bool keep_data = false;
   {
-    demo_cluster cluster{{settings.peers, place->path, static_cast<std::uint16_t>(settings.client_port), {}},
-                         program.string()};
+    const auto port = static_cast<std::uint16_t>(settings.client_port);
+    demo_cluster cluster{{settings.peers, place->path, port, {}, !settings.once}, program.string()};
     std::cout << "troupe demo: " << settings.peers << " nodes, data and logs in " << place->path << '\n' << std::endl;
     code = settings.once ? run_once(cluster, stop) : run_until_stopped(cluster, stop, keep_data);
   }

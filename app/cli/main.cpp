@@ -4,6 +4,7 @@
 #include "app/cli/bench/bench_command.hpp"
 #include "app/cli/cert/cert_command.hpp"
 #include "app/cli/demo_command.hpp"
+#include "app/cli/import/import_command.hpp"
 #include "app/cli/log_command.hpp"
 #include "app/cli/members/member_command.hpp"
 #include "app/cli/node/node_log.hpp"
@@ -76,6 +77,8 @@ int main(int argc, char** argv) {
     code = run_member(*member);
   else if (auto upgrade = std::get_if<upgrade_settings>(&options))
     code = run_upgrade(*upgrade);
+  else if (auto import = std::get_if<import_settings>(&options))
+    code = run_import(*import);
   else
     code = run_status(std::get<status_settings>(options));
   return static_cast<int>(code);

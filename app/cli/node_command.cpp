@@ -5,6 +5,7 @@
 #include "actors/peer/handover.hpp"
 #include "actors/running_node.hpp"
 #include "app/connection/dispatch.hpp"
+#include "app/http/service.hpp"
 #include "app/scripts/lua_engine.hpp"
 #include "app/store/store.hpp"
 #include "app/cli/members/joining.hpp"
@@ -14,6 +15,7 @@
 #include "app/server/gateway.hpp"
 #include "app/cli/stop_signals.hpp"
 #include "persistence/errors.hpp"
+#include "stage/page/page.hpp"
 
 #include <spdlog/async.h>
 #include <spdlog/spdlog.h>
@@ -233,6 +235,15 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   return options;
 }
 
+// Returns null without --http. It starts before the log is read, so that probes see a node that is starting.
+std::unique_ptr<http::service> start_http(const node_settings& settings, const tls::shared_credentials& credentials) {
+  if (settings.http.host.empty())
+    return nullptr;
+  return std::make_unique<http::service>(
+      http::service_options{settings.http, settings.tls_clients, credentials,
+                            tls::from_client(settings.cluster, settings.wants_client_certificates), std::string{live_page()}});
+}
+
 // Returns the signal that ends the node. A pod with a new ticket ends as by SIGTERM: its next start uses the ticket.
 stop_signals::arrival await_stop(const node_settings& settings, stop_signals& signals, reloader& files,
                                  const reloader::certificate_renewal& renew) {
@@ -257,6 +268,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   auto files = real_file_system(); // Outlives every actor that writes.
   caf::actor_system system{config};
   const auto options = options_of(settings);
+  const auto web = start_http(settings, options.credentials);
   const auto relay = resp::spawn_replica_relay(system);
   const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(relay)};
   const auto statistics = std::make_shared<commands::store_statistics>();
@@ -276,13 +288,17 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   auto& listening = std::get<resp::open_gateway>(opened);
   node.tell_founding_to(caf::actor_cast<founding_watcher>(listening.gateway));
   caf::anon_send(relay, resp::listen_to_replica{caf::actor_cast<resp::replica_listener>(listening.gateway)});
+  if (web)
+    web->attach([gateway = listening.gateway](resp::report_order order) { caf::anon_send(gateway, std::move(order)); });
   print_ready(settings.logs_as, "id=" + std::to_string(settings.id.value()) + " client=" + to_string(listening.bound)
-                                    + " peer=" + to_string(node.bound()));
+                                    + " peer=" + to_string(node.bound()) + (web ? " http=" + to_string(web->bound()) : ""));
   const auto signal = await_stop(settings, stop, changes, [&] {
     auto loaded = credentials_of(settings);
     if (loaded) {
       caf::anon_send(node.acceptor(), credentials_reloaded{loaded});
       caf::anon_send(listening.gateway, credentials_reloaded{loaded});
+      if (web)
+        web->renew(loaded);
     }
     return loaded;
   });

@@ -93,11 +93,14 @@ std::string monitor_line(const node_state& node, const client_state& client, com
 
 void log_denial(node_state& node, const client_state& client, const denial& denied, std::string_view user,
                 std::string_view context) {
-  const auto most = strict_integer(node.settings.value_of("acllog-max-len")).value_or(0);
   if (context.empty())
     context = client.usage.queued_commands ? "multi" : "toplevel";
-  node.denials.add({denied.reason, context, denied.object, std::string{user}, describe_client(node, client), node.now},
-                   static_cast<std::size_t>(most));
+  log_denial(node, {denied.reason, context, denied.object, std::string{user}, describe_client(node, client), node.now});
+}
+
+void log_denial(node_state& node, denial_log::entry denied) {
+  const auto most = strict_integer(node.settings.value_of("acllog-max-len")).value_or(0);
+  node.denials.add(std::move(denied), static_cast<std::size_t>(most));
 }
 
 client_action::audit audit_of(const node_state& node, const client_state& client, command_words arguments,

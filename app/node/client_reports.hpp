@@ -20,6 +20,7 @@ namespace troupe::resp {
 /// Adds an entry to ACL LOG.
 void log_denial(node_state& node, const client_state& client, const denial& denied, std::string_view user,
                 std::string_view context = {});
+void log_denial(node_state& node, denial_log::entry denied);
 
 /// Returns the action that logs an administrative command.
 [[nodiscard]] client_action::audit audit_of(const node_state& node, const client_state& client, command_words arguments,

@@ -44,9 +44,6 @@ struct node_status {
   void set_health(std::shared_ptr<const health_records> records);
 };
 
-/// Appends the lines of INFO's section about Raft. Each `can_vote` also appears under its released name, `has_say`.
-void append_raft_lines(std::string& out, const peer_state& peer);
-
 /// Returns the reply to TROUPE STATUS, in one line, with the diagnosis. docs/operations.md lists its fields.
 /// `can_vote` and `age_ms` also appear under their released names, `has_say` and `leader_heard_ago_ms`.
 [[nodiscard]] std::string status_json(const node_status& status);

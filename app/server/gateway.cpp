@@ -92,6 +92,7 @@ private:
         [this](leader_changed m) { run(event::leader_changed{m.leader}); },
         [this](const announcements& m) { run(m); },
         [this](const health_updated& m) { note_health(m); },
+        [this](const report_order& m) { begin_reports(m); },
         [this](status_due) { look_at_question(); },
         [this](parted_due) { look_who_is_left(); },
         [this](part_from_clients) { return begin_parting(); },
@@ -372,7 +373,7 @@ private:
   void end_question(std::uint64_t question, const peer_state* state) {
     if (question != question_ || !std::exchange(answer_due_, std::nullopt))
       return;
-    state != nullptr ? tell_status(*state) : run(event::no_status{});
+    state != nullptr ? run(status_of(*state)) : run(event::no_status{});
   }
 
   void execute(action::hand_over order) {
@@ -429,14 +430,29 @@ private:
     server_.node().why_reads_are_busy = update.why_reads_are_busy;
   }
 
-  void tell_status(peer_state state) {
+  void begin_reports(const report_order& order) {
+    if (std::ranges::count(order.requests, report_subject::readiness, &report_request::subject) > 0)
+      run(event::probe{});
+    if (peer_ == nullptr)
+      return finish_reports(order, std::nullopt);
+    request(peer_, caf::infinite, troupe::ask_state{})
+        .then([this, order](const peer_state& state) { finish_reports(order, status_of(state)); },
+              [this, order](const caf::error&) { finish_reports(order, std::nullopt); });
+  }
+
+  void finish_reports(const report_order& order, const std::optional<node_status>& status) {
+    run(event::update_clocks{});
+    order.reply(make_reports(server_.node(), status ? &*status : nullptr, server_.can_read(now()), order.requests));
+  }
+
+  [[nodiscard]] node_status status_of(peer_state state) {
     state.level = std::max(state.level, server_.node().level);
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
     server_.node().io = to_string(loop().its_sockets().interface());
     node_status status{state, server_.size(), most_clients(), port_, uptime,
                        static_cast<std::int64_t>(::getpid()), server_.blocked(), state_of_tls()};
     status.set_health(health_);
-    run(status);
+    return status;
   }
 
   [[nodiscard]] tls_status state_of_tls() const {

@@ -6,6 +6,7 @@
 #include "actors/peer/handover.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "actors/tls/names.hpp"
+#include "app/admin/reports.hpp"
 #include "app/store/store_statistics.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/server/health_actor.hpp"
@@ -90,7 +91,7 @@ using gateway_actor =
                          caf::reacts_to<members_committed>, caf::reacts_to<level_state>,
                          caf::reacts_to<leader_changed>, caf::reacts_to<announcements>,
                          caf::reacts_to<parted_due>, caf::reacts_to<status_due>, caf::reacts_to<health_updated>,
-                         caf::replies_to<part_from_clients>::with<bool>>;
+                         caf::reacts_to<report_order>, caf::replies_to<part_from_clients>::with<bool>>;
 
 /// An open gateway.
 struct open_gateway {
@@ -111,3 +112,4 @@ TROUPE_LOCAL_MESSAGE(resp::status_due)
 TROUPE_LOCAL_MESSAGE(resp::server_due)
 TROUPE_LOCAL_MESSAGE(resp::part_from_clients)
 TROUPE_LOCAL_MESSAGE(resp::parted_due)
+TROUPE_LOCAL_MESSAGE(resp::report_order)

@@ -12,6 +12,7 @@ namespace {
 
 constexpr auto between_departure_entries = std::chrono::seconds{1};
 constexpr auto between_user_polls = std::chrono::seconds{1};
+constexpr duration probe_validity = std::chrono::seconds{1};
 
 } // namespace
 
@@ -51,6 +52,8 @@ void group_client::receive_own_answers(const request_batcher::delivery& delivere
       poll_users();
   } else if (run.client == memory_id) {
     node_.memory.end_entry();
+  } else if (run.client == probe_id) {
+    end_probe(node_.now);
   }
   for (std::uint32_t i = 0; run.client == departures_id && i < run.count; ++i)
     departures_.erase(run.first_sequence + i);
@@ -61,6 +64,8 @@ void group_client::receive_own_refusal(const operation_run& run) {
     schedule_users_poll();
   else if (run.client == memory_id)
     node_.memory.end_entry();
+  else if (run.client == probe_id)
+    end_probe(std::nullopt);
   for (std::uint32_t i = 0; run.client == departures_id && node_.has_peer && i < run.count; ++i)
     timers_.add({node_.now + between_departure_entries, timer_kind::departure, run.first_sequence + i});
 }
@@ -199,6 +204,27 @@ void group_client::schedule_users_poll() {
   users_asked_at_.reset();
   if (!node_.access.knows_users() || node_.access.table().version() > 0)
     timers_.set(timer_kind::users, node_.now + between_user_polls);
+}
+
+// -- probes ----------------------------------------------------------------------------------------------------------
+
+// Any query would do. The one for the users touches no key, and its answer is small.
+void group_client::probe() {
+  if (is_probing_ || !node_.has_peer || (probed_at_ && node_.now - *probed_at_ < probe_validity / 2))
+    return;
+  is_probing_ = true;
+  const auto query = users::users_query(node_.access.table().version());
+  batcher_.begin(operation::query, query.size(), 0, {read_policy::kind::local}) += query;
+  batcher_.end(operation::query, probe_id, 0);
+}
+
+void group_client::end_probe(std::optional<instant> succeeded_at) {
+  is_probing_ = false;
+  probed_at_ = succeeded_at;
+}
+
+bool group_client::can_read(instant now) const {
+  return probed_at_ && now - *probed_at_ < probe_validity;
 }
 
 } // namespace troupe::resp

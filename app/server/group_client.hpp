@@ -64,12 +64,18 @@ public:
   void poll_users();
   [[nodiscard]] bool has_unreported_users() const { return node_.access.table().version() > reported_users_; }
 
+  /// Submits a linearizable read, as a client of this node would. Does nothing if one is under way or very recent.
+  void probe();
+  /// Returns whether the last such read has succeeded, within the second before `now`.
+  [[nodiscard]] bool can_read(instant now) const;
+
 private:
   // The clients under which the node submits operations whose end it needs. Client 0 is for all others.
-  static constexpr auto first_own_id = std::numeric_limits<std::uint64_t>::max() - 2;
+  static constexpr auto first_own_id = std::numeric_limits<std::uint64_t>::max() - 3;
   static constexpr auto users_id = first_own_id;
   static constexpr auto memory_id = first_own_id + 1;
-  static constexpr auto departures_id = first_own_id + 2; ///< The sequence number is the client that is gone.
+  static constexpr auto probe_id = first_own_id + 2;
+  static constexpr auto departures_id = first_own_id + 3; ///< The sequence number is the client that is gone.
 
   void submit_next(operation what, instant& waits_until, timer_kind timer);
   void submit_own(operation way, std::string_view content, std::uint64_t id, std::uint64_t sequence = 0);
@@ -77,6 +83,7 @@ private:
   void tick_if_due();
   void submit_memory_entry(std::size_t input_bytes);
   void schedule_users_poll();
+  void end_probe(std::optional<instant> succeeded_at);
 
   duration batch_wait_;
   const gauges& gauges_;
@@ -99,6 +106,8 @@ private:
   duration memory_check_time_{};          ///< How long the last measurement took.
   std::optional<instant> users_asked_at_; ///< While the query is under way.
   std::uint64_t reported_users_ = 0;      ///< The version in the last query.
+  bool is_probing_ = false;
+  std::optional<instant> probed_at_; ///< When the last probe ended, if it succeeded.
 };
 
 } // namespace troupe::resp

@@ -213,6 +213,11 @@ void server::handle(event::poll_users) {
   submit_soon();
 }
 
+void server::handle(event::probe) {
+  group_.probe();
+  submit_soon();
+}
+
 void server::handle(event::stop) {
   node_.is_stopping = true;
   for (const auto& [id, client] : node_.clients)

@@ -54,6 +54,8 @@ public:
   [[nodiscard]] std::size_t blocked() const { return clients_.blocked(); }
   /// Returns how many batches the peer has and has not wholly answered.
   [[nodiscard]] std::size_t open_batches() const { return group_.batcher().open_batches(); }
+  /// Returns whether the read of an `event::probe` has succeeded within the second before `now`.
+  [[nodiscard]] bool can_read(instant now) const { return group_.can_read(now); }
 
 private:
   /// A connection that waits for a time slice.
@@ -77,6 +79,8 @@ private:
   // From the node.
   void handle(event::watch_memory) { group_.check_memory(clients_.input_bytes()); }
   void handle(event::poll_users);
+  void handle(event::probe);
+  void handle(event::update_clocks) {}
   void handle(event::stop);
   void handle(event::make_room order) { clients_.make_room(order.most_clients); }
   void handle(server_due due);

@@ -74,7 +74,9 @@ class Cluster {
   }
 
   lead(id) {
-    return eventually(() => this.troupe('transfer', '--to', id));
+    return eventually(async () => {
+      if (JSON.parse((await this.troupe('status', '--output', 'json')).stdout).leader !== id) await this.troupe('transfer', '--to', id);
+    });
   }
 
   /// Keeps writing at node 1, whatever it replies, until the test ends.

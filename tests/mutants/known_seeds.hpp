@@ -44,7 +44,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::V8, 1},       known_seed{mutant::V9, 1},   known_seed{mutant::V10, 1},
     known_seed{mutant::G3, 6},       known_seed{mutant::C3, 2},   known_seed{mutant::C3_open, 23},
     known_seed{mutant::C6, 2},       known_seed{mutant::C8, 4},
-    known_seed{mutant::C5, 107},
+    known_seed{mutant::C5, 107},     known_seed{mutant::K1, 30},  known_seed{mutant::K13, 2},
 };
 
 } // namespace troupe

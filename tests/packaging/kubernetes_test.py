@@ -94,8 +94,8 @@ class StatefulSet(Case):
 
     def await_voters(self, count):
         self.await_ready()
-        self.until(lambda: [each[1] for each in self.client(0).execute_command("TROUPE", "MEMBER", "LIST")]
-                   == [b"voter"] * count)
+        self.until(lambda: [each["role"] for each in json.loads(self.client(0).execute_command("TROUPE", "STATUS"))[
+            "members"]] == ["voter"] * count)
         for ordinal in self.pods:
             self.assertEqual(self.client(ordinal).get("greeting"), b"hello")
             self.assertEqual(self.client(ordinal).info()["raft_node_id"], ordinal + 1)

@@ -2,6 +2,7 @@
 
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/backup/patient_client.hpp"
+#include "app/cli/backup/retention.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/commands/rdb/dump_bytes.hpp"
@@ -19,10 +20,17 @@ using namespace backup;
 /// How often a backup begins anew because its leader has changed.
 constexpr int most_beginnings = 5;
 
+std::string path_of_backup(const backup_settings& settings) {
+  return settings.keep == 0
+      ? settings.file
+      : (std::filesystem::path{settings.file} / dated_name(std::chrono::system_clock::now())).string();
+}
+
 class backup_run {
 public:
   explicit backup_run(const backup_settings& settings)
-      : settings_{settings}, file_{settings.file}, client_{settings.at, settings.access, settings.timeout} {}
+      : settings_{settings}, path_{path_of_backup(settings)}, file_{path_}, client_{settings.at, settings.access,
+                                                                                    settings.timeout} {}
 
   exit_code play() {
     if (!file_.trouble().empty())
@@ -47,11 +55,30 @@ public:
     progress_.clear();
     (file_.is_stdout() ? std::cerr : std::cout)
         << "backup of " << keys_ << (keys_ == 1 ? " key" : " keys") << " as of entry " << index_ << ": "
-        << (file_.is_stdout() ? "stdout" : in_plain(settings_.file)) << ", " << size_in_words(bytes_) << std::endl;
-    return exit_code::ok;
+        << (file_.is_stdout() ? "stdout" : in_plain(path_, 400)) << ", " << size_in_words(bytes_) << std::endl;
+    if (settings_.keep > 0 && !file_.is_name_durable())
+      return refuse(exit_code::failed,
+                    in_plain(settings_.file)
+                        + ": the folder cannot be synced, so no older backup is deleted; check its disk");
+    // The backup is good without this record, which older releases do not keep.
+    if (const auto recorded = client_.ask({"TROUPE", "BACKUP", "DONE"}); !recorded.is_ok() && settings_.keep > 0)
+      std::cerr << "troupe backup: the cluster has not recorded this backup for its metrics: "
+                << server_error(recorded.text) << '\n';
+    return settings_.keep > 0 ? delete_surplus() : exit_code::ok;
   }
 
 private:
+  exit_code delete_surplus() try {
+    for (const auto& each : surplus_backups(path_, settings_.keep))
+      if (std::filesystem::remove(each))
+        std::cout << "deleted " << in_plain(each.string(), 400) << '\n';
+    return exit_code::ok;
+  } catch (const std::filesystem::filesystem_error& failure) {
+    return refuse(exit_code::failed,
+                  in_plain(failure.path1().string(), 400) + ": " + failure.code().message()
+                      + "; the new backup is whole, but older ones could not be deleted");
+  }
+
   exit_code refuse(exit_code code, const std::string& words) {
     progress_.clear();
     std::cerr << "troupe backup: " << words << '\n';
@@ -111,6 +138,7 @@ private:
   static constexpr std::size_t checksum_bytes = 8;
 
   const backup_settings& settings_;
+  std::string path_;
   backup_file file_;
   patient_client client_;
   progress_line progress_;
@@ -123,7 +151,7 @@ private:
 } // namespace
 
 exit_code run_backup(const backup_settings& settings) {
-  return backup_run{settings}.play();
+  return settings.verifies ? verify_backup(settings.file) : backup_run{settings}.play();
 }
 
 } // namespace troupe

@@ -10,6 +10,9 @@ namespace troupe {
 /// Writes a copy of a serving cluster's databases into a file.
 [[nodiscard]] exit_code run_backup(const backup_settings& settings);
 
+/// Restores such a file into memory, and reports what it holds. Contacts no cluster.
+[[nodiscard]] exit_code verify_backup(const std::string& path);
+
 /// Writes the keys of such a file into a running cluster.
 [[nodiscard]] exit_code run_restore(const restore_settings& settings);
 

@@ -35,13 +35,14 @@ std::string folder_of(const std::string& path) {
   return folder.empty() ? "." : folder;
 }
 
-/// The folder knows the file's new name durably, too.
-void sync_folder_of(const std::string& path) {
+/// Makes the file's new name durable. Returns false if that has failed. Some file systems need and take no such sync.
+bool sync_folder_of(const std::string& path) {
   const int descriptor = ::open(folder_of(path).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (descriptor < 0)
-    return;
-  ::fsync(descriptor);
+    return false;
+  const bool is_synced = ::fsync(descriptor) == 0 || errno == EINVAL;
   ::close(descriptor);
+  return is_synced;
 }
 
 } // namespace
@@ -117,7 +118,7 @@ bool backup_file::finish() {
       return fail(path_, partial_.empty() ? fault : errno);
     partial_.clear();
   }
-  sync_folder_of(path_);
+  is_name_durable_ = sync_folder_of(path_);
   return true;
 }
 

@@ -2,6 +2,7 @@
 
 #include "app/cli/options/shown.hpp"
 #include "app/commands/call.hpp"
+#include "app/protocol/integer.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -212,6 +213,8 @@ void rdb_reader::read_remark(reader& from) {
   if ((name == "aof-base" || name == "aof-preamble") && text != "0")
     throw unreadable{"it is the base of an append-only file, and lacks all writes since the last rewrite; "
                      + std::string{how_to_get_whole_file}};
+  if (name == "repl-stream-db")
+    stream_database_ = static_cast<unsigned>(std::max<std::int64_t>(strict_integer(text).value_or(0), 0));
   if (name != commands::users_remark)
     return;
   users_ = users::user_table::decode(text);

@@ -60,6 +60,8 @@ public:
   [[nodiscard]] const users::shared_table& saved_users() const { return users_; }
   /// The code of each library of functions that it has met so far.
   [[nodiscard]] const std::vector<std::string>& libraries() const { return libraries_; }
+  /// The database that is selected in the stream of writes which follows a master's file.
+  [[nodiscard]] unsigned stream_database() const { return stream_database_; }
 
 private:
   void read_mark(commands::rdb_mark mark, commands::dump::reader& from);
@@ -77,6 +79,7 @@ private:
   bool is_value_unread_ = false;
   users::shared_table users_;
   std::vector<std::string> libraries_;
+  unsigned stream_database_ = 0;
   bool has_old_functions_ = false;
 };
 

@@ -1,7 +1,10 @@
-// The settings of `troupe backup` and `troupe restore`.
+// The settings of `troupe backup`, `troupe restore` and `troupe import`.
+#include "app/cli/options/checks.hpp"
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/settings.hpp"
 #include "app/cli/options/value_kinds.hpp"
+
+#include <algorithm>
 
 namespace troupe {
 
@@ -33,8 +36,30 @@ std::vector<setting> backup_table() {
   auto table = common_table<backup_settings>(
       "Where to write it. Nothing may be there yet; only you may read it. - stands for stdout.",
       "How long to go on trying while there is no leader, or no answer.");
+  table.front().required = false; // See `validate`.
+  table.push_back(a_count(named("keep", "Settings",
+                                "FILE is a directory. Write a dated file there, and then delete the oldest ones until "
+                                "so many are left."),
+                          std::nullopt, 1, 1'000'000,
+                          [](program_options& options) -> std::uint64_t& { return std::get<backup_settings>(options).keep; }));
+  table.back().required = false;
+  table.push_back(
+      a_toggle(named("verify", "Settings", "Write no backup: restore FILE into memory, and report what it holds."),
+               [](program_options& options) -> bool& { return std::get<backup_settings>(options).verifies; }));
   add_server_access(table);
   return table;
+}
+
+std::vector<std::string> validate(const backup_settings& backup, const std::vector<resolved_value>& values) {
+  // A file of settings for the daily backup may also serve --verify.
+  const auto keep = std::ranges::find(values, "keep", [](const resolved_value& each) { return each.of->name; });
+  if (backup.verifies && keep->from == source::flag)
+    return {"verify: stands beside keep; --verify reads one file, and --keep writes into a directory"};
+  if (!backup.verifies && backup.at.empty())
+    return {"at: not set; give --at HOST:PORT or TROUPE_AT, or --verify to check a file"};
+  if (!backup.verifies && backup.keep > 0 && backup.file == "-")
+    return {"keep: needs a directory, and - stands for stdout"};
+  return {};
 }
 
 std::vector<setting> restore_table() {
@@ -67,6 +92,41 @@ std::vector<setting> restore_table() {
   table.back().fallback = "troupe";
   add_server_access(table);
   return table;
+}
+
+std::vector<setting> import_table() {
+  const std::string section = "Settings";
+  const auto toggle = [&](const std::string& name, const std::string& help, bool import_settings::*which) {
+    return a_toggle(named(name, section, help),
+                    [which](program_options& options) -> bool& { return std::get<import_settings>(options).*which; });
+  };
+  std::vector<setting> table;
+  table.push_back(
+      an_endpoint(named("from", section, "The address of the source: a Redis or Valkey that takes replicas."), 1,
+                  [](program_options& options) -> endpoint& { return std::get<import_settings>(options).from; }));
+  table.push_back(node_addresses(
+      section, [](program_options& options) -> endpoint_list& { return std::get<import_settings>(options).at; }));
+  table.push_back(toggle("finish", "End the import once switching is safe. The cluster then takes writes.",
+                         &import_settings::finishes));
+  table.push_back(toggle("flush", "Begin anew: delete all keys and functions of the cluster, and copy the source's.",
+                         &import_settings::flushes));
+  table.push_back(toggle("abort", "End the import now, without the source. The cluster keeps what it has.",
+                         &import_settings::aborts));
+  table.push_back(
+      a_duration(named("timeout", section, "How long to go on trying while the source or the cluster does not reply."),
+                 60s, 1ms, 3600s,
+                 [](program_options& options) -> duration& { return std::get<import_settings>(options).timeout; }));
+  add_server_access(table);
+  add_source_access(table);
+  return table;
+}
+
+std::vector<std::string> validate(const import_settings& import) {
+  if (import.aborts && (import.finishes || import.flushes))
+    return {std::string{"abort: stands beside "} + (import.finishes ? "finish" : "flush") + "; give one of the two"};
+  if (!import.aborts && import.from.host.empty())
+    return {"from: not set; give --from HOST:PORT or TROUPE_FROM"};
+  return {};
 }
 
 } // namespace troupe

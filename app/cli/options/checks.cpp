@@ -110,7 +110,7 @@ problem complete_by_host_name(node_settings& node, std::vector<resolved_value>& 
     return std::nullopt;
   const auto label = host_name.substr(0, host_name.find('.'));
   const auto dash = label.rfind('-');
-  const auto ordinal = dash == std::string::npos ? std::nullopt : parse_count(label.substr(dash + 1));
+  const auto ordinal = parse_count(dash == std::string::npos ? "" : label.substr(dash + 1));
   const auto place = "stateful-set: the host name " + shown(host_name);
   if (!ordinal)
     return place + " does not end in an ordinal, as troupe-0 does; outside a StatefulSet, give --id instead";
@@ -184,6 +184,9 @@ std::vector<std::string> validate(const node_settings& node, const std::vector<r
     complain("max-command-size", "at most", "max-gathered", "the largest command would otherwise always be refused");
   check_addresses(node, values, wrong);
   check_ports(node, values, wrong);
+  for (const auto& [name, other] : {std::pair{"client", &node.client}, std::pair{"listen", &node.listen}})
+    if (node.http.port != 0 && to_string(node.http) == to_string(*other))
+      complain("http", "another address than", name, "HTTP needs a port of its own");
   return wrong;
 }
 

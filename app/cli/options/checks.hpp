@@ -20,6 +20,8 @@ void derive(bench_settings& bench, std::vector<resolved_value>& values);
 [[nodiscard]] std::vector<std::string> validate(const cert_settings& cert, const std::vector<resolved_value>& values);
 
 [[nodiscard]] std::vector<std::string> validate(const member_settings& member, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const backup_settings& backup, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const import_settings& import);
 /// Decides between `--at` and `--data`.
 [[nodiscard]] std::vector<std::string> choose_target(restore_settings& restore, const std::vector<resolved_value>& values);
 

@@ -26,8 +26,9 @@ verbs
   log       look at a node's data directory: verify it, or dump what lies there
   sim       play whole clusters on a virtual clock, with everything going wrong, and judge them
   bench     load a Redis-compatible server and tell how fast it is
-  backup    copy all keys of a serving cluster into a file
+  backup    copy all keys of a serving cluster into a file, or verify such a file
   restore   write the keys of such a file, or of Redis's dump.rdb, into a running cluster or a new one
+  import    copy a serving Redis or Valkey into a cluster, and follow its writes until you switch
   recover   after a disaster: tell which disk, or copy of one, has the most, and whether that is all
 
   troupe VERB --help shows the settings of a verb; troupe --version the version.
@@ -82,7 +83,7 @@ constexpr std::string_view demo_about = R"(troupe demo - run a whole cluster on 
 
 Starts that many `troupe node` processes on loopback, with durable data, and says what to try. Prints a line when the
 leader changes or a node ends; kill one and see. What each node logs is in DIR/node-N.log. Ctrl-C stops all of them.
-Settings of the nodes come from the environment, such as TROUPE_HEARTBEAT=50ms.
+Each node serves a live view for browsers. Settings of the nodes come from the environment, such as TROUPE_HEARTBEAT=50ms.
 
 examples
   troupe demo
@@ -208,6 +209,8 @@ examples
 constexpr std::string_view backup_about = R"(troupe backup - copy all keys of a serving cluster into a file
 
 usage: troupe backup --at HOST:PORT[,...] FILE
+       troupe backup --at HOST:PORT[,...] --keep N DIR    writes a dated file, and keeps the newest N
+       troupe backup --verify FILE                        proves that the file restores; needs no cluster
 
 The copy has every write that was acknowledged before it began, of all databases, and nothing that came after it was taken.
 Clients go on meanwhile. The file is an RDB file of version 10: `troupe restore` reads it, and so do Redis from 7.0 on and
@@ -219,6 +222,24 @@ Exit code 3 if there is no leader, 4 if nothing answers.
 examples
   troupe backup --at 127.0.0.1:7001 /backup/$(date +%F).rdb
   troupe backup --at 127.0.0.1:7001 - | gzip > monday.rdb.gz
+  troupe backup --at 127.0.0.1:7001 --keep 7 /backup
+)";
+
+constexpr std::string_view import_about = R"(troupe import - copy a serving Redis or Valkey into a cluster, and follow its writes
+
+usage: troupe import --from HOST:PORT --at HOST:PORT[,...] [--finish] [--flush]
+       troupe import --at HOST:PORT[,...] --abort
+
+It connects to the source as a replica, loads its RDB file, and then executes each of its writes exactly once.
+Meanwhile the cluster serves reads, refuses writes, and lets no key expire. The cluster must be empty at first.
+To switch, stop the source's clients, run it with --finish, and then point the clients at the cluster.
+After a failure, give the same command again. It resumes, or explains why it must begin again with --flush.
+
+Exit code 1 if the import cannot go on, 3 if there is no leader, 4 if the source or the cluster does not answer.
+
+examples
+  troupe import --from 127.0.0.1:6379 --at 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003
+  troupe import --from 127.0.0.1:6379 --at 127.0.0.1:7001 --finish
 )";
 
 constexpr std::string_view restore_about = R"(troupe restore - write the keys of a file into a running cluster, or a new one
@@ -279,6 +300,7 @@ std::string_view about_verb(verb which) {
   case verb::cert: return cert_about;
   case verb::member: return member_about;
   case verb::upgrade: return upgrade_about;
+  case verb::import: return import_about;
   }
   return "";
 }

@@ -158,6 +158,11 @@ void add_identity(std::vector<setting>& table) {
   client.required = true;
   table.push_back(std::move(client));
 
+  table.push_back(an_endpoint(named("http", section,
+                                    "Where to serve metrics, probes and the live view. By default nowhere. Port 0 picks a "
+                                    "free one."),
+                              0, [](program_options& options) -> endpoint& { return node_of(options).http; }));
+
   auto data =
       a_directory(named("data", section, "Where this node keeps what it must never forget. Made if missing."),
                   [](program_options& options, std::string_view path) { node_of(options).data_directory = path; });

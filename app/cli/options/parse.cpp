@@ -9,6 +9,7 @@
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/sim_verb.hpp"
+#include "app/cli/options/status_file.hpp"
 #include "app/node/version.hpp"
 
 #include <optional>
@@ -67,7 +68,7 @@ void warn_of_exposed_passwords(const std::string& program, const std::string& co
   };
   check(config);
   for (const auto& each : values)
-    if (each.of->name == "password-file")
+    if (each.of->name.ends_with("password-file"))
       check(each.text);
 }
 
@@ -112,7 +113,9 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   const auto& path = meant.text;
   if (meant.doubt)
     world.warn(program + ": config: " + *meant.doubt);
-  auto file = path.empty() || meant.wrong ? collected_file{} : collect_file(which, path, world);
+  auto file = path.empty() || meant.wrong ? collected_file{}
+      : which == verb::status             ? collect_status_file(path, world)
+                                          : collect_file(which, path, world);
   if (meant.wrong)
     file.wrong.push_back("file " + in_plain(config) + " " + *meant.wrong);
   if (flags.config.empty())
@@ -136,7 +139,7 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   auto wrong = take_all(options, values, world, doubts);
   for (const auto& each : doubts)
     world.warn(program + ": " + each);
-  warn_of_exposed_passwords(program, file.values.contains("requirepass") ? path : "", values, world);
+  warn_of_exposed_passwords(program, file.values.contains("requirepass") || file.values.contains("from-requirepass") ? path : "", values, world);
   if (wrong.empty())
     for (const auto& each : complete_security(options, values, world)) // Who only looks need not be able to read secrets.
       flags.print_config ? world.warn(program + ": " + each) : wrong.push_back(each);
@@ -156,6 +159,10 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
     wrong = validate(*member, values);
   if (auto* restore = std::get_if<restore_settings>(&options); restore != nullptr && wrong.empty())
     wrong = choose_target(*restore, values);
+  if (auto* backup = std::get_if<backup_settings>(&options); backup != nullptr && wrong.empty())
+    wrong = validate(*backup, values);
+  if (auto* import = std::get_if<import_settings>(&options); import != nullptr && wrong.empty())
+    wrong = validate(*import);
   if (!wrong.empty())
     return usage_error(program, wrong);
   if (auto* node = std::get_if<node_settings>(&options))
@@ -186,12 +193,12 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
   if (first == "sim")
     return parse_sim({arguments.begin() + 1, arguments.end()}, world);
   const std::vector<std::string> known{"node",    "demo",     "status",  "log",    "sim",       "bench",
-                                       "backup",  "restore",  "transfer", "recover", "cert", "member", "upgrade", "--help",   "--version"};
+                                       "backup",  "restore",  "transfer", "recover", "cert", "member", "upgrade", "import", "--help",   "--version"};
   const auto near = nearest(first, known);
   return usage_error("troupe",
                      {shown(first) + " is neither a verb nor a flag known here"
                       + (near->is_close ? "; did you mean " + near->name + "?" : "")
-                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, upgrade, --help, --version"});
+                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, upgrade, import, --help, --version"});
 }
 
 } // namespace troupe

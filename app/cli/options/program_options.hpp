@@ -176,9 +176,23 @@ struct upgrade_settings {
 /// `troupe backup`.
 struct backup_settings {
   endpoint_list at;
-  std::string file; ///< `-`: stdout.
+  std::string file;       ///< `-`: stdout. With `keep`, a directory.
+  std::uint64_t keep = 0; ///< How many dated files stay in that directory; 0: `file` is the backup itself.
+  bool verifies = false;  ///< `file` is read, and no cluster is asked.
   duration timeout{};
   server_access access;
+};
+
+/// `troupe import`.
+struct import_settings {
+  endpoint from; ///< May have no host with `aborts`.
+  endpoint_list at;
+  bool finishes = false; ///< Ends the import once switching is safe.
+  bool flushes = false;  ///< Begins anew, and deletes the cluster's keys.
+  bool aborts = false;   ///< Ends the import now, without the source.
+  duration timeout{};
+  server_access access;
+  server_access source_access;
 };
 
 /// `troupe restore`.
@@ -209,6 +223,6 @@ struct cert_settings {
 using program_options =
     std::variant<node_settings, demo_settings, status_settings, log_settings, recover_settings, sim_settings,
                  bench_settings, backup_settings, restore_settings, transfer_settings, cert_settings, member_settings,
-                 upgrade_settings>;
+                 upgrade_settings, import_settings>;
 
 } // namespace troupe

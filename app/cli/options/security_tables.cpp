@@ -20,16 +20,24 @@ server_access* access_of(program_options& options) {
       options);
 }
 
-std::string& password_of(program_options& options) {
+/// The settings for the source of an import have this before their names.
+constexpr std::string_view source_prefix = "from-";
+
+server_access& access_of(program_options& options, std::string_view setting_name) {
+  return setting_name.starts_with(source_prefix) ? std::get<import_settings>(options).source_access : *access_of(options);
+}
+
+std::string& password_of(program_options& options, std::string_view setting_name) {
   auto* node = std::get_if<node_settings>(&options);
-  return node != nullptr ? node->client_password : access_of(options)->password;
+  return node != nullptr ? node->client_password : access_of(options, setting_name).password;
 }
 
 setting a_tls_file(setting base, const std::string& example, std::string tls_files::*which) {
   base.is_reloadable = true;
-  return a_file(std::move(base), "/etc/troupe/" + example, [which](program_options& options, std::string_view path) {
+  const auto name = base.name;
+  return a_file(std::move(base), "/etc/troupe/" + example, [which, name](program_options& options, std::string_view path) {
     auto* node = std::get_if<node_settings>(&options);
-    (node != nullptr ? node->certificates : access_of(options)->files).*which = path;
+    (node != nullptr ? node->certificates : access_of(options, name).files).*which = path;
   });
 }
 
@@ -42,14 +50,32 @@ setting a_tls_mode(setting base, tls_mode node_settings::*which) {
                   });
 }
 
-void add_password(std::vector<setting>& table, const std::string& section, const std::string& help) {
+void add_password(std::vector<setting>& table, const std::string& section, const std::string& help,
+                  const std::string& prefix = {}) {
   // `complete_security` reads it.
+  table.push_back(a_file(named(prefix + "password-file", section, help), "/etc/troupe/password",
+                         [](program_options&, std::string_view) {}));
+  auto password = named(prefix + "requirepass", section, "");
+  password.help = "The password itself, in " + password.variable()
+      + " or the TOML file, taken to the letter. As a flag it is refused: all users of a machine see flags.";
+  table.push_back(a_password(std::move(password),
+                             [prefix](program_options& options) -> std::string& { return password_of(options, prefix); }));
+}
+
+void add_access(std::vector<setting>& table, const std::string& section, const std::string& prefix,
+                const std::string& address_flag) {
+  table.push_back(a_name(named(prefix + "user", section, "The user to log in as, if not default."),
+                         [prefix](program_options& options) -> std::string& { return access_of(options, prefix).user; }));
+  add_password(table, section, "A file with that user's password.", prefix);
+  table.push_back(a_tls_file(named(prefix + "tls-ca", section,
+                                   "Use TLS, and trust a server whose certificate this authority has signed for the host in "
+                                       + address_flag + "."),
+                             "ca.crt", &tls_files::ca));
+  table.push_back(a_tls_file(named(prefix + "tls-cert", section, "A client's certificate, if the server asks for one."),
+                             "ops.crt", &tls_files::certificate));
+  table.push_back(a_tls_file(named(prefix + "tls-key", section, "Its key."), "ops.key", &tls_files::key));
   table.push_back(
-      a_file(named("password-file", section, help), "/etc/troupe/password", [](program_options&, std::string_view) {}));
-  table.push_back(a_password(named("requirepass", section,
-                                   "The password itself, in TROUPE_REQUIREPASS or the TOML file, taken to the letter. "
-                                   "As a flag it is refused: all users of a machine see flags."),
-                             password_of));
+      a_tls_file(named(prefix + "tls-crl", section, "Lists of revoked certificates."), "ca.crl", &tls_files::crl));
 }
 
 resolved_value& value_named(std::vector<resolved_value>& values, std::string_view name) {
@@ -57,14 +83,15 @@ resolved_value& value_named(std::vector<resolved_value>& values, std::string_vie
 }
 
 /// Of `password-file` and `requirepass` the one from the nearer source counts.
-problem read_password(program_options& options, std::vector<resolved_value>& values, const surroundings& world) {
-  const auto& file = value_named(values, "password-file");
-  const auto other = value_named(values, "requirepass").from;
+problem read_password(program_options& options, std::vector<resolved_value>& values, const surroundings& world,
+                      const std::string& prefix = {}) {
+  const auto& file = value_named(values, prefix + "password-file");
+  const auto other = value_named(values, prefix + "requirepass").from;
   if (file.from == source::none || other < file.from)
     return std::nullopt;
-  const auto place = "password-file: " + shown(file.text) + " (" + file.source_words() + ") ";
+  const auto place = prefix + "password-file: " + shown(file.text) + " (" + file.source_words() + ") ";
   if (other == file.from)
-    return place + "stands beside requirepass; give one of the two";
+    return place + "stands beside " + prefix + "requirepass; give one of the two";
   auto contents = as_plain_text(world.read_file(file.text));
   if (contents.wrong)
     return place + "cannot be read: " + *contents.wrong;
@@ -76,7 +103,7 @@ problem read_password(program_options& options, std::vector<resolved_value>& val
                                                                  : "";
   if (!wrong.empty())
     return place + wrong + "; write the password alone in one line";
-  password_of(options) = line;
+  password_of(options, prefix) = line;
   return std::nullopt;
 }
 
@@ -102,12 +129,12 @@ problem complete_tls(node_settings& node, std::vector<resolved_value>& values) {
   return missing.empty() ? problem{} : "tls: it needs" + missing + "; troupe cert makes the files";
 }
 
-problem complete_tls(server_access& access) try {
+problem complete_tls(server_access& access, const std::string& prefix = {}) try {
   const auto& files = access.files;
   if (!files.ca.empty())
     access.credentials = std::make_shared<const tls::credentials>(files);
   else if (!(files.certificate + files.key + files.crl).empty())
-    return "tls-ca: not set, though other TLS files are; give the CA that signed the server's certificate";
+    return prefix + "tls-ca: not set, though other TLS files are; give the CA that signed the server's certificate";
   return std::nullopt;
 } catch (const tls_error& wrong) {
   return wrong.what();
@@ -139,18 +166,11 @@ void add_node_security(std::vector<setting>& table) {
 }
 
 void add_server_access(std::vector<setting>& table) {
-  const std::string section = "Getting in";
-  table.push_back(a_name(named("user", section, "The user to log in as, if not default."),
-                         [](program_options& options) -> std::string& { return access_of(options)->user; }));
-  add_password(table, section, "A file with that user's password.");
-  table.push_back(
-      a_tls_file(named("tls-ca", section,
-                       "Use TLS, and trust a server whose certificate this authority has signed for the host in --at."),
-                 "ca.crt", &tls_files::ca));
-  table.push_back(a_tls_file(named("tls-cert", section, "A client's certificate, if the server asks for one."),
-                             "ops.crt", &tls_files::certificate));
-  table.push_back(a_tls_file(named("tls-key", section, "Its key."), "ops.key", &tls_files::key));
-  table.push_back(a_tls_file(named("tls-crl", section, "Lists of revoked certificates."), "ca.crl", &tls_files::crl));
+  add_access(table, "Getting in", "", "--at");
+}
+
+void add_source_access(std::vector<setting>& table) {
+  add_access(table, "Getting into the source", std::string{source_prefix}, "--from");
 }
 
 std::vector<std::string> complete_security(program_options& options, std::vector<resolved_value>& values,
@@ -163,6 +183,12 @@ std::vector<std::string> complete_security(program_options& options, std::vector
          {read_password(options, values, world), node != nullptr ? complete_tls(*node, values) : complete_tls(*access)})
       if (each)
         wrong.push_back(*each);
+  if (auto* import = std::get_if<import_settings>(&options)) {
+    const std::string prefix{source_prefix};
+    for (const auto& each : {read_password(options, values, world, prefix), complete_tls(import->source_access, prefix)})
+      if (each)
+        wrong.push_back(*each);
+  }
   return wrong;
 }
 

@@ -18,6 +18,7 @@ std::string_view name_of(verb which) {
   case verb::cert: return "cert";
   case verb::member: return "member";
   case verb::upgrade: return "upgrade";
+  case verb::import: return "import";
   }
   return "";
 }
@@ -40,6 +41,7 @@ std::span<const setting> settings_of(verb which) {
   static const auto cert = cert_table();
   static const auto member = member_table();
   static const auto upgrade = upgrade_table();
+  static const auto importing = import_table();
   switch (which) {
   case verb::node: return node;
   case verb::demo: return demo;
@@ -51,6 +53,7 @@ std::span<const setting> settings_of(verb which) {
   case verb::cert: return cert;
   case verb::member: return member;
   case verb::upgrade: return upgrade;
+  case verb::import: return importing;
   }
   return {};
 }
@@ -92,6 +95,7 @@ program_options blank_options(verb which) {
   case verb::cert: return cert_settings{};
   case verb::member: return member_settings{};
   case verb::upgrade: return upgrade_settings{};
+  case verb::import: return import_settings{};
   }
   return node_settings{};
 }

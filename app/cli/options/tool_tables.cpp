@@ -38,7 +38,7 @@ std::vector<setting> demo_table() {
   // The highest node takes port + 100 + 8.
   table.push_back(a_count(named("client-port", section,
                                 "Where node 1 accepts Redis clients; the other nodes take the next ports, and all of "
-                                "them port + 100 for each other. 0 picks free ones."),
+                                "them port + 100 for each other and port + 200 for browsers. 0 picks free ones."),
                           7001, 0, 65'400,
                           [](program_options& options) -> std::uint64_t& { return demo_of(options).client_port; }));
   table.push_back(a_toggle(named("once", section,

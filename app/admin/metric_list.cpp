@@ -1,0 +1,208 @@
+// Every metric. A new row also needs its line in docs/monitoring.md, and its INFO field one in docs/operations.md.
+#include "app/admin/metric.hpp"
+#include "app/node/version.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+namespace troupe::resp {
+
+namespace {
+
+using from = const metric_source&;
+
+/// Scripts can reply with any code, even with a stored value. So all other codes are counted together.
+constexpr std::string_view known_error_codes[] = {"BUSY",      "CLUSTERDOWN", "DENIED",   "ERR", "EXECABORT",
+                                                  "NOAUTH",    "NOPERM",      "NOSCRIPT", "OOM", "READONLY",
+                                                  "UNCERTAIN", "WRONGPASS",   "WRONGTYPE"};
+
+metric_value errors_by_code(from s) {
+  const auto& counts = s.node.statistics.errors();
+  labelled_values all{"code"};
+  auto others = s.node.statistics.total_errors();
+  for (const auto code : known_error_codes) {
+    const auto found = counts.find(code);
+    const auto count = found == counts.end() ? 0 : found->second;
+    all.values.emplace_back(code, count);
+    others -= count;
+  }
+  all.values.emplace_back("other", others);
+  return all;
+}
+
+/// Leaves out the commands that no client has sent.
+template <std::uint64_t command_count::*count>
+metric_value by_command(from s) {
+  const auto& counts = s.node.statistics.counts();
+  labelled_values all{"command"};
+  for (std::size_t i = 0; i < counts.size(); ++i)
+    if (counts[i].calls > 0 || counts[i].rejected > 0)
+      all.values.emplace_back(s.node.table.listed()[i].name, counts[i].*count);
+  return all;
+}
+
+template <auto field>
+metric_value by_link(from s) {
+  labelled_values all{"peer"};
+  for (const auto& each : s.status.links)
+    all.values.emplace_back(std::to_string(each.peer.value()), each.*field);
+  return all;
+}
+
+metric_value lag_by_follower(from s) {
+  labelled_values all{"peer"};
+  for (const auto& each : s.peer.followers)
+    if (each.connected || each.match > log_index{}) // Of the others nothing is known.
+      all.values.emplace_back(std::to_string(each.id.value()), each.match < s.peer.last ? s.peer.last - each.match : 0);
+  return all;
+}
+
+metric_value clock_errors_by_member(from s) {
+  labelled_values all{"peer"};
+  for (const auto& [id, error] : s.peer.clock_errors)
+    all.values.emplace_back(std::to_string(id.value()), error);
+  return all;
+}
+
+template <std::uint64_t (commands::store_statistics::*count)(unsigned) const>
+metric_value over_databases(from s) {
+  std::uint64_t sum = 0;
+  for (unsigned i = 0; s.node.replica && i < kv::databases::count; ++i)
+    sum += (*s.node.replica.*count)(i);
+  return sum;
+}
+
+/// In milliseconds since 1970; 0 if there was none.
+std::int64_t last_backup_of(from s) {
+  return s.node.replica ? s.node.replica->last_backup() : 0;
+}
+
+metric_value age_of_last_backup(from s) {
+  const auto at = last_backup_of(s);
+  return at == 0 ? metric_value{} : std::max<std::int64_t>(s.node.unix_time() - at, 0) / 1000;
+}
+
+// clang-format off
+#define READ(value) [](from s) -> metric_value { return value; }
+
+constexpr metric metric_rows[] = {
+    {"build_info", "", "Always 1. Its label is the release.",
+     [](from) -> metric_value { return labelled_values{"version", {{std::string{release_version}, 1}}}; }},
+    {"uptime_seconds", "server:uptime_in_seconds", "Time since the node started.", READ(s.status.uptime.count())},
+
+    {"raft_node_id", "raft:raft_node_id", "This node's id.", READ(s.peer.id.value())},
+    {"raft_is_leader", "", "1 while this node leads.", READ(s.peer.is_leader)},
+    {"raft_has_leader", "", "1 while this node knows a leader.", READ(s.peer.leader != nobody)},
+    {"raft_term", "raft:raft_current_term", "This node's term.", READ(s.peer.term.value())},
+    {"raft_last_index", "raft:raft_last_index", "The last entry of the log.", READ(s.peer.last.value())},
+    {"raft_durable_index", "raft:raft_durable_index", "The last entry that is synced.", READ(s.peer.durable.value())},
+    {"raft_commit_index", "raft:raft_commit_index", "The last committed entry.", READ(s.peer.commit.value())},
+    {"raft_applied_index", "raft:raft_applied_index", "The last applied entry.", READ(s.peer.applied.value())},
+    {"raft_log_start_index", "raft:raft_log_start", "The log begins after this index.", READ(s.peer.log_start.value())},
+    {"raft_snapshot_index", "raft:raft_snapshot_index", "The newest snapshot's last entry.",
+     READ(s.peer.snapshot.value())},
+    {"raft_snapshot_bytes", "raft:raft_snapshot_bytes", "The newest snapshot's size.", READ(s.peer.snapshot_bytes)},
+    {"raft_founded", "raft:raft_founded", "1 once the cluster is founded.", READ(s.peer.waits_for.empty())},
+    {"raft_members", "raft:raft_members", "Members of the cluster.", READ(s.peer.members.size())},
+    {"raft_member_changes_total", "raft:raft_members_version", "Configuration entries so far.",
+     READ(s.peer.members_version)},
+    {"raft_feature_level", "raft:raft_feature_level", "The feature level in force.", READ(s.peer.level)},
+    {"raft_promised_level", "raft:raft_promised_level", "The lowest feature level that can open this node's data.",
+     READ(s.peer.promised_level)},
+    {"raft_supported_level", "raft:raft_supported_level", "The highest feature level that this node supports.",
+     READ(s.peer.supported_level)},
+    {"raft_elections_started_total", "raft:raft_elections_started", "Elections that this node began.",
+     READ(s.peer.elections_started)},
+    {"raft_leader_changes_total", "raft:raft_leader_changes", "Times that this node learned of a new leader.",
+     READ(s.peer.leader_changes)},
+    {"raft_stale_replies_total", "raft:raft_stale_replies_dropped", "Replies of other nodes that came too late.",
+     READ(s.peer.stale_replies_dropped)},
+    {"raft_lease_reads_total", "raft:raft_lease_reads", "Batches of reads confirmed under a lease.",
+     READ(s.peer.lease_reads)},
+    {"raft_longest_leader_silence_seconds", "raft:raft_longest_leader_silence_us",
+     "The longest gap between two messages of this term's leader.", READ(s.peer.longest_leader_silence),
+     metric::microseconds},
+    {"raft_longest_pause_seconds", "raft:raft_longest_pause_us", "The longest time that the process did not run.",
+     READ(s.peer.longest_pause), metric::microseconds},
+    {"raft_time_ahead_seconds", "raft:raft_time_ahead_ms",
+     "On a leader: how far the store's time is ahead of a majority's clocks.", READ(s.peer.time_ahead / 1000),
+     metric::milliseconds},
+    {"raft_clock_offset_seconds", "", "How far a member's clock is ahead, if it is off by over 500 ms.",
+     clock_errors_by_member, metric::microseconds},
+    {"raft_follower_lag_entries", "", "On a leader: entries that a follower lacks.", lag_by_follower},
+    {"raft_commit_duration_seconds", "raft:raft_commit", "On a leader: time from appending a batch to its commit.",
+     READ(s.peer.commit_times)},
+    {"disk_sync_duration_seconds", "raft:raft_sync", "Time to write and sync the log.", READ(s.peer.sync_times)},
+    {"disk_sync_pending_seconds", "raft:raft_sync_pending_us", "How long the sync under way has lasted.",
+     READ(s.peer.sync_pending_for), metric::microseconds},
+    {"disk_free_bytes", "raft:raft_disk_free_bytes", "Room in the data directory's file system.",
+     READ(s.status.disk_free_bytes)},
+    {"disk_full", "raft:raft_disk_full", "1 while this node's disk is full.", READ(s.peer.is_disk_full)},
+    // INFO's released name for this follows it.
+    {"raft_can_vote", "raft:raft_can_vote", "0 while this node's damaged log waits for repair.", READ(s.peer.has_say)},
+
+    {"link_up", "", "1 while the connection to another node is open.", by_link<&link_traffic::is_up>},
+    {"link_connects_total", "", "Connections opened to another node.", by_link<&link_traffic::connects>},
+    {"link_sent_messages_total", "", "Messages sent to another node.", by_link<&link_traffic::messages>},
+    {"link_sent_bytes_total", "", "Bytes sent to another node.", by_link<&link_traffic::bytes>},
+
+    {"connected_clients", "clients:connected_clients", "Connections of Redis clients.", READ(s.status.clients)},
+    {"max_clients", "clients:maxclients", "The limit for connections.", READ(s.status.max_clients)},
+    {"blocked_clients", "clients:blocked_clients", "Clients in a blocking command.", READ(s.status.blocked_clients)},
+    {"tracking_clients", "clients:tracking_clients", "Clients with CLIENT TRACKING.", READ(s.node.tracked->clients())},
+    {"connections_received_total", "stats:total_connections_received", "Connections accepted.",
+     READ(s.node.traffic.connections)},
+    {"connections_rejected_total", "stats:rejected_connections", "Connections refused over the limit.",
+     READ(s.node.traffic.refused_connections)},
+    {"client_input_bytes_total", "stats:total_net_input_bytes", "Bytes received from clients.",
+     READ(s.node.traffic.input_bytes)},
+    {"client_output_bytes_total", "stats:total_net_output_bytes", "Bytes sent to clients.",
+     READ(s.node.traffic.output_bytes)},
+    {"pubsub_channels", "stats:pubsub_channels", "Channels with subscribers at this node.",
+     READ(s.node.channels.names(channel_kind::plain))},
+    {"pubsub_patterns", "stats:pubsub_patterns", "Patterns with subscribers at this node.",
+     READ(s.node.channels.names(channel_kind::pattern))},
+    {"tls_plain_clients", "tls:tls_plain_clients", "Clients that do not use TLS.", READ(s.status.tls.plain_clients)},
+    {"tls_certificate_expiry_timestamp_seconds", "tls:tls_certificate_expires_at",
+     "When this node's certificate or its CA expires.", READ(s.status.tls.expires_at)},
+
+    {"commands_processed_total", "stats:total_commands_processed", "Commands that this node has executed.",
+     READ(s.node.statistics.total_calls())},
+    {"command_calls_total", "", "Calls of a command.", by_command<&command_count::calls>},
+    {"command_duration_seconds_total", "", "Time from those calls to their replies.",
+     by_command<&command_count::microseconds>, metric::microseconds},
+    {"command_failed_total", "", "Calls that failed during execution.", by_command<&command_count::failed>},
+    {"command_rejected_total", "", "Calls that were refused before execution.", by_command<&command_count::rejected>},
+    {"error_replies_total", "", "Error replies, by their first word.", errors_by_code},
+
+    {"keys", "", "Keys in all databases.", over_databases<&commands::store_statistics::keys>},
+    {"expiring_keys", "", "Keys with a deadline.", over_databases<&commands::store_statistics::expiring>},
+    {"expired_keys_total", "stats:expired_keys", "Keys that have expired.", READ(s.node.expired_keys())},
+    {"last_backup_timestamp_seconds", "persistence:last_backup_time", "When the last backup was completed; 0: never.",
+     READ(last_backup_of(s) / 1000)},
+    {"last_backup_age_seconds", "", "Time since then; absent before the first backup.", age_of_last_backup},
+    {"importing", "persistence:importing", "1 while troupe import keeps the cluster read-only.",
+     READ(s.node.replica && s.node.replica->is_importing())},
+
+    {"memory_used_bytes", "memory:used_memory", "Allocated memory.", READ(s.memory().used)},
+    {"memory_resident_bytes", "memory:used_memory_rss", "Resident memory.", READ(s.memory().resident)},
+    {"memory_log_window_bytes", "memory:mem_not_counted_for_evict", "The log in memory, which the limit leaves out.",
+     READ(s.node.log_window_bytes)},
+    {"memory_max_bytes", "memory:maxmemory", "The memory limit; 0: none.", READ(s.node.settings.now().max_memory)},
+    {"memory_full", "", "1 while commands that take memory are refused.", READ(s.node.is_memory_full())},
+    {"cpu_system_seconds_total", "cpu:used_cpu_sys", "Processor time in the kernel.",
+     [](from) -> metric_value { return std::llround(read_process_time().system * 1e6); }, metric::cpu_time},
+    {"cpu_user_seconds_total", "cpu:used_cpu_user", "Processor time outside the kernel.",
+     [](from) -> metric_value { return std::llround(read_process_time().user * 1e6); }, metric::cpu_time},
+};
+
+#undef READ
+// clang-format on
+
+} // namespace
+
+std::span<const metric> all_metrics() {
+  return metric_rows;
+}
+
+} // namespace troupe::resp

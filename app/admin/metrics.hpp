@@ -1,0 +1,42 @@
+/// \file
+/// The numbers that a node measures. One list feeds both INFO and Prometheus.
+#pragma once
+
+#include "app/node/node_state.hpp"
+#include "app/node/process_memory.hpp"
+#include "app/node/status.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::resp {
+
+/// All that metrics are read from.
+class metric_source {
+public:
+  /// Both arguments must outlive it.
+  metric_source(const node_status& status, const node_state& node) : status{status}, peer{status.peer}, node{node} {}
+
+  /// Measures at the first call only: that takes longer the more memory is used.
+  [[nodiscard]] const process_memory& memory() const {
+    if (!memory_)
+      memory_ = read_process_memory();
+    return *memory_;
+  }
+
+  const node_status& status;
+  const peer_state& peer;
+  const node_state& node;
+
+private:
+  mutable std::optional<process_memory> memory_;
+};
+
+/// Appends the INFO lines of the metrics in `section`, which is in lower case.
+void append_info_metrics(std::string& out, std::string_view section, const metric_source& source);
+
+/// Returns all metrics in Prometheus's text format. It holds no text that a client has chosen.
+[[nodiscard]] std::string metrics_text(const metric_source& source);
+
+} // namespace troupe::resp

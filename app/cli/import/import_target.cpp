@@ -1,0 +1,95 @@
+#include "app/cli/import/import_target.hpp"
+
+#include "app/cli/backup/dry_run.hpp"
+#include "app/cli/backup/given_up.hpp"
+#include "app/cli/real_time.hpp"
+#include "app/protocol/words.hpp"
+
+#include <random>
+#include <thread>
+
+namespace troupe::importing {
+
+import_target::import_target(const import_settings& settings)
+    : settings_{settings}, patient_{settings.at, settings.access, settings.timeout}, nodes_{connection_to(
+                                                                                         settings.at, settings.access,
+                                                                                         settings.timeout)} {
+  using namespace std::chrono_literals;
+  // TROUPE IMPORT would raise the level unasked. A node that has just started reports it a moment late.
+  backup::require_done(settings.at, patient_.ask({"DBSIZE"}));
+  for (const auto deadline = now() + 3s;; std::this_thread::sleep_for(100ms)) {
+    const backup::dry_run checks{patient_, settings.at};
+    limits_ = checks.target();
+    memory_room_ = checks.memory_room();
+    if (limits_.has_merge)
+      break;
+    backup::require_done(settings.at, patient_.ask({"INFO", "raft"}));
+    if (now() >= deadline)
+      throw backup::given_up{exit_code::failed,
+                             to_string(settings.at) + ": an import needs a cluster of Troupe at feature level 2; "
+                                 + "first run troupe upgrade finish --at " + to_string(settings.at)};
+  }
+  const auto reply = ask({"TROUPE", "IMPORT", "STATE"});
+  read_state(reply);
+  // The clock puts this run above an earlier one whose first command is still on its way.
+  const std::int64_t clock = std::chrono::system_clock::now().time_since_epoch() / 1us;
+  run_ = std::to_string(std::max(reply.elements[0].number + 1, clock) + std::random_device{}() % 1000);
+}
+
+resp_reply import_target::ask(std::vector<std::string> command) {
+  cluster_connection::command_list commands;
+  commands.push_back(std::move(command));
+  const auto deadline = now() + settings_.timeout;
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds{100})) {
+    auto reply = std::move(nodes_.call(commands, {}, settings_.timeout).replies.front());
+    if (reply.is_error("OOM") && now() < deadline)
+      continue;
+    if (reply.is_error("SUPERSEDED"))
+      throw superseded{};
+    if (reply.is_error("IMPORTFAILED"))
+      throw must_begin_again{"the cluster has refused " + in_plain(reply.text.substr(reply.text.find(' ') + 1), 600)};
+    backup::require_done(settings_.at, reply);
+    return reply;
+  }
+}
+
+void import_target::read_state(const resp_reply& reply) {
+  const auto& parts = reply.elements;
+  if (parts.size() < 5)
+    throw backup::given_up{exit_code::failed, to_string(settings_.at) + ": it is no node of Troupe"};
+  state_ = {parts[1].number != 0, source_position::parse(parts[2].text), parts[3].text, parts[4].number};
+}
+
+void import_target::begin() {
+  std::vector<std::string> command{"TROUPE", "IMPORT", "BEGIN", run_};
+  if (settings_.flushes)
+    command.emplace_back("FLUSH");
+  ask(std::move(command));
+}
+
+void import_target::resume() {
+  read_state(ask({"TROUPE", "IMPORT", "RESUME", run_}));
+}
+
+void import_target::end() {
+  ask({"TROUPE", "IMPORT", "END", run_});
+}
+
+void import_target::run_function_command(const std::vector<std::string>& command) {
+  const auto reply = patient_.ask(command);
+  if (is_word(command[1], "delete") && reply.text == "ERR Library not found")
+    return;
+  if (reply.is_error("ERR"))
+    throw must_begin_again{"the cluster has refused FUNCTION " + in_plain(command[1]) + ": "
+                           + in_plain(reply.text, 400)};
+  backup::require_done(settings_.at, reply, "FUNCTION");
+}
+
+void import_target::apply(import_step step, const std::string& position) {
+  for (const auto& each : step.functions)
+    run_function_command(each);
+  step.words.insert(step.words.begin(), {"TROUPE", "IMPORT", "APPLY", run_, std::to_string(++steps_), position});
+  ask(std::move(step.words));
+}
+
+} // namespace troupe::importing

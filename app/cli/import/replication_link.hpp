@@ -1,0 +1,75 @@
+/// \file
+/// The connections to the source: one as its replica, and one that asks for its offset.
+#pragma once
+
+#include "app/cli/import/import_step.hpp"
+#include "app/cli/import/spool.hpp"
+#include "app/cli/options/program_options.hpp"
+
+#include <functional>
+
+namespace troupe::importing {
+
+/// What INFO reports of a source.
+struct source_status {
+  std::string history;
+  std::string former_history; ///< Its replication id before its last restart or promotion.
+  std::int64_t offset = 0;
+};
+
+/// Failures throw `backup::given_up`, or `must_begin_again` if the source cannot continue its stream.
+class replication_link {
+public:
+  /// Receives a line for the operator.
+  using listener = std::function<void(const std::string&)>;
+
+  /// `settings` must outlive this object. `notify` is called when the connection breaks or returns.
+  replication_link(const import_settings& settings, listener notify);
+
+  /// Waits up to `--timeout` for the status.
+  [[nodiscard]] source_status require_status();
+  /// Returns nothing if the source does not reply soon.
+  [[nodiscard]] std::optional<source_status> status();
+
+  /// Writes the source's RDB file to `file`. Returns the offset at which its stream follows.
+  [[nodiscard]] std::int64_t fetch_rdb(spool& file, const listener& progress);
+  /// Has `receive` continue the stream behind `from`.
+  void resume(const source_position& from);
+
+  /// Moves what has arrived into `stream`, and reconnects if need be. Waits up to `wait` if there is nothing.
+  /// Call it at least every few seconds: the source drops a silent replica.
+  void receive(duration wait);
+  /// Reports to the source that the cluster has committed all up to `offset`.
+  void acknowledge(std::int64_t offset);
+
+  [[nodiscard]] spool& stream() { return stream_; }
+  [[nodiscard]] const std::string& history() const { return history_; }
+  [[nodiscard]] bool is_connected() { return socket().is_open(); }
+
+private:
+  [[nodiscard]] resp_client& socket() { return replica_.present_connection(); }
+  [[noreturn]] void fail(const resp_reply& why) const;
+  /// Connects, and returns the first line of the reply to PSYNC as a status or error.
+  [[nodiscard]] resp_reply ask_for_stream(const std::string& history, std::int64_t first);
+  /// Appends to `unread_`. Returns false if the connection has ended, or was silent for `--timeout`.
+  [[nodiscard]] bool read_more();
+  /// Skips the empty lines by which a busy source shows that it lives.
+  [[nodiscard]] resp_reply read_line();
+  void reconnect();
+  void keep(std::string_view bytes);
+
+  const import_settings& settings_;
+  listener notify_;
+  cluster_connection replica_;
+  cluster_connection observer_;
+  spool stream_;
+  std::string unread_; ///< Of the reply to PSYNC.
+  std::string history_;
+  std::int64_t received_ = 0; ///< The offset of the last byte in `stream_`.
+  std::int64_t acknowledged_ = 0;
+  instant acknowledged_at_{};
+  instant received_at_{};
+  std::optional<instant> broken_at_;
+};
+
+} // namespace troupe::importing

@@ -1,0 +1,39 @@
+/// \file
+/// Decides what a request asks of the node, and how the node's report is sent. No sockets, no clock.
+#pragma once
+
+#include "actors/link/endpoint.hpp"
+#include "app/admin/reports.hpp"
+#include "app/http/messages.hpp"
+
+#include <string>
+#include <string_view>
+#include <variant>
+
+namespace troupe::http {
+
+/// What is known of a client beside its request.
+struct caller {
+  endpoint address;
+  bool has_certificate = false;
+  bool lacks_certificate = false; ///< It uses TLS without the certificate that this node asks for.
+};
+
+class routes {
+public:
+  /// `own_host` is the host in `--http`. `page` is the HTML of `/`.
+  routes(std::string own_host, std::string page);
+
+  /// Returns what to ask the node, or the response if the node is not needed for it.
+  [[nodiscard]] std::variant<resp::report_request, response> route(const request& what, const caller& from) const;
+  [[nodiscard]] response response_for(resp::report_subject subject, resp::report made) const;
+
+private:
+  [[nodiscard]] bool is_own_name(std::string_view host_header) const;
+
+  std::string own_host_;
+  std::string page_;
+  std::string page_policy_;
+};
+
+} // namespace troupe::http

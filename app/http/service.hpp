@@ -1,0 +1,54 @@
+/// \file
+/// The HTTP server of a node, on a thread of its own.
+#pragma once
+
+#include "actors/link/endpoint.hpp"
+#include "actors/tls/credentials.hpp"
+#include "actors/tls/names.hpp"
+#include "app/admin/reports.hpp"
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+
+namespace troupe::http {
+
+struct service_options {
+  endpoint listen; ///< Port 0: any free one.
+  tls_mode tls = tls_mode::off;
+  tls::shared_credentials credentials; ///< Not null, unless `tls` is off.
+  tls::peer_rule clients;              ///< Probes are served also without the certificate that this asks for.
+  std::string page;                    ///< The HTML of `/`.
+};
+
+/// Serves `/`, `/status`, `/metrics`, `/livez` and `/readyz`. Until `attach`, it reports that the node is starting.
+///
+/// Only the service's thread touches its state. Other threads post functions to it through Asio's queue, which orders
+/// memory. So there is no lock or atomic of our own.
+class service {
+public:
+  /// Throws `std::runtime_error` if it cannot listen.
+  explicit service(service_options options);
+  /// Closes all connections, and waits for the thread.
+  ~service();
+  service(const service&) = delete;
+  service& operator=(const service&) = delete;
+
+  /// Returns the address that was asked for, with the port that was bound.
+  [[nodiscard]] const endpoint& bound() const { return bound_; }
+
+  /// `send` passes an order to the node, and must not wait. The service has one order under way at most.
+  void attach(std::function<void(resp::report_order)> send);
+  /// Takes reloaded credentials, also for the connections that are open.
+  void renew(tls::shared_credentials credentials);
+
+private:
+  class loop;
+
+  endpoint bound_;
+  std::shared_ptr<loop> loop_;
+  std::thread thread_;
+};
+
+} // namespace troupe::http

@@ -1,0 +1,11 @@
+# Debian's Python has the client library, whichever comes first in PATH.
+foreach(file import_test.py backup_test.py)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(STRINGS ${file} classes REGEX "^class [A-Za-z]+\\(Case\\):")
+  foreach(class ${classes})
+    string(REGEX REPLACE "^class ([A-Za-z]+).*" "\\1" class "${class}")
+    add_test(NAME "migration: ${class}" COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
+             /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${class})
+    set_tests_properties("migration: ${class}" PROPERTIES TIMEOUT 900 LABELS redis)
+  endforeach()
+endforeach()

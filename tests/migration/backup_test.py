@@ -1,0 +1,120 @@
+"""`troupe backup --keep` and `--verify`, and the files of packaging/ that run them."""
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+import unittest
+
+from servers import PROGRAM, Case, wait_for
+from writes import LIBRARY
+
+PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
+
+
+class Keeping(Case):
+    def test_only_its_own_older_files_are_deleted(self):
+        [node], source = self.cluster(1), self.source()
+        node("SET", "k", "v")
+        folder = self.folder / "backups"
+
+        def back_up(keep, code=0):
+            output = self.troupe("backup", "--at", node.address, "--keep", keep, folder).require_end(code)
+            return re.search(r"troupe-\d\S+rdb", output)[0] if code == 0 else output
+
+        self.assertIn("folder is not there", back_up(2, 1))
+        folder.mkdir()
+        first = back_up(2)
+        source("SAVE")
+        old = [f"troupe-2001010{day}T000000.000Z.rdb" for day in range(1, 5)]
+        shutil.copy(self.folder / f"{source.port}.rdb", folder / old[0])
+        (folder / old[1]).write_text("notes")
+        (folder / old[2]).mkdir()
+        shutil.copy(folder / first, folder / "monday.rdb")
+        (folder / old[3]).symlink_to("monday.rdb")
+        others = {*old, "monday.rdb"}
+
+        def own():
+            names = {each.name for each in folder.iterdir()}
+            self.assertLessEqual(others, names)
+            return names - others
+
+        second = back_up(2)
+        self.assertEqual(own(), {first, second})
+        third = back_up(2)
+        self.assertEqual(own(), {second, third})
+        (folder / third).rename(folder / "troupe-29990101T000000.000Z.rdb")  # A clock was wrong.
+        newest = back_up(1)
+        self.assertEqual(own(), {newest})
+        node.kill()
+        back_up(1, 4)
+        self.assertEqual(own(), {newest})
+
+    def test_a_backup_is_recorded_at_every_node_and_outlasts_a_restart(self):
+        nodes = self.cluster(3)
+        self.assertEqual(nodes[0].info("last_backup_time"), "0")
+        began = int(time.time())
+        self.troupe("backup", "--at", nodes[0].address, "one.rdb").require_end(0)
+        nodes[1]("DEBUG", "RELOAD")
+        nodes[2].kill()
+        nodes[2].start()
+        for each in nodes:
+            recorded = wait_for(lambda: int(each.info("last_backup_time")), "the record")
+            self.assertTrue(began - 1 <= recorded <= time.time() + 1, recorded)
+
+    def test_a_backup_leaves_the_feature_level_alone(self):
+        [node] = self.cluster(1, level=1)
+        self.troupe("backup", "--at", node.address, "--keep", 1, ".").require_end(0, "from feature level 2 on")
+
+
+class Verifying(Case):
+    def test_a_good_file_passes_and_a_damaged_one_fails(self):
+        [node] = self.cluster(1)
+        node("RPUSH", "list", *range(1000))
+        node("SET", "k", "v", database=3)
+        node("FUNCTION", "LOAD", LIBRARY.format(1, 1))
+        self.troupe("backup", "--at", node.address, "good.rdb").require_end(0)
+        node.kill()
+        self.troupe("backup", "--verify", "good.rdb").require_end(0, "restores; keys: 2", "functions: 1")
+        good = (self.folder / "good.rdb").read_bytes()
+        for damaged in good[:-1], good[:1000], good[:1000] + bytes([good[1000] ^ 1]) + good[1001:]:
+            (self.folder / "bad.rdb").write_bytes(damaged)
+            self.troupe("backup", "--verify", "bad.rdb").require_end(1, "cut short or damaged")
+        self.troupe("backup", "--verify", "none.rdb").require_end(2, "no such file")
+        self.troupe("backup", "--verify", "--keep", 1, "good.rdb").require_end(2, "verify: stands beside keep")
+        self.troupe("backup", "other.rdb").require_end(2, "at: not set")
+
+
+class Shipped(Case):
+    def test_the_units_are_valid_and_their_command_makes_a_backup(self):
+        [node] = self.cluster(1)
+        service = (PACKAGING / "troupe-backup.service").read_text()
+        (self.folder / "troupe-backup.service").write_text(service.replace("/usr/bin/troupe", PROGRAM))
+        shutil.copy(PACKAGING / "troupe-backup.timer", self.folder)
+        checked = subprocess.run(["systemd-analyze", "verify", "--man=no", self.folder / "troupe-backup.timer",
+                                  self.folder / "troupe-backup.service"], capture_output=True, text=True)
+        self.assertTrue(checked.returncode == 0 and "troupe-backup" not in checked.stderr, checked.stderr)
+        settings = (PACKAGING / "backup.toml").read_text()
+        settings = settings.replace("127.0.0.1:7001", node.address).replace("/var/lib/troupe-backup", str(self.folder))
+        (self.folder / "backup.toml").write_text(settings)
+        command = re.search(r"^ExecStart=\S+ (.*)", service, re.M)[1].replace("/etc/troupe/", "")
+        self.troupe(*command.split()).require_end(0)
+        self.assertEqual(len(list(self.folder.glob("troupe-*.rdb"))), 1)
+
+    def test_the_command_of_the_cron_job_makes_a_backup_as_the_user_that_it_names(self):
+        [node] = self.cluster(1)
+        manifest = (PACKAGING / "kubernetes/backup.yaml").read_text()
+        node(*re.search(r"ACL SETUSER .*", manifest)[0].replace("'>PASSWORD'", ">secret").split())
+        (self.folder / "password").write_text("secret")
+        arguments = re.findall(r"- (\S+)", re.search(r"args:\n((?: +- \S+\n)+)", manifest)[1])
+        here = {"--at": node.address, "--password-file": "password", "--file": self.folder}
+        for at, each in enumerate(arguments):
+            flag = each.partition("=")[0]
+            arguments[at] = f"{flag}={here.pop(flag)}" if flag in here else each
+        self.assertEqual(here, {})
+        self.assertNotIn("not recorded", self.troupe(*arguments).require_end(0))
+        self.assertEqual(len(list(self.folder.glob("troupe-*.rdb"))), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()

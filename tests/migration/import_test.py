@@ -1,0 +1,269 @@
+"""`troupe import` against a real source."""
+import os
+import signal
+import threading
+import unittest
+
+import redis
+
+from servers import Case, addresses, wait_for
+from writes import LIBRARY, Writer
+
+SEED = int(os.environ.get("TROUPE_SEED", "1"))
+
+
+def start_import(case, source, nodes, *flags):
+    return case.troupe("import", "--from", source.address, "--at", addresses(nodes), "--timeout", "120s", *flags)
+
+
+def follow(case, source, nodes, *flags):
+    importer = start_import(case, source, nodes, *flags)
+    importer.wait_for_line("following the source's writes")
+    return importer
+
+
+def play_random_writes(case, diskless, seed):
+    source = case.source("--repl-diskless-sync", diskless, "--stream-node-max-entries", 4)
+    nodes = case.cluster(3)
+    writer = Writer(source, seed)
+    for _ in range(200):
+        writer.play_round()
+    source("RPUSH", "long", *(f"{number:0200}" for number in range(3000)), database=3)
+    source("SET", "large", bytes(range(256)) * 6000, database=3)
+    writer.start()
+    importer = follow(case, source, nodes)
+
+    def require_progress():
+        goal = writer.rounds + 25
+        wait_for(lambda: importer.child.poll() is not None or nodes[0]("LLEN", "rounds", database=2) >= goal, "writes")
+        case.assertIsNone(importer.child.poll(), importer.output())
+
+    for _ in range(2):
+        require_progress()
+        case.assertEqual(source("CLIENT", "KILL", "TYPE", "replica"), 1)
+        require_progress()
+        leader = wait_for(lambda: next((each for each in nodes if each.info("raft_role") == "leader"), None), "leader")
+        leader.kill()
+        leader.start()
+        require_progress()
+        importer.kill()
+        importer.start()
+    source("SET", "larger", bytes(range(256)) * 9000, database=3)
+    require_progress()
+    writer.stop()
+    source("CLIENT", "PAUSE", 900_000, "WRITE")
+    importer.wait_for_line("switching is safe")
+    # A paused source hides keys past their deadline, and the cluster does so once the import has ended.
+    start_import(case, source, nodes, "--finish").require_end(0, "resumed at offset", "finished")
+    importer.require_end(1, "has taken over")
+    case.assertEqual(source.info("sync_full"), "1")
+    case.assertEqual(nodes[0]("LLEN", "rounds", database=2), writer.rounds)
+    for each in nodes:
+        found = case.require_equal(source, each)
+    case.assertEqual(len({value[0] for key, value in found.items() if key != "functions"}), 6)
+
+
+class DiskBased(Case):
+    def test_all_keys_are_equal_after_random_writes_and_failures(self):
+        play_random_writes(self, "no", SEED)
+
+
+class Diskless(Case):
+    def test_all_keys_are_equal_after_random_writes_and_failures(self):
+        play_random_writes(self, "yes", SEED + 1000)
+
+
+class Expiry(Case):
+    def test_deadlines_take_effect_at_the_switch(self):
+        source, [node] = self.source(), self.cluster(1)
+        source("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        source("SET", "in-file", "v", "PX", 1)
+        importer = follow(self, source, [node])
+        source("SET", "in-stream", "v", "PX", 1)
+        wait_for(lambda: node("EXISTS", "in-stream"), "the stream")
+        deadline = node("PEXPIRETIME", "in-stream")
+        wait_for(lambda: int(node("TIME")[0]) > deadline / 1000 + 1, "the deadline")
+        node("DEBUG", "RELOAD")
+        node.kill()
+        node.start()
+        self.assertEqual(wait_for(lambda: node("MGET", "in-file", "in-stream"), "the node"), [b"v", b"v"])
+        source("SET", "end", "v")
+        wait_for(lambda: node("EXISTS", "end"), "the stream")
+        importer.child.send_signal(signal.SIGINT)
+        importer.require_end(1, "stays read-only")
+        start_import(self, source, [node], "--finish").require_end(0)
+        self.assertEqual(node("MGET", "in-file", "in-stream"), [None, None])
+        wait_for(lambda: node("DBSIZE") == 1, "their removal")
+
+    def test_a_deadline_that_the_source_has_lifted_in_time_does_not_count(self):
+        source, [node] = self.source(), self.cluster(1)
+        follow(self, source, [node]).kill()
+        source("EVAL", "redis.call('SADD', 'k', 1) redis.call('PEXPIRE', 'k', 100) redis.call('PERSIST', 'k')", 0)
+        written = float(source("TIME")[0])
+        wait_for(lambda: int(node("TIME")[0]) > written + 2, "the deadline")
+        start_import(self, source, [node], "--finish").require_end(0)
+        self.assertEqual(node("SMEMBERS", "k"), [b"1"])
+
+
+class Clients(Case):
+    def test_clients_read_but_neither_write_nor_pop(self):
+        source, [node] = self.source(), self.cluster(1)
+        popped = []
+        blocked = threading.Thread(
+            target=lambda: popped.extend(node.client().pipeline(False).blpop("jobs").execute(raise_on_error=False)))
+        blocked.start()
+        wait_for(lambda: node.info("blocked_clients") == "1", "the blocked client")
+        source("RPUSH", "jobs", "a")
+        follow(self, source, [node])
+        blocked.join()
+        self.assertIsInstance(popped[0], redis.ReadOnlyError)
+        for write in ("SET", "k", "v"), ("LPOP", "jobs"), ("FLUSHALL",), ("EVAL", "redis.call('DEL', 'jobs')", 0):
+            self.assertRaisesRegex(redis.ResponseError, "an import is under way", node, *write)
+        self.assertEqual(node("LRANGE", "jobs", 0, -1), [b"a"])
+        source.kill()
+        self.troupe("import", "--at", node.address, "--abort").require_end(0, "up to offset")
+        self.assertEqual(node("LPOP", "jobs"), b"a")
+        self.troupe("import", "--at", node.address, "--abort").require_end(1, "no import is under way")
+
+
+class Steps(Case):
+    def test_repeated_late_and_malformed_steps_change_nothing(self):
+        [node] = self.cluster(1)
+
+        def step(*words):
+            return node("TROUPE", "IMPORT", *words)
+
+        def require_refusal(error, *words):
+            self.assertRaisesRegex(redis.ResponseError, error, step, *words)
+
+        count = (0, 2, "INCR", "n")
+        step("BEGIN", 5, "FLUSH")
+        for _ in range(2):
+            step("APPLY", 5, 1, "here", *count)
+            step("BEGIN", 5, "FLUSH")
+        require_refusal("out of turn", "APPLY", 5, 3, "", *count)
+        require_refusal("cannot have FROB", "APPLY", 5, 2, "", *count, 0, 1, "FROB")
+        require_refusal("cannot have EVAL", "APPLY", 5, 2, "", *count, 0, 3, "EVAL", "return 1", 0)
+        require_refusal("wrong number", "APPLY", 5, 2, "", *count, 0, 1, "SET")
+        require_refusal("out of range", "APPLY", 5, 2, "", *count, 16, 2, "INCR", "n")
+        require_refusal("out of range", "APPLY", 5, 2, "", *count, 0, 3, "INCR", "n")
+        self.assertEqual(step("RESUME", 6)[2], b"here")
+        require_refusal("SUPERSEDED", "APPLY", 5, 2, "", *count)
+        require_refusal("SUPERSEDED", "END", 5)
+        step("END", 6)
+        require_refusal("SUPERSEDED", "APPLY", 6, 1, "", *count)
+        require_refusal("SUPERSEDED", "BEGIN", 5, "FLUSH")
+        require_refusal("has keys", "BEGIN", 7)
+        self.assertEqual(node("INCR", "n"), 2)
+
+
+class Refusals(Case):
+    def test_a_target_with_keys_needs_flush(self):
+        source, [node] = self.source(), self.cluster(1)
+        source("SET", "theirs", 1)
+        source("FUNCTION", "LOAD", LIBRARY.format(1, 1))
+        node("SET", "ours", 1, database=9)
+        start_import(self, source, [node]).require_end(1, "has keys", "--flush", "Nothing was written")
+        self.assertEqual(node("INCR", "ours", database=9), 2)
+        start_import(self, source, [node], "--flush", "--finish").require_end(0)
+        self.require_equal(source, node)
+
+    def test_bad_sources_and_targets_change_nothing(self):
+        source, [node], [old] = self.source("--databases", 20), self.cluster(1), self.cluster(1, level=1)
+        start_import(self, source, [old]).require_end(1, "troupe upgrade finish", "Nothing was written")
+        start_import(self, old, [node]).require_end(1, "no Redis or Valkey")
+        self.troupe("import", "--at", node.address).require_end(2, "from: not set")
+        node("SET", "ours", 1)
+        source("SET", "k", "v", database=17)
+        start_import(self, source, [node], "--flush").require_end(1, "database 17", "Nothing was written")
+        source.kill()
+        start_import(self, source, [node], "--flush").require_end(4, "the source", "Nothing was written")
+        self.assertEqual(node("INCR", "ours"), 2)
+
+
+class BeginningAgain(Case):
+    def test_a_missing_command_is_named(self):
+        source, [node] = self.source("--rename-command", "SADD", "FROB"), self.cluster(1)
+        importer = follow(self, source, [node])
+        source.ask_all(0, [("SET", "before", 1), ("FROB", "k", "v"), ("SET", "behind", 1)])
+        importer.require_end(1, 'FROB "k", a command that Troupe lacks', "must begin again")
+        self.assertEqual(node("KEYS", "*"), [b"before"])
+        start_import(self, source, [node], "--flush", "--finish").require_end(0)
+        self.require_equal(source, node)
+
+    def test_a_failed_command_is_named_by_every_later_run(self):
+        source, [node] = self.source(), self.cluster(1)
+        importer = follow(self, source, [node])
+        source("SETRANGE", "wide", 20 << 20, "v")
+        importer.require_end(1, "SETRANGE wide: ERR Troupe changes only the first", "must begin again")
+        start_import(self, source, [node], "--finish").require_end(1, "SETRANGE wide", "must begin again")
+
+    def test_a_lost_backlog_or_another_source_cannot_be_resumed(self):
+        source, [node] = self.source("--repl-backlog-size", "16kb"), self.cluster(1)
+        importer = follow(self, source, [node])
+        start_import(self, self.source(), [node]).require_end(1, "another source", "check --from")
+        source("SET", "still", "followed")
+        wait_for(lambda: node("EXISTS", "still"), "the first run")
+        importer.kill()
+        wait_for(lambda: source.info("connected_slaves") == "0", "the source to notice")
+        for _ in range(100):
+            source("SET", "k", "v" * 10_000)
+        start_import(self, source, [node]).require_end(1, "repl-backlog-size", "must begin again")
+
+
+class PromotedReplica(Case):
+    def test_the_stream_of_a_replica_goes_on_in_its_database_and_after_its_promotion(self):
+        master, [node] = self.source(), self.cluster(1)
+        replica = self.source("--replicaof", "127.0.0.1", master.port)
+        wait_for(lambda: replica.info("master_link_status") == "up", "the replica")
+        master("INCR", "n", database=5)
+        wait_for(lambda: replica("EXISTS", "n", database=5), "the write")
+        importer = follow(self, replica, [node])
+        master("INCR", "n", database=5)
+        wait_for(lambda: node("GET", "n", database=5) == b"2", "the write")
+        replica("REPLICAOF", "NO", "ONE")
+        replica("INCR", "n", database=5)
+        wait_for(lambda: node("GET", "n", database=5) == b"3", "the write")
+        importer.kill()
+        start_import(self, replica, [node], "--finish").require_end(0)
+        self.require_equal(replica, node)
+
+
+class Secured(Case):
+    def test_each_side_has_its_own_authority_and_password(self):
+        for side in "theirs", "ours":
+            self.troupe("cert", "init", "--dir", side).require_end(0)
+            self.troupe("cert", "node", "--dir", side, "--id", 1, "--hosts", "127.0.0.1").require_end(0)
+            self.troupe("cert", "client", "--dir", side, "--name", "ops").require_end(0)
+            (self.folder / side / "password").write_text(f"{side}-secret\n")
+            (self.folder / side / "password").chmod(0o600)
+
+        def access(side):
+            files = self.folder / side
+            return dict(password=f"{side}-secret", ssl=True, ssl_ca_certs=str(files / "ca.crt"),
+                        ssl_certfile=str(files / "ops.crt"), ssl_keyfile=str(files / "ops.key"))
+
+        source = self.source("--tls-cert-file", "theirs/node-1.crt", "--tls-key-file", "theirs/node-1.key",
+                             "--tls-ca-cert-file", "theirs/ca.crt", "--requirepass", "theirs-secret",
+                             port_flag="--tls-port", **access("theirs"))
+        nodes = self.cluster(1, "--tls-cert", "ours/node-1.crt", "--tls-key", "ours/node-1.key", "--tls-ca",
+                             "ours/ca.crt", "--password-file", "ours/password", **access("ours"))
+        source("ACL", "SETUSER", "mover", "on", ">theirs-secret", "+info", "+psync", "+replconf")
+        source("SET", "k", os.urandom(300_000))
+        ours = ["--tls-ca", "ours/ca.crt", "--password-file", "ours/password"]
+        start_import(self, source, nodes, *ours).require_end(4, "--from-tls-ca")
+        start_import(self, source, nodes, *ours, "--from-tls-ca", "ours/ca.crt").require_end(4, "TLS")
+        tls = ["--from-tls-ca", "theirs/ca.crt", "--from-tls-cert", "theirs/ops.crt", "--from-tls-key",
+               "theirs/ops.key"]
+        start_import(self, source, nodes, *ours, *tls).require_end(1, "NOAUTH", "--from-password-file")
+        flags = [*ours, *tls, "--from-user", "mover", "--from-password-file", "theirs/password"]
+        importer = follow(self, source, nodes, *flags)
+        source("CLIENT", "KILL", "TYPE", "replica")
+        source("APPEND", "k", os.urandom(300_000))
+        importer.wait_for_line("resumed at offset")
+        start_import(self, source, nodes, *flags, "--finish").require_end(0)
+        self.require_equal(source, nodes[0])
+
+
+if __name__ == "__main__":
+    unittest.main()

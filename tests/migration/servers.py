@@ -1,0 +1,189 @@
+"""Real processes for the tests of this folder."""
+import fcntl
+import os
+import pathlib
+import random
+import socket
+import subprocess
+import tempfile
+import time
+import unittest
+
+import redis
+
+PROGRAM = os.path.abspath(os.environ["TROUPE_PROGRAM"])
+SOURCE = os.environ.get("TROUPE_SOURCE", "redis-server")
+PATIENCE = 180
+PORT_LOCKS = os.open(f"/tmp/troupe-test-ports-{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+own_ports = set()
+
+
+def free_port():
+    """Reserves a port as tests/support/free_ports.hpp does."""
+    while True:
+        port = random.SystemRandom().randint(7300, 9800)
+        try:
+            fcntl.lockf(PORT_LOCKS, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+            with socket.socket() as probe:
+                probe.bind(("127.0.0.1", port))
+        except OSError:
+            continue
+        if port not in own_ports:
+            own_ports.add(port)
+            return port
+
+
+def wait_for(condition, about):
+    """Returns the first true result. A server that is not ready counts as false."""
+    deadline = time.monotonic() + PATIENCE
+    failure = None
+    while time.monotonic() < deadline:
+        try:
+            if result := condition():
+                return result
+        except redis.RedisError as error:
+            failure = error
+        time.sleep(0.05)
+    raise AssertionError(f"waited in vain for {about}; last error: {failure}")
+
+
+class Process:
+    def __init__(self, case, arguments):
+        self.arguments = [str(each) for each in arguments]
+        self.log = case.folder / f"{len(case.processes)}.log"
+        self.folder = case.folder
+        case.processes.append(self)
+        self.start()
+
+    def start(self):
+        with open(self.log, "ab") as log:
+            self.child = subprocess.Popen(self.arguments, stdout=log, stderr=log, cwd=self.folder,
+                                          env=dict(clean_environment(), TMPDIR=str(self.folder)))
+
+    def kill(self):
+        self.child.kill()
+        self.child.wait()
+
+    def output(self):
+        return self.log.read_text(errors="replace")
+
+    def wait_for_line(self, words, count=1):
+        def is_there():
+            has_ended = self.child.poll() is not None
+            found = self.output().count(words) >= count
+            assert found or not has_ended, f"it ended without {words!r}:\n{self.output()}"
+            return found
+        wait_for(is_there, words)
+
+    def require_end(self, code, *words):
+        ended = self.child.wait(PATIENCE)
+        assert ended == code and all(each in self.output() for each in words), f"exit code {ended}:\n{self.output()}"
+        return self.output()
+
+
+def clean_environment():
+    return {name: value for name, value in os.environ.items() if not name.startswith("TROUPE_")}
+
+
+class Server(Process):
+    def __init__(self, case, port, arguments, access):
+        super().__init__(case, arguments)
+        self.port, self.address, self.access = port, f"127.0.0.1:{port}", access
+        self.clients = {}
+
+    def client(self, database=0):
+        """Returns a client whose replies stay as the server sent them."""
+        if database not in self.clients:
+            self.clients[database] = redis.Redis("127.0.0.1", self.port, database, socket_timeout=PATIENCE,
+                                                 **self.access)
+            self.clients[database].response_callbacks.clear()
+        return self.clients[database]
+
+    def __call__(self, *words, database=0):
+        return self.client(database).execute_command(*words)
+
+    def info(self, name):
+        lines = self("INFO").decode().splitlines()
+        return next(each.partition(":")[2] for each in lines if each.startswith(name + ":"))
+
+    def contents(self):
+        """Returns type, deadline and value of every key, and the libraries of functions."""
+        found = {"functions": sorted(each[-1] for each in self("FUNCTION", "LIST", "WITHCODE"))}
+        for database in range(16):
+            keys = self("KEYS", "*", database=database)
+            kinds = self.ask_all(database, [("TYPE", key) for key in keys])
+            deadlines = self.ask_all(database, [("PEXPIRETIME", key) for key in keys])
+            reads = [(READS[kind][0], key, *READS[kind][1:]) for key, kind in zip(keys, kinds)]
+            for key, kind, deadline, value in zip(keys, kinds, deadlines, self.ask_all(database, reads)):
+                found[database, key] = kind, deadline, self.comparable(database, key, kind, value)
+        return found
+
+    def ask_all(self, database, commands):
+        pipeline = self.client(database).pipeline(transaction=False)
+        for each in commands:
+            pipeline.execute_command(*each)
+        return pipeline.execute()
+
+    def comparable(self, database, key, kind, value):
+        if kind == b"set":
+            return sorted(value)
+        if kind == b"hash":
+            return dict(zip(value[::2], value[1::2]))
+        if kind == b"zset":
+            return list(zip(value[::2], map(float, value[1::2])))
+        if kind != b"stream":
+            return value
+        about = self("XINFO", "STREAM", key, database=database)
+        groups = {}
+        for group in self("XINFO", "GROUPS", key, database=database):
+            pending = self("XPENDING", key, group[1], "-", "+", 100000, database=database)
+            groups[group[1]] = group[group.index(b"last-delivered-id") + 1], [(e[0], e[1], e[3]) for e in pending]
+        return value, about[about.index(b"last-generated-id") + 1], groups
+
+
+READS = {b"string": ("GET",), b"list": ("LRANGE", 0, -1), b"set": ("SMEMBERS",), b"hash": ("HGETALL",),
+         b"zset": ("ZRANGE", 0, -1, "WITHSCORES"), b"stream": ("XRANGE", "-", "+"), b"none": ("EXISTS",)}
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        scratch = tempfile.TemporaryDirectory(prefix="troupe-migration-")
+        self.folder = pathlib.Path(scratch.name)
+        self.processes = []
+        self.addCleanup(scratch.cleanup)
+        self.addCleanup(lambda: [each.kill() for each in self.processes])
+
+    def troupe(self, *arguments):
+        return Process(self, [PROGRAM, *arguments])
+
+    def source(self, *settings, port_flag="--port", **access):
+        port = free_port()
+        server = Server(self, port, [SOURCE, "--bind", "127.0.0.1", "--port", 0, port_flag, port, "--save", "",
+                                     "--dbfilename", f"{port}.rdb", "--enable-debug-command", "yes",
+                                     "--repl-diskless-sync-delay", 0, "--repl-backlog-size", "64mb", *settings], access)
+        wait_for(lambda: server("PING"), "the source")
+        return server
+
+    def cluster(self, size, *settings, level=2, **access):
+        peers = ",".join(f"{number + 1}=127.0.0.1:{free_port()}" for number in range(size))
+        nodes = []
+        for number in range(size):
+            port = free_port()
+            nodes.append(Server(self, port, [
+                PROGRAM, "node", "--id", number + 1, "--peers", peers, "--client", f"127.0.0.1:{port}", "--data",
+                f"data-{port}", "--election-timeout", "1500ms..3000ms", "--client-deadline", "60s", "--segment-size",
+                "1MiB", "--enable-debug-command", "yes", "--max-feature-level", level, *settings], access))
+        for each in nodes:
+            wait_for(lambda: each("DBSIZE") == 0 and each.info("raft_feature_level") == str(level), "the cluster")
+        return nodes
+
+    def require_equal(self, source, node):
+        theirs, ours = source.contents(), node.contents()
+        self.assertEqual(sorted(map(str, theirs)), sorted(map(str, ours)))
+        for key, value in theirs.items():
+            self.assertTrue(value == ours[key], f"{key}:\n{str(value)[:2000]}\n{str(ours[key])[:2000]}")
+        return theirs
+
+
+def addresses(nodes):
+    return ",".join(each.address for each in nodes)
