@@ -75,8 +75,8 @@ void entry_block_builder::end_entry() {
 
 entry_block entry_block_builder::take() {
   // It may stay in the log's window for long, and so would the room that it has not filled.
-  constexpr std::size_t worth_it = 4096;
-  if (payload_.size() >= worth_it && payload_.capacity() > payload_.size() + payload_.size() / 4)
+  constexpr std::size_t worth_it = 1024;
+  if (payload_.capacity() - payload_.size() > std::max(payload_.size() / 4, worth_it))
     payload_.shrink_to_fit();
   entry_block block{count_, shared_bytes{std::move(payload_)}};
   payload_.clear();

@@ -34,7 +34,7 @@ function(troupe_tests name)
   if(name MATCHES "^(app|persistence|process|redis|loop|options|clients|links)$")
     troupe_unity_by_folder(${name}_tests)
   endif()
-  if(name MATCHES "^(security|lua)$")
+  if(name MATCHES "^(security|lua|health)$")
     set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF) # The library and the tests both have an `outcome`.
   endif()
   if(NOT name MATCHES "^(persistence|stories)$")

@@ -43,7 +43,9 @@ std::string leader::hand_over(peer_id wanted) {
 void leader::advance_transfer() {
   const auto timeout = peer_.options.times.election_timeout_max;
   if (transfer_ && peer_.now >= transfer_->until) {
-    peer_.warn("event=handover_failed why=\"nobody took over in time\"");
+    const bool lost_leases = peer_.options.times.read_lease > duration::zero() && !read_lease_.is_enabled();
+    peer_.warn("event=handover_failed why=\"nobody took over in time\"",
+               lost_leases ? " remedy=\"read leases are off until another node leads; run troupe transfer\"" : "");
     transfer_.reset();
   }
   if (!transfer_ || peer_.commit != last_accepted() || reads_.size() > 0)

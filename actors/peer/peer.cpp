@@ -143,7 +143,8 @@ private:
     if (parts_.options.lease_clock)
       return parts_.options.lease_clock();
     timespec time{};
-    ::clock_gettime(CLOCK_BOOTTIME, &time);
+    const bool is_read = ::clock_gettime(CLOCK_BOOTTIME, &time) == 0;
+    TROUPE_ASSERT(is_read, "read leases need CLOCK_BOOTTIME");
     return instant{std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec}};
   }
 

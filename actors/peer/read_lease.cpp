@@ -27,7 +27,7 @@ void read_lease::grant(std::uint64_t round) {
 void read_lease::release() {
   requested_.clear();
   newest_ = {};
-  until_ = {};
+  until_ = instant::min();
 }
 
 void read_lease::disable() {

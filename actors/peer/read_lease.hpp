@@ -46,7 +46,7 @@ private:
   duration length_;
   std::deque<requested_lease> requested_; ///< Not granted yet, and not expired.
   requested_lease newest_;
-  instant until_{};
+  instant until_ = instant::min();
 };
 
 /// A follower's promise to grant no vote or pre-vote, and not to stand. It outlasts leaders, terms and roles.

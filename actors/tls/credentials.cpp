@@ -18,13 +18,9 @@ constexpr std::int64_t warning_seconds = std::int64_t{14} * 86'400;
 /// Without resumption every connection shows its certificate, and the newest revocation list judges it.
 owned<SSL_CTX> new_context() {
   owned<SSL_CTX> context{SSL_CTX_new(TLS_method())};
-  // AES-128 is the fastest. A client that names ChaCha20 first has no AES in hardware, and gets its choice.
-  constexpr auto suites = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
-  if (!context || SSL_CTX_set_cipher_list(context.get(), "ECDHE+AESGCM:ECDHE+CHACHA20") != 1
-      || SSL_CTX_set_ciphersuites(context.get(), suites) != 1)
+  if (!context || SSL_CTX_set_cipher_list(context.get(), "ECDHE+AESGCM:ECDHE+CHACHA20") != 1)
     throw tls_error{"OpenSSL cannot be set up: " + take_error()};
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
-  SSL_CTX_set_options(context.get(), SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
   SSL_CTX_set_num_tickets(context.get(), 0);
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);

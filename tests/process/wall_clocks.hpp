@@ -9,6 +9,9 @@ namespace troupe {
 /// The wall clocks of the nodes that are started through `program()`. Their monotonic clocks stay true.
 class wall_clocks {
 public:
+  /// The loader expands $LIB.
+  static constexpr const char* preload = "LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1'";
+
   wall_clocks() {
     // The third word is the node's id: troupe node --id N.
     std::ofstream{program()} << "#!/bin/sh\nexport FAKETIME_TIMESTAMP_FILE=\"" << (files_ / "clock-") << "$3\"\n"
@@ -28,9 +31,6 @@ public:
   }
 
 private:
-  /// The loader expands $LIB.
-  static constexpr const char* preload = "LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1'";
-
   scratch_directory files_;
 };
 

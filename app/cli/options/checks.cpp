@@ -157,6 +157,8 @@ std::vector<std::string> validate(const node_settings& node, const std::vector<r
   if (times.election_timeout_min <= 2 * times.idle_heartbeat)
     complain("election-timeout", "more than 2 x", "idle-heartbeat",
              "one late heartbeat would otherwise cause an election");
+  if (times.read_lease > duration::zero() && node.max_feature_level < 2)
+    complain("max-feature-level", "at least 2 for", "read-lease", "followers promise nothing below that level");
   if (limits.request_bytes > limits.in_flight_bytes)
     complain("max-request", "at most", "max-in-flight", "a full request could otherwise never be sent");
   if (limits.proposal_bytes > limits.uncommitted_bytes)
