@@ -167,7 +167,7 @@ private:
       return tell(who, {refusal::busy, {}});
     const auto answer_bytes = what == operation::query ? batcher_.value_bytes() : 0;
     batcher_.begin(what, bytes, answer_bytes) += content;
-    batcher_.end(what, everyone, ++last_operation_);
+    batcher_.end(everyone, ++last_operation_);
     waiting_.emplace(last_operation_, operation_waiting{asked, std::move(who)});
     if (++gathered_ == enough_operations)
       submit_gathered();

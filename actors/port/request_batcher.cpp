@@ -23,7 +23,7 @@ std::string& request_batcher::begin(operation what, std::size_t bytes, std::size
   return block.payload();
 }
 
-void request_batcher::end(operation, std::uint64_t client, std::uint64_t sequence) {
+void request_batcher::end(std::uint64_t client, std::uint64_t sequence) {
   auto& batch = *gathering_;
   batch.block.end_entry();
   const auto bytes = batch.block.size_bytes() - size_before_;

@@ -86,7 +86,7 @@ public:
   [[nodiscard]] std::string& begin(operation what, std::size_t bytes, std::size_t answer_bytes = 0, const read_policy& reads = {});
 
   /// Ends it, as number `sequence` of `client`.
-  void end(operation what, std::uint64_t client, std::uint64_t sequence);
+  void end(std::uint64_t client, std::uint64_t sequence);
 
   /// The next batch to submit, if one waits, none of its kind is unaccepted, and its answers have room.
   [[nodiscard]] std::optional<submission> next(operation what) { return next(of(what), what); }

@@ -53,7 +53,7 @@ void pipeline::track(const client_request& request, bool is_read, std::string& c
 void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   auto& slot = replies_.at(sequence);
   batcher_.begin(operation::command, entry.size(), slot.values * flow_.value_bytes()) += entry;
-  batcher_.end(operation::command, client_.who.id, sequence);
+  batcher_.end(client_.who.id, sequence);
   if (slot.what != reply_queue::awaits::query)
     return;
   slot.what = reply_queue::awaits::logged_read;
@@ -64,7 +64,7 @@ void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
 
 void pipeline::submit_unanswered(std::string_view entry) {
   batcher_.begin(operation::command, entry.size()) += entry;
-  batcher_.end(operation::command, 0, 0);
+  batcher_.end(0, 0);
 }
 
 void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared) {

@@ -65,7 +65,7 @@ public:
   template <class Encode>
   void submit_preparation(operation way, std::size_t bytes, const Encode& encode) {
     encode(batcher_.begin(way, bytes));
-    batcher_.end(way, client_.who.id, preparation_sequence);
+    batcher_.end(client_.who.id, preparation_sequence);
   }
   /// Submits an entry whose answer nobody needs.
   void submit_unanswered(std::string_view entry);
@@ -126,7 +126,7 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
   if (client_.caching) [[unlikely]]
     track(request, plan.is_read, content);
   encode(content);
-  batcher_.end(way, client_.who.id, replies_.next_sequence());
+  batcher_.end(client_.who.id, replies_.next_sequence());
   auto& slot = reserve(request,
                        way == operation::query ? awaits::query
                            : plan.is_read      ? awaits::logged_read

@@ -43,6 +43,7 @@ void databases::begin_entry(std::uint64_t index, std::int64_t now) {
   shared_->clock.now = std::max({shared_->clock.now, now, TROUPE_MUTANT(D3) ? shared_->context.asked_at : 0});
   shared_->context.asked_at = 0;
   shared_->context.is_in_doubt = false;
+  shared_->context.importer_is_current.reset();
   is_query_ = false;
   shared_->channels.expire(shared_->clock.now, shared_->context.feed);
   expire(most_expired_by_entry);

@@ -60,6 +60,8 @@ struct apply_context {
   bool is_in_script = false; ///< Only at the leader, so nothing but a reply may depend on it.
   /// Takes the messages of the entry. Null if this replica has no node to deliver them.
   message_feed* feed = nullptr;
+  /// Set by TROUPE IMPORT FUNCTION for the rest of its entry: whether that importer may change functions.
+  std::optional<bool> importer_is_current;
 };
 
 /// What all databases share: the clock, their counts, and which entry changed what.

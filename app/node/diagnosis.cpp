@@ -195,15 +195,24 @@ void diagnosis::check_leader() {
                          "repair what is listed for " + node_names(unable) + ", or bring back another voter"});
   else
     problems_.push_back({"no_leader", nobody,
-                         "no leader yet: enough voters are connected, and they are electing one after term "
+                         "no leader yet: an election is under way, after term "
                              + std::to_string(own().term.value()),
-                         "wait a few seconds; if this recurs, raise --election-timeout"});
+                         "ask again in a few seconds; if elections recur, raise --election-timeout"});
 }
 
 void diagnosis::check_room() {
   if (const auto* leader = leader_report(); leader != nullptr && leader->lacks_room)
     problems_.push_back({"no_room", nobody, "writes are refused: " + full_disks_text(leader->full_disks),
                          "free some space there; reads go on, and writes resume by themselves"});
+}
+
+void diagnosis::check_store(bool is_importing, bool is_memory_full) {
+  if (is_importing)
+    problems_.push_back({"importing", nobody, "writes are refused, and no key expires: an import is under way",
+                         "end it with troupe import --finish, or give it up with --abort"});
+  if (is_memory_full)
+    problems_.push_back({"memory_full", nobody, "writes that need memory are refused: the leader is over its memory limit",
+                         "delete keys, or raise maxmemory on every node"});
 }
 
 // The leader knows the error of each clock, and a follower only that of its own.

@@ -37,6 +37,9 @@ public:
   /// `peer` may be newer than `records`.
   diagnosis(const peer_state& peer, const health_records& records);
 
+  /// Adds the reasons for which the state machine refuses writes.
+  void check_store(bool is_importing, bool is_memory_full);
+
   /// Returns the members in order of id.
   [[nodiscard]] const std::vector<member_health>& members() const { return members_; }
   /// Returns the problems. Those that stop the whole cluster come first.

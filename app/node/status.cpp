@@ -123,7 +123,9 @@ std::string status_json(const node_status& status) {
     json["tls"] = {{"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
   if (!tls.warning.empty())
     json["tls"]["warning"] = tls.warning;
-  add_diagnosis(json, diagnosis{peer, status.health ? *status.health : health_records{}});
+  diagnosis found{peer, status.health ? *status.health : health_records{}};
+  found.check_store(status.is_importing, status.is_memory_full);
+  add_diagnosis(json, found);
   return json.dump();
 }
 

@@ -35,6 +35,8 @@ struct node_status {
   std::int64_t process = 0; ///< Its id in the operating system.
   std::size_t blocked_clients = 0;
   tls_status tls = {};
+  bool is_importing = false;
+  bool is_memory_full = false;
   // The rest is a second or two old at most, and empty in the simulator.
   std::optional<std::uint64_t> disk_free_bytes = {}; ///< In the data directory.
   std::vector<link_traffic> links = {};

@@ -451,6 +451,8 @@ private:
     server_.node().io = to_string(loop().its_sockets().interface());
     node_status status{state, server_.size(), most_clients(), port_, uptime,
                        static_cast<std::int64_t>(::getpid()), server_.blocked(), state_of_tls()};
+    status.is_importing = options_.replica && options_.replica->is_importing();
+    status.is_memory_full = server_.node().is_memory_full();
     status.set_health(health_);
     return status;
   }

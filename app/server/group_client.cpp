@@ -39,7 +39,7 @@ void group_client::submit_own(operation way, std::string_view content, std::uint
   if (!node_.has_peer)
     return;
   batcher_.begin(way, content.size()) += content;
-  batcher_.end(way, id, sequence);
+  batcher_.end(id, sequence);
 }
 
 void group_client::receive_own_answers(const request_batcher::delivery& delivered) {
@@ -215,7 +215,7 @@ void group_client::probe() {
   is_probing_ = true;
   const auto query = users::users_query(node_.access.table().version());
   batcher_.begin(operation::query, query.size(), 0, {read_policy::kind::local}) += query;
-  batcher_.end(operation::query, probe_id, 0);
+  batcher_.end(probe_id, 0);
 }
 
 void group_client::end_probe(std::optional<instant> succeeded_at) {

@@ -126,8 +126,9 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
              std::string& out, std::size_t most_bytes, bool may_wait) {
   if (is_entry && all.shared().is_full && row.takes_memory())
     return reply::append_error(out, out_of_memory);
-  if (all.shared().notes.is_importing() && row.has(write) && !row.name.starts_with("function|")) [[unlikely]]
-    return reply::append_error(out, kv::import_refuses_writes); // The importer loads functions as a client.
+  if (const auto& is_current = all.context().importer_is_current;
+      row.has(write) && (is_current ? !*is_current : all.shared().notes.is_importing())) [[unlikely]]
+    return reply::append_error(out, kv::import_refuses_writes);
   if (!is_entry)
     all.begin_query(header.asked_at);
   else if (!all.context().is_awaited && row.is_pure_read() && !may_wait) // The reply of a wait is part of the state.

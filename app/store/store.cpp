@@ -292,6 +292,10 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::backup_done:
     if (!arguments.ended())
       return false;
+    if (all_.shared().notes.is_importing()) {
+      reply::append_error(out, import_refuses_writes);
+      return true;
+    }
     all_.shared().notes.set_last_backup(all_.clock().now);
     out += reply::ok;
     return true;

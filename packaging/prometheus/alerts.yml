@@ -105,7 +105,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The certificate of {{ $labels.instance }}, or its CA, expires within 14 days.
-          description: Replace the files and send SIGHUP.
+          description: Replace the files. The node reads them by itself.
+      - alert: TroupeImportLasts
+        expr: max by (job) (troupe_importing) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "An import has kept {{ $labels.job }} read-only for an hour."
+          description: Check that troupe import still runs. End it with --finish, or give it up with --abort.
       - alert: TroupeBackupIsOld
         expr: time() - max by (job) (troupe_last_backup_timestamp_seconds) > 26 * 3600
         for: 1h

@@ -147,7 +147,7 @@ TEST_CASE("The diagnosis names why there is no leader") {
   three.lose_leader();
   std::string expected;
   SUBCASE("an election") {
-    expected = "no leader yet: enough voters are connected";
+    expected = "no leader yet: an election is under way";
   }
   SUBCASE("two nodes are down") {
     three.nodes[2].is_running = three.nodes[3].is_running = false;

@@ -41,6 +41,7 @@ FIRING = {
     "TroupeMemoryIsFull": {"troupe_memory_full": "1x200"},
     "TroupeClientsNearLimit": {"troupe_connected_clients": "95x200", "troupe_max_clients": "100x200"},
     "TroupeCertificateExpires": {"troupe_tls_certificate_expiry_timestamp_seconds": "500000x200"},
+    "TroupeImportLasts": {"troupe_importing": "1x200"},
     "TroupeBackupIsOld": {"troupe_last_backup_timestamp_seconds": "-100000+0x200"},
 }
 

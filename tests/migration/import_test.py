@@ -117,9 +117,13 @@ class Clients(Case):
         follow(self, source, [node])
         blocked.join()
         self.assertIsInstance(popped[0], redis.ReadOnlyError)
-        for write in ("SET", "k", "v"), ("LPOP", "jobs"), ("FLUSHALL",), ("EVAL", "redis.call('DEL', 'jobs')", 0):
+        for write in [("SET", "k", "v"), ("LPOP", "jobs"), ("FLUSHALL",), ("EVAL", "redis.call('DEL', 'jobs')", 0),
+                      ("FUNCTION", "FLUSH"), ("FUNCTION", "LOAD", LIBRARY.format(1, 1))]:
             self.assertRaisesRegex(redis.ResponseError, "an import is under way", node, *write)
         self.assertEqual(node("LRANGE", "jobs", 0, -1), [b"a"])
+        self.troupe("status", "--at", node.address).require_end(0, "no key expires: an import is under way")
+        self.troupe("backup", "--at", node.address, "--keep", 1, ".").require_end(1, "no older one is deleted")
+        self.assertEqual(node.info("last_backup_time"), "0")
         source.kill()
         self.troupe("import", "--at", node.address, "--abort").require_end(0, "up to offset")
         self.assertEqual(node("LPOP", "jobs"), b"a")
@@ -155,6 +159,24 @@ class Steps(Case):
         require_refusal("SUPERSEDED", "BEGIN", 5, "FLUSH")
         require_refusal("has keys", "BEGIN", 7)
         self.assertEqual(node("INCR", "n"), 2)
+
+    def test_only_the_next_step_of_the_newest_run_changes_functions(self):
+        [node] = self.cluster(1)
+
+        def load(run, step):
+            transaction = node.client().pipeline()
+            transaction.execute_command("TROUPE", "IMPORT", "FUNCTION", run, step)
+            transaction.execute_command("FUNCTION", "LOAD", "REPLACE", LIBRARY.format(run, step))
+            return not isinstance(transaction.execute(raise_on_error=False)[1], Exception)
+
+        node("TROUPE", "IMPORT", "BEGIN", 5)
+        self.assertEqual([load(5, 1), load(5, 2), load(4, 1)], [True, False, False])
+        node("TROUPE", "IMPORT", "APPLY", 5, 1, "here")
+        self.assertEqual([load(5, 1), load(5, 2)], [False, True])
+        before = node("FUNCTION", "DUMP")
+        node("TROUPE", "IMPORT", "END", 6)
+        self.assertFalse(load(5, 2))
+        self.assertEqual(node("FUNCTION", "DUMP"), before)
 
 
 class Refusals(Case):
@@ -198,10 +220,29 @@ class BeginningAgain(Case):
         importer.require_end(1, "SETRANGE wide: ERR Troupe changes only the first", "must begin again")
         start_import(self, source, [node], "--finish").require_end(1, "SETRANGE wide", "must begin again")
 
+    def test_a_value_over_the_limit_is_named(self):
+        source, [node] = self.source(), self.cluster(1, "--max-argument-size", "1MiB")
+        importer = follow(self, source, [node])
+        source("SET", "wide", "v" * 2_000_000)
+        importer.require_end(1, 'SET "wide" with an argument of over 1.0 MiB', "must begin again")
+
+    def test_a_second_run_that_cannot_resume_leaves_the_first_its_writes(self):
+        source, [node] = self.source("--repl-backlog-size", "16kb"), self.cluster(1)
+        importer = follow(self, source, [node])
+        importer.child.send_signal(signal.SIGSTOP)
+        for number in range(10):
+            source("SET", number, "v" * 10_000)
+        wait_for(lambda: source("PING") and int(source.info("repl_backlog_histlen")) < 60_000, "a short backlog")
+        start_import(self, source, [node], "--finish").require_end(1, "repl-backlog-size", "Nothing was changed")
+        importer.child.send_signal(signal.SIGCONT)
+        importer.wait_for_line("switching is safe")
+        start_import(self, source, [node], "--finish").require_end(0)
+        self.require_equal(source, node)
+
     def test_a_lost_backlog_or_another_source_cannot_be_resumed(self):
         source, [node] = self.source("--repl-backlog-size", "16kb"), self.cluster(1)
         importer = follow(self, source, [node])
-        start_import(self, self.source(), [node]).require_end(1, "another source", "check --from")
+        start_import(self, self.source(), [node]).require_end(1, "check --from", "Nothing was changed")
         source("SET", "still", "followed")
         wait_for(lambda: node("EXISTS", "still"), "the first run")
         importer.kill()
@@ -221,6 +262,9 @@ class PromotedReplica(Case):
         importer = follow(self, replica, [node])
         master("INCR", "n", database=5)
         wait_for(lambda: node("GET", "n", database=5) == b"2", "the write")
+        master.kill()
+        wait_for(lambda: replica.info("master_link_status") == "down", "the replica")
+        importer.wait_for_line("has lost its master")
         replica("REPLICAOF", "NO", "ONE")
         replica("INCR", "n", database=5)
         wait_for(lambda: node("GET", "n", database=5) == b"3", "the write")

@@ -60,8 +60,14 @@ public:
       return refuse(exit_code::failed,
                     in_plain(settings_.file)
                         + ": the folder cannot be synced, so no older backup is deleted; check its disk");
-    // The backup is good without this record, which older releases do not keep.
-    if (const auto recorded = client_.ask({"TROUPE", "BACKUP", "DONE"}); !recorded.is_ok() && settings_.keep > 0)
+    // The backup is good without this record, which older releases do not keep. Full disks refuse it for long.
+    patient_client hasty{settings_.at, settings_.access, std::min<duration>(settings_.timeout, std::chrono::seconds{3})};
+    const auto recorded = hasty.ask({"TROUPE", "BACKUP", "DONE"});
+    if (recorded.is_error("READONLY"))
+      return refuse(settings_.keep > 0 ? exit_code::failed : exit_code::ok,
+                    "an import is under way, so this backup may lack keys of its source. It does not count as the last "
+                    "backup, and no older one is deleted");
+    if (!recorded.is_ok() && settings_.keep > 0)
       std::cerr << "troupe backup: the cluster has not recorded this backup for its metrics: "
                 << server_error(recorded.text) << '\n';
     return settings_.keep > 0 ? delete_surplus() : exit_code::ok;

@@ -25,6 +25,9 @@ using backup::given_up;
 constexpr duration quiet_span = 2s;
 
 constexpr std::string_view how_to_resume = "The cluster stays read-only. Run troupe import again to resume";
+constexpr std::string_view how_to_wait =
+    "Nothing was changed. If another troupe import is running, let it catch up, and try again. Otherwise the import "
+    "must begin again, with --flush";
 constexpr std::string_view how_to_begin_again =
     "The import must begin again: run it with --flush. Until then, or until --abort, the cluster stays read-only";
 
@@ -115,20 +118,33 @@ private:
     if (!state.failure.empty())
       throw must_begin_again{"the cluster has refused " + in_plain(state.failure, 600)};
     if (!state.position)
-      throw must_begin_again{"an earlier run has not loaded the whole RDB file, and a source sends it only once"};
+      throw must_begin_again{"an earlier run has not finished loading the RDB file, and a source sends it only once"};
     if (state.position->history != source.history && state.position->history != source.former_history)
       throw must_begin_again{to_string(settings_.from)
                              + " is another source than the cluster has followed, or it has restarted; check --from"};
     return *state.position;
   }
 
+  /// Takes over only once the source has agreed to continue. An earlier run may hold writes that the source has dropped.
   source_position resume(const source_status& source) {
+    remedy_ = how_to_wait;
+    const auto before = resumable_position(source);
+    link_->resume(before);
     note_begun(how_to_resume);
-    static_cast<void>(resumable_position(source)); // A wrong --from must not stop a run that follows.
     target_->resume();
     auto position = resumable_position(source);
-    link_->resume(position);
+    if (position.offset < before.offset)
+      throw must_begin_again{"another run has begun anew meanwhile"};
+    applied_bytes_ = static_cast<std::size_t>(position.offset - before.offset);
     return position;
+  }
+
+  /// Returns the stream's next bytes, without those that an earlier run has applied.
+  std::string take_stream() {
+    auto bytes = link_->stream().take();
+    const auto applied = std::min(applied_bytes_, bytes.size());
+    applied_bytes_ -= applied;
+    return bytes.erase(0, applied);
   }
 
   /// Fetches, checks and loads the RDB file. Returns where the stream follows it.
@@ -212,7 +228,7 @@ private:
 
   /// Applies the stream. Returns once switching is safe, and only with `--finish`.
   void follow(const source_position& from) {
-    stream_decoder decoder{from.offset, from.database};
+    stream_decoder decoder{from.offset, from.database, target_->limits().argument_bytes};
     auto written_at = now();
     auto applied_at = now();
     instant compared_at{};
@@ -231,7 +247,7 @@ private:
       if (step)
         apply(std::move(*step));
       else if (link_->stream().size() > 0)
-        decoder.feed(link_->stream().take());
+        decoder.feed(take_stream());
       else if (now() - applied_at >= 1s)
         apply({}); // An idle run notices so that another has taken over.
       if (now() - compared_at < 250ms)
@@ -245,7 +261,8 @@ private:
   /// Shows the lag. Returns whether switching is safe.
   bool compare_offsets(std::int64_t offset, bool is_quiet) {
     auto source = link_->is_connected() ? link_->status() : std::nullopt;
-    if (source && source->history != link_->history())
+    const bool has_lost_master = source && source->has_lost_master;
+    if (has_lost_master || (source && source->history != link_->history()))
       source.reset();
     const bool is_safe = source && source->offset == offset && is_quiet;
     if (is_safe && !is_reported_safe_)
@@ -254,13 +271,14 @@ private:
     // A PING of the source makes the offsets differ for a moment, and changes nothing.
     const bool stays_safe = is_safe || (is_reported_safe_ && source && is_quiet);
     if (is_reported_safe_ && !stays_safe)
-      print(std::string{"switching is no longer safe: the source "} + (source ? "takes writes" : "does not reply"));
+      print(std::string{"switching is no longer safe: the source "} + (source ? "takes writes" : has_lost_master ? "has lost its master" : "does not reply"));
     is_reported_safe_ = stays_safe;
     const auto lag = source
         ? size_in_words(static_cast<std::uint64_t>(std::max<std::int64_t>(source->offset - offset, 0)))
         : "unknown";
     show("following: offset " + std::to_string(offset) + ", lag " + lag + ", " + std::to_string(writes_) + " writes"
          + (stays_safe               ? ", safe to switch"
+                : has_lost_master    ? ", not safe to switch: the source is a replica that has lost its master"
                 : settings_.finishes ? ", waiting for them to stop"
                                      : ""));
     return is_safe;
@@ -276,6 +294,7 @@ private:
   bool has_begun_ = false;
   bool is_reported_safe_ = false;
   std::uint64_t writes_ = 0;
+  std::size_t applied_bytes_ = 0; ///< Of the stream's front: an earlier run applied them while this one took over.
 };
 
 } // namespace

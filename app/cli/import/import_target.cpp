@@ -5,25 +5,25 @@
 #include "app/cli/real_time.hpp"
 #include "app/protocol/words.hpp"
 
+#include <algorithm>
 #include <random>
 #include <thread>
 
 namespace troupe::importing {
 
 import_target::import_target(const import_settings& settings)
-    : settings_{settings}, patient_{settings.at, settings.access, settings.timeout}, nodes_{connection_to(
-                                                                                         settings.at, settings.access,
-                                                                                         settings.timeout)} {
+    : settings_{settings}, nodes_{connection_to(settings.at, settings.access, settings.timeout)} {
   using namespace std::chrono_literals;
+  backup::patient_client patient{settings.at, settings.access, settings.timeout};
   // TROUPE IMPORT would raise the level unasked. A node that has just started reports it a moment late.
-  backup::require_done(settings.at, patient_.ask({"DBSIZE"}));
+  backup::require_done(settings.at, patient.ask({"DBSIZE"}));
   for (const auto deadline = now() + 3s;; std::this_thread::sleep_for(100ms)) {
-    const backup::dry_run checks{patient_, settings.at};
+    const backup::dry_run checks{patient, settings.at};
     limits_ = checks.target();
     memory_room_ = checks.memory_room();
     if (limits_.has_merge)
       break;
-    backup::require_done(settings.at, patient_.ask({"INFO", "raft"}));
+    backup::require_done(settings.at, patient.ask({"INFO", "raft"}));
     if (now() >= deadline)
       throw backup::given_up{exit_code::failed,
                              to_string(settings.at) + ": an import needs a cluster of Troupe at feature level 2; "
@@ -76,7 +76,17 @@ void import_target::end() {
 }
 
 void import_target::run_function_command(const std::vector<std::string>& command) {
-  const auto reply = patient_.ask(command);
+  const cluster_connection::command_list transaction{
+      {"MULTI"}, {"TROUPE", "IMPORT", "FUNCTION", run_, std::to_string(steps_ + 1)}, command, {"EXEC"}};
+  auto replies = nodes_.call(transaction, {}, settings_.timeout).replies;
+  if (auto executed = std::move(replies.back().elements); executed.size() == 2)
+    replies = std::move(executed);
+  const auto failed = std::ranges::find_if(replies, [](const resp_reply& each) { return each.is_error() || each.is_lost(); });
+  if (failed == replies.end())
+    return;
+  const auto& reply = *failed;
+  if (reply.is_error("SUPERSEDED"))
+    throw superseded{};
   if (is_word(command[1], "delete") && reply.text == "ERR Library not found")
     return;
   if (reply.is_error("ERR"))

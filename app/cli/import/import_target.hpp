@@ -47,7 +47,6 @@ private:
   void run_function_command(const std::vector<std::string>& command);
 
   const import_settings& settings_;
-  backup::patient_client patient_; ///< For what must not arrive late.
   cluster_connection nodes_;
   backup::key_commands::target limits_;
   std::optional<std::uint64_t> memory_room_;

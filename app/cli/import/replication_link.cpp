@@ -29,7 +29,8 @@ std::optional<source_status> status_in_info(const std::string& info) {
   const auto offset = strict_integer(field_of_info(info, "master_repl_offset"));
   if (!offset)
     return std::nullopt;
-  return source_status{field_of_info(info, "master_replid"), field_of_info(info, "master_replid2"), *offset};
+  return source_status{field_of_info(info, "master_replid"), field_of_info(info, "master_replid2"), *offset,
+                       field_of_info(info, "master_link_status") == "down"};
 }
 
 } // namespace
@@ -143,6 +144,8 @@ void replication_link::resume(const source_position& from) {
   history_ = from.history;
   received_ = acknowledged_ = from.offset;
   broken_at_ = now();
+  for (reconnect(); !is_connected(); reconnect())
+    std::this_thread::sleep_for(100ms);
 }
 
 void replication_link::keep(std::string_view bytes) {

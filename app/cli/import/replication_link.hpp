@@ -15,6 +15,7 @@ struct source_status {
   std::string history;
   std::string former_history; ///< Its replication id before its last restart or promotion.
   std::int64_t offset = 0;
+  bool has_lost_master = false; ///< It is a replica whose link is down, so it may lack writes.
 };
 
 /// Failures throw `backup::given_up`, or `must_begin_again` if the source cannot continue its stream.
@@ -33,7 +34,7 @@ public:
 
   /// Writes the source's RDB file to `file`. Returns the offset at which its stream follows.
   [[nodiscard]] std::int64_t fetch_rdb(spool& file, const listener& progress);
-  /// Has `receive` continue the stream behind `from`.
+  /// Continues the stream behind `from`. Returns once the source has agreed.
   void resume(const source_position& from);
 
   /// Moves what has arrived into `stream`, and reconnects if need be. Waits up to `wait` if there is nothing.

@@ -1,6 +1,7 @@
 #include "app/cli/import/stream_decoder.hpp"
 
 #include "app/cli/options/shown.hpp"
+#include "app/cli/progress_line.hpp"
 #include "app/commands/call.hpp"
 #include "app/commands/rdb/dump_values.hpp"
 #include "app/commands/table.hpp"
@@ -136,6 +137,9 @@ void stream_decoder::add(source_command command) {
       refusal_ = what + " and sends it in place of its effects; set lua-replicate-commands yes there";
     else if (!commands::check_arguments(*row, views).empty())
       refusal_ = what + " with arguments that Troupe lacks; have its clients do without them";
+    else if (std::ranges::max(views, {}, &std::string_view::size).size() > most_argument_bytes_)
+      refusal_ = what + " with an argument of over " + size_in_words(most_argument_bytes_)
+          + "; have its clients write smaller values, or raise --max-argument-size on every node";
     else if (database_ >= kv::databases::count)
       refusal_ = what + " in database " + std::to_string(database_) + ", and a cluster has 0 to 15; move those keys";
     else

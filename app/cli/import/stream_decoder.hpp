@@ -10,9 +10,9 @@ namespace troupe::importing {
 /// A step ends between the source's transactions. Only a transaction of over 8 MiB or 500,000 words is split.
 class stream_decoder {
 public:
-  /// The first byte that is fed follows `offset`.
-  stream_decoder(std::int64_t offset, unsigned database)
-      : fed_{offset}, database_{database}, read_{offset, database}, taken_{read_} {}
+  /// The first byte that is fed follows `offset`. The cluster takes arguments of up to `most_argument_bytes`.
+  stream_decoder(std::int64_t offset, unsigned database, std::size_t most_argument_bytes)
+      : most_argument_bytes_{most_argument_bytes}, fed_{offset}, database_{database}, read_{offset, database}, taken_{read_} {}
 
   void feed(std::string_view bytes);
 
@@ -35,6 +35,7 @@ private:
   void add(std::vector<std::string> command);
 
   resp_reply_reader reader_;
+  std::size_t most_argument_bytes_;
   std::int64_t fed_;
   unsigned database_;
   place read_; ///< Behind `open_`.

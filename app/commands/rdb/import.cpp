@@ -145,8 +145,22 @@ void apply_import_step(call& c) {
     c.reply.error("IMPORTFAILED " + state.failure);
 }
 
+/// Lets the rest of its transaction write, if that step is the next one. Otherwise the rest is refused.
+void admit_functions(call& c) {
+  const auto& state = c.all.shared().notes.last_import();
+  auto& is_current = c.all.context().importer_is_current = false;
+  if (import_run_of(c) != state.run || !state.is_following || import_number_at(c, 4) != state.step + 1)
+    call::refuse(import_is_superseded);
+  is_current = true;
+  c.reply.ok();
+}
+
 void troupe_import(call& c) {
-  if (c.is(2, "state") && c.size() == 3)
+  if (c.is(2, "function") && c.size() == 5)
+    admit_functions(c);
+  else if (c.all.context().transaction_work != nullptr)
+    call::refuse("ERR Command not allowed inside a transaction");
+  else if (c.is(2, "state") && c.size() == 3)
     reply_import_state(c);
   else if (c.is(2, "begin") && (c.size() == 4 || (c.size() == 5 && c.is(4, "flush"))))
     begin_import(c, c.size() == 5);
@@ -162,7 +176,7 @@ void troupe_import(call& c) {
 
 // clang-format off
 constexpr command import_rows[] = {
-    {.name = "troupe|import", .arity = -3, .flags = admin | audited | logged | noscript | alone | local_reply,
+    {.name = "troupe|import", .arity = -3, .flags = admin | audited | logged | noscript | local_reply,
      .run = troupe_import, .since = 2},
 };
 // clang-format on
