@@ -1,5 +1,6 @@
 #include "app/kv/command.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <cstring>
 #include <limits>
@@ -15,6 +16,25 @@ void append_length(std::string& out, std::size_t length) {
 [[gnu::flatten]] void append_argument(std::string& out, std::string_view argument) {
   append_length(out, argument.size());
   out += argument;
+}
+
+// A short command is put together first, since each append to a string has a fixed cost.
+void append_command(std::string& out, opcode code, std::span<const std::string_view> arguments) {
+  constexpr std::size_t room = 512; // So a length takes two bytes at most.
+  char text[room];
+  auto* end = text;
+  *end++ = static_cast<char>(code);
+  for (; !arguments.empty() && arguments[0].size() + 2 <= static_cast<std::size_t>(text + room - end);
+       arguments = arguments.subspan(1)) {
+    const auto size = arguments[0].size();
+    if (size >= 0x80)
+      *end++ = static_cast<char>(size | 0x80);
+    *end++ = static_cast<char>(size >= 0x80 ? size >> 7 : size);
+    end = std::copy(arguments[0].begin(), arguments[0].end(), end);
+  }
+  out.append(text, static_cast<std::size_t>(end - text));
+  for (const auto each : arguments)
+    append_argument(out, each);
 }
 
 void append_delta(std::string& out, std::int64_t delta) {

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -74,6 +75,8 @@ inline void append_opcode(std::string& out, opcode code) {
   out += static_cast<char>(code);
 }
 void append_argument(std::string& out, std::string_view argument);
+/// Appends a code and all its arguments.
+void append_command(std::string& out, opcode code, std::span<const std::string_view> arguments);
 /// What comes before an argument's bytes.
 void append_length(std::string& out, std::size_t length);
 /// The delta of `opcode::add`.

@@ -61,7 +61,7 @@ struct apply_context {
   /// Takes the messages of the entry. Null if this replica has no node to deliver them.
   message_feed* feed = nullptr;
   /// Set by TROUPE IMPORT FUNCTION for the rest of its entry: whether that importer may change functions.
-  std::optional<bool> importer_is_current;
+  std::optional<bool> importer_is_current = {};
 };
 
 /// What all databases share: the clock, their counts, and which entry changed what.

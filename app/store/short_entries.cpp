@@ -110,6 +110,23 @@ bool decode_set_flags(decoded_words& words) {
   return true;
 }
 
+/// Executes a plain SET or GET, which most entries are. Returns false, and does nothing, for any other form.
+bool execute_plain(kv::databases& all, const command& row, kv::command_reader content, bool is_entry, std::string& out) {
+  const auto key = content.next();
+  const auto second = content.next();
+  if (!key || !second || !content.ended())
+    return false;
+  const std::string_view words[] = {row.name, *key, *second};
+  call_header header;
+  const bool is_get = row.short_form == opcode::get;
+  if (is_get && second->size() != sizeof header.asked_at)
+    return false;
+  if (is_get)
+    header.asked_at = static_cast<std::int64_t>(kv::ordered_at(*second));
+  execute(all, row, header, {words, is_get ? 2U : 3U}, is_entry, out, reply_writer::no_limit);
+  return true;
+}
+
 /// MGET copies its values, since the node may still turn its nulls into RESP3's. Its limit has an error of its own.
 void execute_short_mget(kv::databases& all, const command& row, command_words arguments, bool is_entry,
                         std::string& out) {
@@ -135,10 +152,8 @@ short_entry plan_short_entry(const command& row, command_words arguments) {
 }
 
 void append_short_entry(std::string& out, const short_entry& entry, command_words arguments) {
-  kv::append_opcode(out, entry.code);
   const auto count = entry.code == opcode::add ? 1 : entry.code == opcode::set ? 2 : arguments.size() - 1;
-  for (const auto each : arguments.subspan(1, count))
-    kv::append_argument(out, each);
+  kv::append_command(out, entry.code, arguments.subspan(1, count));
   if (entry.code == opcode::add)
     kv::append_delta(out, entry.delta);
   if (const auto flags = static_cast<char>(entry.set_flags); flags != 0)
@@ -149,6 +164,8 @@ bool execute_short_entry(kv::databases& all, opcode code, kv::command_reader con
   const auto* row = row_of(code);
   if (row == nullptr || (!is_entry && !kv::is_read(code)))
     return false;
+  if ((code == opcode::set || code == opcode::get) && execute_plain(all, *row, content, is_entry, out))
+    return true;
   decoded_words words;
   words.add(row->name);
   while (!content.ended()) {
@@ -157,14 +174,8 @@ bool execute_short_entry(kv::databases& all, opcode code, kv::command_reader con
       return false;
     words.add(*each);
   }
-  call_header header;
   std::string digits;
-  if (code == opcode::get && words.size() == 3) {
-    const auto time = words.pop();
-    if (time.size() != sizeof header.asked_at)
-      return false;
-    header.asked_at = static_cast<std::int64_t>(kv::ordered_at(time));
-  } else if (code == opcode::add && words.size() == 3) {
+  if (code == opcode::add && words.size() == 3) {
     const auto delta = kv::read_delta(words.pop());
     if (!delta)
       return false;
@@ -177,7 +188,7 @@ bool execute_short_entry(kv::databases& all, opcode code, kv::command_reader con
   if (code == opcode::mget)
     execute_short_mget(all, *row, words.all(), is_entry, out);
   else
-    execute(all, *row, header, words.all(), is_entry, out, reply_writer::no_limit);
+    execute(all, *row, {}, words.all(), is_entry, out, reply_writer::no_limit);
   return true;
 }
 
