@@ -17,8 +17,10 @@ static_assert(zeros_per_sync % file::write_back_bytes == 0);
 } // namespace
 
 bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes) {
-  static std::array<char, file::write_back_bytes> most_zeros; // Never written. Without `const` it takes no room in the program.
-  const auto zeros = std::string_view{most_zeros.data(), most_zeros.size()}.substr(0, static_cast<std::size_t>(size_bytes));
+  // Never written. Without `const` it takes no room in the program file.
+  static std::array<char, file::write_back_bytes> most_zeros;
+  const auto zeros =
+      std::string_view{most_zeros.data(), most_zeros.size()}.substr(0, static_cast<std::size_t>(size_bytes));
   return if_room([&] {
     for (auto at = from; at < behind; at += zeros.size()) {
       target.write_at(at, zeros.substr(0, static_cast<std::size_t>(size_bytes - at)));

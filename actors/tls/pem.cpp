@@ -84,7 +84,8 @@ static bool is_open_to_others(const std::string& path) {
   struct stat found {};
   if (::stat(path.c_str(), &found) != 0 || !S_ISREG(found.st_mode))
     return false;
-  // Root may hand a secret to a service through a group. Kubernetes mounts a Secret so, also for a pod that runs as root.
+  // Root may hand a secret to a service through a group. Kubernetes mounts a Secret so, also for a pod that runs as
+  // root.
   const mode_t allowed = found.st_uid == 0 && (::geteuid() != 0 || is_mounted_read_only(path)) ? S_IRGRP : 0;
   return (found.st_mode & (S_IRWXG | S_IRWXO) & ~allowed) != 0;
 }
@@ -94,8 +95,9 @@ pem_file read_key_file(const std::string& path) {
   if (!is_open_to_others(path))
     return file;
   static_cast<void>(key_in(file)); // If it is the wrong file, that is the thing to say.
-  throw tls_error{path + " is given as a private key, and others can read or write it; run: " + command_to_hide(path)
-                  + (is_mounted_read_only(path) ? "; for a Kubernetes Secret, set defaultMode: 0440 and an fsGroup" : "")};
+  throw tls_error{
+      path + " is given as a private key, and others can read or write it; run: " + command_to_hide(path)
+      + (is_mounted_read_only(path) ? "; for a Kubernetes Secret, set defaultMode: 0440 and an fsGroup" : "")};
 }
 
 // After chmod alone, a service could no longer read a file that another user owns.

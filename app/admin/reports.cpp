@@ -27,7 +27,8 @@ report readiness_of(const node_state& node, const peer_state& peer, bool can_rea
     return {report::undecided,
             "not ready: this node has " + std::to_string(peer.commit - peer.applied) + " committed entries to apply"};
   return {report::undecided,
-          peer.is_leader ? "not ready: no quorum confirms reads" : "not ready: the leader does not confirm this node's reads"};
+          peer.is_leader ? "not ready: no quorum confirms reads"
+                         : "not ready: the leader does not confirm this node's reads"};
 }
 
 /// Returns nothing if the request is allowed. The rules are those for AUTH, followed by INFO or TROUPE STATUS.

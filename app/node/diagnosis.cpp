@@ -195,8 +195,7 @@ void diagnosis::check_leader() {
                          "repair what is listed for " + node_names(unable) + ", or bring back another voter"});
   else
     problems_.push_back({"no_leader", nobody,
-                         "no leader yet: an election is under way, after term "
-                             + std::to_string(own().term.value()),
+                         "no leader yet: an election is under way, after term " + std::to_string(own().term.value()),
                          "ask again in a few seconds; if elections recur, raise --election-timeout"});
 }
 
@@ -211,7 +210,8 @@ void diagnosis::check_store(bool is_importing, bool is_memory_full) {
     problems_.push_back({"importing", nobody, "writes are refused, and no key expires: an import is under way",
                          "end it with troupe import --finish, or give it up with --abort"});
   if (is_memory_full)
-    problems_.push_back({"memory_full", nobody, "writes that need memory are refused: the leader is over its memory limit",
+    problems_.push_back({"memory_full", nobody,
+                         "writes that need memory are refused: the leader is over its memory limit",
                          "delete keys, or raise maxmemory on every node"});
 }
 

@@ -77,11 +77,11 @@ struct level_decided {
   std::uint64_t client;
   level_outcome outcome;
 };
-struct watch_memory {}; ///< From now on the leader writes to the log whether memory is full.
-struct poll_users {};   ///< The node asks for the users before any client needs them.
-struct probe {};        ///< Somebody wants to know whether the node can serve reads.
+struct watch_memory {};  ///< From now on the leader writes to the log whether memory is full.
+struct poll_users {};    ///< The node asks for the users before any client needs them.
+struct probe {};         ///< Somebody wants to know whether the node can serve reads.
 struct update_clocks {}; ///< Brings `node_state`'s times up to date, as every event does.
-struct no_status {};    ///< The peer did not report its status in time.
+struct no_status {};     ///< The peer did not report its status in time.
 struct peer_lost {};
 struct leader_changed {
   peer_id leader; ///< `nobody` if none is known.

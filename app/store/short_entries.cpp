@@ -111,7 +111,8 @@ bool decode_set_flags(decoded_words& words) {
 }
 
 /// Executes a plain SET or GET, which most entries are. Returns false, and does nothing, for any other form.
-bool execute_plain(kv::databases& all, const command& row, kv::command_reader content, bool is_entry, std::string& out) {
+bool execute_plain(kv::databases& all, const command& row, kv::command_reader content, bool is_entry,
+                   std::string& out) {
   const auto key = content.next();
   const auto second = content.next();
   if (!key || !second || !content.ended())

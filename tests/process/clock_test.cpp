@@ -98,8 +98,8 @@ TEST_CASE("A restore keeps the keys that have expired only by the clock of its o
   const auto file = one.scratch / "backup.rdb";
   REQUIRE(run_to_end({"backup", "--at", at, file}).end.words() == "exit code 0");
   REQUIRE(one.call(self, {"FLUSHALL"}).is_ok());
-  const auto restore = std::string{"FAKETIME=+1d FAKETIME_DONT_FAKE_MONOTONIC=1 "} + wall_clocks::preload + " '" + troupe_program
-      + "' restore --at " + at + " '" + file + "'";
+  const auto restore = std::string{"FAKETIME=+1d FAKETIME_DONT_FAKE_MONOTONIC=1 "} + wall_clocks::preload + " '"
+      + troupe_program + "' restore --at " + at + " '" + file + "'";
   REQUIRE(std::system(restore.c_str()) == 0);
   CHECK(one.get(self, "session") == "alice");
 }

@@ -61,7 +61,8 @@ public:
                     in_plain(settings_.file)
                         + ": the folder cannot be synced, so no older backup is deleted; check its disk");
     // The backup is good without this record, which older releases do not keep. Full disks refuse it for long.
-    patient_client hasty{settings_.at, settings_.access, std::min<duration>(settings_.timeout, std::chrono::seconds{3})};
+    patient_client hasty{settings_.at, settings_.access,
+                         std::min<duration>(settings_.timeout, std::chrono::seconds{3})};
     const auto recorded = hasty.ask({"TROUPE", "BACKUP", "DONE"});
     if (recorded.is_error("READONLY"))
       return refuse(settings_.keep > 0 ? exit_code::failed : exit_code::ok,

@@ -125,7 +125,8 @@ private:
     return *state.position;
   }
 
-  /// Takes over only once the source has agreed to continue. An earlier run may hold writes that the source has dropped.
+  /// Takes over only once the source has agreed to continue. An earlier run may hold writes that the source has
+  /// dropped.
   source_position resume(const source_status& source) {
     remedy_ = how_to_wait;
     const auto before = resumable_position(source);
@@ -271,7 +272,10 @@ private:
     // A PING of the source makes the offsets differ for a moment, and changes nothing.
     const bool stays_safe = is_safe || (is_reported_safe_ && source && is_quiet);
     if (is_reported_safe_ && !stays_safe)
-      print(std::string{"switching is no longer safe: the source "} + (source ? "takes writes" : has_lost_master ? "has lost its master" : "does not reply"));
+      print(std::string{"switching is no longer safe: the source "}
+            + (source                ? "takes writes"
+                   : has_lost_master ? "has lost its master"
+                                     : "does not reply"));
     is_reported_safe_ = stays_safe;
     const auto lag = source
         ? size_in_words(static_cast<std::uint64_t>(std::max<std::int64_t>(source->offset - offset, 0)))

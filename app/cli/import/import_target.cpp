@@ -81,7 +81,8 @@ void import_target::run_function_command(const std::vector<std::string>& command
   auto replies = nodes_.call(transaction, {}, settings_.timeout).replies;
   if (auto executed = std::move(replies.back().elements); executed.size() == 2)
     replies = std::move(executed);
-  const auto failed = std::ranges::find_if(replies, [](const resp_reply& each) { return each.is_error() || each.is_lost(); });
+  const auto failed =
+      std::ranges::find_if(replies, [](const resp_reply& each) { return each.is_error() || each.is_lost(); });
   if (failed == replies.end())
     return;
   const auto& reply = *failed;

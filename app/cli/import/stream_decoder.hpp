@@ -12,7 +12,8 @@ class stream_decoder {
 public:
   /// The first byte that is fed follows `offset`. The cluster takes arguments of up to `most_argument_bytes`.
   stream_decoder(std::int64_t offset, unsigned database, std::size_t most_argument_bytes)
-      : most_argument_bytes_{most_argument_bytes}, fed_{offset}, database_{database}, read_{offset, database}, taken_{read_} {}
+      : most_argument_bytes_{most_argument_bytes}, fed_{offset}, database_{database}, read_{offset, database},
+        taken_{read_} {}
 
   void feed(std::string_view bytes);
 

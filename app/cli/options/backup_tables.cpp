@@ -40,8 +40,9 @@ std::vector<setting> backup_table() {
   table.push_back(a_count(named("keep", "Settings",
                                 "FILE is a directory. Write a dated file there, and then delete the oldest ones until "
                                 "so many are left."),
-                          std::nullopt, 1, 1'000'000,
-                          [](program_options& options) -> std::uint64_t& { return std::get<backup_settings>(options).keep; }));
+                          std::nullopt, 1, 1'000'000, [](program_options& options) -> std::uint64_t& {
+                            return std::get<backup_settings>(options).keep;
+                          }));
   table.back().required = false;
   table.push_back(
       a_toggle(named("verify", "Settings", "Write no backup: restore FILE into memory, and report what it holds."),
@@ -112,10 +113,9 @@ std::vector<setting> import_table() {
                          &import_settings::flushes));
   table.push_back(toggle("abort", "End the import now, without the source. The cluster keeps what it has.",
                          &import_settings::aborts));
-  table.push_back(
-      a_duration(named("timeout", section, "How long to go on trying while the source or the cluster does not reply."),
-                 60s, 1ms, 3600s,
-                 [](program_options& options) -> duration& { return std::get<import_settings>(options).timeout; }));
+  table.push_back(a_duration(
+      named("timeout", section, "How long to go on trying while the source or the cluster does not reply."), 60s, 1ms,
+      3600s, [](program_options& options) -> duration& { return std::get<import_settings>(options).timeout; }));
   add_server_access(table);
   add_source_access(table);
   return table;

@@ -24,7 +24,8 @@ server_access* access_of(program_options& options) {
 constexpr std::string_view source_prefix = "from-";
 
 server_access& access_of(program_options& options, std::string_view setting_name) {
-  return setting_name.starts_with(source_prefix) ? std::get<import_settings>(options).source_access : *access_of(options);
+  return setting_name.starts_with(source_prefix) ? std::get<import_settings>(options).source_access
+                                                 : *access_of(options);
 }
 
 std::string& password_of(program_options& options, std::string_view setting_name) {
@@ -35,10 +36,11 @@ std::string& password_of(program_options& options, std::string_view setting_name
 setting a_tls_file(setting base, const std::string& example, std::string tls_files::*which) {
   base.is_reloadable = true;
   const auto name = base.name;
-  return a_file(std::move(base), "/etc/troupe/" + example, [which, name](program_options& options, std::string_view path) {
-    auto* node = std::get_if<node_settings>(&options);
-    (node != nullptr ? node->certificates : access_of(options, name).files).*which = path;
-  });
+  return a_file(std::move(base), "/etc/troupe/" + example,
+                [which, name](program_options& options, std::string_view path) {
+                  auto* node = std::get_if<node_settings>(&options);
+                  (node != nullptr ? node->certificates : access_of(options, name).files).*which = path;
+                });
 }
 
 setting a_tls_mode(setting base, tls_mode node_settings::*which) {
@@ -58,19 +60,22 @@ void add_password(std::vector<setting>& table, const std::string& section, const
   auto password = named(prefix + "requirepass", section, "");
   password.help = "The password itself, in " + password.variable()
       + " or the TOML file, taken to the letter. As a flag it is refused: all users of a machine see flags.";
-  table.push_back(a_password(std::move(password),
-                             [prefix](program_options& options) -> std::string& { return password_of(options, prefix); }));
+  table.push_back(a_password(std::move(password), [prefix](program_options& options) -> std::string& {
+    return password_of(options, prefix);
+  }));
 }
 
 void add_access(std::vector<setting>& table, const std::string& section, const std::string& prefix,
                 const std::string& address_flag) {
-  table.push_back(a_name(named(prefix + "user", section, "The user to log in as, if not default."),
-                         [prefix](program_options& options) -> std::string& { return access_of(options, prefix).user; }));
+  table.push_back(
+      a_name(named(prefix + "user", section, "The user to log in as, if not default."),
+             [prefix](program_options& options) -> std::string& { return access_of(options, prefix).user; }));
   add_password(table, section, "A file with that user's password.", prefix);
-  table.push_back(a_tls_file(named(prefix + "tls-ca", section,
-                                   "Use TLS, and trust a server whose certificate this authority has signed for the host in "
-                                       + address_flag + "."),
-                             "ca.crt", &tls_files::ca));
+  table.push_back(
+      a_tls_file(named(prefix + "tls-ca", section,
+                       "Use TLS, and trust a server whose certificate this authority has signed for the host in "
+                           + address_flag + "."),
+                 "ca.crt", &tls_files::ca));
   table.push_back(a_tls_file(named(prefix + "tls-cert", section, "A client's certificate, if the server asks for one."),
                              "ops.crt", &tls_files::certificate));
   table.push_back(a_tls_file(named(prefix + "tls-key", section, "Its key."), "ops.key", &tls_files::key));
@@ -185,7 +190,8 @@ std::vector<std::string> complete_security(program_options& options, std::vector
         wrong.push_back(*each);
   if (auto* import = std::get_if<import_settings>(&options)) {
     const std::string prefix{source_prefix};
-    for (const auto& each : {read_password(options, values, world, prefix), complete_tls(import->source_access, prefix)})
+    for (const auto& each :
+         {read_password(options, values, world, prefix), complete_tls(import->source_access, prefix)})
       if (each)
         wrong.push_back(*each);
   }
