@@ -11,7 +11,7 @@ class ClusterMap {
     svg.append(this.links, this.messages, this.nodes);
   }
 
-  /// nodes: [{id, role, term, trouble}]. linkOf(from, to) returns {isDown, label}.
+  /// nodes: [{id, role, term, trouble}]. linkOf(from, to) returns {isDown, isUnknown, label}.
   show(nodes, linkOf) {
     this.place(nodes.map(node => node.id));
     refresh(this.nodes, nodes.map(node => this.drawNode(node)));
@@ -64,11 +64,11 @@ class ClusterMap {
     return inTermColour(made, term);
   }
 
-  drawLink(from, to, {isDown, label}) {
+  drawLink(from, to, {isDown, isUnknown, label}) {
     const at = (progress, aside) => this.along(from, to, progress, aside);
     const [[x1, y1], [x2, y2]] = [at(0), at(1)], head = 1 - 7 / Math.hypot(x2 - x1, y2 - y1);
     const [left, level] = isDown ? at(0.7) : at(0.5, 21);
-    return shape('g', {class: isDown ? 'link down' : 'link', 'data-link': from + '-' + to},
+    return shape('g', {class: isDown ? 'link down' : isUnknown ? 'link unknown' : 'link', 'data-link': from + '-' + to},
                  shape('path', {d: `M${at(0)} L${at(1)} M${at(head, 4)} L${at(1)} L${at(head, 10)}`}),
                  shape('text', {x: left, y: level}, isDown ? '\u2715' : label ?? ''));
   }

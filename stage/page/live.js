@@ -129,7 +129,8 @@ class LiveView {
                   (from, to) => {
                     const rate = this.rate(LiveView.sent(from, to)), receiver = LiveView.rowOf(status, to);
                     const isBusy = status.cluster.length <= 3 || LiveView.rowOf(status, from).role === 'leader';
-                    return {isDown: receiver.receives_from?.includes(from) === false,
+                    const isDown = receiver.receives_from?.includes(from) === false || (from === status.id && !receiver.reachable);
+                    return {isDown, isUnknown: !isDown && !receiver.reachable,
                             label: rate && isBusy ? rounded(Math.max(1, Math.round(rate))) : ''};
                   });
   }

@@ -69,8 +69,8 @@ function showsNode(page, id, pattern) {
 }
 
 async function saveScreenshot(page, name) {
-  if (process.env.TROUPE_SCREENSHOTS)
-    await page.screenshot({path: path.join(process.env.TROUPE_SCREENSHOTS, name + '.png'), fullPage: true});
+  if (process.env.SCREENSHOTS)
+    await page.screenshot({path: path.join(process.env.SCREENSHOTS, name + '.png'), fullPage: true});
 }
 
 /// Checks at three window sizes that the page does not scroll sideways.

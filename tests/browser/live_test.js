@@ -39,6 +39,7 @@ test('The page names a stopped follower, a lost quorum, and its own node\'s sile
   await showsNode(page, 2, /unreachable/);
   await cluster.nodes[3].kill();
   await shows(page, '#problems', /no quorum: a leader needs 2 of 3 voters/);
+  await linksDown(page, ['1-2', '1-3', '2-1', '3-1']);
   await checkSizes(page, 'no-quorum');
   cluster.nodes[2].child.kill('SIGCONT');
   cluster.startNode(3);

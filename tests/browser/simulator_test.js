@@ -58,7 +58,7 @@ test('Figure 8 (d): an entry on a majority is not committed, and is overwritten'
   assert.ok(overwritten > onMajority);
   assert.match(stops[overwritten].nodes[4], /leader/);
   assert.doesNotMatch(stops.slice(0, overwritten).flatMap(stop => stop.states).join(), /committed|applied/);
-  assert.deepEqual(stops.at(-1).states, Array(5).fill('applied applied applied'));
+  assert.deepEqual(stops.at(-1).states, Array(5).fill('applied applied applied applied'));
   for (const role of ['pre-candidate', 'candidate']) assert.ok(stops.some(stop => stop.nodes[0].includes(': ' + role)), role);
   assert.ok(stops.some(stop => stop.messages > 1));
 
@@ -92,8 +92,8 @@ test('The player runs forwards and backwards, and follows the diagram', async t 
   await showsNode(page, 1, /leader in term 4/);
   await shows(page, '#faults', /crash 5; isolate 4/);
   const [clock, steps] = [await page.innerText('#clock'), Number(await page.getAttribute('#position', 'max'))];
-  await page.keyboard.press('h');
-  assert.ok(Number(await page.getAttribute('#position', 'max')) > steps);
+  await page.click('#filters button:text-is("votes")');
+  assert.ok(Number(await page.getAttribute('#position', 'max')) < steps);
   assert.equal(await page.innerText('#clock'), clock);
 });
 
