@@ -79,7 +79,7 @@ class Recording {
       parts.push(event.kind === SENDS ? `node ${from} sends to ${to}: ${words}`
                : event.kind === HEARS ? `node ${to} receives from ${from}: ${words}` : `lost between ${from} and ${to}: ${words}`);
     } else if (event) {
-      parts.push(describe(event)[0]);
+      parts.push(describe(event)[0].replace(' for good', ''));
     }
     for (const frame of this.changesAt(step)) {
       const {before} = frame, grown = (name, words) => frame[name] > before[name] && `${words} up to ${frame[name]}`;

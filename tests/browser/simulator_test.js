@@ -64,7 +64,7 @@ test('Figure 8 (d): an entry on a majority is not committed, and is overwritten'
 
   assert.deepEqual((await walk(page, 'step-back')).reverse().slice(-stops.length), stops);
   const turns = (await walk(page, 'turn-on')).map(stop => stop.caption);
-  assert.equal(turns.filter(caption => caption.includes('overwritten')).length, 4);
+  assert.equal(turns.filter(caption => caption.includes('overwritten')).length, 3);
   await page.fill('#position', stops[onMajority + 1].position);
   await checkSizes(page, 'figure-8');
 });

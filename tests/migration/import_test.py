@@ -229,6 +229,8 @@ class BeginningAgain(Case):
     def test_a_second_run_that_cannot_resume_leaves_the_first_its_writes(self):
         source, [node] = self.source("--repl-backlog-size", "16kb"), self.cluster(1)
         importer = follow(self, source, [node])
+        source("SET", "first", 1)
+        wait_for(lambda: node("EXISTS", "first"), "the stream")
         importer.child.send_signal(signal.SIGSTOP)
         for number in range(10):
             source("SET", number, "v" * 10_000)
