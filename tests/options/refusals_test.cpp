@@ -48,21 +48,21 @@ std::vector<std::string> bad_samples(const setting& of) {
     return {"", "true", "REQUIRE", "required"};
   if (of.name == "hosts")
     return {"", "a,", "a:7001", "a b", "URI:troupe://a/node/2", "fe80::1%eth0"};
-  if (of.name == "user")
+  if (of.name == "user" || of.name == "from-user")
     return {"", "two words"};
   if (of.name == "cluster" || of.name == "name" || of.name == "sentinel-name")
     return {"", "two words", "a/b", "a,b", "\"quoted", "\x1b[31mred", std::string(65, 'a'), "caf\xc3\xa9"};
   if (of.name == "log-level")
     return {"", "INFO", "verbose", "error ", "1"};
-  if (of.name == "output")
+  if (of.name == "output" || of.name == "log-format")
     return {"", "JSON", "xml", "json,table"};
   if (of.name == "enable-debug-command")
     return {"", "true", "YES", "localhost"};
   if (of.name == "io" || of.name == "applier")
     return {"", "select", "EPOLL", "threads"};
-  if (of.name == "spare-interval" || of.name == "batch-wait") // No time at all is good here.
+  if (of.name == "spare-interval" || of.name == "batch-wait" || of.name == "read-lease") // No time at all is good here.
     return {"", "100", "ms", "-1ms", "1.5s", "2s", "100 ms"};
-  if (of.name == "requirepass")
+  if (of.is_secret)
     return {""};
   if (of.name == "workload")
     return {"", "SET", "read", "set,get"};

@@ -73,6 +73,7 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
       {"idle-heartbeat", "151ms", microseconds([](auto& n) { return n.peer.times.idle_heartbeat; }), 151'000},
       {"commit-notice", "250us", microseconds([](auto& n) { return n.peer.times.commit_notice; }), 250},
       {"spare-interval", "0ms", microseconds([](auto& n) { return n.peer.times.spare_interval; }), 0},
+      {"read-lease", "21ms", microseconds([](auto& n) { return n.peer.times.read_lease; }), 21'000},
       {"batch-wait", "350us", microseconds([](auto& n) { return n.batch_wait; }), 350},
       {"client-deadline", "7s", microseconds([](auto& n) { return n.peer.client_deadline; }), 7'000'000},
       {"script-timeout", "3s", microseconds([](auto& n) { return n.peer.evaluation_limit; }), 3'000'000},
@@ -231,7 +232,7 @@ TEST_CASE("A bad value is refused with the setting, the source, the fault and wh
 TEST_CASE("Every setting that is not free text refuses nonsense, whatever the source, and names itself") {
   for (auto which : all_verbs)
     for (const auto& each : settings_of(which)) {
-      if (each.is_path || each.is_secret || each.name == "user")
+      if (each.is_path || each.is_secret || each.name.ends_with("user"))
         continue;
       const auto nonsense = std::string{"!nonsense"};
       CAPTURE(each.name);

@@ -66,6 +66,7 @@ struct made_up_world {
       {"hosts", {"a", "b,10.0.0.1", "::1"}},
       {"workload", {"set", "get", "set"}},
       {"requirepass", {"red", "green", "blue"}},
+      {"from-requirepass", {"red", "green", "blue"}},
       {"io", {"epoll", "io_uring", "epoll"}},
       {"applier", {"thread", "loop", "thread"}},
       {"max-feature-level", {"1", "2", "1"}},

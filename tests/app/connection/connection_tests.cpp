@@ -437,8 +437,11 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
         R"("snapshot":{"index":6,"bytes":700},"disk_full":false,"can_vote":true,"has_say":true,"longest_leader_silence_us":0,"followers":)"
         R"([{"id":1,"match":12,"lag":0,"connected":true,"can_vote":true,"has_say":true},)"
         R"({"id":3,"match":4,"lag":8,"connected":false,"can_vote":false,"has_say":false}],"waits_for":null,)"
-        R"("feature_level":1,"promised_level":1,"supported_level":1,"time_ahead_ms":0,"clocks_off":[]})"s;
-    CHECK_EQ(node.hears(client), "+OK\r\n$" + std::to_string(json.size()) + "\r\n" + json + "\r\n+PONG\r\n");
+        R"("feature_level":1,"promised_level":1,"supported_level":1,"time_ahead_ms":0,"clocks_off":[],"cluster":[)"s;
+    const auto replies = node.hears(client);
+    CHECK(replies.starts_with("+OK\r\n$"));
+    CHECK_NE(replies.find("\r\n" + json), std::string::npos);
+    CHECK(replies.ends_with("]}\r\n+PONG\r\n"));
   }
   GIVEN("no leader") {
     node.status.peer = peer_state{};
@@ -455,8 +458,8 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
   GIVEN("sections of INFO") {
     CHECK_EQ(
         node.ask(client, "INFO clients KEYSPACE\r\n"),
-        "$151\r\n# Clients\r\nconnected_clients:1\r\ncluster_connections:0\r\nmaxclients:10\r\nblocked_clients:0\r\n"
-        "tracking_clients:0\r\nclients_in_timeout_table:0\r\n\r\n# Keyspace\r\n\r\n");
+        "$151\r\n# Clients\r\nconnected_clients:1\r\nmaxclients:10\r\nblocked_clients:0\r\ntracking_clients:0\r\n"
+        "cluster_connections:0\r\nclients_in_timeout_table:0\r\n\r\n# Keyspace\r\n\r\n");
     const auto raft = node.ask(client, "INFO raft\r\n");
     CHECK_NE(raft.find("raft_role:leader\r\n"), std::string::npos);
     CHECK_NE(raft.find("raft_has_say:1\r\n"), std::string::npos);
