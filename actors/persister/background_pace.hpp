@@ -18,8 +18,6 @@ public:
   static constexpr duration short_turn = std::chrono::microseconds{250};
   /// Work that need not pause asks again after so long.
   static constexpr duration long_turn = std::chrono::milliseconds{100};
-  /// Work that is older pauses no more. So a large snapshot ends at most this much later.
-  static constexpr duration most_delay = std::chrono::seconds{4};
 
   /// What the work does next.
   struct turn {
@@ -37,17 +35,19 @@ public:
 
   [[nodiscard]] turn step(const background_work& work, instant now) const {
     const auto is_in_use = committed_at_ && now - *committed_at_ < idle_after;
-    if (!is_in_use || excess_at(now) > heavy_excess_bytes || now - work.began >= most_delay)
+    if (!is_in_use || excess_at(now) > heavy_excess_bytes)
       return {{}, long_turn};
-    const auto rested_at = work.stepped + std::min(work.worked * pause_ratio, longest_pause);
-    const auto released_at = std::min(held_until_, work.stepped + longest_hold);
-    const auto due = work.worked < short_turn ? now : std::max(rested_at, released_at);
+    const auto due = work.worked < short_turn ? now : end_of_pause(work, now);
     return due > now ? turn{due - now, {}} : turn{{}, short_turn};
   }
 
 private:
   static constexpr int pause_ratio = 5;
   static constexpr duration longest_pause = std::chrono::milliseconds{10};
+  /// Work that is older has a third of the time at least, so a large snapshot ends in bounded time.
+  static constexpr duration old_after = std::chrono::seconds{4};
+  static constexpr int old_pause_ratio = 2;
+  static constexpr duration longest_old_pause = std::chrono::milliseconds{20};
   static constexpr duration idle_after = std::chrono::milliseconds{100};
   /// Large commits keep the disk busy enough. The pieces of a large value follow each other more closely than `hold`.
   static constexpr std::size_t large_commit_bytes = std::size_t{64} << 10;
@@ -58,6 +58,13 @@ private:
   static constexpr double light_bytes_per_second = 16 << 20;
   static constexpr double heavy_excess_bytes = 32 << 20;
   static constexpr double most_excess_bytes = heavy_excess_bytes + light_bytes_per_second;
+
+  [[nodiscard]] instant end_of_pause(const background_work& work, instant now) const {
+    if (now - work.began >= old_after)
+      return work.stepped + std::min(work.worked * old_pause_ratio, longest_old_pause);
+    const auto rested_at = work.stepped + std::min(work.worked * pause_ratio, longest_pause);
+    return std::max(rested_at, std::min(held_until_, work.stepped + longest_hold));
+  }
 
   [[nodiscard]] double excess_at(instant now) const {
     const std::chrono::duration<double> passed = now - committed_at_.value_or(now);

@@ -62,7 +62,7 @@ TEST_CASE("Background work takes a step each 50 ms while the pieces of one large
   CHECK(disk.pace.step(work, disk.now).pause == 0ms);
 }
 
-TEST_CASE("Background work does not pause under a heavy load, nor when it is old") {
+TEST_CASE("Background work does not pause under a heavy load, and pauses less when it is old") {
   paced_disk disk;
   SUBCASE("a heavy load") {
     disk.commits(1024 * kibibyte, 30ms);
@@ -79,8 +79,9 @@ TEST_CASE("Background work does not pause under a heavy load, nor when it is old
   }
   SUBCASE("old work") {
     disk.commits(64 * kibibyte, 1ms);
-    CHECK(disk.pace.step({disk.now - 3999ms, disk.now, 1ms}, disk.now).pause > 0ms);
-    CHECK(disk.pace.step({disk.now - 4s, disk.now, 1ms}, disk.now).pause == 0ms);
+    CHECK(disk.pace.step({disk.now - 3999ms, disk.now, 1ms}, disk.now).pause == 10ms);
+    CHECK(disk.pace.step({disk.now - 4s, disk.now, 1ms}, disk.now).pause == 2ms);
+    CHECK(disk.pace.step({disk.now - 4s, disk.now, 500ms}, disk.now).pause == 20ms);
   }
 }
 
