@@ -30,9 +30,10 @@ std::string take_quoted(std::string_view& text) {
   std::string words;
   std::size_t at = 1;
   for (; at < text.size() && text[at] != '"'; ++at) {
-    if (text[at] != '\\' || at + 1 == text.size()) {
-      words += text[at];
-    } else if (text[++at] == 'x' && at + 2 < text.size()) {
+    const bool escaped = text[at] == '\\' && at + 1 < text.size();
+    if (escaped)
+      ++at;
+    if (escaped && text[at] == 'x' && at + 2 < text.size()) {
       unsigned char byte = 0;
       std::from_chars(&text[at + 1], &text[at + 1] + 2, byte, 16);
       words += static_cast<char>(byte);
