@@ -2,6 +2,7 @@
 /// Fields and their values: what a hash is, a set without values, and the members of a sorted set with their scores.
 #pragma once
 
+#include "app/kv/hash.hpp"
 #include "app/kv/sequence.hpp"
 
 #include <optional>
@@ -61,7 +62,7 @@ public:
     items_.walk(first, [&](std::string_view item) {
       const auto rank = ordered_at(item);
       if (seen >= count && rank != last) {
-        next = rank;
+        next = cursor_between(last, rank);
         return false;
       }
       last = rank;

@@ -178,12 +178,14 @@ public:
   template <class F>
   [[nodiscard]] std::uint64_t scan(std::uint64_t cursor, std::uint64_t count, F see) const {
     std::uint64_t next = 0;
+    std::uint64_t last = 0;
     std::uint64_t seen = 0;
     keys_.walk_from(cursor, [&](std::uint64_t hash, const record& each, bool shares_hash) {
       if (seen >= count && !shares_hash) {
-        next = hash;
+        next = cursor_between(last, hash);
         return false;
       }
+      last = hash;
       ++seen;
       if (!is_due(each))
         see(each);
