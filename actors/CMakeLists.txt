@@ -17,6 +17,8 @@ set(actors
     link/dialer.cpp
     link/acceptor.cpp
     link/resolver.cpp
+    shards/shard_actor.cpp
+    shards/replica_keeper.cpp
     founding/founder.cpp)
 
 file(GLOB cores CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp *.cpp)

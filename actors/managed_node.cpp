@@ -5,6 +5,7 @@
 #include "actors/port/courier.hpp"
 #include "actors/port/port.hpp"
 #include "actors/running_node.hpp"
+#include "messages/shard_map.hpp"
 #include "persistence/file_system.hpp"
 #include "troupe/node.hpp"
 #include "troupe/node_port.hpp"
@@ -45,7 +46,29 @@ node_config with_ticket(node_config config) {
   require(ticket.has_value(), "ticket is damaged, or is none of change_members");
   require(config.id == nobody || config.id == ticket->id, "ticket is for " + node_name(ticket->id));
   config.id = ticket->id;
+  require(shards_in_name(ticket->cluster) == shards_in_name(config.cluster),
+          "ticket is for the cluster \"" + ticket->cluster + "\", which has another number of shards");
   config.cluster = ticket->cluster;
+  return config;
+}
+
+/// Fills in what a sharded node needs.
+node_config with_shards(node_config config, const sharding::setup& shards) {
+  const auto& options = shards.options;
+  require(shards.factory != nullptr, "there is no shard_factory");
+  require(options.shards >= 1 && options.shards <= most_shards,
+          "shards must be from 1 to " + std::to_string(most_shards));
+  require(options.replicas >= 1 && (!config.ticket.empty() || options.replicas <= config.peers.size()),
+          "replicas (" + std::to_string(options.replicas) + ") must be from 1 to the number of peers");
+  require(config.options.limits.proposal_bytes >= 2 * shards.part_bytes,
+          "options.limits.proposal_bytes must be at least 2 MiB, so that shards can move");
+  require(!config.cluster.empty(), "cluster is empty");
+  config.cluster = name_with_shards(config.cluster, options.shards);
+  config.max_feature_level = std::max<feature_level>(config.max_feature_level, 2);
+  if (!config.options.wall_clock)
+    config.options.wall_clock = [] {
+      return std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
+    };
   return config;
 }
 
@@ -89,7 +112,7 @@ tls::shared_credentials credentials_of(const node_config& config) {
 }
 
 /// Chance enters here, and nowhere below.
-node_options options_of(const node_config& config) {
+node_options options_of(const node_config& config, const sharding::setup* shards) {
   require_sound(config);
   std::random_device dice;
   node_options options;
@@ -113,6 +136,10 @@ node_options options_of(const node_config& config) {
   options.fresh_uuid = draw_uuid(dice);
   options.max_feature_level = config.max_feature_level;
   options.wants_max_feature_level = true;
+  if (shards != nullptr) {
+    options.shards = *shards;
+    options.shards->gather = config.gather;
+  }
   return options;
 }
 
@@ -142,15 +169,19 @@ struct node::inside {
   caf::actor courier; ///< Null without an agenda.
   std::string bound;
   acceptor_actor acceptor;
+  sharding::shard_handle shards; ///< Null unless the node is sharded.
+  std::uint32_t shard_count;
   node_config started_with;
   std::once_flag stopped;
 
   inside(caf::actor_system* given, const node_config& config, std::shared_ptr<state_machine> machine,
-         const typed_parts::typed_interface* typed = nullptr)
-      : system{given ? *given : own.emplace().system}, has_agenda{machine->effects_and_timers() != nullptr},
-        running{system, *files, options_of(config), std::move(machine), config.on_end ? config.on_end : end_process},
+         const typed_parts::typed_interface* typed = nullptr, const sharding::setup* sharded = nullptr)
+      : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
+        running{system, *files, options_of(config, sharded), std::move(machine),
+                config.on_end ? config.on_end : end_process},
         peer{running.peer()}, port{spawn_port(system, placement::io, peer, {config.gather}, typed)},
-        public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, started_with{config} {
+        public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
+        shard_count{shards_in_name(config.cluster)}, started_with{config} {
     caf::anon_send(governed(), keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
     if (has_agenda)
       courier = spawn_courier(system, governed(), config.options.client_deadline);
@@ -197,6 +228,21 @@ struct node::inside {
   void ask(operation what, std::string content, std::function<void(outcome)> then) const {
     caf::anon_send(port, call{what, std::move(content), std::make_shared<awaited_outcome>(std::move(then))});
   }
+
+  void ask(shard_id shard, operation what, std::string content, std::function<void(outcome)> then) const {
+    if (shard >= shard_count)
+      throw std::out_of_range{"there is no shard " + std::to_string(shard)};
+    caf::anon_send(shards, sharding::shard_call{shard, what, shared_bytes{std::move(content)},
+                                                std::make_shared<awaited_outcome>(std::move(then))});
+  }
+
+  [[nodiscard]] shard_result ask(const sharding::ask_controller& request) const {
+    caf::scoped_actor self{system};
+    shard_result result{change_result::kind::unknown, "the node has stopped"};
+    self->request(shards, caf::infinite, request)
+        .receive([&](shard_result& answer) { result = std::move(answer); }, [](const caf::error&) {});
+    return result;
+  }
 };
 
 node::node(node_config config, std::shared_ptr<state_machine> machine) {
@@ -212,6 +258,13 @@ node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_
 node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine,
            const typed_parts::typed_interface& typed)
     : inside_{std::make_unique<inside>(&system, with_ticket(std::move(config)), std::move(machine), &typed)} {}
+
+node::node(node_config config, std::shared_ptr<state_machine> machine, const sharding::setup& shards) {
+  if (machine && machine->stored_checkpoint())
+    throw std::invalid_argument{"sharded_node: the state machine has a state on disk"};
+  inside_ = std::make_unique<inside>(nullptr, with_ticket(with_shards(std::move(config), shards)), std::move(machine),
+                                     nullptr, &shards);
+}
 
 node::~node() = default;
 
@@ -274,9 +327,11 @@ change_result node::change_members(const member_change& change) {
   const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
   if (!prepared.wrong.empty())
     return {change_result::kind::not_done, prepared.wrong};
+  const auto changer = inside_->shards ? caf::actor_cast<member_changer>(inside_->shards)
+                                       : caf::actor_cast<member_changer>(inside_->peer);
   caf::scoped_actor self{inside_->system};
   change_result result{change_result::kind::unknown, "the node has stopped"};
-  self->request(caf::actor_cast<member_changer>(inside_->peer), caf::infinite, prepared.request)
+  self->request(changer, caf::infinite, prepared.request)
       .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },
                [](const caf::error&) {});
   return result;
@@ -293,6 +348,38 @@ void node::reload_certificates() {
 
 void node::stop() {
   inside_->stop();
+}
+
+sharded_node::sharded_node(node_config config, const shard_options& options, std::shared_ptr<shard_factory> factory,
+                           std::shared_ptr<state_machine> machine)
+    : node{std::move(config), std::move(machine), sharding::setup{options, std::move(factory)}} {}
+
+void sharded_node::submit(shard_id shard, std::string command, std::function<void(outcome)> then) {
+  internals().ask(shard, operation::command, std::move(command), std::move(then));
+}
+
+void sharded_node::read(shard_id shard, std::string query, std::function<void(outcome)> then) {
+  internals().ask(shard, operation::query, std::move(query), std::move(then));
+}
+
+std::future<outcome> sharded_node::submit(shard_id shard, std::string command) {
+  auto promised = std::make_shared<std::promise<outcome>>();
+  submit(shard, std::move(command), [promised](outcome how) { promised->set_value(std::move(how)); });
+  return promised->get_future();
+}
+
+std::future<outcome> sharded_node::read(shard_id shard, std::string query) {
+  auto promised = std::make_shared<std::promise<outcome>>();
+  read(shard, std::move(query), [promised](outcome how) { promised->set_value(std::move(how)); });
+  return promised->get_future();
+}
+
+shard_result sharded_node::change_shards(const shard_change& change) {
+  return internals().ask({.change = change});
+}
+
+shard_result sharded_node::read_map(std::optional<std::uint64_t> number) {
+  return internals().ask({.number = number});
 }
 
 const port_actor& port_of(const node& node) {

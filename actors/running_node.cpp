@@ -5,6 +5,7 @@
 #include "actors/tls/names.hpp"
 #include "persistence/first_start.hpp"
 #include "persistence/loss.hpp"
+#include "persistence/replica_directory.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -299,6 +300,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   log.must_exist = directory_->has_log();
   log.may_lose = directory_->can_be_repaired();
   auto store = std::make_shared<log_storage>(files, directory_->log_path(), log);
+  const auto replicas = options.shards ? std::make_shared<replica_directory>(files, directory_->path(), log) : nullptr;
   directory_->remember_log();
   log_recovery(options.self, *directory_, store->report());
 
@@ -323,6 +325,8 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   const auto largest_request = std::max(limits.request_bytes, limits.proposal_bytes);
   link.queue_bytes = std::max(link.queue_bytes, limits.in_flight_bytes + 2 * largest_request + limits.forwarded_bytes
                                                     + gather_limits{}.answer_bytes);
+  if (options.shards) // Two nodes share group 0 and up to `replicas` data groups, and twice as many in a rebalance.
+    link.queue_bytes *= 1 + options.shards->options.replicas;
   dialers_ = spawn_dialers(system_, link, remotes, keeper_);
 
   peer_parts parts;
@@ -333,16 +337,24 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   parts.machine = std::move(machine);
   parts.where = options.where;
   parts.on_fatal = [on_end](const std::string& words) { on_end({node_end::reason::failed, words}); };
+  if (options.shards) {
+    const group_member self{options.self, members.find(options.self)->since};
+    shards_.emplace(system_, sharding::shard_node_parts{self, directory_->boot(), *options.shards, options.peer,
+                                                        options.where, parts.on_fatal});
+    parts.machine = shards_->root_machine(std::move(parts.machine));
+  }
   const session_id session{directory_->uuid(), directory_->boot(), directory_->start_ids().front()};
   troupe_ =
       make_peer(system_, std::move(parts), members, {levels_now, caf::actor_cast<promise_keeper>(keeper_), session});
 
   guard_ = system_.spawn(watch_over, troupe_.peer, on_end);
+  if (shards_)
+    shards_->attach(troupe_.peer, replicas);
 
   std::map<peer_id, acquaintance> known;
   for (const auto& [id, disk] : directory_->known_peers())
     known[id] = {disk.uuid, disk.boot, disk.start_id, disk.refused};
-  auto opened = spawn_acceptor(system_, link, known, dialers_, troupe_.peer, keeper_);
+  auto opened = spawn_acceptor(system_, link, known, dialers_, shards_ ? shards_->inbox() : raft_actor{troupe_.peer}, keeper_);
   if (const auto* words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
   auto& listening = std::get<open_acceptor>(opened);
@@ -398,6 +410,10 @@ void running_node::stop() {
     caf::anon_send_exit(founder_, caf::exit_reason::user_shutdown);
   if (troupe_.peer)
     caf::anon_send(troupe_.peer, stop_peer{});
+  if (shards_)
+    for (auto& each : shards_->stop())
+      ending_.push_back(std::move(each));
+  shards_.reset();
   stop_links(dialers_, acceptor_);
   if (keeper_)
     caf::anon_send_exit(keeper_, caf::exit_reason::user_shutdown);

@@ -5,6 +5,7 @@
 #include "actors/founding/founder.hpp"
 #include "actors/link/acceptor.hpp"
 #include "actors/node.hpp"
+#include "actors/shards/shard_actor.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/log_storage.hpp"
 #include "troupe/node.hpp"
@@ -48,6 +49,8 @@ struct node_options {
   feature_level max_feature_level = 1;
   /// The node wants that level at once. Otherwise it does so only if it founds its cluster in this start.
   bool wants_max_feature_level = false;
+  /// Makes the node sharded. `cluster` must then be a `name_with_shards`, and `max_feature_level` at least 2.
+  std::optional<sharding::setup> shards;
 };
 
 /// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls`
@@ -73,6 +76,9 @@ public:
   /// Where peers' links are accepted.
   [[nodiscard]] const endpoint& bound() const { return bound_; }
 
+  /// Null unless the node is sharded.
+  [[nodiscard]] sharding::shard_handle shards() const { return shards_ ? shards_->handle() : sharding::shard_handle{}; }
+
   /// Takes `credentials_reloaded` for all links.
   [[nodiscard]] const acceptor_actor& acceptor() const { return acceptor_; }
 
@@ -94,6 +100,7 @@ private:
   caf::actor_system& system_;
   std::shared_ptr<data_directory> directory_;
   peer_troupe troupe_;
+  std::optional<sharding::shard_node> shards_;
   std::map<peer_id, dialer_actor> dialers_;
   acceptor_actor acceptor_;
   link_listener keeper_;

@@ -117,6 +117,16 @@ constexpr std::array rows{
     mutant_row{mutant::K11, "K11", "a leader takes leases again after timeout_now", "-"},
     mutant_row{mutant::K12, "K12", "a candidate does not ask again those who refused", "-"},
     mutant_row{mutant::K13, "K13", "a read under a lease does not wait for the commit index", "-"},
+    mutant_row{mutant::H1, "H1", "a command that was routed before a freeze runs behind it", "-"},
+    mutant_row{mutant::H2, "H2", "a group answers a read for a shard that has left it", "-"},
+    mutant_row{mutant::H3, "H3", "an uncertain command is retried at the shard's next group", "-"},
+    mutant_row{mutant::H4, "H4", "the router changes epoch before all outcomes are known", "-"},
+    mutant_row{mutant::H5, "H5", "export and release are accepted after cancel", "-"},
+    mutant_row{mutant::H6, "H6", "activate is sent before release is committed", "-"},
+    mutant_row{mutant::H7, "H7", "a replaced disk counts in an old group", "-"},
+    mutant_row{mutant::H8, "H8", "a deleted replica is created again", "-"},
+    mutant_row{mutant::H9, "H9", "a shard's time falls when it moves", "-"},
+    mutant_row{mutant::H10, "H10", "a group serves a command of an earlier epoch", "-"},
 };
 
 } // namespace

@@ -127,6 +127,16 @@ enum class mutant : std::uint8_t {
   K11,
   K12,
   K13,
+  H1,
+  H2,
+  H3,
+  H4,
+  H5,
+  H6,
+  H7,
+  H8,
+  H9,
+  H10,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

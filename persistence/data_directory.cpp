@@ -1,5 +1,6 @@
 #include "persistence/data_directory.hpp"
 
+#include "messages/shard_map.hpp"
 #include "messages/mutant.hpp"
 #include "persistence/given_up.hpp"
 #include "persistence/segment.hpp"
@@ -362,10 +363,18 @@ std::optional<data_directory::content> data_directory::read_identity(file_system
 }
 
 void data_directory::require_ours(const std::string& cluster, peer_id node, const std::vector<peer_id>& members) const {
+  if (const auto shards = shards_in_name(content_.cluster); shards != shards_in_name(cluster))
+    throw storage_error{path_,
+                        "belongs to cluster \"" + content_.cluster + "\"; asked for was cluster \"" + cluster + "\". "
+                            + (shards != 0 ? "Start it with --sharded"
+                                           : "Leave --sharded out: sharding is chosen at founding. To shard this "
+                                             "cluster's data, start new nodes on empty directories with --sharded, and "
+                                             "fill them with troupe restore --at"),
+                        damage::none};
   if (content_.cluster != cluster)
     throw storage_error{path_,
                         "belongs to cluster \"" + content_.cluster + "\"; asked for was cluster \"" + cluster
-                            + "\". Use --cluster " + content_.cluster + ", or another directory",
+                            + "\". Use --cluster " + name_without_shards(content_.cluster) + ", or another directory",
                         damage::none};
   if (content_.node != node)
     throw storage_error{path_,

@@ -87,7 +87,7 @@ public:
   /// Gives a file another name in one step, taking the place of what had it.
   virtual void rename(const std::string& from, const std::string& to) = 0;
 
-  /// Removes a file's name.
+  /// Removes a file's name. With a slash at its end, `path` is an empty directory.
   virtual void remove(const std::string& path) = 0;
 
   /// The same for background work. Frees the blocks of large files in steps, so that a group commit waits behind

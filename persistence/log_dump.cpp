@@ -1,5 +1,6 @@
 #include "persistence/log_dump.hpp"
 
+#include "persistence/replica_directory.hpp"
 #include "persistence/hint_file.hpp"
 #include "persistence/inspected_files.hpp"
 #include "persistence/readable_part.hpp"
@@ -165,9 +166,9 @@ private:
 
 } // namespace
 
-bool dump_log(file_system& files, const std::string& data_directory, std::ostream& out) {
+bool dump_log(file_system& files, const std::string& data_directory, std::ostream& out, group_id group) {
   only_reading guarded{files};
-  return printer{guarded, data_directory + "/log", out}.print();
+  return printer{guarded, replica_directory::path_of(data_directory, group), out}.print();
 }
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "persistence/file_system.hpp"
+#include "troupe/types.hpp"
 
 #include <iosfwd>
 #include <string>
@@ -13,6 +14,6 @@ namespace troupe {
 /// Prints a line for each record of the log, believed or not, for each group's vote, for the hint and for each
 /// snapshot, as far as any of it can be read; goes on behind damage. Returns whether none was met. Throws `io_error` if
 /// this user may not read it.
-bool dump_log(file_system& files, const std::string& data_directory, std::ostream& out);
+bool dump_log(file_system& files, const std::string& data_directory, std::ostream& out, group_id group = {});
 
 } // namespace troupe

@@ -1,5 +1,6 @@
 #include "persistence/log_inspection.hpp"
 
+#include "persistence/replica_directory.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/hint_file.hpp"
 #include "persistence/inspected_ends.hpp"
@@ -25,7 +26,8 @@ constexpr int attempts = 5;
 /// One look at a data directory.
 class inspector {
 public:
-  inspector(file_system& files, std::string path) : files_{files}, path_{std::move(path)}, log_{path_ + "/log"} {}
+  inspector(file_system& files, std::string path, std::string log)
+      : files_{files}, path_{std::move(path)}, log_{std::move(log)} {}
 
   log_inspection look() {
     attempt([&] { look_at_identity(); });
@@ -195,13 +197,13 @@ std::string to_string(log_verdict verdict) {
   return "";
 }
 
-log_inspection verify_log(file_system& files, const std::string& data_directory) {
+log_inspection verify_log(file_system& files, const std::string& data_directory, group_id group) {
   only_reading guarded{files};
-  const auto log = data_directory + "/log";
+  const auto log = replica_directory::path_of(data_directory, group);
   log_inspection found;
   for (int i = 0; i < attempts; ++i) {
     const auto before = moment(guarded, log);
-    found = inspector{guarded, data_directory}.look();
+    found = inspector{guarded, data_directory, log}.look();
     found.is_restless = found.verdict != log_verdict::intact && moment(guarded, log) != before;
     if (!found.is_restless)
       break;

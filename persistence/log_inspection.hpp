@@ -87,6 +87,7 @@ struct log_inspection {
 
 /// Reads all of a data directory as a start would: identity, log, votes, hint, snapshots. If a node is at work in it,
 /// what changed meanwhile is read again. Throws `io_error` if this user may not read it.
-[[nodiscard]] log_inspection verify_log(file_system& files, const std::string& data_directory);
+/// Another `group` than 0 names a sharded node's replica.
+[[nodiscard]] log_inspection verify_log(file_system& files, const std::string& data_directory, group_id group = {});
 
 } // namespace troupe

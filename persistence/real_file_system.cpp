@@ -268,7 +268,7 @@ public:
   }
 
   void remove(const std::string& path) override {
-    if (::unlink(path.c_str()) != 0)
+    if ((path.ends_with('/') ? ::rmdir(path.c_str()) : ::unlink(path.c_str())) != 0)
       throw io_error{"remove", path, errno};
   }
 

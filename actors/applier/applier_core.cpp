@@ -1,5 +1,6 @@
 #include "actors/applier/applier_core.hpp"
 
+#include "actors/applier/fork_source.hpp"
 #include "actors/applier/timers.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/text.hpp"
@@ -196,6 +197,9 @@ void applier_core::finish_front() {
   const auto offset = level_ >= 2 ? machine_->time_offset() : std::nullopt;
   const auto bytes = batch != nullptr ? batch->bytes() : 0;
   out_.to_peer.emplace_back(applied{group_, applied_, bytes, hashed, level_, offset, report_agenda()});
+  if (const auto* source = tip_ ? dynamic_cast<const fork_source*>(machine_.get()) : nullptr;
+      source != nullptr && source->is_fork_outdated())
+    tip_.reset();
   if (tip_ && batch != nullptr) {
     tip_->add(batch->batches());
     drop_old_tip();

@@ -1,5 +1,6 @@
 #include "actors/founding/founding.hpp"
 
+#include "messages/shard_map.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -187,7 +188,8 @@ std::string founding::trouble_with(peer_id member) const {
     return name + " refuses this node: " + refusal;
   if (words.cluster != me_.cluster)
     return name + " belongs to cluster \"" + without_controls(words.cluster) + "\", this node to \"" + me_.cluster
-        + "\": give both the same name of the cluster";
+        + (shards_in_name(words.cluster) != shards_in_name(me_.cluster) ? "\": give --sharded to all nodes or to none"
+                                                                        : "\": give both the same name of the cluster");
   if (words.from != member)
     return "at " + members_.at(member) + " answers " + node_in_words(words.from) + ", where " + node_in_words(member)
         + " is expected: give each node an id of its own, and the same list of peers everywhere";

@@ -7,6 +7,8 @@ namespace troupe {
 std::string encode(const announcement& own) {
   std::string head;
   wire_writer{head}.text(to_string(own.address)).text(own.run_id);
+  if (!own.cluster_address.host.empty())
+    wire_writer{head}.text(to_string(own.cluster_address));
   return head;
 }
 
@@ -15,9 +17,10 @@ std::optional<announcement> decode_announcement(std::string_view head) {
   wire_reader in{head};
   const auto address = parse_endpoint(in.text());
   const auto run_id = in.text();
-  if (!in.complete() || !address || run_id.size() > most_run_id_bytes)
+  const auto cluster_address = in.left() == 0 ? endpoint{} : parse_endpoint(in.text());
+  if (!in.complete() || !address || !cluster_address || run_id.size() > most_run_id_bytes)
     return std::nullopt;
-  return announcement{*address, std::string{run_id}};
+  return announcement{*address, std::string{run_id}, *cluster_address};
 }
 
 } // namespace troupe

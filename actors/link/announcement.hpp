@@ -14,8 +14,9 @@ namespace troupe {
 
 /// A node sends it on each of its links, once that link is up.
 struct announcement {
-  endpoint address;   ///< Where clients reach the node.
-  std::string run_id; ///< New at each start; at most 64 bytes.
+  endpoint address;              ///< Where clients reach the node.
+  std::string run_id;            ///< New at each start; at most 64 bytes.
+  endpoint cluster_address = {}; ///< Where clients of Redis Cluster reach it. Without a host: nowhere.
   friend bool operator==(const announcement&, const announcement&) = default;
 };
 
@@ -31,6 +32,7 @@ struct announcements {
 };
 
 /// The head of a `link_frame::announcement`: the address as `HOST:PORT` and the run id, each as u16 length and text.
+/// Only in a sharded cluster, the cluster address may follow.
 [[nodiscard]] std::string encode(const announcement& own);
 /// Returns nothing for malformed input.
 [[nodiscard]] std::optional<announcement> decode_announcement(std::string_view head);

@@ -1,5 +1,7 @@
 #include "actors/tls/names.hpp"
 
+#include "messages/shard_map.hpp"
+
 #include <algorithm>
 
 namespace troupe::tls {
@@ -7,7 +9,7 @@ namespace troupe::tls {
 namespace {
 
 std::string uri_prefix(const std::string& cluster, const std::string& kind) {
-  return "troupe://" + cluster + "/" + kind + "/";
+  return "troupe://" + name_without_shards(cluster) + "/" + kind + "/";
 }
 
 std::string misnamed(const uri_list& uris, const std::string& wanted) {

@@ -75,7 +75,7 @@ void greet(node_call& c) {
   reply.bulk("id");
   reply.integer(c.client.who.id);
   reply.bulk("mode");
-  reply.bulk("standalone");
+  reply.bulk(c.client.who.origin.is_cluster_client ? "cluster" : "standalone");
   reply.bulk("role");
   reply.bulk("master");
   reply.bulk("modules");

@@ -241,6 +241,8 @@ void client_track(node_call& c) {
   const auto& node = c.node;
   if (!read.is_on)
     caching.reset();
+  else if (node.shards)
+    return c.reply.error("ERR a sharded cluster does not support CLIENT TRACKING; nothing was done");
   else if (!node.replica)
     return c.reply.error("ERR CLIENT TRACKING ON is not supported here: this node does not learn which keys change; "
                          "nothing was done");

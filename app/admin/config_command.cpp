@@ -62,6 +62,10 @@ void config_set(node_call& c) {
         "ERR CONFIG SET failed (possibly related to argument 'requirepass') - the user default has its "
         "passwords from ACL SETUSER; replace them at all nodes with ACL SETUSER default resetpass "
         ">PASSWORD");
+  if (c.node.shards
+      && (turns_events_on(c.arguments) || has_word(c.arguments, kv::cluster_settings::block_entries_name)))
+    return c.reply.error("ERR CONFIG SET failed - a sharded cluster has no keyspace events, and its streams keep the "
+                         "default stream-node-max-entries");
   const auto password = c.node.requirepass();
   if (const auto wrong = c.node.settings.set(c.arguments.subspan(2)); !wrong.empty())
     return c.reply.error(wrong);

@@ -20,6 +20,7 @@ struct info_writer {
   const node_state& node;
   const metric_source& metrics;
   std::int64_t now; ///< Milliseconds since 1970.
+  bool is_for_cluster_client;
 
   void line(std::string_view key, std::string_view value) const {
     out.append(key).append(":").append(value).append("\r\n");
@@ -64,7 +65,7 @@ void server(const info_writer& to) {
   to.line("redis_version", "7.0.15");
   to.line("redis_git_sha1", "00000000");
   to.line("redis_git_dirty", 0);
-  to.line("redis_mode", "standalone");
+  to.line("redis_mode", to.is_for_cluster_client ? "cluster" : "standalone");
   to.line("server_name", "troupe");
   to.line("troupe_version", release_version);
   to.line("os", std::string{system.sysname} + " " + system.release + " " + system.machine);
@@ -240,7 +241,7 @@ void latency_counts(const info_writer& to) {
 }
 
 void cluster(const info_writer& to) {
-  to.line("cluster_enabled", 0);
+  to.line("cluster_enabled", to.is_for_cluster_client ? 1 : 0);
 }
 
 void keyspace(const info_writer& to) {
@@ -292,7 +293,8 @@ bool is_named(std::string_view names, std::string_view name) {
 
 } // namespace
 
-std::string info_text(const node_status& status, const node_state& node, std::string_view sections, std::int64_t now) {
+std::string info_text(const node_status& status, const node_state& node, std::string_view sections, std::int64_t now,
+                      bool is_for_cluster_client) {
   const auto all = is_named(sections, "all") || is_named(sections, "everything");
   const auto usual = sections.empty() || is_named(sections, "default");
   const metric_source metrics{status, node};
@@ -304,7 +306,7 @@ std::string info_text(const node_status& status, const node_state& node, std::st
       text += "\r\n";
     text.append("# ").append(one.title).append("\r\n");
     append_info_metrics(text, one.name, metrics);
-    one.write({text, status, node, metrics, now});
+    one.write({text, status, node, metrics, now, is_for_cluster_client});
   }
   return text;
 }

@@ -15,6 +15,6 @@ namespace troupe::resp {
 /// Empty means `default`: all sections but the per-command statistics. `all` and `everything` select every section.
 /// `now` is in milliseconds since 1970.
 [[nodiscard]] std::string info_text(const node_status& status, const node_state& node, std::string_view sections,
-                                    std::int64_t now);
+                                    std::int64_t now, bool is_for_cluster_client = false);
 
 } // namespace troupe::resp

@@ -1,5 +1,6 @@
 // Every metric. A new row also needs its line in docs/monitoring.md, and its INFO field one in docs/operations.md.
 #include "app/admin/metric.hpp"
+#include "app/node/shard_status.hpp"
 #include "app/node/version.hpp"
 
 #include <algorithm>
@@ -80,6 +81,33 @@ std::int64_t last_backup_of(from s) {
 metric_value age_of_last_backup(from s) {
   const auto at = last_backup_of(s);
   return at == 0 ? metric_value{} : std::max<std::int64_t>(s.node.unix_time() - at, 0) / 1000;
+}
+
+/// Returns nothing on a node that is not sharded.
+template <class Read>
+metric_value of_shards(from s, Read read) {
+  return s.status.shards ? metric_value{read(*s.status.shards)} : metric_value{};
+}
+
+/// Returns one value for each data group.
+template <class Read>
+metric_value by_group(from s, Read read) {
+  return of_shards(s, [&](const sharding::shard_view& view) {
+    labelled_values all{"group"};
+    for (const auto& [id, group] : view.map->groups)
+      if (const std::optional<std::int64_t> value = read(view, id))
+        all.values.emplace_back(std::to_string(id.value()), *value);
+    return all;
+  });
+}
+
+/// The same for the groups of which this node has a replica.
+template <class Read>
+metric_value by_replica(from s, Read read) {
+  return by_group(s, [&](const sharding::shard_view& view, group_id id) {
+    const auto found = view.replicas.find(id);
+    return found != view.replicas.end() ? std::optional{static_cast<std::int64_t>(read(found->second))} : std::nullopt;
+  });
 }
 
 // clang-format off
@@ -184,12 +212,32 @@ constexpr metric metric_rows[] = {
     {"importing", "persistence:importing", "1 while troupe import keeps the cluster read-only.",
      READ(s.node.replica && s.node.replica->is_importing())},
 
+    {"shards", "cluster:shards", "The shards of the cluster.",
+     READ(of_shards(s, [](const auto& view) { return view.groups.size(); }))},
+    {"shards_held", "cluster:shards_held", "The shards of which this node has a replica.",
+     READ(of_shards(s, held_shards))},
+    {"shards_to_move", "cluster:shards_to_move", "The shards that are not where they are wanted.",
+     READ(of_shards(s, [](const auto& view) { return view.map->shards_to_move(); }))},
+    {"shard_moves_total", "cluster:shard_moves", "Moves that were opened, cancelled ones included.",
+     READ(of_shards(s, [](const auto& view) { return view.map->last_move; }))},
+    {"group_shards", "", "The shards that a data group owns.",
+     READ(by_group(s, [](const auto& view, group_id id) { return std::ranges::count(view.map->owners, id); }))},
+    {"group_has_leader", "", "1 while this node receives the reports of a data group's leader.",
+     READ(by_group(s, [](const auto& view, group_id id) { return view.connected.count(view.leader_of(id)); }))},
+    {"group_is_leader", "", "1 while this node leads a data group.",
+     READ(by_replica(s, [](const peer_state& peer) { return peer.is_leader; }))},
+    {"group_commit_index", "", "The last committed entry at this node's replica.",
+     READ(by_replica(s, [](const peer_state& peer) { return peer.commit.value(); }))},
+    {"group_applied_index", "", "The last applied entry at this node's replica.",
+     READ(by_replica(s, [](const peer_state& peer) { return peer.applied.value(); }))},
+
     {"memory_used_bytes", "memory:used_memory", "Allocated memory.", READ(s.memory().used)},
     {"memory_resident_bytes", "memory:used_memory_rss", "Resident memory.", READ(s.memory().resident)},
     {"memory_log_window_bytes", "memory:mem_not_counted_for_evict", "The log in memory, which the limit leaves out.",
-     READ(s.node.log_window_bytes)},
+     READ(s.node.log_window_bytes + log_windows_of(s.status.shards.get()))},
     {"memory_max_bytes", "memory:maxmemory", "The memory limit; 0: none.", READ(s.node.settings.now().max_memory)},
-    {"memory_full", "", "1 while commands that take memory are refused.", READ(s.node.is_memory_full())},
+    {"memory_full", "", "1 while commands that take memory are refused.", 
+     READ(s.node.shards ? s.node.shards->is_memory_full : s.node.is_memory_full())},
     {"cpu_system_seconds_total", "cpu:used_cpu_sys", "Processor time in the kernel.",
      [](from) -> metric_value { return std::llround(read_process_time().system * 1e6); }, metric::cpu_time},
     {"cpu_user_seconds_total", "cpu:used_cpu_user", "Processor time outside the kernel.",

@@ -58,6 +58,7 @@ struct node_call {
 extern const command_group acl_commands;
 extern const command_group basic_commands;
 extern const command_group client_commands;
+extern const command_group cluster_commands;
 extern const command_group command_commands;
 extern const command_group config_commands;
 extern const command_group debug_commands;

@@ -13,7 +13,7 @@ void info(node_call& c) {
   std::string sections;
   for (const auto each : c.arguments.subspan(1))
     sections += lower_case(each) + " ";
-  c.reply.verbatim(info_text(*c.status, c.node, sections, c.node.unix_time()));
+  c.reply.verbatim(info_text(*c.status, c.node, sections, c.node.unix_time(), c.client.who.origin.is_cluster_client));
 }
 
 /// Every node takes writes, so each is a master without replicas.
@@ -85,6 +85,7 @@ void troupe_help(node_call& c) {
                       "MERGE KEY PAYLOAD",
                       "MERGE-FROM KEY LIST",
                       "READS LINEARIZABLE | STALE MILLISECONDS",
+                      "SHARD REBALANCE [NODE ...] | MOVE SHARD GROUP (in a sharded cluster)",
                       "STATUS",
                       "TRANSFER [ID]",
                       "WAIT",

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <array>
 #include <map>
 
@@ -21,6 +22,8 @@ report readiness_of(const node_state& node, const peer_state& peer, bool can_rea
     return {report::unavailable, "not ready: the cluster is not founded yet, or this node has not joined it"};
   if (peer.leader == nobody)
     return {report::unavailable, "not ready: this node knows no leader"};
+  if (node.shards && (!node.shards->view || std::ranges::count(node.shards->view->map->owners, no_group) > 0))
+    return {report::unavailable, "not ready: this node knows no group for some shards yet"};
   if (can_read)
     return {report::ok, peer.is_disk_full ? "ready, but this node's disk is full" : "ready"};
   if (peer.is_leader && peer.applied < peer.commit)

@@ -1,6 +1,7 @@
 #include "app/cli/cluster_table.hpp"
 
 #include "actors/link/hello.hpp"
+#include "app/cli/members/shard_command.hpp"
 #include "app/cli/progress_line.hpp"
 
 #include <nlohmann/json.hpp>
@@ -77,6 +78,13 @@ std::vector<reported_problem> problems_in(const node_status& status) try {
   return {{"unreadable", "this program cannot read the node's list of problems", "see --output json"}};
 }
 
+std::string problems_text(const node_status& status) {
+  std::string text;
+  for (const auto& each : problems_in(status))
+    text += "\nproblem   " + each.text + "\nremedy    " + each.remedy + '\n';
+  return text.empty() ? "\nno problems found\n" : text;
+}
+
 std::string cluster_table_text(const node_status& status) try {
   const auto json = nlohmann::json::parse(status.json);
   if (!json.contains("cluster"))
@@ -84,11 +92,7 @@ std::string cluster_table_text(const node_status& status) try {
   std::vector<cluster_row> rows{{"node", "role", "release", "lag", "contact", "disk_free", "sync", "clock", "address"}};
   for (const auto& each : json.at("cluster"))
     rows.push_back(row_of_member(each, status.id));
-  auto text = '\n' + aligned_rows(rows);
-  const auto problems = problems_in(status);
-  for (const auto& each : problems)
-    text += "\nproblem   " + each.text + "\nremedy    " + each.remedy + '\n';
-  return problems.empty() ? text + "\nno problems found\n" : text;
+  return '\n' + aligned_rows(rows) + shard_table_text(status) + problems_text(status);
 } catch (const nlohmann::json::exception&) {
   return "\nthis program cannot read the node's list of members: see --output json\n";
 }

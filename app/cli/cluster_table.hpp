@@ -19,6 +19,9 @@ struct reported_problem {
 /// Returns none for a node of release 0.2 or older.
 [[nodiscard]] std::vector<reported_problem> problems_in(const node_status& status);
 
+/// Returns each problem with its remedy, after an empty line.
+[[nodiscard]] std::string problems_text(const node_status& status);
+
 /// Returns the table and the problems, each after an empty line. It is empty for a node of release 0.2 or older.
 [[nodiscard]] std::string cluster_table_text(const node_status& status);
 

@@ -17,6 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr std::uint16_t cluster_port_offset = 10;
 constexpr std::uint16_t peer_port_offset = 100;
 constexpr std::uint16_t http_port_offset = 200;
 constexpr duration status_patience = 200ms;
@@ -43,7 +44,8 @@ std::uint16_t pick_client_port(std::uint64_t peers) {
     auto first = any(seed);
     bool all_free = true;
     for (std::uint16_t i = 0; i < peers && all_free; ++i)
-      all_free = is_free(first + i) && is_free(first + peer_port_offset + i) && is_free(first + http_port_offset + i);
+      all_free = is_free(first + i) && is_free(first + peer_port_offset + i) && is_free(first + http_port_offset + i)
+          && is_free(first + cluster_port_offset + i);
     if (all_free)
       return first;
   }
@@ -72,6 +74,8 @@ demo_cluster::demo_cluster(const demo_plan& plan, std::string program)
     one.peer = {"127.0.0.1", static_cast<std::uint16_t>(first + peer_port_offset + i)};
     if (const auto http = first + http_port_offset + i; plan.serves_http && http <= 65'535 && is_free(http))
       one.http = {"127.0.0.1", static_cast<std::uint16_t>(http)};
+    if (plan.is_sharded)
+      one.cluster_client = {"127.0.0.1", static_cast<std::uint16_t>(first + cluster_port_offset + i)};
     one.data_directory = plan.directory + "/node-" + std::to_string(i + 1);
     one.log = one.data_directory + ".log";
     members_.push_back(std::move(one));
@@ -87,6 +91,8 @@ std::vector<std::string> demo_cluster::flags(const member& of) const {
       "--data", of.data_directory};
   if (!of.http.host.empty())
     result.insert(result.end(), {"--http", to_string(of.http)});
+  if (!of.cluster_client.host.empty())
+    result.insert(result.end(), {"--sharded", "--cluster-client", to_string(of.cluster_client)});
   result.insert(result.end(), extra_flags_.begin(), extra_flags_.end());
   return result;
 }

@@ -23,6 +23,7 @@ struct demo_plan {
   /// Flags that every node gets besides.
   std::vector<std::string> extra_flags;
   bool serves_http = false; ///< Each node then does, 200 above its client port, if that port is free.
+  bool is_sharded = false;  ///< Each node then accepts clients of Redis Cluster 10 above its client port.
 };
 
 /// Node processes with consecutive ids from 1 and what is known of each. Whatever still runs when this goes is killed.
@@ -33,6 +34,7 @@ public:
     endpoint client;
     endpoint peer;
     endpoint http; ///< Without a host: none.
+    endpoint cluster_client; ///< Likewise.
     std::string data_directory;
     std::string log; ///< The file its stderr goes to.
     std::optional<child_process> process;

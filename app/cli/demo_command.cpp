@@ -79,6 +79,9 @@ void print_what_to_try(demo_cluster& cluster) {
     return std::to_string(cluster.members()[i % cluster.members().size()].client.port);
   };
   const auto& first = cluster.members().front();
+  const auto for_shards = first.cluster_client.host.empty() ? ""
+      : "  redis-cli -c -p " + std::to_string(first.cluster_client.port) + " set user:1 ada\n  " + typed(cluster.program())
+          + " shard status --at " + to_string(first.client) + "\n";
   std::cout << "\ntry\n"
             << (first.http.host.empty() ? "" : "  open " + url_of(first) + " in a browser\n")
             << "  redis-cli -p " << port(0) << " set greeting hello\n"
@@ -86,7 +89,7 @@ void print_what_to_try(demo_cluster& cluster) {
             << "  redis-cli -p " << port(2) << " incr visits\n"
             << "  redis-benchmark -p " << port(0) << " -t set,get -P 32 -q\n"
             << "  " << typed(cluster.program()) << " status --at " << to_string(cluster.members()[0].client) << "\n"
-            << "  kill -9 PID          (of the leader; then write on)\n"
+            << for_shards << "  kill -9 PID          (of the leader; then write on)\n"
             << "Ctrl-C stops all nodes that this demo has started.\n"
             << std::endl;
 }
@@ -174,6 +177,10 @@ exit_code run_once(demo_cluster& cluster, stop_signals& stop) {
 } // namespace
 
 exit_code run_demo(const demo_settings& settings) {
+  if (settings.is_sharded && settings.peers < 3) {
+    std::cerr << "troupe demo: --sharded needs at least 3 --peers: each shard is on three nodes\n";
+    return exit_code::usage;
+  }
   stop_signals stop;
   std::string why;
   auto place = workplace::open(settings.directory, why);
@@ -187,7 +194,7 @@ exit_code run_demo(const demo_settings& settings) {
   bool keep_data = false;
   {
     const auto port = static_cast<std::uint16_t>(settings.client_port);
-    demo_cluster cluster{{settings.peers, place->path, port, {}, !settings.once}, program.string()};
+    demo_cluster cluster{{settings.peers, place->path, port, {}, !settings.once, settings.is_sharded}, program.string()};
     std::cout << "troupe demo: " << settings.peers << " nodes, data and logs in " << place->path << '\n' << std::endl;
     code = settings.once ? run_once(cluster, stop) : run_until_stopped(cluster, stop, keep_data);
   }

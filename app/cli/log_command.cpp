@@ -4,6 +4,7 @@
 #include "app/cli/options/shown.hpp"
 #include "persistence/log_dump.hpp"
 #include "persistence/log_inspection.hpp"
+#include "persistence/replica_directory.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -66,8 +67,42 @@ void print_table(const log_inspection& found) {
               << ": what it lost is not repaired, and it cannot vote until a leader has repaired it\n";
 }
 
+/// Returns the data groups of a sharded node. Throws `storage_error`.
+std::vector<group_id> data_groups_in(file_system& files, const std::string& directory) {
+  std::vector<group_id> groups;
+  if (files.exists(directory + "/groups"))
+    for (const auto& [group, members] : replica_directory::read_list(files, directory).replicas)
+      groups.push_back(group);
+  return groups;
+}
+
+log_inspection verify_all_logs(file_system& files, const std::string& directory) {
+  auto all = verify_log(files, directory);
+  try {
+    for (const auto group : data_groups_in(files, directory)) {
+      auto one = verify_log(files, directory, group);
+      all.verdict = std::max(all.verdict, one.verdict);
+      all.records += one.records;
+      std::ranges::move(one.snapshots, std::back_inserter(all.snapshots));
+      std::ranges::move(one.problems, std::back_inserter(all.problems));
+      std::ranges::move(one.losses, std::back_inserter(all.losses));
+    }
+  } catch (const storage_error& failure) {
+    all.verdict = log_verdict::corrupt;
+    all.problems.push_back({failure.file(), {}, {}, failure.why()});
+  }
+  return all;
+}
+
+bool dump_all_logs(file_system& files, const std::string& directory) {
+  bool is_sound = dump_log(files, directory, std::cout);
+  for (const auto group : data_groups_in(files, directory))
+    is_sound = dump_log(files, directory, std::cout, group) && is_sound;
+  return is_sound;
+}
+
 exit_code verify(file_system& files, const std::string& directory, output_format output) {
-  const auto found = verify_log(files, directory);
+  const auto found = verify_all_logs(files, directory);
   if (output == output_format::json)
     std::cout << json_of(found) << '\n';
   else
@@ -90,7 +125,7 @@ exit_code run_log(const log_settings& settings) {
     }
     if (settings.what == log_settings::action::verify)
       code = verify(*files, directory, settings.output);
-    else if (dump_log(*files, directory, std::cout))
+    else if (dump_all_logs(*files, directory))
       code = exit_code::ok;
   } catch (const std::exception& failure) {
     std::cout.flush();

@@ -7,6 +7,7 @@
 #include "app/cli/import/import_command.hpp"
 #include "app/cli/log_command.hpp"
 #include "app/cli/members/member_command.hpp"
+#include "app/cli/members/shard_command.hpp"
 #include "app/cli/node/node_log.hpp"
 #include "app/cli/node_command.hpp"
 #include "app/cli/options/parse.hpp"
@@ -75,6 +76,8 @@ int main(int argc, char** argv) {
     code = run_cert(*cert);
   else if (auto member = std::get_if<member_settings>(&options))
     code = run_member(*member);
+  else if (auto shard = std::get_if<shard_settings>(&options))
+    code = run_shard(*shard);
   else if (auto upgrade = std::get_if<upgrade_settings>(&options))
     code = run_upgrade(*upgrade);
   else if (auto import = std::get_if<import_settings>(&options))

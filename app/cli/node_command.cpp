@@ -4,16 +4,17 @@
 #include "actors/loop/event_loop.hpp"
 #include "actors/peer/handover.hpp"
 #include "actors/running_node.hpp"
-#include "app/connection/dispatch.hpp"
-#include "app/http/service.hpp"
-#include "app/scripts/lua_engine.hpp"
-#include "app/store/store.hpp"
 #include "app/cli/members/joining.hpp"
 #include "app/cli/node/node_log.hpp"
 #include "app/cli/node/pod.hpp"
 #include "app/cli/node/reloader.hpp"
-#include "app/server/gateway.hpp"
 #include "app/cli/stop_signals.hpp"
+#include "app/connection/dispatch.hpp"
+#include "app/http/service.hpp"
+#include "app/scripts/lua_engine.hpp"
+#include "app/server/gateway.hpp"
+#include "app/store/shard_store.hpp"
+#include "messages/shard_map.hpp"
 #include "persistence/errors.hpp"
 #include "stage/page/page.hpp"
 
@@ -75,8 +76,8 @@ void end_node(const node_end& end, log_format format) {
   ::kill(::getpid(), SIGUSR1);
 }
 
-// Ends a process whose node has stopped. Its actors are not taken down one by one: whatever was promised is on the disk,
-// and one of them may wait for a disk that hangs.
+// Ends a process whose node has stopped. Its actors are not taken down one by one: whatever was promised is on the
+// disk, and one of them may wait for a disk that hangs.
 [[noreturn]] void leave(bool is_removed, log_format format) {
   is_removed ? end_soon<exit_code::bad_data>() : end_soon<exit_code::ok>();
   // Not spdlog::shutdown: actors that are still ending may log, and would find no logger. Nor can an asynchronous
@@ -101,6 +102,19 @@ void hand_over_leadership(caf::actor_system& system, const peer_actor& peer, dur
                  [&](const caf::error&) { is_leaving = false; });
     if (is_leaving)
       ::poll(nullptr, 0, 2);
+  }
+}
+
+// The same for the data groups that it leads.
+void hand_over_groups(caf::actor_system& system, const sharding::shard_handle& shards, duration patience) {
+  caf::scoped_actor self{system};
+  bool leads = shards != nullptr;
+  for (const auto until = std::chrono::steady_clock::now() + patience;
+       leads && std::chrono::steady_clock::now() < until;) {
+    self->request(shards, farewell, sharding::hand_over_groups{})
+        .receive([&](bool leads_any) { leads = leads_any; }, [&](const caf::error&) { leads = false; });
+    if (leads)
+      ::poll(nullptr, 0, 10);
   }
 }
 
@@ -162,11 +176,26 @@ tls::shared_credentials credentials_of(const node_settings& settings) {
   return uses_tls ? load_credentials(settings.certificates, settings.tls, settings.cluster, settings.id) : nullptr;
 }
 
+std::string full_cluster_name(const node_settings& settings) {
+  return name_with_shards(settings.cluster, settings.is_sharded ? shard_count : 0);
+}
+
+sharding::setup shards_of(const node_settings& settings, const kv::store_listeners& root,
+                          const scripts::engine_options& lua) {
+  const auto own_engine = [lua]() -> commands::script_engine& {
+    thread_local const auto engine = scripts::make_lua_engine(resp::all_commands(true), lua);
+    return *engine;
+  };
+  return {{.shards = shard_count, .replicas = static_cast<std::uint32_t>(settings.replicas)},
+          kv::make_shard_factory({root.statistics, root.notify, own_engine}),
+          settings.gather};
+}
+
 // Chance enters the program here and nowhere below: the disk's identity, and the seed of everything random.
 node_options options_of(const node_settings& settings) {
   std::random_device dice;
   node_options options;
-  options.cluster = settings.cluster;
+  options.cluster = full_cluster_name(settings);
   options.self = settings.id;
   for (const auto& each : settings.peers)
     options.peers.emplace(each.id, each.address);
@@ -191,6 +220,7 @@ node_options options_of(const node_settings& settings) {
   options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
   options.max_feature_level = static_cast<feature_level>(settings.max_feature_level);
+  options.wants_max_feature_level = settings.is_sharded;
   options.peer.wall_clock = [] {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
@@ -216,18 +246,20 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.vanished_after = settings.client_vanished_after;
   options.most_clients = std::max(max_clients, raise_descriptor_limit(max_clients).rlim_max - other_descriptors);
   options.make_room = [](std::size_t clients) { raise_descriptor_limit(clients); };
-  options.cluster = settings.cluster;
+  options.cluster = full_cluster_name(settings);
+  options.cluster_listen = settings.cluster_client;
   options.sentinel_name = settings.sentinel_name;
   options.announced = settings.announced_client;
   if (!settings.ticket)
     for (const auto& each : settings.peers)
       options.listed_peers.push_back(each.id);
-  options.settings = {{"requirepass", settings.client_password},
-                      {"enable-debug-command", settings.debug_command},
-                      {"maxmemory", std::to_string(settings.max_memory)},
-                      {"unixsocket", settings.unix_socket},
-                      {"unixsocketperm", fmt::format("{:o}", settings.unix_socket.empty() ? 0 : settings.unix_socket_mode)},
-                      {"dir", settings.data_directory}};
+  options.settings = {
+      {"requirepass", settings.client_password},
+      {"enable-debug-command", settings.debug_command},
+      {"maxmemory", std::to_string(settings.max_memory)},
+      {"unixsocket", settings.unix_socket},
+      {"unixsocketperm", fmt::format("{:o}", settings.unix_socket.empty() ? 0 : settings.unix_socket_mode)},
+      {"dir", settings.data_directory}};
   std::random_device dice;
   constexpr std::string_view digits = "0123456789abcdef";
   for (auto i = 0; i < 40; ++i)
@@ -239,9 +271,9 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
 std::unique_ptr<http::service> start_http(const node_settings& settings, const tls::shared_credentials& credentials) {
   if (settings.http.host.empty())
     return nullptr;
-  return std::make_unique<http::service>(
-      http::service_options{settings.http, settings.tls_clients, credentials,
-                            tls::from_client(settings.cluster, settings.wants_client_certificates), std::string{live_page()}});
+  return std::make_unique<http::service>(http::service_options{
+      settings.http, settings.tls_clients, credentials,
+      tls::from_client(settings.cluster, settings.wants_client_certificates), std::string{live_page()}});
 }
 
 // Returns the signal that ends the node. A pod with a new ticket ends as by SIGTERM: its next start uses the ticket.
@@ -267,20 +299,25 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   caf::put(config.content, std::string{event_loop::io_setting}, settings.io);
   auto files = real_file_system(); // Outlives every actor that writes.
   caf::actor_system system{config};
-  const auto options = options_of(settings);
+  auto options = options_of(settings);
   const auto web = start_http(settings, options.credentials);
   const auto relay = resp::spawn_replica_relay(system);
   const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(relay)};
   const auto statistics = std::make_shared<commands::store_statistics>();
-  const auto scripts = scripts::make_lua_engine(resp::all_commands(), {.replica = statistics, .log = log_for_script});
-  const auto store = std::make_shared<kv::store>(kv::store_listeners{
-      .statistics = statistics, .notify = resp::notifier_of(relay), .shares_values = true, .scripts = scripts});
+  const scripts::engine_options lua{.replica = statistics, .log = log_for_script, .is_sharded = settings.is_sharded};
+  const kv::store_listeners listeners{statistics, resp::notifier_of(relay), true,
+                                      scripts::make_lua_engine(resp::all_commands(settings.is_sharded), lua),
+                                      settings.is_sharded ? kv::store_listeners::root : kv::store_listeners::whole};
+  const auto store = std::make_shared<kv::store>(listeners);
+  if (settings.is_sharded)
+    options.shards = shards_of(settings, listeners, lua);
   const auto on_end = [format = settings.logs_as](const node_end& end) { end_node(end, format); };
   running_node node{system, *files, options, store, on_end};
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;
   for_clients.links = node.acceptor();
   for_clients.replica = statistics;
+  for_clients.shards = node.shards();
   for_clients.home = {settings.id.value(), options.peer.seed};
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
   if (auto words = std::get_if<std::string>(&opened))
@@ -290,8 +327,11 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   caf::anon_send(relay, resp::listen_to_replica{caf::actor_cast<resp::replica_listener>(listening.gateway)});
   if (web)
     web->attach([gateway = listening.gateway](resp::report_order order) { caf::anon_send(gateway, std::move(order)); });
-  print_ready(settings.logs_as, "id=" + std::to_string(settings.id.value()) + " client=" + to_string(listening.bound)
-                                    + " peer=" + to_string(node.bound()) + (web ? " http=" + to_string(web->bound()) : ""));
+  print_ready(
+      settings.logs_as,
+      "id=" + std::to_string(settings.id.value()) + " client=" + to_string(listening.bound)
+          + " peer=" + to_string(node.bound()) + (web ? " http=" + to_string(web->bound()) : "")
+          + (settings.cluster_client.host.empty() ? "" : " cluster_client=" + to_string(listening.cluster_bound)));
   const auto signal = await_stop(settings, stop, changes, [&] {
     auto loaded = credentials_of(settings);
     if (loaded) {
@@ -309,10 +349,12 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   stop.let_go();
   const auto gateway = caf::actor_cast<caf::actor>(listening.gateway);
   const auto peer = caf::actor_cast<caf::actor>(node.peer());
-  if (is_removed)
+  if (is_removed) {
     node.stop(); // No leader will come for the commands that wait: they are refused now.
-  else
+  } else {
+    hand_over_groups(system, node.shards(), options.peer.times.election_timeout_max);
     hand_over_leadership(system, node.peer(), options.peer.times.election_timeout_max);
+  }
   part_from_clients(system, listening.gateway);
   caf::anon_send_exit(gateway, caf::exit_reason::user_shutdown);
   node.stop();

@@ -81,10 +81,10 @@ bool wants_renewal(const connection_call& c) {
 }
 
 /// Returns whether a command is refused unless a leader confirms the users again. A cluster that has never had users
-/// insists only for what needs a leader anyway, so that stale reads and administration go on without one.
+/// insists only for what needs a leader anyway, so that stale reads, administration and shards go on without one.
 bool needs_renewal(const connection_call& c) {
   const auto& client = c.connection.client;
-  if (!wants_renewal(c))
+  if (!wants_renewal(c) || (c.connection.node.shards && c.connection.node.access.table().version() == 0))
     return false;
   if (c.connection.node.access.table().version() > 0 || c.row.name == "exec")
     return true;

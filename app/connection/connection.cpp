@@ -40,6 +40,8 @@ connection::~connection() {
   state_.node.monitors.erase(state_.client.who.id);
   state_.node.channels.leave(state_.client.who.id, state_.client.subscribed);
   state_.node.paused.clients.erase(state_.client.who.id);
+  for (const auto shard : state_.waited_at)
+    state_.node.shards->waiters[shard].erase(state_.client.who.id);
 }
 
 // -- commands --------------------------------------------------------------------------------------------------------
@@ -142,6 +144,7 @@ bool connection::run_command(command_words arguments) {
   }
   const auto& row = commands::resolve(*named, arguments);
   state_.client.last_command = &row;
+  state_.requests.aim_at(no_shard);
   connection_call call{{row, arguments, parser_.text()}, state_};
   auto result = dispatch(call);
   if (!result.pending)
@@ -167,6 +170,10 @@ void connection::finish_command(command_words arguments) {
   auto& client = state_.client;
   state_.prepared.has_asked_for_users = state_.prepared.has_fenced = false;
   state_.prepared.level_refused.reset();
+  if (state_.node.shards) {
+    state_.prepared.script_code.reset();
+    state_.encoder.detach();
+  }
   if (state_.prepared.large_value)
     abandon_upload(state_);
   if (client.skip_countdown > 0)
@@ -183,12 +190,25 @@ void connection::finish_command(command_words arguments) {
 
 // -- answers ---------------------------------------------------------------------------------------------------------
 
+/// Returns false if the operation is no query that can go through the log.
+bool connection::repeat_query(std::uint64_t sequence, const auto& find_query) {
+  if (sequence == pipeline::preparation_sequence
+      || state_.requests.replies().at(sequence).what != reply_queue::awaits::query)
+    return false;
+  const std::string_view query = find_query();
+  if (query.starts_with(static_cast<char>(kv::opcode::backup)))
+    return false;
+  state_.requests.resubmit(sequence, query);
+  return true;
+}
+
 void connection::receive_answers(const request_batcher::delivery& delivered) {
   const auto& answers = delivered.answers;
   for (std::uint32_t i = 0; i < delivered.run.count; ++i) {
     const auto sequence = delivered.run.first_sequence + i;
     const auto which = delivered.first + i;
-    if (state_.requests.repeats_queries() && repeat_query(sequence, delivered, which)) [[unlikely]]
+    if (state_.requests.repeats_queries() && repeat_query(sequence, [&] { return delivered.query_of(which); }))
+        [[unlikely]]
       continue;
     if (answers.shared.empty()) [[likely]] {
       receive_answer(sequence, answers.at(which));
@@ -203,19 +223,17 @@ void connection::receive_answers(const request_batcher::delivery& delivered) {
   resume();
 }
 
-/// Returns false if the operation is no query that can go through the log.
-bool connection::repeat_query(std::uint64_t sequence, const request_batcher::delivery& delivered, std::uint32_t which) {
-  if (sequence == pipeline::preparation_sequence
-      || state_.requests.replies().at(sequence).what != reply_queue::awaits::query)
-    return false;
-  const auto query = delivered.query_of(which);
-  if (query.starts_with(static_cast<char>(kv::opcode::backup)))
-    return false;
-  state_.requests.resubmit(sequence, query);
-  return true;
+void connection::receive_outcome(const sharding::shard_outcomes::item& ended, std::string_view answer) {
+  const auto sequence = ended.tag.sequence;
+  const auto shard = static_cast<std::uint16_t>(ended.shard);
+  if (ended.refused)
+    receive_refusal({ended.tag.client, sequence, 1}, *ended.refused, shard);
+  else if (!state_.requests.repeats_queries() || !repeat_query(sequence, [&] { return ended.content.view(); }))
+    receive_answer(sequence, answer, {}, shard);
 }
 
-void connection::receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared) {
+void connection::receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared,
+                                std::uint16_t shard) {
   if (answer.starts_with('?')) [[unlikely]]
     if (const auto denied = commands::take_denial(answer))
       log_denial(state_.node, state_.client, {denied->reason, std::string{denied->object}, {}}, state_.client.as.user,
@@ -226,12 +244,12 @@ void connection::receive_answer(std::uint64_t sequence, std::string_view answer,
       && state_.requests.replies().at(sequence).what == reply_queue::awaits::query)
     state_.requests.resubmit(sequence, *query);
   else if (is_for_pending(sequence))
-    step_pending(pending_command::answered{answer});
+    step_pending(pending_command::answered{answer, {}, shard});
   else if (state_.client.subscribed.empty() || !hold_behind_own_message(state_, sequence, answer))
     state_.requests.complete(sequence, answer, shared);
 }
 
-void connection::receive_refusal(const operation_run& run, refusal why) {
+void connection::receive_refusal(const operation_run& run, refusal why, std::uint16_t shard) {
   for (std::uint32_t i = 0; i < run.count; ++i) {
     const auto sequence = run.first_sequence + i;
     const bool is_write = sequence != pipeline::preparation_sequence
@@ -241,9 +259,12 @@ void connection::receive_refusal(const operation_run& run, refusal why) {
       text = once_uncertain;
     else if (is_write && why == refusal::uncertain && state_.node.level < 2)
       text += "; nodes retry by themselves from feature level 2 on: see troupe upgrade finish";
+    else if (shard != no_shard && text.starts_with("CLUSTERDOWN"))
+      text = "CLUSTERDOWN the group of shard " + std::to_string(shard)
+          + " has no leader, or does not answer; nothing was done, see troupe status";
     const auto reply = error_reply(text);
     if (is_for_pending(sequence))
-      step_pending(pending_command::answered{reply, why});
+      step_pending(pending_command::answered{reply, why, shard});
     else
       state_.requests.complete(sequence, reply);
   }

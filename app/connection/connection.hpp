@@ -35,7 +35,9 @@ public:
 
   // From the peer.
   void receive_answers(const request_batcher::delivery& delivered);
-  void receive_refusal(const operation_run& run, refusal why);
+  void receive_refusal(const operation_run& run, refusal why, std::uint16_t shard = no_shard);
+  /// From the router. `resume` is to follow behind the last one.
+  void receive_outcome(const sharding::shard_outcomes::item& ended, std::string_view answer);
 
   // From the server.
   /// Passes an event to the pending command, if there is one.
@@ -63,6 +65,8 @@ public:
   void drop_output() { state_.requests.replies().drop_output(); }
   /// The client is gone. Returns the entry that ends its blocking commands; empty if it had none.
   [[nodiscard]] std::string leave();
+  /// Returns the shards that need that entry.
+  [[nodiscard]] const std::set<std::uint16_t>& waited_at() const { return state_.waited_at; }
 
   // For the server.
   [[nodiscard]] bool has_actions() const { return !state_.actions.empty(); }
@@ -116,12 +120,12 @@ private:
   [[nodiscard]] bool run_command(command_words arguments);
   [[nodiscard]] const commands::command* find(std::string_view name);
   void finish_command(command_words arguments);
-  [[nodiscard]] bool repeat_query(std::uint64_t sequence, const request_batcher::delivery& delivered,
-                                  std::uint32_t which);
+  [[nodiscard]] bool repeat_query(std::uint64_t sequence, const auto& find_query);
   [[nodiscard]] bool is_for_pending(std::uint64_t sequence) const {
     return pending_ && (sequence == pending_sequence_ || sequence == pipeline::preparation_sequence);
   }
-  void receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared = {});
+  void receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared = {},
+                      std::uint16_t shard = no_shard);
   void step_pending(const pending_command::event& what);
   void set_pending(std::unique_ptr<pending_command> pending, std::uint64_t sequence);
   void close(std::string_view why, std::string_view last_reply);

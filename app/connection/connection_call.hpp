@@ -23,6 +23,8 @@ struct prepared_state {
   std::optional<refusal> users_refused;     ///< Why the leader did not answer that query.
   std::optional<std::string> level_refused; ///< Why the feature level did not rise.
   std::unique_ptr<upload> large_value;
+  /// What group 0 has answered about a script's code: the code, an error reply, or nothing if it has none.
+  std::shared_ptr<const std::string> script_code;
 };
 
 /// A reply that waits until its command's changes of subscriptions have taken effect.
@@ -62,6 +64,7 @@ struct connection_state {
   prepared_state prepared;
   std::list<unconfirmed_reply> unconfirmed;
   std::size_t unconfirmed_bytes = 0;
+  std::set<std::uint16_t> waited_at; ///< The shards at which it has ever blocked.
   /// The node's status, during the step in which it has arrived. A null pointer: the peer did not answer.
   std::optional<const node_status*> status;
   std::size_t pending_bytes = 0;  ///< An estimate of the memory that the pending command holds.
@@ -118,6 +121,7 @@ extern const command_group maintenance_commands;
 extern const command_group member_commands;
 extern const command_group once_commands;
 extern const command_group reset_commands;
+extern const command_group shard_commands;
 extern const command_group transaction_commands;
 extern const command_group user_commands;
 extern const command_group wait_commands;

@@ -4,6 +4,7 @@
 #include "app/connection/level_commands.hpp"
 #include "app/connection/node_execution.hpp"
 #include "app/connection/once_command.hpp"
+#include "app/connection/shard_routing.hpp"
 #include "app/connection/store_submission.hpp"
 #include "app/connection/subscription_commands.hpp"
 #include "app/connection/transaction_commands.hpp"
@@ -76,6 +77,9 @@ bool sets_for_cluster_below_level(const connection_call& c) {
 }
 
 dispatch_result run(connection_call& c) {
+  if (c.connection.node.shards)
+    if (auto routed = route(c))
+      return std::move(*routed);
   if (c.wrapper != nullptr) [[unlikely]]
     return submit_once(c);
   if (c.row.has(audited) && sets_for_cluster_below_level(c))
@@ -106,18 +110,26 @@ void report(const connection_call& c) {
         client_action::feed_monitors{shared_bytes{monitor_line(connection.node, connection.client, c.arguments)}});
 }
 
+std::vector<const command_group*> groups_of_server(bool is_sharded) {
+  std::vector groups{&acl_commands,        &basic_commands,       &client_commands,      &command_commands,
+                     &config_commands,     &debug_commands,       &node_commands,        &script_commands,
+                     &statistics_commands, &level_commands,       &maintenance_commands, &member_commands,
+                     &reset_commands,      &transaction_commands, &user_commands,        &wait_commands,
+                     &once_commands,       &sentinel_commands,    &subscription_commands};
+  if (is_sharded)
+    groups.insert(groups.end(), {&cluster_commands, &shard_commands});
+  groups.insert(groups.end(), commands::store_groups().begin(), commands::store_groups().end());
+  return groups;
+}
+
 } // namespace
 
-const commands::command_table& all_commands() {
-  static const commands::command_table table{[] {
-    std::vector groups{&acl_commands,        &basic_commands,       &client_commands,      &command_commands,
-                       &config_commands,     &debug_commands,       &node_commands,        &script_commands,
-                       &statistics_commands, &level_commands,       &maintenance_commands, &member_commands,
-                       &reset_commands,      &transaction_commands, &user_commands,        &wait_commands,
-                       &once_commands,       &sentinel_commands,    &subscription_commands};
-    groups.insert(groups.end(), commands::store_groups().begin(), commands::store_groups().end());
-    return groups;
-  }()};
+const commands::command_table& all_commands(bool is_sharded) {
+  if (is_sharded) {
+    static const commands::command_table sharded{groups_of_server(true)};
+    return sharded;
+  }
+  static const commands::command_table table{groups_of_server(false)};
   return table;
 }
 

@@ -7,7 +7,7 @@
 namespace troupe::resp {
 
 /// Returns the table of all commands: those of the store, of the node and of the connection.
-[[nodiscard]] const commands::command_table& all_commands();
+[[nodiscard]] const commands::command_table& all_commands(bool is_sharded = false);
 
 /// The connection has no pending command.
 [[nodiscard]] dispatch_result dispatch(connection_call& c);

@@ -58,6 +58,13 @@ commands::call_header entry_encoder::header_for(const commands::command& row, st
   return header;
 }
 
+void entry_encoder::attach(slot_number slot, std::string_view codes) {
+  const auto& users = node_.access.table().all();
+  const auto user = users.find(client_.as.user);
+  attachment_.clear();
+  commands::append_attachment(attachment_, slot, user != users.end() ? user->second.rules : std::string_view{}, codes);
+}
+
 std::uint64_t entry_encoder::draw() {
   return kv::entry_hash(client_.who.id, ++draws_, static_cast<std::uint64_t>(node_.unix_time()));
 }

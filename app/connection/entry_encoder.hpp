@@ -35,8 +35,13 @@ public:
   void append_short(std::string& out, const commands::short_entry& entry, command_words arguments) const;
 
   /// Begins an entry that has scripts: the leader is to run them as the client's user.
-  void append_request(std::string& out) const { commands::append_request(out, client_.as.user); }
-  [[nodiscard]] std::size_t request_bytes() const { return commands::request_bytes(client_.as.user); }
+  void append_request(std::string& out) const { commands::append_request(out.append(attachment_), client_.as.user); }
+  [[nodiscard]] std::size_t request_bytes() const {
+    return attachment_.size() + commands::request_bytes(client_.as.user);
+  }
+  /// Makes the next request one for a shard, until `detach`. `codes` are arguments.
+  void attach(slot_number slot, std::string_view codes);
+  void detach() { attachment_ = std::string{}; }
 
   [[nodiscard]] operation_plan plan_call(const commands::command& row, command_words arguments) const;
   void append_call(std::string& out, const commands::command& row, command_words arguments);
@@ -67,6 +72,7 @@ public:
 private:
   const node_state& node_;
   const client_state& client_;
+  std::string attachment_;
   std::uint64_t draws_ = 0;
   std::uint64_t uploads_ = 0;
   std::optional<commands::waiter_id> last_waiter_;

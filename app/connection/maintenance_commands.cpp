@@ -14,6 +14,21 @@ dispatch_result record_backup(connection_call& c) {
   return c.submit({.bytes = 1}, [](std::string& out) { kv::append_opcode(out, kv::opcode::backup_done); });
 }
 
+/// In a sharded cluster, these bits of a backup's name say where it is: in a shard, or from `shard_count` on in group
+/// 0.
+constexpr std::uint64_t backup_place_bits = 0x1ff;
+
+/// Returns the name for BEGIN; 0 if the words are wrong.
+std::uint64_t new_backup_name(const connection_call& c) {
+  const auto name = c.connection.encoder.draw();
+  if (!c.connection.node.shards)
+    return c.size() == 3 ? name | 1 : 0;
+  const auto shard = c.is(3, "root") ? shard_count : strict_integer(c[3]).value_or(-1);
+  if (c.size() != 4 || shard < 0 || shard > shard_count)
+    return 0;
+  return (name & ~backup_place_bits) | (backup_place_bits + 1) | static_cast<std::uint64_t>(shard);
+}
+
 /// The leader writes the backup, and each READ fetches one piece.
 dispatch_result troupe_backup(connection_call& c) {
   using commands::backup_step;
@@ -21,14 +36,18 @@ dispatch_result troupe_backup(connection_call& c) {
     return dispatch_result::postponed(); // Behind an entry this query would go through the log, too.
   if (c.size() == 3 && c.is(2, "done"))
     return record_backup(c);
-  const bool is_begin = c.size() == 3 && c.is(2, "begin");
+  const bool is_begin = c.is(2, "begin");
+  if (is_begin && c.size() == 3 && c.connection.node.shards)
+    return c.error("SHARDED this cluster is backed up shard by shard; use troupe backup of the nodes' release");
   const bool is_read = c.size() == 5 && c.is(2, "read");
   const bool is_end = c.size() == 4 && c.is(2, "end");
-  const auto name = is_begin ? c.connection.encoder.draw() | 1 : is_read || is_end ? commands::backup_named(c[3]) : 0;
+  const auto name = is_begin ? new_backup_name(c) : is_read || is_end ? commands::backup_named(c[3]) : 0;
   const auto number = is_read ? strict_integer(c[4]) : std::int64_t{0};
   if (name == 0 || !number || *number < 0)
     return c.error("ERR TROUPE BACKUP takes BEGIN, READ with the name that BEGIN gave and 1, 2, 3 and so on, END with "
                    "the name, or DONE");
+  if (const auto shard = name & backup_place_bits; c.connection.node.shards && shard < shard_count)
+    c.connection.requests.aim_at(static_cast<std::uint16_t>(shard));
   const auto step = is_begin ? backup_step::begin : is_read ? backup_step::read : backup_step::end;
   const auto query =
       commands::backup_query(step, name, static_cast<std::uint64_t>(*number), c.connection.node.unix_time());

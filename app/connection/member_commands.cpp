@@ -1,7 +1,8 @@
-// TROUPE MEMBER, JOIN, TRANSFER and WAIT, and RedisRaft's RAFT.NODE and RAFT.CLUSTER.
+// TROUPE MEMBER, JOIN, SHARD, TRANSFER and WAIT, and RedisRaft's RAFT.NODE and RAFT.CLUSTER.
 #include "actors/link/endpoint.hpp"
 #include "app/connection/connection_call.hpp"
 #include "app/connection/node_execution.hpp"
+#include "app/node/shard_status.hpp"
 
 #include <algorithm>
 #include <array>
@@ -11,7 +12,8 @@ namespace troupe::resp {
 
 namespace {
 
-/// Returns OK or a ticket, or an error that begins with `ERR not done:` or `UNCERTAIN unknown:`.
+/// Returns OK, a ticket or a configuration's number, or an error that begins with `ERR not done:` or `UNCERTAIN
+/// unknown:`.
 std::string member_reply(const change_result& result) {
   if (result.what == change_result::kind::not_done)
     return error_reply("ERR not done: " + result.why);
@@ -128,6 +130,9 @@ dispatch_result troupe_join(connection_call& c) {
 }
 
 dispatch_result troupe_wait(connection_call& c) {
+  if (const auto& node = c.connection.node; node.shards && node.waits_for.empty())
+    if (const auto why = why_groups_lag(node.shards->view.get(), node.members); !why.empty())
+      return reply_at_once(c, not_done(why));
   return ask_peer(c, {{change_request::kind::catch_up}});
 }
 
@@ -178,6 +183,28 @@ dispatch_result troupe_transfer(connection_call& c) {
   return reply_at_once(c, reply::ok);
 }
 
+/// Replies once the change is committed. The shards move afterwards.
+dispatch_result troupe_shard(connection_call& c) {
+  shard_change change;
+  std::vector<std::uint32_t> numbers;
+  for (const auto word : c.arguments.subspan(3))
+    if (const auto read = std::from_chars(word.begin(), word.end(), numbers.emplace_back());
+        read.ec != std::errc{} || read.ptr != word.end())
+      return reply_at_once(c, not_done("nodes, shards and groups are whole numbers"));
+  if (c.is(2, "move") && numbers.size() == 2)
+    change = {.what = shard_change::kind::move, .groups = {group_id{numbers[1]}}, .shard = numbers[0]};
+  else if (c.is(2, "rebalance"))
+    for (const auto each : c.arguments.subspan(3))
+      change.nodes.push_back(id_in(each));
+  else
+    return reply_at_once(c, not_done("TROUPE SHARD takes REBALANCE [NODE ...], or MOVE SHARD GROUP"));
+  if (!c.connection.requests.is_idle())
+    return dispatch_result::postponed();
+  c.connection.actions.emplace_back(client_action::change_shards{std::move(change)});
+  c.connection.requests.reserve(c);
+  return dispatch_result::awaiting(std::make_unique<pending_member_change>());
+}
+
 dispatch_result raft_node(connection_call& c) {
   return change_member(c, c.arguments.subspan(1));
 }
@@ -215,10 +242,14 @@ constexpr commands::command member_rows[] = {
     {.name = "troupe|transfer", .arity = -2, .flags = admin | audited | alone, .run = troupe_transfer},
     {.name = "troupe|wait", .arity = 2, .flags = loading | stale | alone, .run = troupe_wait},
 };
+constexpr commands::command shard_rows[] = {
+    {.name = "troupe|shard", .arity = -3, .flags = admin | audited | alone, .run = troupe_shard},
+};
 // clang-format on
 
 } // namespace
 
 const command_group member_commands{"server", member_rows};
+const command_group shard_commands{"server", shard_rows};
 
 } // namespace troupe::resp

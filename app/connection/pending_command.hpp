@@ -4,6 +4,7 @@
 
 #include "actors/members/tickets.hpp"
 #include "app/node/status.hpp"
+#include "app/protocol/slots.hpp"
 #include "app/store/waiting_calls.hpp"
 #include "messages/feature_level.hpp"
 #include "troupe/client_messages.hpp"
@@ -27,12 +28,13 @@ public:
   struct answered {
     std::string_view reply;
     std::optional<refusal> refused = {};
+    std::uint16_t shard = no_shard; ///< Where it has run.
   };
   /// Follows `client_action::fetch_status`. Null: the peer did not answer.
   struct status_received {
     const node_status* status;
   };
-  /// Follows `client_action::change_members`.
+  /// Follows `client_action::change_members` and `change_shards`.
   struct members_changed {
     const change_result& result;
   };

@@ -19,12 +19,13 @@ void pipeline::reply_error(std::string_view text) {
 
 /// A Sentinel client looks for the master only when its connection ends.
 void pipeline::close_if_cut_off(std::string_view error) {
-  if (error.starts_with("CLUSTERDOWN") && node_.sentinel.is_cut_off(node_.now) && !client_.has_chosen_reads)
+  if (error.starts_with("CLUSTERDOWN") && node_.sentinel.is_cut_off(node_.now) && !client_.has_chosen_reads
+      && !client_.who.origin.is_cluster_client)
     client_.is_closing = true;
 }
 
 bool pipeline::admit(std::size_t bytes) {
-  const bool has_room = batcher_.has_room(bytes);
+  const bool has_room = shard_ != no_shard ? node_.shards->outbox.has_room(bytes) : batcher_.has_room(bytes);
   if (!has_room)
     reply_error(gateway_busy_text);
   return has_room;
@@ -52,8 +53,8 @@ void pipeline::track(const client_request& request, bool is_read, std::string& c
 
 void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   auto& slot = replies_.at(sequence);
-  batcher_.begin(operation::command, entry.size(), slot.values * flow_.value_bytes()) += entry;
-  batcher_.end(client_.who.id, sequence);
+  add(slot.shard, operation::command, entry.size(), slot.values * flow_.value_bytes(), {}, {client_.who.id, sequence},
+      [&](std::string& out) { out += entry; });
   if (slot.what != reply_queue::awaits::query)
     return;
   slot.what = reply_queue::awaits::logged_read;
@@ -63,8 +64,7 @@ void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
 }
 
 void pipeline::submit_unanswered(std::string_view entry) {
-  batcher_.begin(operation::command, entry.size()) += entry;
-  batcher_.end(0, 0);
+  add(shard_, operation::command, entry.size(), 0, {}, {}, [&](std::string& out) { out += entry; });
 }
 
 void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared) {
@@ -73,6 +73,7 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
   TROUPE_ASSERT(slot.what != awaits::nothing, "a request gets one reply");
   if (slot.what != awaits::pending_command)
     --(slot.what == awaits::query ? queries_ : entries_);
+  at_shards_ -= slot.shard != no_shard ? 1 : 0;
   if (repeats_queries_) [[unlikely]]
     repeats_queries_ = queries_ > 0;
   if (slot.values > 0) {

@@ -8,6 +8,7 @@
 #include "app/connection/reply_queue.hpp"
 #include "app/node/client_actions.hpp"
 #include "app/node/command_timer.hpp"
+#include "app/node/node_state.hpp"
 #include "app/store/key_changes.hpp"
 
 #include <cstdint>
@@ -36,6 +37,8 @@ enum class admission : std::uint8_t {
 /// follow it through the log, and so see it. A write waits for the reads by index before it, so that none sees it.
 /// If a read by index is sent through the log after all, the reads behind it follow, and their first answers are
 /// dropped. See docs/decisions/0003-reads-behind-writes.md.
+///
+/// Operations for different shards are under way together. Those for group 0 wait for them, and the other way round.
 class pipeline {
 public:
   /// The sequence number of an operation that prepares a command. It has no slot.
@@ -46,6 +49,12 @@ public:
            request_batcher& batcher)
       : node_{node}, client_{client}, actions_{actions}, batcher_{batcher}, replies_{limits.output_bytes},
         flow_{limits, batcher.value_bytes()}, timer_{node, client} {}
+
+  /// Chooses where the next operations go.
+  void aim_at(std::uint16_t shard) { shard_ = shard; }
+  [[nodiscard]] std::uint16_t shard() const { return shard_; }
+  /// Returns whether operations for group 0 have yet to end.
+  [[nodiscard]] bool awaits_root() const { return queries_ + entries_ > at_shards_; }
 
   // Replies that are known at once.
   void reply(std::string_view text) { replies_.append(client_.gets_no_reply() ? std::string_view{} : text); }
@@ -64,8 +73,11 @@ public:
   /// Submits an operation of at most `bytes` under `preparation_sequence`.
   template <class Encode>
   void submit_preparation(operation way, std::size_t bytes, const Encode& encode) {
-    encode(batcher_.begin(way, bytes));
-    batcher_.end(client_.who.id, preparation_sequence);
+    add(shard_, way, bytes, 0, {}, {client_.who.id, preparation_sequence}, encode);
+  }
+  /// Submits one of several operations of a pending command that has reserved the slot `sequence`.
+  void submit_part(std::uint64_t sequence, std::uint16_t shard, operation way, std::string_view content) {
+    add(shard, way, content.size(), 0, {}, {client_.who.id, sequence}, [&](std::string& out) { out += content; });
   }
   /// Submits an entry whose answer nobody needs.
   void submit_unanswered(std::string_view entry);
@@ -91,6 +103,16 @@ public:
   [[nodiscard]] const flow_control& flow() const { return flow_; }
 
 private:
+  template <class Encode>
+  void add(std::uint16_t shard, operation way, std::size_t bytes, std::size_t answer_bytes, const read_policy& reads,
+           sharding::operation_tag tag, const Encode& encode) {
+    const bool is_for_shard = shard != no_shard;
+    encode(is_for_shard ? node_.shards->outbox.begin() : batcher_.begin(way, bytes, answer_bytes, reads));
+    if (is_for_shard)
+      node_.shards->outbox.end(tag, shard, way, answer_bytes);
+    else
+      batcher_.end(tag.client, tag.sequence);
+  }
   reply_queue::slot& reserve(const client_request& request, reply_queue::awaits what);
   void close_if_cut_off(std::string_view error);
   void track(const client_request& request, bool is_read, std::string& content);
@@ -102,8 +124,10 @@ private:
   reply_queue replies_;
   flow_control flow_;
   command_timer timer_;
-  std::size_t queries_ = 0; ///< Slots that await a query.
-  std::size_t entries_ = 0; ///< Slots that await an entry.
+  std::size_t queries_ = 0;   ///< Slots that await a query.
+  std::size_t entries_ = 0;   ///< Slots that await an entry.
+  std::size_t at_shards_ = 0; ///< Those of both kinds whose operation is for a shard.
+  std::uint16_t shard_ = no_shard;
   bool repeats_queries_ = false;
 };
 
@@ -113,7 +137,8 @@ private:
 template <class Encode>
 admission pipeline::submit(const client_request& request, const operation_plan& plan, const Encode& encode) {
   using awaits = reply_queue::awaits;
-  if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values))
+  if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values)
+      || (shard_ == no_shard ? at_shards_ > 0 : awaits_root()))
     return admission::postponed;
   const auto bytes = plan.bytes + (client_.caching ? commands::author_bytes : 0);
   if (!admit(bytes))
@@ -121,18 +146,20 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
   const auto way = plan.is_read && entries_ == 0 ? operation::query : operation::command;
   // Release 0.1 does not know the request for a read index alone.
   const bool may_be_local = way == operation::query && !plan.needs_leader && node_.level >= 1;
-  auto& content =
-      batcher_.begin(way, bytes, plan.values * flow_.value_bytes(), may_be_local ? client_.reads : read_policy{});
-  if (client_.caching) [[unlikely]]
-    track(request, plan.is_read, content);
-  encode(content);
-  batcher_.end(client_.who.id, replies_.next_sequence());
+  add(shard_, way, bytes, plan.values * flow_.value_bytes(), may_be_local ? client_.reads : read_policy{},
+      {client_.who.id, replies_.next_sequence()}, [&](std::string& content) {
+        if (client_.caching) [[unlikely]]
+          track(request, plan.is_read, content);
+        encode(content);
+      });
   auto& slot = reserve(request,
                        way == operation::query ? awaits::query
                            : plan.is_read      ? awaits::logged_read
                                                : awaits::write);
   slot.needs_resp3 = plan.answers_resp2 && client_.resp3;
   slot.values = static_cast<std::uint32_t>(plan.values);
+  slot.shard = shard_;
+  at_shards_ += shard_ != no_shard ? 1 : 0;
   flow_.requested(plan.values);
   ++(way == operation::query ? queries_ : entries_);
   return admission::submitted;

@@ -4,6 +4,7 @@
 
 #include "app/connection/outbox.hpp"
 #include "app/node/command_timer.hpp"
+#include "app/protocol/slots.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/state_machine.hpp"
 
@@ -23,11 +24,12 @@ public:
   using shared_parts = std::span<const answer_list::shared_part>;
 
   struct slot {
-    awaits what = awaits::nothing; ///< `nothing`: `text` is the reply.
-    bool needs_resp3 = false;      ///< The answer comes in RESP2, and the client uses RESP3.
-    bool is_muted = false;         ///< The client wants no reply.
-    bool is_once = false;          ///< The request is TROUPE.ONCE, so the client may repeat it.
-    std::uint32_t values = 0;      ///< How many values of the store the reply may bring.
+    awaits what = awaits::nothing;  ///< `nothing`: `text` is the reply.
+    bool needs_resp3 = false;       ///< The answer comes in RESP2, and the client uses RESP3.
+    bool is_muted = false;          ///< The client wants no reply.
+    bool is_once = false;           ///< The request is TROUPE.ONCE, so the client may repeat it.
+    std::uint16_t shard = no_shard; ///< Where its operation goes.
+    std::uint32_t values = 0;       ///< How many values of the store the reply may bring.
     std::string text;
     command_timer::mark mark;
   };

@@ -3,10 +3,13 @@
 #pragma once
 
 #include "app/commands/row.hpp"
+#include "app/protocol/slots.hpp"
 #include "app/store/transaction.hpp"
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -73,6 +76,22 @@ public:
   void unwatch() {
     watched_ = std::vector<commands::watched_key>{};
     watched_bytes_ = 0;
+    slot_.reset();
+  }
+
+  /// In a sharded cluster: the one slot of its watched keys and commands.
+  [[nodiscard]] std::optional<slot_number> slot() const { return slot_; }
+  void set_slot(slot_number slot) { slot_ = slot; }
+  /// Returns whether a queued command needs what only group 0 has.
+  [[nodiscard]] bool needs_root() const { return needs_root_; }
+  void require_root() { needs_root_ = true; }
+  /// The code of its scripts, as arguments: see app/store/shard_scripts.hpp.
+  [[nodiscard]] const std::string& codes() const { return codes_; }
+  void add_code(std::string_view name, std::string_view code) {
+    if (!code_names_.emplace(name).second)
+      return;
+    kv::append_argument(codes_, code);
+    bytes_ += code.size();
   }
 
   [[nodiscard]] const std::vector<commands::queued_command>& queued() const { return queued_; }
@@ -86,10 +105,14 @@ private:
   std::vector<std::uint16_t> store_commands_;
   std::vector<queued_node_command> node_commands_;
   std::vector<commands::watched_key> watched_;
+  std::optional<slot_number> slot_;
+  std::set<std::string> code_names_;
+  std::string codes_;
   std::size_t bytes_ = 0;
   std::size_t overhead_bytes_ = 0;
   std::size_t watched_bytes_ = 0;
   std::uint8_t database_ = 0;
+  bool needs_root_ = false;
   bool is_open_ = false;
   bool is_aborted_ = false;
   bool has_writes_ = false;

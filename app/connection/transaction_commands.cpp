@@ -123,6 +123,8 @@ public:
     std::uint64_t index = 0;
     if (!text.starts_with(':') || std::from_chars(text.data() + 1, text.data() + text.size(), index).ec != std::errc{})
       return {.is_done = true, .reply = std::string{text}};
+    if (connection.node.shards)
+      connection.multi.set_slot(slot_of(keys_.front()));
     for (auto& each : keys_)
       connection.multi.watch({connection.client.database, index, std::move(each)});
     return {.is_done = true, .reply = std::string{reply::ok}};

@@ -26,7 +26,8 @@ public:
     const bool has_failed =
         std::holds_alternative<dismissed>(what) || (received != nullptr && received->status == nullptr);
     if (received != nullptr && !has_failed) {
-      count_followers(received->status->peer);
+      if (!connection.node.shards) // Those of group 0 hold no keys.
+        count_followers(received->status->peer);
       wakes_at_ = std::min(now + between_polls, ends_at_.value_or(instant::max()));
     }
     if (has_failed || found_ >= wanted_ || (ends_at_ && *ends_at_ <= now))
@@ -97,7 +98,9 @@ wait_words read_wait(command_words arguments) {
 
 /// Returns how many followers certainly have an acknowledged write: a majority, without the leader.
 std::size_t certain_followers(const node_state& node) {
-  return node.voters() / 2;
+  if (!node.shards)
+    return node.voters() / 2;
+  return node.shards->view ? node.shards->view->map->replicas / 2 : 0;
 }
 
 dispatch_result wait_for_followers(connection_call& c) {

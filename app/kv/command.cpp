@@ -80,6 +80,7 @@ std::optional<opcode> command_reader::code() {
   case opcode::wait:
   case opcode::end_wait:
   case opcode::tick:
+  case opcode::script_code:
   case opcode::memory:
   case opcode::set_user:
   case opcode::delete_users:

@@ -50,6 +50,7 @@ enum class opcode : std::uint8_t {
   reload = 40, ///< nothing. The replica writes its state out and reads it back.
   backup = 41, ///< a step of a backup: see app/store/open_backups.hpp. Never an entry.
   users = 42,  ///< asks for all users: see app/users/user_table.hpp.
+  script_code = 43, ///< asks for a script's source or a function's library: see app/store/shard_scripts.hpp.
 };
 
 [[nodiscard]] constexpr bool is_read(opcode code) {

@@ -60,6 +60,7 @@ struct apply_context {
   bool is_in_script = false; ///< Only at the leader, so nothing but a reply may depend on it.
   /// Takes the messages of the entry. Null if this replica has no node to deliver them.
   message_feed* feed = nullptr;
+  bool is_shard = false; ///< A shard knows no subscribers, so its feed takes every message.
   /// Set by TROUPE IMPORT FUNCTION for the rest of its entry: whether that importer may change functions.
   std::optional<bool> importer_is_current = {};
 };

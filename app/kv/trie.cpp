@@ -352,10 +352,9 @@ std::size_t count_nodes(const trie_node& root) {
 }
 
 void trie_prefetch::add(const trie& in, std::string_view key) {
-  // A small trie is in the cache anyway, and hashing a long key twice costs more than the wait.
-  constexpr std::size_t least_entries = 1024;
+  // Hashing a long key twice costs more than the wait.
   constexpr std::size_t most_key_bytes = 256;
-  if (count_ < most_keys && in.size() >= least_entries && key.size() <= most_key_bytes)
+  if (count_ < most_keys && in.size() >= least_entries_ && key.size() <= most_key_bytes)
     lookups_[count_++] = {in.root_.get(), key_hash(key)};
 }
 

@@ -111,6 +111,9 @@ class trie_prefetch {
 public:
   static constexpr std::size_t most_keys = 32;
 
+  /// A trie with fewer than `least_entries` is taken to be in the cache.
+  explicit trie_prefetch(std::size_t least_entries = 1024) : least_entries_{least_entries} {}
+
   /// Keys beyond `most_keys` are ignored. `in` must not change before `run`.
   void add(const trie& in, std::string_view key);
   void run();
@@ -122,6 +125,7 @@ private:
   };
   std::array<lookup, most_keys> lookups_;
   std::size_t count_ = 0;
+  std::size_t least_entries_;
 };
 
 /// Walks a view in the trie's order.

@@ -20,6 +20,7 @@ struct client_origin {
   bool is_loopback = true;
   bool has_certificate = false; ///< TLS has verified a client certificate.
   bool is_unix_socket = false;
+  bool is_cluster_client = false; ///< It came to `--cluster-client`.
 };
 
 /// The user that a connection is logged in as.

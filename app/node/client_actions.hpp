@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/members/tickets.hpp"
+#include "actors/shards/shard_view.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
 
@@ -21,6 +22,10 @@ struct fetch_status {};
 /// The result is to be passed to the connection.
 struct change_members {
   std::shared_ptr<const prepared_change> change;
+};
+/// Likewise.
+struct change_shards {
+  shard_change change;
 };
 /// The outcome is to be passed to the connection.
 struct raise_level {
@@ -65,11 +70,11 @@ struct audit {
 } // namespace client_action
 
 /// The server executes them in order, before the connection's next command.
-using client_actions =
-    std::vector<std::variant<client_action::fetch_status, client_action::change_members, client_action::raise_level,
-                             client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
-                             client_action::kill, client_action::unblock, client_action::push,
-                             client_action::feed_monitors, client_action::log_message, client_action::log_failed_login,
-                             client_action::audit, client_action::log_own_password, client_action::log_failed_guard>>;
+using client_actions = std::vector<
+    std::variant<client_action::fetch_status, client_action::change_members, client_action::raise_level,
+                 client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
+                 client_action::kill, client_action::unblock, client_action::push, client_action::feed_monitors,
+                 client_action::log_message, client_action::log_failed_login, client_action::audit,
+                 client_action::log_own_password, client_action::log_failed_guard, client_action::change_shards>>;
 
 } // namespace troupe::resp

@@ -51,7 +51,7 @@ diagnosis::diagnosis(const peer_state& peer, const health_records& records) : se
   center_clocks();
   if (!peer.waits_for.empty()) {
     problems_.push_back({"not_founded", nobody, "the cluster is not founded yet: " + peer.waits_for,
-                         "start all nodes, with the same --peers and --cluster"});
+                         "start all nodes, with the same --peers, --cluster and --sharded"});
     check_disk(*find(self_));
     return;
   }

@@ -14,6 +14,7 @@
 #include "app/node/release_queue.hpp"
 #include "app/node/sentinel.hpp"
 #include "app/node/server_settings.hpp"
+#include "app/node/shard_state.hpp"
 #include "app/node/slow_log.hpp"
 #include "app/node/store_clock.hpp"
 #include "app/node/time_slice.hpp"
@@ -111,6 +112,7 @@ struct node_state {
   bool may_have_remote_members = false;
   std::vector<peer_id> listed_peers;                         ///< The ids in its `--peers`; none if it has a ticket.
   std::shared_ptr<const commands::store_statistics> replica; ///< Of the node's own replica. May be null.
+  std::unique_ptr<shard_state> shards;                       ///< Null unless the node is sharded.
 
   // The causes that `-BUSY` names if the peer refuses. Empty: none is known.
   std::string why_writes_are_busy;

@@ -62,4 +62,17 @@ std::vector<announced_member> sentinel::others(const membership& members) const 
   return all;
 }
 
+std::map<peer_id, endpoint> sentinel::cluster_addresses(const membership& members) const {
+  std::map<peer_id, endpoint> all;
+  const auto add = [&](peer_id id, const announcement& node) {
+    if (!node.cluster_address.host.empty())
+      all[id] = with_reachable_host({node.cluster_address, {}}, id, members).address;
+  };
+  add(self_, own_);
+  for (const auto& [id, other] : others_.members)
+    if (members.find(id) != nullptr)
+      add(id, other.announced);
+  return all;
+}
+
 } // namespace troupe::resp

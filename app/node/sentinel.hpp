@@ -41,6 +41,8 @@ public:
   [[nodiscard]] announcement last_master(const membership& members) const;
   /// Returns the other members that have announced an address, in order of id.
   [[nodiscard]] std::vector<announced_member> others(const membership& members) const;
+  /// Returns where the members serve clients of Redis Cluster, this node included.
+  [[nodiscard]] std::map<peer_id, endpoint> cluster_addresses(const membership& members) const;
   /// Returns whether the node lost its master at least `patience` ago, and has found no other.
   [[nodiscard]] bool is_cut_off(instant now) const { return lost_at_ && now - *lost_at_ >= patience; }
 

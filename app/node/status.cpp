@@ -1,6 +1,7 @@
 #include "app/node/status.hpp"
 
 #include "app/node/diagnosis.hpp"
+#include "app/node/shard_status.hpp"
 #include "app/node/version.hpp"
 #include "messages/membership.hpp"
 
@@ -31,7 +32,8 @@ nlohmann::ordered_json member_json(const member_health& one) {
   json["term"] = reported(report.term.value());
   json["release"] = or_null(one.release.empty() ? std::nullopt : std::optional{one.release});
   json["reachable"] = one.is_reachable;
-  json["last_contact_ms"] = or_null(one.silent_for ? std::optional{microseconds(*one.silent_for) / 1000} : std::nullopt);
+  json["last_contact_ms"] =
+      or_null(one.silent_for ? std::optional{microseconds(*one.silent_for) / 1000} : std::nullopt);
   json["log_start"] = reported(report.log_start.value());
   json["last"] = reported(report.last.value());
   json["durable"] = reported(report.durable.value());
@@ -55,15 +57,19 @@ nlohmann::ordered_json member_json(const member_health& one) {
   return json;
 }
 
-void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found) {
+void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const node_status& status) {
   for (const auto& each : found.members())
     json["cluster"].push_back(member_json(each));
   json["problems"] = nlohmann::ordered_json::array();
-  for (const auto& each : found.problems())
-    json["problems"].push_back({{"code", each.code},
-                                {"node", or_null(each.node == nobody ? std::nullopt : std::optional{each.node.value()})},
-                                {"text", each.text},
-                                {"remedy", each.remedy}});
+  auto problems = found.problems();
+  if (status.shards)
+    std::ranges::move(shard_problems(*status.shards, status.peer), std::back_inserter(problems));
+  for (const auto& each : problems)
+    json["problems"].push_back(
+        {{"code", each.code},
+         {"node", or_null(each.node == nobody ? std::nullopt : std::optional{each.node.value()})},
+         {"text", each.text},
+         {"remedy", each.remedy}});
 }
 
 } // namespace
@@ -120,12 +126,15 @@ std::string status_json(const node_status& status) {
     json["leader_heard_ago_ms"] = age_ms;
   }
   if (tls.expires_at)
-    json["tls"] = {{"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
+    json["tls"] = {
+        {"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
   if (!tls.warning.empty())
     json["tls"]["warning"] = tls.warning;
   diagnosis found{peer, status.health ? *status.health : health_records{}};
   found.check_store(status.is_importing, status.is_memory_full);
-  add_diagnosis(json, found);
+  add_diagnosis(json, found, status);
+  if (status.shards)
+    json["shards"] = shards_json(*status.shards);
   return json.dump();
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link/traffic.hpp"
+#include "actors/shards/shard_view.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <chrono>
@@ -41,6 +42,7 @@ struct node_status {
   std::optional<std::uint64_t> disk_free_bytes = {}; ///< In the data directory.
   std::vector<link_traffic> links = {};
   std::shared_ptr<const health_records> health = {};
+  std::shared_ptr<const sharding::shard_view> shards = {}; ///< Null unless the node is sharded.
 
   /// Sets these three. `records` may be null.
   void set_health(std::shared_ptr<const health_records> records);

@@ -76,12 +76,21 @@ private:
 
   /// Returns false if the cache has no room for the script.
   bool cache(const lua_code& script) {
-    if (catalog_.source(script.digest))
+    if (request_.attached != nullptr || catalog_.source(script.digest))
       return true;
     if (catalog_.source_bytes() + script.source.size() > kv::script_catalog::most_bytes)
       return false;
     request_.effects.add_source(script.digest, script.source);
     return true;
+  }
+
+  /// A shard has no code. Its catalog holds only the digests of scripts and libraries that have completed there.
+  void mark_completed_in_shard(std::string_view digest) {
+    constexpr std::size_t most_marks = 1000;
+    if (c_.all.scripts().source_count() >= most_marks)
+      return;
+    request_.effects.add_source(digest, {});
+    request_.effects.mark_script_completed(digest);
   }
 
   std::string run_script(bool by_digest) {
@@ -94,13 +103,15 @@ private:
       commands::call::refuse(no_such_script);
     const lua_code script{digest, *source};
     const auto flags = flags_of_script(script.source);
-    const bool has_completed = catalog_.has_completed(digest);
+    const bool has_completed = c_.all.scripts().has_completed(digest);
     refuse_if_suspect(has_completed);
     compile(script);
     const bool is_cached = by_digest || cache(script);
     host_.begin(flags, is_read_only_);
     auto reply = lua_.run(script, with, host_);
-    if (is_cached && !has_completed)
+    if (request_.attached != nullptr && !has_completed)
+      mark_completed_in_shard(digest);
+    else if (is_cached && !has_completed)
       request_.effects.mark_script_completed(digest);
     return reply;
   }
@@ -122,10 +133,14 @@ private:
     const auto name = lower_case(c_[1]);
     const auto function = std::find_if(library->functions.begin(), library->functions.end(),
                                        [&](const auto& each) { return is_word(each.name, name); });
-    refuse_if_suspect(function->has_completed);
+    const bool has_completed =
+        request_.attached != nullptr ? c_.all.scripts().has_completed(library->digest) : function->has_completed;
+    refuse_if_suspect(has_completed);
     host_.begin(function->flags, is_read_only_);
     auto reply = lua_.call({library->digest, library->code}, function->name, with, host_);
-    if (!function->has_completed)
+    if (request_.attached != nullptr && !has_completed)
+      mark_completed_in_shard(library->digest);
+    else if (!has_completed)
       request_.effects.mark_function_completed(function->name);
     return reply;
   }
@@ -205,7 +220,7 @@ private:
   commands::script_request& request_;
   interpreter& lua_;
   script_commands& host_;
-  const kv::script_catalog& catalog_ = c_.all.scripts();
+  const kv::script_catalog& catalog_ = request_.attached != nullptr ? request_.attached->catalog : c_.all.scripts();
   bool is_read_only_ = false;
 };
 
@@ -246,6 +261,7 @@ private:
   /// Each user has a Lua state of its own, so that none can leave anything for another.
   struct user_state {
     users::shared_table table; ///< That `may` was made from.
+    std::string rules;         ///< Likewise, of an attachment.
     std::optional<resp::permissions> may;
     std::unique_ptr<interpreter> lua;
   };
@@ -259,7 +275,14 @@ private:
       found = users_.emplace(request.user, user_state{}).first;
     }
     auto& user = found->second;
-    if (user.table != request.users) { // A user that was deleted meanwhile may run no command.
+    if (const auto* attached = request.attached; attached != nullptr) {
+      if (!user.may || user.table || user.rules != attached->rules) {
+        user.table.reset();
+        user.rules = attached->rules;
+        const users::user_table own{1, {{std::string{request.user}, {1, user.rules}}}};
+        user.may.emplace(table_, own.find(request.user).value_or(users::user{}));
+      }
+    } else if (user.table != request.users) { // A user that was deleted meanwhile may run no command.
       user.table = request.users;
       user.may.emplace(table_, user.table->find(request.user).value_or(users::user{}));
     }

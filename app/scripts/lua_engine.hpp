@@ -16,6 +16,7 @@ struct engine_options {
   std::shared_ptr<const commands::store_statistics> replica = {}; ///< SCRIPT KILL comes through it.
   std::function<void(int level, std::string_view text)> log = {}; ///< Receives `redis.log`.
   std::function<instant()> clock = [] { return std::chrono::steady_clock::now(); };
+  bool is_sharded = false; ///< A script may then use only the keys of its attachment's slot.
 };
 
 /// `table` has all commands, those of the node too, and must outlive the engine. One thread at a time may use it.

@@ -1,5 +1,6 @@
 #include "app/scripts/script_commands.hpp"
 
+#include "app/commands/slot_rules.hpp"
 #include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/store/waiting_calls.hpp"
@@ -56,7 +57,19 @@ std::string script_commands::why_refused(const commands::command& row, command_w
     return std::string{commands::out_of_memory};
   if (row.name.starts_with("xread") && commands::may_wait(arguments)) // Other blocking commands just do not wait.
     return std::string{"ERR "}.append(arguments.front()) + " command is not allowed with BLOCK option from scripts";
-  return {};
+  return options_.is_sharded ? std::string{why_not_in_shard(row, arguments)} : std::string{};
+}
+
+std::string_view script_commands::why_not_in_shard(const commands::command& row, command_words arguments) const {
+  using place = commands::command_place;
+  const auto found = commands::place_of(row, arguments);
+  const auto* attached = request_.attached;
+  if (found.what == place::one_slot && (attached == nullptr || found.slot != attached->slot))
+    return "ERR Script attempted to access keys that do not hash to the same slot; pass one of its keys in KEYS, and "
+           "give all of them one hash tag";
+  if (found.what == place::all_shards || (found.what == place::root && attached != nullptr))
+    return "ERR a script of a sharded cluster can use only the keys of one slot, and not this command";
+  return found.error;
 }
 
 void script_commands::call(command_words arguments, bool resp3, std::string& reply) {

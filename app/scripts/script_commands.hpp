@@ -31,6 +31,7 @@ private:
   [[nodiscard]] const commands::command* row_of(command_words arguments) const;
   /// Returns the error, or an empty string.
   [[nodiscard]] std::string why_refused(const commands::command& row, command_words arguments);
+  [[nodiscard]] std::string_view why_not_in_shard(const commands::command& row, command_words arguments) const;
   void answer_without_store(const commands::command& row, command_words arguments, commands::reply_writer reply);
 
   const commands::command_table& table_;

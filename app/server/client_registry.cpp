@@ -211,7 +211,7 @@ void client_registry::remove(client_connection& one) {
   count(one, 0, 0, false);
   strangers_.erase(id);
   set_timer(one, std::nullopt);
-  departures_.push_back({one.core.client().who, one.core.take_actions(), one.core.leave()});
+  departures_.push_back({one.core.client().who, one.core.take_actions(), one.core.leave(), one.core.waited_at()});
   connections_.erase(id);
 }
 

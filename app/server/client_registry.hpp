@@ -56,8 +56,9 @@ struct client_connection {
 /// What is left to do for a client that is gone.
 struct departure {
   client_identity who;
-  client_actions actions; ///< Of commands that ran in the step in which it was closed.
-  std::string entry;      ///< Ends its blocking commands. Empty if it had none.
+  client_actions actions;         ///< Of commands that ran in the step in which it was closed.
+  std::string entry;              ///< Ends its blocking commands. Empty if it had none.
+  std::set<std::uint16_t> shards; ///< Those that need the entry, in a sharded cluster.
 };
 
 /// Whoever calls a connection touches it, and flushes all touched ones at the end of the step.

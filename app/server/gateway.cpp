@@ -8,6 +8,7 @@
 #include "app/server/server.hpp"
 #include "app/server/unix_socket.hpp"
 
+#include <netinet/in.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -30,12 +31,19 @@ constexpr auto handshake_deadline = std::chrono::seconds{10};
 /// So many connections beyond the limit are told so at a time; the ones behind them are closed without a word.
 constexpr std::size_t most_refused_at_once = 100;
 
+std::uint16_t own_port_of(int socket) {
+  sockaddr_in6 address{}; // IPv4 has its port at the same place.
+  socklen_t size = sizeof address;
+  const bool is_known = ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size) == 0;
+  return is_known && address.sin6_family != AF_UNIX ? ntohs(address.sin6_port) : 0;
+}
+
 /// A client's connection.
 struct line {
   std::uint64_t client = 0;
   stream* socket = nullptr;
   bool has_spoken = false;
-  bool has_tls = false; ///< Or may still turn out to have it, or needs none on the Unix socket.
+  bool has_tls = false;   ///< Or may still turn out to have it, or needs none on the Unix socket.
   bool lingering = false; ///< Its last word is out, and no more can be said.
 };
 
@@ -45,7 +53,9 @@ public:
   gateway(caf::actor_config& config, peer_actor peer, gateway_options options, endpoint bound, std::vector<int> sockets)
       : on_loop_with_sockets<gateway_actor::base>{config}, peer_{std::move(peer)}, options_{std::move(options)},
         sockets_{std::move(sockets)}, local_address_{to_string(bound)}, port_{bound.port},
-        server_{{options_.limits, options_.together, options_.gather, options_.batch_wait}, *this} {
+        server_{{options_.limits, options_.together, options_.gather, options_.batch_wait, true,
+                 options_.shards != nullptr},
+                *this} {
     auto& node = server_.node();
     node.settings = server_settings{shown_settings(), options_.most_clients};
     node.access.start(!options_.insecure);
@@ -55,12 +65,23 @@ public:
     node.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
     node.listed_peers = options_.listed_peers;
     node.run_id = options_.run_id;
+    if (!options_.announced.host.empty() && !cluster_address_.host.empty())
+      cluster_address_.host = options_.announced.host;
     if (options_.announced.host.empty())
       options_.announced = bound;
-    node.sentinel = {options_.sentinel_name, peer_id{options_.home.node}, {options_.announced, options_.run_id}};
+    node.sentinel = {options_.sentinel_name, peer_id{options_.home.node}, own_announcement()};
   }
 
 private:
+  /// Returns whom to send `ask_state`. The shard actor adds what the data groups know of the disks.
+  [[nodiscard]] peer_actor described_peer() const {
+    return options_.shards ? caf::actor_cast<peer_actor>(options_.shards) : peer_;
+  }
+
+  [[nodiscard]] announcement own_announcement() const {
+    return {options_.announced, options_.run_id, cluster_address_};
+  }
+
   behavior_type make_behavior() override {
     started_ = clock().now();
     send(caf::actor_cast<level_actor>(peer_), watch_level{caf::actor_cast<level_listener>(this)});
@@ -69,10 +90,12 @@ private:
     send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
     send(caf::actor_cast<governed_peer>(peer_), watch_leader{caf::actor_cast<leader_listener>(this)});
     if (const auto links = std::exchange(options_.links, nullptr)) {
-      send(links, announce{{options_.announced, options_.run_id}, caf::actor_cast<announcements_listener>(this)});
-      spawn_health_actor(system(), peer_, links, std::string{server_.node().settings.value_of("dir")},
+      send(links, announce{own_announcement(), caf::actor_cast<announcements_listener>(this)});
+      spawn_health_actor(system(), described_peer(), links, std::string{server_.node().settings.value_of("dir")},
                          caf::actor_cast<health_subscriber>(this));
     }
+    if (options_.shards)
+      send(options_.shards, sharding::serve_client{caf::actor_cast<sharding::shard_client>(this)});
     set_down_handler([this](const caf::down_msg& m) { lose_peer(m.reason); });
     run(event::watch_memory{});
     run(event::poll_users{});
@@ -81,6 +104,8 @@ private:
         [this](const submission_answered& m) { run(m); },
         [this](const submission_accepted& m) { run(m); },
         [this](server_due m) { run(m); },
+        [this](const sharding::shard_outcomes& m) { run(m); },
+        [this](const sharding::shard_news& m) { run(m); },
         [this](const submission_refused& m) { run(m); },
         [this](const founding_news& m) { server_.node().waits_for = m.waits_for; },
         [this](const replica_report& m) { run(m.events); },
@@ -106,21 +131,23 @@ private:
     if (!options_.unix_socket.empty())
       ::unlink(options_.unix_socket.c_str());
     peer_ = nullptr;
+    options_.shards = nullptr;
   }
 
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> shown_settings() const {
     const auto keepalive = std::chrono::duration_cast<std::chrono::seconds>(options_.vanished_after);
     auto all = options_.settings;
-    all.insert(all.end(),
-               {{"port", std::to_string(port_)},
-                {"tls-port", std::to_string(options_.tls == tls_mode::off ? 0 : port_)},
-                {"tls-auth-clients", options_.tls == tls_mode::off || options_.clients.needs_certificate ? "yes" : "no"},
-                {"bind", options_.listen.host},
-                {"protected-mode", options_.insecure ? "no" : "yes"},
-                {"maxclients", std::to_string(options_.max_clients)},
-                {"tcp-keepalive", std::to_string(keepalive.count())},
-                {"proto-max-bulk-len", std::to_string(options_.limits.argument_bytes)},
-                {"loglevel", log_level_of(logs().level())}});
+    all.insert(
+        all.end(),
+        {{"port", std::to_string(port_)},
+         {"tls-port", std::to_string(options_.tls == tls_mode::off ? 0 : port_)},
+         {"tls-auth-clients", options_.tls == tls_mode::off || options_.clients.needs_certificate ? "yes" : "no"},
+         {"bind", options_.listen.host},
+         {"protected-mode", options_.insecure ? "no" : "yes"},
+         {"maxclients", std::to_string(options_.max_clients)},
+         {"tcp-keepalive", std::to_string(keepalive.count())},
+         {"proto-max-bulk-len", std::to_string(options_.limits.argument_bytes)},
+         {"loglevel", log_level_of(logs().level())}});
     return all;
   }
 
@@ -158,7 +185,14 @@ private:
     const auto address = other_end_of(from.descriptor());
     lines_.emplace(from.id(), line{++last_client_, &from, false, options_.tls != tls_mode::off});
     tls_lines_ += options_.tls != tls_mode::off ? 1 : 0;
-    run(event::connected{{last_client_, to_string(address), local_address_, now(), {is_loopback(address)}}, from.id()});
+    const auto& cluster = options_.cluster_listen;
+    const bool is_cluster_client = !cluster.host.empty() && own_port_of(from.descriptor()) == cluster.port;
+    run(event::connected{{last_client_,
+                          to_string(address),
+                          is_cluster_client ? to_string(cluster) : local_address_,
+                          now(),
+                          {.is_loopback = is_loopback(address), .is_cluster_client = is_cluster_client}},
+                         from.id()});
     if (options_.tls != tls_mode::off) {
       from.start_tls(options_.credentials, options_.clients);
       delayed_send(this, handshake_deadline, handshake_due{from.id()});
@@ -183,8 +217,9 @@ private:
     if (is_plain && std::exchange(at->has_tls, false))
       --tls_lines_;
     if (is_plain && options_.tls == tls_mode::require)
-      return run(event::dismiss{at->client, "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or "
-                                            "troupe --tls-ca FILE"});
+      return run(event::dismiss{at->client,
+                                "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or "
+                                "troupe --tls-ca FILE"});
     if (is_plain && tls::begins_as_tls(bytes))
       return run(event::dismiss{at->client, "ERR the client tries TLS, which is off on this node"});
     run(event::received{at->client, bytes, !is_plain && options_.clients.needs_certificate});
@@ -346,7 +381,8 @@ private:
   }
 
   void execute(request_batcher::submission& batch) {
-    send(peer_, submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block), batch.reads});
+    send(peer_,
+         submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block), batch.reads});
   }
 
   /// The deadline is the loop's timer: a request's own would wake CAF's clock thread twice.
@@ -355,7 +391,7 @@ private:
     answer_due_ = now() + status_deadline;
     if (!is_question_watched_)
       look_at_question();
-    request(peer_, caf::infinite, troupe::ask_state{})
+    request(described_peer(), caf::infinite, troupe::ask_state{})
         .then([this, question](const peer_state& state) { end_question(question, &state); },
               [this, question](const caf::error&) { end_question(question, nullptr); });
   }
@@ -386,18 +422,41 @@ private:
             [](const caf::error&) {});
   }
 
+  void execute(sharding::shard_batch& batch) { send(options_.shards, std::move(batch)); }
+  void execute(sharding::shard_notice& notice) { send(options_.shards, std::move(notice)); }
+  void execute(sharding::room_changed change) { send(options_.shards, change); }
+
+  void execute(const action::change_shards& order) {
+    const auto end = [this, client = order.client](const change_result& result) {
+      run(event::members_changed{client, result});
+    };
+    request(options_.shards, caf::infinite, sharding::ask_controller{.change = order.change})
+        .then(
+            [end](const shard_result& result) {
+              const bool is_done = result.what == change_result::kind::done;
+              end({result.what, result.why, is_done ? std::to_string(result.map.configuration.number) : ""});
+            },
+            [end](const caf::error&) {
+              end({change_result::kind::unknown, "the node has stopped"});
+            });
+  }
+
   void execute(const action::change_members& order) {
+    const auto changer =
+        options_.shards ? caf::actor_cast<member_changer>(options_.shards) : caf::actor_cast<member_changer>(peer_);
     const auto& prepared = *order.change;
     const auto end = [this, client = order.client](const change_result& result) {
       run(event::members_changed{client, result});
     };
-    request(caf::actor_cast<member_changer>(peer_), caf::infinite, prepared.request)
+    request(changer, caf::infinite, prepared.request)
         .then(
             [this, prepared, end](const change_outcome& outcome) {
               note_members(outcome.members); // The client's next MEMBER LIST shows its change.
               end(prepared.result_of(outcome, options_.cluster));
             },
-            [end](const caf::error&) { end({change_result::kind::unknown, "the node has stopped"}); });
+            [end](const caf::error&) {
+              end({change_result::kind::unknown, "the node has stopped"});
+            });
   }
 
   void execute(action::raise_level order) {
@@ -405,7 +464,9 @@ private:
       run(event::level_decided{client, outcome});
     };
     request(caf::actor_cast<level_actor>(peer_), caf::infinite, want_level{order.level})
-        .then(end, [end](const caf::error&) { end({false, nobody, "the node has stopped"}); });
+        .then(end, [end](const caf::error&) {
+          end({false, nobody, "the node has stopped"});
+        });
   }
 
   /// Clients are accepted once the level is known. Before that, most of their commands would be refused.
@@ -435,7 +496,7 @@ private:
       run(event::probe{});
     if (peer_ == nullptr)
       return finish_reports(order, std::nullopt);
-    request(peer_, caf::infinite, troupe::ask_state{})
+    request(described_peer(), caf::infinite, troupe::ask_state{})
         .then([this, order](const peer_state& state) { finish_reports(order, status_of(state)); },
               [this, order](const caf::error&) { finish_reports(order, std::nullopt); });
   }
@@ -449,16 +510,24 @@ private:
     state.level = std::max(state.level, server_.node().level);
     const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
     server_.node().io = to_string(loop().its_sockets().interface());
-    node_status status{state, server_.size(), most_clients(), port_, uptime,
-                       static_cast<std::int64_t>(::getpid()), server_.blocked(), state_of_tls()};
+    node_status status{state,
+                       server_.size(),
+                       most_clients(),
+                       port_,
+                       uptime,
+                       static_cast<std::int64_t>(::getpid()),
+                       server_.blocked(),
+                       state_of_tls()};
     status.is_importing = options_.replica && options_.replica->is_importing();
     status.is_memory_full = server_.node().is_memory_full();
     status.set_health(health_);
+    status.shards = server_.node().shards ? server_.node().shards->view : nullptr;
     return status;
   }
 
   [[nodiscard]] tls_status state_of_tls() const {
-    tls_status state{tls::name_of(options_.tls_of_nodes), tls::name_of(options_.tls), {}, {}, lines_.size() - tls_lines_};
+    tls_status state{
+        tls::name_of(options_.tls_of_nodes), tls::name_of(options_.tls), {}, {}, lines_.size() - tls_lines_};
     if (!options_.credentials)
       return state;
     state.expires_at = options_.credentials->expires_at();
@@ -480,6 +549,7 @@ private:
   std::vector<int> sockets_; ///< Bound, until the actor listens at them.
   std::string local_address_;
   std::uint16_t port_;
+  endpoint cluster_address_ = options_.cluster_listen; ///< As announced.
   server server_;
   std::shared_ptr<const health_records> health_; ///< Null until the first report.
   instant started_;
@@ -488,7 +558,7 @@ private:
   std::unordered_map<std::uint64_t, line> lines_; ///< By the id of the stream.
   std::size_t tls_lines_ = 0;
   std::uint64_t last_client_ = 0;
-  std::uint64_t question_ = 0; ///< The number of the last one for the peer's state.
+  std::uint64_t question_ = 0;        ///< The number of the last one for the peer's state.
   std::optional<instant> answer_due_; ///< Until it has ended.
   bool is_question_watched_ = false;
   const server_output* output_ = nullptr; ///< Of the present step.
@@ -502,6 +572,16 @@ std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system,
   if (auto* words = std::get_if<std::string>(&listening))
     return std::move(*words);
   auto& opened = std::get<listening_sockets>(listening);
+  auto complete = options;
+  if (!options.cluster_listen.host.empty()) {
+    auto cluster = listen_on(options.cluster_listen);
+    if (auto* words = std::get_if<std::string>(&cluster)) {
+      std::ranges::for_each(opened.sockets, ::close);
+      return std::move(*words);
+    }
+    complete.cluster_listen.port = std::get<listening_sockets>(cluster).port;
+    std::ranges::copy(std::get<listening_sockets>(cluster).sockets, std::back_inserter(opened.sockets));
+  }
   if (!options.unix_socket.empty()) {
     auto local = listen_on_unix_socket(options.unix_socket, options.unix_socket_mode);
     if (auto* words = std::get_if<std::string>(&local)) {
@@ -511,8 +591,8 @@ std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system,
     opened.sockets.push_back(std::get<int>(local));
   }
   const auto bound = endpoint{options.listen.host, opened.port};
-  auto handle = spawn_on_loop<gateway>(system, peer, options, bound, opened.sockets);
-  return open_gateway{std::move(handle), bound};
+  auto handle = spawn_on_loop<gateway>(system, peer, complete, bound, opened.sockets);
+  return open_gateway{std::move(handle), bound, complete.cluster_listen};
 }
 
 } // namespace troupe::resp

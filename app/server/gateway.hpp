@@ -5,14 +5,15 @@
 #include "actors/link/dialer.hpp"
 #include "actors/peer/handover.hpp"
 #include "actors/port/request_batcher.hpp"
+#include "actors/shards/shard_actor.hpp"
 #include "actors/tls/names.hpp"
 #include "app/admin/reports.hpp"
-#include "app/store/store_statistics.hpp"
+#include "app/node/server_settings.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/server/health_actor.hpp"
-#include "app/server/server_events.hpp"
 #include "app/server/replica_relay.hpp"
-#include "app/node/server_settings.hpp"
+#include "app/server/server_events.hpp"
+#include "app/store/store_statistics.hpp"
 #include "messages/protocol.hpp"
 
 #include <caf/all.hpp>
@@ -26,8 +27,8 @@
 namespace troupe::resp {
 
 struct gateway_options {
-  endpoint listen;       ///< Port 0: any free one.
-  bool insecure = false; ///< Turns protected mode off: other machines need neither password nor certificate.
+  endpoint listen;         ///< Port 0: any free one.
+  bool insecure = false;   ///< Turns protected mode off: other machines need neither password nor certificate.
   std::string unix_socket; ///< A path at which it listens, too, and which it removes at its end. May be empty.
   unsigned unix_socket_mode = 0600;
   tls_mode tls = tls_mode::off;
@@ -60,6 +61,8 @@ struct gateway_options {
   commands::node_start home;
   /// What the node's replica holds, for INFO.
   std::shared_ptr<const commands::store_statistics> replica;
+  sharding::shard_handle shards; ///< Null unless the node is sharded.
+  endpoint cluster_listen;       ///< Where it accepts clients of Redis Cluster. Without a host: nowhere.
 };
 
 /// A connection that was told its last word has had its time to read it.
@@ -75,8 +78,8 @@ struct handshake_due {
 /// Looks whether the peer has had its time to tell its state.
 struct status_due {};
 
-/// The node ends: nobody new is let in, and each connection ends behind the replies to what was read from it. Answered when
-/// all have ended, or within a second.
+/// The node ends: nobody new is let in, and each connection ends behind the replies to what was read from it. Answered
+/// when all have ended, or within a second.
 struct part_from_clients {};
 
 /// Looks whether they have.
@@ -85,18 +88,19 @@ struct parted_due {};
 /// Hears what became of its submissions. An exit message stops it: it hangs up on everybody
 /// and ends.
 using gateway_actor =
-    client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<server_due>,
-                         caf::reacts_to<replica_report>, caf::reacts_to<founding_news>,
-                         caf::reacts_to<handshake_due>, caf::reacts_to<credentials_reloaded>,
-                         caf::reacts_to<members_committed>, caf::reacts_to<level_state>,
-                         caf::reacts_to<leader_changed>, caf::reacts_to<announcements>,
+    client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<server_due>, caf::reacts_to<replica_report>,
+                         caf::reacts_to<founding_news>, caf::reacts_to<handshake_due>,
+                         caf::reacts_to<credentials_reloaded>, caf::reacts_to<members_committed>,
+                         caf::reacts_to<level_state>, caf::reacts_to<leader_changed>, caf::reacts_to<announcements>,
                          caf::reacts_to<parted_due>, caf::reacts_to<status_due>, caf::reacts_to<health_updated>,
-                         caf::reacts_to<report_order>, caf::replies_to<part_from_clients>::with<bool>>;
+                         caf::reacts_to<report_order>, caf::reacts_to<sharding::shard_outcomes>,
+                         caf::reacts_to<sharding::shard_news>, caf::replies_to<part_from_clients>::with<bool>>;
 
 /// An open gateway.
 struct open_gateway {
   gateway_actor gateway;
-  endpoint bound; ///< As asked for, with the port that was bound.
+  endpoint bound;              ///< As asked for, with the port that was bound.
+  endpoint cluster_bound = {}; ///< Likewise.
 };
 
 /// Listens for Redis clients and submits what they ask to `peer`. Says in words why it cannot listen. When `peer` dies,

@@ -2,6 +2,7 @@
 
 #include "app/node/process_memory.hpp"
 #include "app/protocol/integer.hpp"
+#include "app/store/shard_store.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -40,12 +41,14 @@ void server::end_step() {
     limit_input();
   while (clients_.has_evicted() || clients_.has_departures()) {
     clients_.close_evicted();
-    for (auto& [who, actions, entry] : clients_.take_departures()) {
+    for (auto& [who, actions, entry, shards] : clients_.take_departures()) {
       execute_all(actions, who);
-      if (!entry.empty())
+      for (const auto shard : shards)
+        shards_.submit_departure(shard, entry);
+      if (!entry.empty() && !node_.shards)
         group_.submit_departure(who.id, std::move(entry));
     }
-    if (group_.batcher().holds_any())
+    if (holds_operations())
       submit_soon();
   }
   if (have_channels_work()) [[unlikely]] {
@@ -141,6 +144,8 @@ void server::submit() {
   if (have_channels_work() || node_.paused.has_publishers) [[unlikely]]
     serve_channels();
   flush_touched();
+  if (node_.shards && !node_.shards->outbox.empty())
+    out_.add(node_.shards->outbox.take());
   if (node_.has_peer)
     return group_.submit_batches();
   // The commands behind refused ones are refused as well, until nothing is left.
@@ -178,7 +183,7 @@ void server::handle(const event::received& input, client_connection& from) {
     group_.poll_users();
   clients_.receive(from, input);
   flush(from);
-  if (group_.batcher().holds_any())
+  if (holds_operations())
     submit_soon();
 }
 
@@ -197,7 +202,7 @@ void server::handle(event::input_ended, client_connection& from) {
 void server::handle(const event::hung_up& end, client_connection& one) {
   one.core.hang_up();
   clients_.hung_up(one, end.trouble);
-  if (group_.batcher().holds_any())
+  if (holds_operations())
     submit_soon();
 }
 
@@ -207,6 +212,15 @@ void server::handle(const event::dismiss& order, client_connection& one) {
 }
 
 // -- the node and its timers -----------------------------------------------------------------------------------------
+
+void server::handle(event::watch_memory) {
+  if (node_.shards) {
+    shards_.check_memory(clients_.input_bytes());
+    shards_.update_slots();
+  } else {
+    group_.check_memory(clients_.input_bytes());
+  }
+}
 
 void server::handle(event::poll_users) {
   group_.poll_users();
@@ -247,6 +261,8 @@ void server::fire(const timers::timer& due) {
   case timer_kind::departure: return group_.repeat_departure(due.client);
   case timer_kind::users: return group_.poll_users();
   case timer_kind::memory: return group_.check_memory(clients_.input_bytes());
+  case timer_kind::shards: return shards_.submit_due_entries();
+  case timer_kind::shard_memory: return shards_.check_memory(clients_.input_bytes());
   case timer_kind::idle: return sweeps_.close_idle();
   case timer_kind::no_master:
     timers_.set(timer_kind::no_master, node_.now + sentinel::patience);
@@ -394,6 +410,44 @@ void server::handle(const commands::strings_dropped& dropped) {
     timers_.set(timer_kind::release, *due);
 }
 
+// -- the shards ------------------------------------------------------------------------------------------------------
+
+// Outcomes of different groups interleave. So each connection resumes once, behind all of them.
+void server::handle(const sharding::shard_outcomes& outcomes) {
+  std::vector<std::uint64_t> answered;
+  client_connection* last = nullptr;
+  for (std::size_t i = 0; i < outcomes.items.size(); ++i) {
+    const auto& each = outcomes.items[i];
+    node_.shards->outbox.note_outcome(each.content.size());
+    if (shard_client::is_own(each.tag)) {
+      shards_.receive_own_outcome(each);
+      continue;
+    }
+    if (answered.empty() || answered.back() != each.tag.client)
+      last = clients_.touch(answered.emplace_back(each.tag.client));
+    auto answer = outcomes.answers.at(i);
+    for (const auto entry : kv::take_messages(answer))
+      group_.submit_unanswered(entry);
+    if (last != nullptr)
+      last->core.receive_outcome(each, answer);
+  }
+  for (const auto id : answered)
+    if (auto* one = clients_.find(id))
+      one->core.resume();
+  submit();
+}
+
+void server::handle(const sharding::shard_news& news) {
+  shards_.receive(news);
+  for (const auto& notice : news.notices)
+    if (const auto waiter = shard_client::waiter_in(notice))
+      notify(waiter->client, pending_command::waiter_changed{&*waiter});
+  for (const auto shard : news.unsure)
+    for (const auto id : std::set{node_.shards->waiters.at(shard)})
+      notify(id, pending_command::waiter_changed{nullptr});
+  submit();
+}
+
 // -- actions of connections ------------------------------------------------------------------------------------------
 
 void server::execute_all(const client_actions& actions, const client_identity& by) {
@@ -412,6 +466,10 @@ void server::execute(const client_action::change_members& order, const client_id
   out_.add(action::change_members{by.id, order.change});
 }
 
+void server::execute(const client_action::change_shards& order, const client_identity& by) {
+  out_.add(action::change_shards{by.id, order.change});
+}
+
 void server::execute(client_action::raise_level order, const client_identity& by) {
   out_.add(action::raise_level{by.id, order.level});
 }
@@ -423,9 +481,10 @@ void server::execute(client_action::hand_over order, const client_identity&) {
 void server::execute(client_action::apply_settings, const client_identity&) {
   const auto& settings = node_.settings;
   out_.add(action::apply_settings{});
-  if (settings.now().max_memory != node_.memory.most())
-    group_.check_memory(clients_.input_bytes());
-  node_.tracked->limit_keys(static_cast<std::uint64_t>(strict_integer(settings.value_of("tracking-table-max-keys")).value_or(0)));
+  if (node_.shards || settings.now().max_memory != node_.memory.most())
+    handle(event::watch_memory{});
+  node_.tracked->limit_keys(
+      static_cast<std::uint64_t>(strict_integer(settings.value_of("tracking-table-max-keys")).value_or(0)));
   sweeps_.schedule_idle_check();
 }
 

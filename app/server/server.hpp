@@ -8,6 +8,7 @@
 #include "app/server/client_sweeps.hpp"
 #include "app/server/group_client.hpp"
 #include "app/server/server_events.hpp"
+#include "app/server/shard_client.hpp"
 #include "app/server/timers.hpp"
 #include "app/store/replica_events.hpp"
 
@@ -30,6 +31,8 @@ public:
   /// `measures` must outlive the server.
   server(const server_limits& limits, const gauges& measures) : limits_{limits}, gauges_{measures} {
     node_.slice = time_slice{[&measures] { return measures.turn_time(); }};
+    if (limits.is_sharded)
+      node_.shards = std::make_unique<shard_state>(limits.gather.unanswered_bytes);
   }
   server(const server&) = delete;
   server& operator=(const server&) = delete;
@@ -77,7 +80,7 @@ private:
   void handle(const event::dismiss& order, client_connection& one);
 
   // From the node.
-  void handle(event::watch_memory) { group_.check_memory(clients_.input_bytes()); }
+  void handle(event::watch_memory);
   void handle(event::poll_users);
   void handle(event::probe);
   void handle(event::update_clocks) {}
@@ -102,6 +105,12 @@ private:
   void handle(const commands::strings_dropped& dropped);
   void handle(commands::entry_due due) { group_.set_entry_due(due.unix_time); }
 
+  // From the shards.
+  void handle(const sharding::shard_outcomes& outcomes);
+  void handle(const sharding::shard_news& news);
+  void handle(const commands::shard_changed& change) { shards_.receive(change); }
+  void handle(commands::scripts_changed) { node_.shards->scripts.clear(); }
+
   // Publish and subscribe, and Sentinel: see server_channels.cpp.
   void handle(const commands::messages_published& published);
   void handle(const commands::settings_changed& change);
@@ -120,6 +129,7 @@ private:
   // What connections want done.
   void execute(client_action::fetch_status, const client_identity& by);
   void execute(const client_action::change_members& order, const client_identity& by);
+  void execute(const client_action::change_shards& order, const client_identity& by);
   void execute(client_action::raise_level order, const client_identity& by);
   void execute(client_action::hand_over order, const client_identity& by);
   void execute(client_action::apply_settings, const client_identity& by);
@@ -141,6 +151,9 @@ private:
   void take_turns();
   void limit_input();
   void note_push(client_connection& to, std::size_t bytes);
+  [[nodiscard]] bool holds_operations() const {
+    return group_.batcher().holds_any() || (node_.shards && !node_.shards->outbox.empty());
+  }
   void submit();
   void submit_soon();
   void refuse(const operation_run& run, refusal why);
@@ -154,18 +167,19 @@ private:
   server_limits limits_;
   const gauges& gauges_;
   server_output out_;
-  node_state node_{all_commands()};
+  node_state node_{all_commands(limits_.is_sharded)};
   timers timers_;
   client_log log_{node_, out_};
   group_client group_{limits_, gauges_, node_, timers_, out_};
+  shard_client shards_{gauges_, node_, timers_, out_};
   client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
   client_sweeps sweeps_{node_, clients_, timers_};
   instant rate_counted_at_; ///< When calls per second were last counted.
   std::deque<waiting_turn> turns_;
   kv::cluster_settings cluster_settings_; ///< As the replica has reported them.
   bool are_channels_sliced_ = false;      ///< The hub has work left for the next turn.
-  bool is_turn_due_ = false; ///< `server_due::next_turn` is on its way.
-  bool is_submit_due_ = false;          ///< `server_due::submit` is on its way.
+  bool is_turn_due_ = false;              ///< `server_due::next_turn` is on its way.
+  bool is_submit_due_ = false;            ///< `server_due::submit` is on its way.
 };
 
 } // namespace troupe::resp

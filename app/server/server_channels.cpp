@@ -102,6 +102,8 @@ void server::handle(const announcements& others) {
 }
 
 void server::update_master() {
+  if (node_.shards)
+    shards_.update_slots();
   const bool had_master = node_.sentinel.has_master();
   auto feed = std::make_shared<kv::message_feed>();
   for (const auto& each : node_.sentinel.update(node_.members, node_.now))

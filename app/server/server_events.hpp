@@ -4,6 +4,8 @@
 
 #include "actors/members/tickets.hpp"
 #include "actors/port/request_batcher.hpp"
+#include "actors/shards/routed.hpp"
+#include "actors/shards/shard_view.hpp"
 #include "app/node/client_state.hpp"
 #include "app/protocol/limits.hpp"
 #include "messages/feature_level.hpp"
@@ -26,6 +28,7 @@ struct server_limits {
   duration batch_wait{};
   /// A connection stays open behind its last reply: closing it on unread bytes would reset it, and lose that reply.
   bool lingers = true;
+  bool is_sharded = false;
 };
 
 /// A timer that the server has asked for.
@@ -140,6 +143,11 @@ struct raise_level {
   std::uint64_t client;
   feature_level level;
 };
+/// `event::members_changed` is to follow. Its ticket is the new configuration's number.
+struct change_shards {
+  std::uint64_t client;
+  shard_change change;
+};
 struct apply_settings {}; ///< CONFIG SET has changed something.
 struct log {
   /// `audit` is written at every level that CONFIG SET can choose.
@@ -150,10 +158,12 @@ struct log {
 } // namespace action
 
 struct server_output {
-  /// To be executed in this order. A submission goes to the peer.
-  std::vector<std::variant<action::write, request_batcher::submission, action::set_timer, action::read,
-                           action::last_reply, action::end_output, action::close, action::ask_state, action::hand_over,
-                           action::change_members, action::raise_level, action::apply_settings, action::log>>
+  /// To be executed in this order. A submission goes to the peer, and all of `sharding` to the shard actor.
+  std::vector<
+      std::variant<action::write, request_batcher::submission, action::set_timer, action::read, action::last_reply,
+                   action::end_output, action::close, action::ask_state, action::hand_over, action::change_members,
+                   action::raise_level, action::apply_settings, action::log, action::change_shards,
+                   sharding::shard_batch, sharding::shard_notice, sharding::room_changed>>
       actions;
   std::vector<char> bytes;
 

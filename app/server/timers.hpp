@@ -24,6 +24,8 @@ enum class timer_kind : std::uint8_t {
   no_master,     ///< The node has had no leader for `sentinel::patience`.
   subscriptions, ///< The node's entry of subscriptions is repeated, or its lease renewed.
   memory,        ///< The memory in use is measured.
+  shards,        ///< A shard that this node leads may need an entry.
+  shard_memory,  ///< Likewise `memory`, on a sharded node.
   idle,          ///< Idle clients are closed.
   pause,         ///< CLIENT PAUSE may be over.
 };

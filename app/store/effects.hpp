@@ -16,6 +16,7 @@
 
 #include "app/commands/call.hpp"
 #include "app/store/execute.hpp"
+#include "app/store/shard_scripts.hpp"
 #include "app/users/user_table.hpp"
 #include "troupe/state_machine.hpp"
 
@@ -89,7 +90,8 @@ struct script_request {
   evaluation_limits limits;
   effect_log effects;
   std::uint64_t draws = 0;
-  std::optional<instant> deadline = {}; ///< The engine sets it at the first script.
+  std::optional<instant> deadline = {};        ///< The engine sets it at the first script.
+  const script_attachment* attached = nullptr; ///< In a shard, this stands for the store's scripts and users.
 };
 
 /// Runs Lua at the leader. app/scripts has the one that the program uses.

@@ -71,7 +71,8 @@ void open_backups::begin(std::uint64_t name, kv::databases& all, const users::us
                                "ERR " + std::to_string(most)
                                    + " backups are being read already; each is dropped when nobody has read it for "
                                      "a minute, or by TROUPE BACKUP END");
-  const auto& made = *(open_[name] = std::unique_ptr<backup>{new backup{rdb_writer{all, users}, 0, {}, now, {}}});
+  auto writer = all.context().is_shard ? rdb_writer::of_shard(all) : rdb_writer{all, users};
+  const auto& made = *(open_[name] = std::make_unique<backup>(backup{std::move(writer), 0, {}, now, {}}));
   reply::append_array(out, 3);
   reply::append_bulk(out, text_of_backup(name));
   reply::append_integer(out, static_cast<std::int64_t>(made.writer.keys()));

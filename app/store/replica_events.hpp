@@ -52,8 +52,18 @@ struct messages_published {
   std::shared_ptr<const kv::message_feed> feed;
 };
 
+/// Only group 0 of a sharded cluster reports it.
+struct scripts_changed {};
+
+/// A shard's store reports this in place of all other events but `strings_dropped`.
+struct shard_changed {
+  std::uint16_t shard = 0;
+  std::vector<waiter_id> waiters = {};
+  std::int64_t due = 0; ///< See `entry_due`. 0: no news.
+};
+
 using replica_event = std::variant<users_changed, state_replaced, keys_changed, waiters_changed, strings_dropped,
-                                   entry_due, settings_changed, messages_published>;
+                                   entry_due, settings_changed, messages_published, scripts_changed, shard_changed>;
 /// The events of the entries that were applied together, in the order of `replica_event`.
 using replica_events = std::vector<replica_event>;
 

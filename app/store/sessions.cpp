@@ -3,6 +3,7 @@
 #include "app/commands/call.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/sequence.hpp"
+#include "app/protocol/slots.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/waiting_calls.hpp"
@@ -164,7 +165,8 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   }
   if (const auto error = known ? std::string{} : why_not_begun(end_of_session(key), all.clock().now); !error.empty())
     return refuse(error);
-  if (all.shared().is_full && (wrapped->takes_memory() || bytes_ >= reserve_bytes))
+  const auto reserve = all.context().is_shard ? reserve_bytes / shard_count : reserve_bytes;
+  if (all.shared().is_full && (wrapped->takes_memory() || bytes_ >= reserve))
     return refuse(std::string{out_of_memory} + " The command has not run; retry it unchanged later");
   const auto before = out.size();
   wrapped->execute(all, out);

@@ -37,6 +37,7 @@ bool store::begin_entries() {
   all_.shared().has_changed_whole = false;
   all_.context().dropped = listeners_.notify ? &dropped_ : nullptr;
   all_.context().feed = listeners_.notify ? &feed_ : nullptr;
+  all_.context().is_shard = listeners_.role == store_listeners::shard;
   return notes_changes;
 }
 
@@ -53,7 +54,7 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
   std::size_t applied = 0;
   const auto notes_changes = begin_entries();
   while (applied < commands.size() && !answers.is_full()) {
-    if (applied % trie_prefetch::most_keys == 0)
+    if (applied % trie_prefetch::most_keys == 0 && applied + 1 < commands.size()) // One lookup overlaps with none.
       prefetch(commands.subspan(applied));
     const auto& next = commands[applied++];
     begin_entry(next);
@@ -204,6 +205,9 @@ void store::report_events(bool is_new_state) {
     events.emplace_back(commands::settings_changed{channels.settings()});
   if (!feed_.items.empty())
     events.emplace_back(commands::messages_published{std::make_shared<const message_feed>(std::exchange(feed_, {}))});
+  if (listeners_.role == store_listeners::root
+      && std::exchange(reported_scripts_, all_.scripts().state_hash()) != all_.scripts().state_hash())
+    events.emplace_back(commands::scripts_changed{});
   if (!events.empty())
     listeners_.notify(events);
 }
@@ -262,10 +266,16 @@ bool store::execute(opcode code, command_reader& arguments, bool is_entry, std::
       return users::carry_out(state_.users, code, arguments.rest(), out);
     out += users::all_confirmed;
     return true;
+  case opcode::script_code:
+    if (listeners_.role != store_listeners::root)
+      return false;
+    commands::find_script_code(all_.scripts(), arguments.next().value_or(""), out);
+    return true;
   case opcode::backup:
     if (is_entry)
       return false;
     all_.begin_query(0);
+    all_.context().is_shard = listeners_.role == store_listeners::shard;
     return backups_.answer(arguments.rest(), all_, *state_.users, out);
   default:
     return is_new_form(code) ? is_entry && change(code, arguments, out)

@@ -2,6 +2,8 @@
 /// The state machine of the `troupe` program.
 #pragma once
 
+#include "app/kv/command.hpp"
+#include "app/kv/databases.hpp"
 #include "app/store/effects.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/open_backups.hpp"
@@ -10,8 +12,6 @@
 #include "app/store/store_statistics.hpp"
 #include "app/store/uploads.hpp"
 #include "app/store/waiting.hpp"
-#include "app/kv/command.hpp"
-#include "app/kv/databases.hpp"
 #include "app/users/confirmations.hpp"
 #include "app/users/user_table.hpp"
 #include "troupe/state_machine.hpp"
@@ -51,6 +51,8 @@ struct store_listeners {
   bool shares_values = false;
   /// Runs scripts while this node leads. Without it they are refused.
   std::shared_ptr<commands::script_engine> scripts = {};
+  /// What the store is to a sharded cluster.
+  enum role_kind : std::uint8_t { whole, root, shard } role = whole;
 };
 
 /// The databases that clients see. Takes the commands of command.hpp, answers with the bytes of replies that Redis 7.0
@@ -93,6 +95,9 @@ public:
   [[nodiscard]] std::unique_ptr<state_machine> fork() override;
   [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override;
 
+  /// For the same thread as `apply`.
+  [[nodiscard]] store_state& state() { return state_; }
+
   /// The last entry that was applied; 0: none.
   [[nodiscard]] std::uint64_t last_index() const { return all_.clock().index; }
 
@@ -112,7 +117,8 @@ private:
   bool watch(command_reader& arguments, bool is_entry, std::string& out);
   bool reload(command_reader& arguments, bool is_entry, std::string& out);
 
-  /// Before the first entry that release 0.1 does not know: old snapshots do not tell what was changed when, so no replica may know it then.
+  /// Before the first entry that release 0.1 does not know: old snapshots do not tell what was changed when, so no
+  /// replica may know it then.
   void forget_old_changes();
 
   void report_events(bool is_new_state);
@@ -125,10 +131,11 @@ private:
   databases& all_ = state_.all;
   store_listeners listeners_;
   std::int64_t reported_due_ = 0;
-  std::uint64_t reported_users_ = 0;  ///< Their version.
-  commands::key_changes changes_; ///< Not reported yet.
-  dropped_strings dropped_;       ///< Not reported yet.
-  message_feed feed_;             ///< Not reported yet.
+  std::uint64_t reported_users_ = 0;   ///< Their version.
+  std::uint64_t reported_scripts_ = 0; ///< Their hash.
+  commands::key_changes changes_;      ///< Not reported yet.
+  dropped_strings dropped_;            ///< Not reported yet.
+  message_feed feed_;                  ///< Not reported yet.
   commands::open_backups backups_;
   users::confirmations confirmations_;
   bool is_fork_ = false;

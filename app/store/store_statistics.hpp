@@ -26,12 +26,16 @@ class store_statistics {
 public:
   store_statistics() { use_limits({}); }
 
-  [[nodiscard]] std::uint64_t keys(unsigned database) const { return keys_[database].load(std::memory_order_relaxed); }
+  [[nodiscard]] std::uint64_t keys(unsigned database) const {
+    return keys_[database].load(std::memory_order_relaxed) + in_shards(shard_keys + database);
+  }
   /// Keys with a deadline.
   [[nodiscard]] std::uint64_t expiring(unsigned database) const {
-    return expiring_[database].load(std::memory_order_relaxed);
+    return expiring_[database].load(std::memory_order_relaxed) + in_shards(shard_expiring + database);
   }
-  [[nodiscard]] std::uint64_t expired_keys() const { return expired_keys_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::uint64_t expired_keys() const {
+    return expired_keys_.load(std::memory_order_relaxed) + in_shards(shard_expired);
+  }
   /// Keys written to, as `rdb_changes_since_last_save` counts them.
   [[nodiscard]] std::uint64_t changes() const { return changes_.load(std::memory_order_relaxed); }
 
@@ -46,9 +50,13 @@ public:
   /// Whether the log holds entries that release 0.1 cannot read.
   [[nodiscard]] bool has_new_forms() const { return has_new_forms_.load(std::memory_order_relaxed); }
   /// The memory of large values that are under way (uploads.hpp).
-  [[nodiscard]] std::uint64_t upload_bytes() const { return upload_bytes_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::uint64_t upload_bytes() const {
+    return upload_bytes_.load(std::memory_order_relaxed) + in_shards(shard_uploads);
+  }
   /// An estimate of the memory for client sessions (sessions.hpp).
-  [[nodiscard]] std::uint64_t session_bytes() const { return session_bytes_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::uint64_t session_bytes() const {
+    return session_bytes_.load(std::memory_order_relaxed) + in_shards(shard_sessions);
+  }
 
   /// The last entry that is applied, or an earlier one: whatever is read from now on sees it.
   [[nodiscard]] std::uint64_t applied() const { return applied_.load(std::memory_order_relaxed); }
@@ -95,6 +103,18 @@ public:
     return script_began_.exchange(no_script, std::memory_order_relaxed) == killed_script;
   }
 
+  /// The sums over a node's shards. The first two have one value for each database.
+  enum shard_sum : unsigned {
+    shard_keys = 0,
+    shard_expiring = kv::databases::count,
+    shard_expired = 2 * kv::databases::count,
+    shard_uploads,
+    shard_sessions,
+    shard_sums,
+  };
+  /// Any shard's thread may add. A negative `delta` wraps around.
+  void add_to_shards(unsigned sum, std::uint64_t delta) { shards_[sum].fetch_add(delta, std::memory_order_relaxed); }
+
   void note(const kv::databases& all, std::uint64_t upload_bytes, std::uint64_t session_bytes) {
     session_bytes_.store(session_bytes, std::memory_order_relaxed);
     has_new_forms_.store(all.has_new_forms(), std::memory_order_relaxed);
@@ -117,6 +137,8 @@ public:
   }
 
 private:
+  [[nodiscard]] std::uint64_t in_shards(unsigned sum) const { return shards_[sum].load(std::memory_order_relaxed); }
+
   static constexpr instant no_script = instant::max();
   static constexpr instant killed_script = instant::min();
 
@@ -132,6 +154,7 @@ private:
   std::atomic<std::uint64_t> session_bytes_{0};
   std::array<std::atomic<std::uint64_t>, 4> scripts_{};
   std::atomic<std::uint64_t> applied_{0};
+  std::array<std::atomic<std::uint64_t>, shard_sums> shards_{};
   mutable std::atomic<bool> are_wanted_{false};
   mutable std::atomic<instant> script_began_{no_script};
   mutable std::array<std::atomic<std::uint64_t>, 5> limits_;

@@ -34,6 +34,9 @@ namespace troupe {
 namespace typed_parts {
 struct typed_interface;
 }
+namespace sharding {
+struct setup;
+}
 
 /// Why a running node must end.
 struct node_end {
@@ -184,6 +187,8 @@ protected:
   /// For `replicated`: the port also takes the typed requests of `typed`, which must outlive the node.
   node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine,
        const typed_parts::typed_interface& typed);
+  /// For `sharded_node`.
+  node(node_config config, std::shared_ptr<state_machine> machine, const sharding::setup& shards);
 
 private:
   std::unique_ptr<inside> inside_;

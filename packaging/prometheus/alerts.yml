@@ -17,6 +17,13 @@ groups:
         annotations:
           summary: No node of {{ $labels.job }} knows a leader, so the cluster serves nothing.
           description: Run troupe status at any node. It names the members that are missing for a quorum.
+      - alert: TroupeGroupHasNoLeader
+        expr: max by (job, group) (troupe_group_has_leader) == 0 and max by (job, group) (troupe_group_shards) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: Group {{ $labels.group }} of {{ $labels.job }} has no leader, so its shards do not serve.
+          description: Run troupe status at any node. It names the group's members.
       - alert: TroupeLinkIsDown
         expr: troupe_link_up == 0
         for: 2m

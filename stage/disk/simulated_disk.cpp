@@ -282,6 +282,12 @@ void simulated_disk::rename(const std::string& from, const std::string& to) {
 
 void simulated_disk::remove(const std::string& path) {
   about_to(operation::remove, path);
+  if (path.ends_with('/')) {
+    if (std::ranges::any_of(live_, [&](const auto& each) { return each.first.starts_with(path); }))
+      throw io_error{"remove", path, ENOTEMPTY};
+    directories_.erase(path.substr(0, path.size() - 1));
+    return;
+  }
   static_cast<void>(find("remove", path));
   live_.erase(path);
 }

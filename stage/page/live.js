@@ -86,6 +86,7 @@ class LiveView {
     this.showNodes(status);
     this.logs.show(status.cluster.map(row => ({...row, start: row.log_start, isGone: !row.reachable})));
     this.showMembers(status.cluster);
+    this.showGroups(status.shards);
     this.showPlots(now);
     if (previous) this.launchDots(previous, now);
   }
@@ -153,6 +154,27 @@ class LiveView {
       element('tbody', '', ...rows.map(row => element('tr', '', element('th', '', row.id),
                                                       ...Object.values(columns).map(read => element('td', '', read(row)))))),
     ]);
+  }
+
+  /// `shards` is undefined unless the cluster is sharded.
+  showGroups(shards) {
+    $('groups').hidden = !shards;
+    if (!shards) return;
+    const columns = {
+      nodes: group => group.members.join(', '),
+      leader: group => group.leader ?? 'none',
+      shards: group => group.shards,
+      wanted: group => group.wanted,
+      which: group => group.ranges || (group.joined ? '\u2013' : 'replaced'),
+    };
+    refresh($('group-table'), [
+      element('thead', '', element('tr', '', ...['group', ...Object.keys(columns)].map(name => element('th', '', name)))),
+      element('tbody', '', ...shards.groups.map(group => element('tr', '', element('th', '', group.id),
+                                                                 ...Object.values(columns).map(read => element('td', '', read(group)))))),
+    ]);
+    const moves = shards.moves.map(({shard, from, to}) => `shard ${shard}: group ${from} \u2192 ${to}`).join('; ');
+    refresh($('moves'), [new Text((shards.to_move ? `${shards.to_move} shards left to move. ${moves}` : 'No shard is moving.')
+                                  + ' The logs and messages above are those of group 0, which holds the shard map.')]);
   }
 
   showPlots(now) {

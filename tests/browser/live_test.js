@@ -104,3 +104,14 @@ test('The page works behind a password, and names from outside stay text', async
   await page.route('**/status', route => route.fulfill({status: 503, body: HOSTILE}));
   await staysText('#silent');
 });
+
+test('The page of a sharded cluster shows its groups, and names one without a leader', async t => {
+  const cluster = await Cluster.start(t, undefined, ['--sharded', '--segment-size', '2MiB']);
+  const page = await openPage(t, cluster.url(1), {reducedMotion: 'reduce'});
+  await shows(page, '#group-table', /2\s+2, 3, 1\s+2\s+85\s+85\s+86-170/);
+  await cluster.troupe('shard', 'move', '0', '2');
+  await shows(page, '#group-table', /86\s+86\s+0,86-170/);
+  await checkSizes(page, 'sharded');
+  await Promise.all([cluster.nodes[2].kill(), cluster.nodes[3].kill()]);
+  await shows(page, '#problems', /group 2 has no leader/);
+});

@@ -33,8 +33,9 @@ function startProgram(t, program, flags, options) {
 
 class Cluster {
   /// Returns a founded cluster that node 1 leads. The others dial node 3 through a relay.
-  static async start(t, password) {
+  static async start(t, password, flags = []) {
     const cluster = new Cluster(t, await freePorts(6400, 10), password);
+    cluster.flags = flags;
     await cluster.openRelay();
     for (const id of IDS) {
       cluster.setClock(id, '+0');
@@ -58,6 +59,7 @@ class Cluster {
     this.nodes[id] = startProgram(this.t, troupe, [
       'node', '--id', id, '--peers', peers.join(), '--listen', this.address('peer', id), '--client', this.address('client', id),
       '--http', this.address('http', id), '--data', path.join(this.directory, 'node-' + id), '--election-timeout', '2s..3s',
+      ...this.flags,
     ], {env: {
       ...this.environment, LD_PRELOAD: diskShim + ' /usr/$LIB/faketime/libfaketimeMT.so.1',
       DISK_FAULTS: path.join(this.directory, 'disk-' + id), FAKETIME_TIMESTAMP_FILE: path.join(this.directory, 'clock-' + id),

@@ -5,6 +5,8 @@ add_executable(replicated_counter ${examples}/replicated_counter/counter.cpp)
 add_executable(lock_server ${examples}/locks/lock_server.cpp)
 add_executable(lock_client ${examples}/locks/lock_client.cpp)
 add_executable(sql_node ${examples}/sqlite/main.cpp ${examples}/sqlite/database.cpp ${examples}/sqlite/sql_machine.cpp)
+add_executable(bank_branches ${examples}/bank/bank.cpp ${examples}/bank/branches.cpp)
+target_link_libraries(bank_branches PRIVATE troupe_actors)
 target_link_libraries(replicated_counter PRIVATE troupe_actors)
 target_link_libraries(lock_server PRIVATE troupe_actors CAF::io)
 target_link_libraries(lock_client PRIVATE CAF::io)
@@ -18,6 +20,6 @@ add_executable(examples_tests $<TARGET_OBJECTS:troupe_tests_main> examples_test.
 target_link_libraries(examples_tests PRIVATE doctest::doctest troupe_messages SQLite::SQLite3)
 target_compile_definitions(examples_tests PRIVATE TROUPE_EXAMPLES="$<TARGET_FILE_DIR:sql_node>"
                                                   TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
-add_dependencies(examples_tests replicated_counter lock_server lock_client sql_node disk_shim)
+add_dependencies(examples_tests replicated_counter lock_server lock_client sql_node bank_branches disk_shim)
 doctest_discover_tests(examples_tests PROPERTIES TIMEOUT 900 LABELS examples
                        SKIP_REGULAR_EXPRESSION "skipped: this test needs")

@@ -266,4 +266,28 @@ TEST_CASE_FIXTURE(three_processes, "Bad or nondeterministic SQL fails alone, and
   CHECK(other.stored_checkpoint().value().node_state.size() == 3);
 }
 
+TEST_CASE("bank_branches: a branch keeps its accounts through a move, and through kill -9 of all nodes") {
+  three_processes bank;
+  const auto start_all = [&] {
+    for (std::size_t i = 0; i < 3; ++i)
+      bank.start(i, {programs + "bank_branches"});
+  };
+  const auto comes_to = [&](std::size_t i, const std::string& line, const std::string& reply) {
+    return comes_true([&] { return bank.nodes.at(i)->ask(line) == reply; });
+  };
+  start_all();
+  REQUIRE(comes_to(0, "7 coins ann", "nothing"));
+  REQUIRE(bank.nodes[0]->ask("7 open ann 100") == "ok");
+  REQUIRE(bank.nodes[1]->ask("7 open bob 5") == "ok");
+  REQUIRE(comes_to(1, "7 where", "2"));
+  CHECK(bank.nodes[1]->ask("7 to 9").starts_with("there is no group 9"));
+  REQUIRE(bank.nodes[1]->ask("7 to 3") == "ok");
+  REQUIRE(bank.nodes[2]->ask("7 move ann bob 30") == "ok");
+  REQUIRE(comes_to(0, "7 where", "3"));
+  start_all();
+  CHECK(comes_to(2, "7 coins bob", "35"));
+  CHECK(comes_to(0, "7 coins *", "105"));
+  CHECK(comes_to(1, "8 coins bob", "nothing"));
+}
+
 } // namespace troupe::examples

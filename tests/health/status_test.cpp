@@ -169,6 +169,26 @@ TEST_CASE("Status and the logs name a slow disk") {
   three.stops_showing(three.leader, words);
 }
 
+TEST_CASE("Status names the slow and the full disks of a sharded cluster, though group 0 writes nothing") {
+  const scratch_directory controls;
+  const disk_faults disks{controls.path()};
+  watched_cluster three{disks.program(), {"--sharded"}};
+  REQUIRE(run_to_end({"status", "--wait", "--at", to_string(three.doors().front()), "--timeout", "120s"}).end.code
+          == 0);
+  const auto write = [&] { three.call(three.leader, {"SET", "a", "1"}, 1s); };
+  disks.slow_down(three.follower, 300ms);
+  three.shows(three.third, "the disk of node " + id_of(three.follower) + " is slow", write);
+  disks.mend(three.follower);
+  disks.fill(three.follower);
+  disks.fill(three.third);
+  for (const auto id : {three.follower, three.third})
+    three.shows(three.leader, "problem   the disk of node " + id_of(id) + " is full", write);
+  disks.mend(three.follower);
+  disks.mend(three.third);
+  three.stops_showing(three.leader, "full");
+  CHECK(three.get(three.third, "key") == "value");
+}
+
 TEST_CASE("Status and the logs name a sync that does not finish") {
   const scratch_directory controls;
   const disk_faults disks{controls.path()};

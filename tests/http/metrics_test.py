@@ -15,7 +15,7 @@ MANUAL = TOP / "docs/monitoring.md"
 
 
 def promtool(*words, text=None):
-    done = subprocess.run(["promtool", *words], input=text, capture_output=True, text=True, timeout=PATIENCE)
+    done = subprocess.run(["promtool", *words], input=text, capture_output=True, text=True, timeout=8 * PATIENCE)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -28,6 +28,8 @@ def slow_histogram(name):
 FIRING = {
     "TroupeNodeIsDown": {'up{job="troupe-eu"}': "0x200"},
     "TroupeHasNoLeader": {"troupe_raft_has_leader": "0x200"},
+    "TroupeGroupHasNoLeader": {'troupe_group_has_leader{group="2"}': "0x200",
+                               'troupe_group_shards{group="2"}': "9x200"},
     "TroupeLinkIsDown": {"troupe_link_up": "0x200"},
     "TroupeLeaderChangesOften": {"troupe_raft_leader_changes_total": "0+1x200"},
     "TroupeFollowerLags": {"troupe_raft_follower_lag_entries": "200000x200"},
@@ -88,6 +90,17 @@ class Metrics(NodesTest):
                             ("last_backup_timestamp_seconds", "last_backup_time")]:
             self.assertGreater(float(info[field]), 0, field)
             self.assertEqual(after["troupe_" + name], float(info[field]), name)
+
+    def test_a_sharded_cluster_shows_its_groups_and_their_moves(self):
+        nodes = self.cluster(3, "--sharded")
+        troupe("shard", "move", "0", "2", "--at", f"127.0.0.1:{nodes[0].client_port}")
+        promtool("check", "metrics", text=nodes[0].expect("/metrics", 200).text)
+        metrics = nodes[0].metrics()
+        self.assertEqual([metrics[f'troupe_group_shards{{group="{group}"}}'] for group in (1, 2, 3)], [85, 86, 85])
+        self.assertEqual((metrics["troupe_shards_held"], metrics["troupe_shards_to_move"]), (256, 0))
+        nodes[1].kill()
+        nodes[2].kill()
+        eventually(lambda: self.assertEqual(nodes[0].metrics()['troupe_group_has_leader{group="1"}'], 0))
 
     def test_the_manual_lists_every_metric_and_alert_and_the_rules_use_no_other_metric(self):
         node, = self.cluster(1)

@@ -7,6 +7,7 @@
 #include "app/cli/sim/script_workload.hpp"
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
+#include "stage/shards/sharded_play.hpp"
 #include "stage/simulation.hpp"
 #include "tests/library/leases.hpp"
 #include "tests/mutants/ended_session.hpp"
@@ -105,6 +106,11 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = play_ended_sessions(seed);
     return result;
   }
+  if (meant >= mutant::H1 && meant <= mutant::H10) {
+    run_result result;
+    result.violation = play_sharded(seed).violation;
+    return result;
+  }
   if (meant >= mutant::G1 && meant <= mutant::G8)
     return library::play_leases(seed);
   if (needs_scripts(meant))
@@ -127,7 +133,7 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     auto result = play_with(awake, seed);
     for (const auto& row : all_mutants()) // The scenarios, too, must pass without their bugs.
       if (awake == mutant::none && !result.violation
-          && (row.what == mutant::C4 || row.what == mutant::V1 || row.what == mutant::G1
+          && (row.what == mutant::C4 || row.what == mutant::V1 || row.what == mutant::G1 || row.what == mutant::H1
               || !scenario_for(row.what).empty()))
         result = play_with(row.what, seed);
     if (result.violation) {

@@ -76,6 +76,8 @@ struct made_up_world {
     return {"4", "5", "6"};
   if (of.name == "action" && of.value_name.starts_with("list")) // Of `troupe member`.
     return {"list", "add", "remove"};
+  if (of.name == "action" && of.value_name.starts_with("status")) // Of `troupe shard`.
+    return {"status", "rebalance", "status"};
   if (of.name == "action" && of.value_name == "finish") // Of `troupe upgrade`.
     return {"finish", "finish", "finish"};
   if (auto found = special.find(of.name); found != special.end())

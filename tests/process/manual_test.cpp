@@ -98,6 +98,13 @@ TEST_CASE("The manual lists every field of INFO and of troupe status, and no oth
     return fields.info.contains("raft_follower0") && fields.info.contains("db0") && fields.status.contains("age_ms");
   }));
 
+  real_cluster sharded{3, {"--sharded"}};
+  sharded.start_all();
+  REQUIRE(comes_true([&] {
+    fields.add(sharded, peer_id{1});
+    return fields.info.contains("shards") && fields.status.contains("shards");
+  }));
+
   // The manual teaches only the new names of these.
   fields.info.erase("raft_has_say");
   fields.status.erase("has_say");

@@ -13,9 +13,11 @@ namespace troupe {
 /// Writes and reads through one node, one command after the other, and keeps what was no answer.
 class steady_client {
 public:
-  explicit steady_client(const endpoint& at)
-      : client_{resp_client::connect(at, std::chrono::seconds{5})}, thread_{
-                                                                        [this, key = to_string(at)] { work(key); }} {}
+  /// Its first key is the node's address. With more `keys`, it takes them in turn.
+  explicit steady_client(const endpoint& at, int keys = 1)
+      : client_{resp_client::connect(at, std::chrono::seconds{5})}, thread_{[this, keys, name = to_string(at)] {
+          work(name, keys);
+        }} {}
 
   steady_client(const steady_client&) = delete;
   steady_client& operator=(const steady_client&) = delete;
@@ -31,8 +33,9 @@ public:
   [[nodiscard]] int written() const { return written_; }
 
 private:
-  void work(const std::string& key) {
+  void work(const std::string& name, int keys) {
     for (int i = 1; !is_over_; ++i) {
+      const auto key = i % keys == 0 ? name : name + '/' + std::to_string(i % keys);
       const auto value = std::to_string(i);
       const auto answers = client_.call_all({{"SET", key, value}, {"GET", key}}, testing::longest_wait);
       if (!answers[0].is_ok() || answers[1].text != value)

@@ -1,14 +1,17 @@
 // A mail service that queues its work with BullMQ (npm: bullmq). It sends until SIGTERM; every mail must go out once.
 //
-//   node bullmq.js PORT
+//   node bullmq.js PORT [cluster]
 "use strict";
 
 const assert = require("node:assert/strict");
 const { setTimeout: pause } = require("node:timers/promises");
 const { FlowProducer, Queue, QueueEvents, Worker } = require("bullmq");
+const { Cluster } = require("ioredis");
 
-async function main([port]) {
-  const options = { connection: { host: "127.0.0.1", port: Number(port) } };
+async function main([port, mode]) {
+  const address = { host: "127.0.0.1", port: Number(port) };
+  const cluster = mode === "cluster" ? new Cluster([address], { slotsRefreshTimeout: 60000 }) : null;
+  const options = cluster ? { connection: cluster, prefix: "{bull}" } : { connection: address };
   const sent = new Map();
   const deliver = async (job) => {
     if (job.name === "bounces" && job.attemptsMade === 0) throw new Error("try again");
@@ -43,6 +46,7 @@ async function main([port]) {
   for (let number = 0; number < mails; number++) assert.equal(sent.get(number), 1, `mail ${number}`);
   assert.deepEqual(await queue.getJobCounts("completed", "failed"), { completed: (mails / 7) * 6, failed: 0 });
   for (const each of parts) await each.close();
+  cluster?.disconnect();
   console.log(`${mails} mails sent`);
 }
 

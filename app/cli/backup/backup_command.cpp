@@ -1,11 +1,13 @@
 #include "app/cli/backup/backup_command.hpp"
 
 #include "app/cli/backup/backup_file.hpp"
+#include "app/cli/backup/joined_rdb.hpp"
 #include "app/cli/backup/patient_client.hpp"
 #include "app/cli/backup/retention.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/commands/rdb/dump_bytes.hpp"
+#include "app/protocol/slots.hpp"
 
 #include <chrono>
 #include <iostream>
@@ -35,27 +37,15 @@ public:
   exit_code play() {
     if (!file_.trouble().empty())
       return refuse(exit_code::failed, file_.trouble());
-    for (int beginning = 1;; ++beginning) {
-      const auto code = copy();
-      if (code != exit_code::ok)
-        return code;
-      if (is_whole_)
-        break;
-      if (!file_.rewind())
-        return refuse(exit_code::failed,
-                      "the leader has changed meanwhile, and stdout cannot be begun anew: the copy is "
-                      "not whole; run it again");
-      if (beginning == most_beginnings)
-        return refuse(exit_code::no_leader,
-                      to_string(settings_.at) + ": the leader has changed " + std::to_string(most_beginnings)
-                          + " times during the backup; run it again when the cluster is calm");
-    }
+    if (const auto code = copy_cluster(); code != exit_code::ok)
+      return code;
     if (!file_.finish())
       return refuse(exit_code::failed, file_.trouble());
     progress_.clear();
     (file_.is_stdout() ? std::cerr : std::cout)
-        << "backup of " << keys_ << (keys_ == 1 ? " key" : " keys") << " as of entry " << index_ << ": "
-        << (file_.is_stdout() ? "stdout" : in_plain(path_, 400)) << ", " << size_in_words(bytes_) << std::endl;
+        << "backup of " << keys_ << (keys_ == 1 ? " key" : " keys")
+        << (is_sharded_ ? " in " + std::to_string(shard_count) + " shards" : " as of entry " + std::to_string(index_))
+        << ": " << (file_.is_stdout() ? "stdout" : in_plain(path_, 400)) << ", " << size_in_words(bytes_) << std::endl;
     if (settings_.keep > 0 && !file_.is_name_durable())
       return refuse(exit_code::failed,
                     in_plain(settings_.file)
@@ -104,15 +94,56 @@ private:
                   to_string(settings_.at) + ": " + server_error(why.text));
   }
 
+  exit_code copy_cluster() {
+    const auto code = copy_whole({"TROUPE", "BACKUP", "BEGIN"});
+    if (!is_sharded_)
+      return code;
+    // A shard waits in memory until it is whole, so that it can begin anew by itself.
+    joined_rdb joined{file_};
+    for (int shard = -1; shard < shard_count; ++shard) {
+      if (const auto part = copy_whole({"TROUPE", "BACKUP", "BEGIN", shard < 0 ? "ROOT" : std::to_string(shard)});
+          part != exit_code::ok)
+        return part;
+      if (!joined.add(shard_bytes_))
+        return refuse(exit_code::failed, file_.trouble());
+      earlier_keys_ = keys_;
+      earlier_bytes_ = joined.bytes();
+    }
+    const bool is_written = joined.end();
+    bytes_ = joined.bytes();
+    return is_written ? exit_code::ok : refuse(exit_code::failed, file_.trouble());
+  }
+
+  /// Begins anew if the leader changes. Returns at once if it finds that the cluster is sharded.
+  exit_code copy_whole(const std::vector<std::string>& begin) {
+    for (int beginning = 1;; ++beginning) {
+      const auto begun = client_.ask(begin);
+      if (!is_sharded_ && begun.is_error("SHARDED")) {
+        is_sharded_ = true;
+        return exit_code::ok;
+      }
+      if (const auto code = copy(begun); code != exit_code::ok || std::exchange(is_whole_, false))
+        return code;
+      if (!is_sharded_ && !file_.rewind())
+        return refuse(exit_code::failed,
+                      "the leader has changed meanwhile, and stdout cannot be begun anew: the copy is "
+                      "not whole; run it again");
+      if (beginning == most_beginnings)
+        return refuse(exit_code::no_leader,
+                      to_string(settings_.at) + ": the leader has changed " + std::to_string(most_beginnings)
+                          + " times during the backup; run it again when the cluster is calm");
+    }
+  }
+
   /// Reads all pieces, unless the backup is gone: then `is_whole_` stays false.
-  exit_code copy() {
-    const auto begun = client_.ask({"TROUPE", "BACKUP", "BEGIN"});
+  exit_code copy(const resp_reply& begun) {
     if (begun.what != resp_reply::kind::array || begun.elements.size() != 3)
       return refuse(begun);
     const auto name = begun.elements[0].text;
-    keys_ = begun.elements[1].number;
+    keys_ = earlier_keys_ + begun.elements[1].number;
     index_ = begun.elements[2].number;
-    bytes_ = 0;
+    bytes_ = earlier_bytes_;
+    shard_bytes_.clear();
     std::uint64_t checksum = 0;
     std::string held; // The last bytes say what the checksum of all others is.
     for (std::uint64_t number = 1;; ++number) {
@@ -127,7 +158,9 @@ private:
       const auto summed = held.size() - std::min(held.size(), checksum_bytes);
       checksum = commands::dump::checksum(std::string_view{held}.substr(0, summed), checksum);
       held.erase(0, summed);
-      if (!file_.write(piece.text))
+      if (is_sharded_)
+        shard_bytes_ += piece.text;
+      else if (!file_.write(piece.text))
         return refuse(exit_code::failed, file_.trouble());
       bytes_ += piece.text.size();
       progress_.show(std::chrono::steady_clock::now(),
@@ -153,6 +186,10 @@ private:
   std::int64_t index_ = 0;
   std::uint64_t bytes_ = 0;
   bool is_whole_ = false;
+  bool is_sharded_ = false;
+  std::string shard_bytes_;
+  std::int64_t earlier_keys_ = 0; ///< Of the shards that are written.
+  std::uint64_t earlier_bytes_ = 0;
 };
 
 } // namespace

@@ -17,6 +17,9 @@ dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at
   if (const auto most = limit.elements.size() == 2 ? strict_integer(limit.elements[1].text) : std::nullopt)
     target_.argument_bytes = static_cast<std::size_t>(*most);
   info_ = client_.ask({"INFO"}).text;
+  if (info_field("cluster_enabled") == 1)
+    throw given_up{exit_code::failed,
+                   to_string(at_) + ": this port serves clients of Redis Cluster; give a node's --client"};
   target_.has_merge = info_field("raft_feature_level") >= 2;
   has_only_strings_ = info_.find("\nraft_feature_level:0\r") != info_.npos;
 }
@@ -109,6 +112,8 @@ std::optional<std::uint64_t> dry_run::memory_room() const {
 }
 
 void dry_run::check_memory(std::uint64_t bytes) const {
+  if (const auto shards = info_field("shards"); shards > 0) // This node gets its share.
+    bytes = bytes / shards * info_field("shards_held");
   if (const auto room = memory_room(); room && bytes > *room)
     throw given_up{exit_code::failed,
                    to_string(at_) + ": the restore needs up to " + size_in_words(bytes) + ", and maxmemory leaves "

@@ -6,6 +6,7 @@
 #include "app/kv/values.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/protocol/numbers.hpp"
+#include "app/protocol/slots.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -185,8 +186,11 @@ void key_commands::send_merge(const rdb_key& key, const kv::record& part, const 
     refuse_size(key, "an entry", payload.size(), commands::most_merged_bytes);
   if (fits(command))
     return send(std::move(command));
+  scratch_.clear();
   // Each payload has a scratch key of its own, so a piece that arrives late harms no other.
-  scratch_ = "troupe-restore:" + std::to_string(seed_ + ++scratch_count_);
+  // A sharded cluster needs it in the key's slot.
+  for (const auto slot = slot_of(key.name); scratch_.empty() || slot_of(scratch_) != slot;)
+    scratch_ = "troupe-restore:" + std::to_string(seed_ + ++scratch_count_);
   const auto piece_bytes = std::min(part_bytes, node_.argument_bytes / 2 + 1);
   for (std::size_t at = 0; at < payload.size(); at += piece_bytes) {
     send({"RPUSH", scratch_, payload.substr(at, piece_bytes)});

@@ -4,6 +4,7 @@
 #include "actors/shell_word.hpp"
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/members/next_steps.hpp"
+#include "app/cli/members/shard_command.hpp"
 #include "app/cli/tool_client.hpp"
 
 #include <nlohmann/json.hpp>
@@ -107,6 +108,7 @@ member_setup setup_of(tool_client& client, const member_settings& settings, cons
   setup.client = client.address();
   if (status != nullptr) {
     setup.id = status->id;
+    setup.is_sharded = nlohmann::json::parse(status->json).contains("shards");
     const auto tls = nlohmann::json::parse(status->json).value("tls", nlohmann::json::object());
     setup.tls = in_plain(tls.value("nodes", "off"));
     setup.tls_clients = in_plain(tls.value("clients", "off"));
@@ -132,6 +134,10 @@ void print_invitation(std::ostream& out, const member_settings& settings, const 
       << " is invited. Start it on a new directory, and add the other members' remaining settings:\n  "
       << start_command(settings, asked, members) << std::endl;
   std::cerr << lone_founder_warning(asked, members);
+  if (asked.is_sharded)
+    std::cerr << "note: give it a --cluster-client if the others have one. "
+              << (settings.action == "replace" ? "Then troupe status --wait waits for its shards.\n"
+                                               : "Once it runs, troupe shard rebalance gives it shards.\n");
 }
 
 void print_move(tool_client& client, const member_settings& settings) {
@@ -163,6 +169,9 @@ exit_code run_member(const member_settings& settings) {
   const auto* known = std::get_if<node_status>(&status);
   if (settings.action == "replace" && !may_replace(client, settings))
     return end_with(exit_code::failed, "not done: the replacement was not confirmed");
+  if (settings.action == "remove" && known != nullptr)
+    if (const auto code = drain_node(client, *known, peer_id{settings.id}, 4 * settings.timeout); code != exit_code::ok)
+      return code;
   const auto answer = client.call(command_of(settings));
   if (answer.is_lost() || answer.what == resp_reply::kind::error)
     return tell_failure(settings, client.address(), answer);
@@ -179,6 +188,8 @@ exit_code run_member(const member_settings& settings) {
   } else {
     print_invitation(file ? std::cout : std::cerr, settings, setup_of(client, settings, known),
                      parse_ticket(answer.text).value_or(join_ticket{}).members);
+    if (settings.action == "add" && known != nullptr && !shard_table_text(*known).empty())
+      std::cerr << "It gets shards when you then run troupe shard rebalance.\n";
   }
   return exit_code::ok;
 }

@@ -18,6 +18,7 @@ struct member_setup {
   bool wants_client_certificates = false;
   std::optional<std::set<peer_id>> peers = {}; ///< Its `--peers`; empty if it has a ticket. Nothing if unknown.
   endpoint client = {};                        ///< The address in `--at` that led to it.
+  bool is_sharded = false;
 };
 
 /// Returns the command that starts the invited node. Words in capitals are for the operator to fill in.

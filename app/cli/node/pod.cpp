@@ -5,6 +5,7 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "app/cli/options/plain_text.hpp"
+#include "messages/shard_map.hpp"
 #include "persistence/data_directory.hpp"
 
 #include <unistd.h>
@@ -57,7 +58,7 @@ std::variant<join_ticket, std::string> read_pod_ticket(const node_settings& sett
   auto ticket = parse_ticket(contents.text);
   if (!ticket)
     return "it holds no ticket";
-  if (ticket->id != settings.id || ticket->cluster != settings.cluster)
+  if (ticket->id != settings.id || name_without_shards(ticket->cluster) != settings.cluster)
     return fmt::format("it is for node {} of the cluster {}", ticket->id.value(), ticket->cluster);
   return std::move(*ticket);
 }

@@ -34,13 +34,16 @@ void check_addresses(const node_settings& node, const std::vector<resolved_value
     return;
   auto refuse = [&](std::string_view name, const endpoint& address) {
     wrong.push_back(said(values, name) + ": " + to_string(address) + " is not loopback, and "
-                    + (name == "client" ? "anybody there could be a client; accepted: --password-file, --tls-auth-clients"
-                                        : "anybody there could be a member; accepted: --tls require (see troupe cert --help)")
+                    + (name.ends_with("client")
+                           ? "anybody there could be a client; accepted: --password-file, --tls-auth-clients"
+                           : "anybody there could be a member; accepted: --tls require (see troupe cert --help)")
                     + ", a loopback address, or --insecure on a network that only friends can reach");
   };
-  if (is_given(values, "client") && !is_loopback(node.client) && !is_given(values, "requirepass")
-      && !is_given(values, "password-file") && !node.wants_client_certificates)
-    refuse("client", node.client);
+  for (const auto& [name, address] :
+       {std::pair{"client", &node.client}, std::pair{"cluster-client", &node.cluster_client}})
+    if (is_given(values, name) && !is_loopback(*address) && !is_given(values, "requirepass")
+        && !is_given(values, "password-file") && !node.wants_client_certificates)
+      refuse(name, *address);
   if (node.tls == tls_mode::require)
     return;
   if (is_given(values, "peers"))
@@ -69,6 +72,30 @@ void check_ports(const node_settings& node, const std::vector<resolved_value>& v
            && std::any_of(node.peers.begin(), node.peers.end(),
                           [&](const peer_address& each) { return client == to_string(each.address); }))
     refuse("peers");
+}
+
+void check_shards(const node_settings& node, const std::vector<resolved_value>& values,
+                  std::vector<std::string>& wrong) {
+  constexpr std::uint64_t least_proposal_bytes = std::uint64_t{2} << 20;
+  if (!node.is_sharded) {
+    // --print-config may show a part of the settings. Without --data, no node starts.
+    for (const auto& [name, is_set] :
+         {std::pair{"cluster-client", !node.cluster_client.host.empty()}, {"replicas", node.replicas != 3}})
+      if (is_set && is_given(values, "data"))
+        wrong.push_back(said(values, name) + " needs --sharded, which is chosen when a cluster is founded");
+    return;
+  }
+  if (!node.ticket && is_given(values, "peers") && node.peers.size() < node.replicas)
+    wrong.push_back(said(values, "peers") + " names too few nodes for --sharded: each shard needs "
+                    + std::to_string(node.replicas));
+  if (node.max_feature_level < 2)
+    wrong.push_back(said(values, "max-feature-level") + " must be at least 2 for --sharded");
+  if (node.peer.limits.proposal_bytes < least_proposal_bytes)
+    wrong.push_back(said(values, "max-proposal")
+                    + " must be at least 2MiB for --sharded: shards move in pieces of 1MiB");
+  for (const auto& [name, other] : {std::pair{"client", &node.client}, {"listen", &node.listen}, {"http", &node.http}})
+    if (node.cluster_client.port != 0 && node.cluster_client.port == other->port)
+      wrong.push_back(said(values, "cluster-client") + " must have another port than " + said(values, name));
 }
 
 /// Whoever sets one bound need not set all that must stay below it.
@@ -186,6 +213,7 @@ std::vector<std::string> validate(const node_settings& node, const std::vector<r
     complain("max-command-size", "at most", "max-gathered", "the largest command would otherwise always be refused");
   check_addresses(node, values, wrong);
   check_ports(node, values, wrong);
+  check_shards(node, values, wrong);
   for (const auto& [name, other] : {std::pair{"client", &node.client}, std::pair{"listen", &node.listen}})
     if (node.http.port != 0 && to_string(node.http) == to_string(*other))
       complain("http", "another address than", name, "HTTP needs a port of its own");

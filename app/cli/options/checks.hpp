@@ -19,17 +19,22 @@ void derive(bench_settings& bench, std::vector<resolved_value>& values);
 /// What its action lacks, or does not take.
 [[nodiscard]] std::vector<std::string> validate(const cert_settings& cert, const std::vector<resolved_value>& values);
 
-[[nodiscard]] std::vector<std::string> validate(const member_settings& member, const std::vector<resolved_value>& values);
-[[nodiscard]] std::vector<std::string> validate(const backup_settings& backup, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const member_settings& member,
+                                                const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const shard_settings& shard, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const backup_settings& backup,
+                                                const std::vector<resolved_value>& values);
 [[nodiscard]] std::vector<std::string> validate(const import_settings& import);
 /// Decides between `--at` and `--data`.
-[[nodiscard]] std::vector<std::string> choose_target(restore_settings& restore, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> choose_target(restore_settings& restore,
+                                                     const std::vector<resolved_value>& values);
 
 /// With `--stateful-set`, takes the id from the host name: `troupe-0` is node 1.
 [[nodiscard]] problem complete_by_host_name(node_settings& node, std::vector<resolved_value>& values,
                                             const std::string& host_name);
 
 /// Reads `--ticket`, and takes id, cluster and peers from it where they are not given.
-[[nodiscard]] problem complete_by_ticket(node_settings& node, std::vector<resolved_value>& values, const surroundings& world);
+[[nodiscard]] problem complete_by_ticket(node_settings& node, std::vector<resolved_value>& values,
+                                         const surroundings& world);
 
 } // namespace troupe

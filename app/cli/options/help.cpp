@@ -20,6 +20,7 @@ verbs
   demo      run a whole cluster on this machine, or prove that it survives kill -9 (--once)
   status    show the whole cluster, what is wrong with it, and what to do
   member    list, add, remove, promote, replace or move members
+  shard     show where the shards of a sharded cluster are, or move them
   transfer  have another node lead
   upgrade   finish an upgrade: turn on what is new, once every member runs the new release
   cert      make and revoke certificates for TLS
@@ -91,7 +92,8 @@ examples
   troupe demo --once --client-port 0
 )";
 
-constexpr std::string_view status_about = R"(troupe status - show the whole cluster, what is wrong with it, and what to do
+constexpr std::string_view status_about =
+    R"(troupe status - show the whole cluster, what is wrong with it, and what to do
 
 First comes what the node knows of itself, entries by their index; the same numbers as --output json, which has more.
   version    the release that the node runs
@@ -157,7 +159,8 @@ usage: troupe member list
 
 Each needs --at. HOST:PORT is where the other nodes reach the member. A change needs a majority of the voters; without
 one, see troupe recover. A new node catches up first, and then becomes a voter by itself. Listing it in --peers does not
-add it. At a terminal, replace asks before it ends a healthy voter.
+add it. At a terminal, replace asks before it ends a healthy voter. In a sharded cluster, remove first moves the node's
+shards to the others.
 
 The answer is done (exit code 0), not done (1; 4 if nothing listens), or unknown (6). After unknown, give the same command
 again. A new ticket for an id replaces an unused one.
@@ -167,6 +170,25 @@ examples
   troupe node --join 127.0.0.1:7001 --ticket node-4.ticket --client 127.0.0.1:7004 --data data-4
   troupe status --at 127.0.0.1:7001 --wait
   troupe member remove 1 --at 127.0.0.1:7004
+)";
+
+constexpr std::string_view shard_about = R"(troupe shard - show or move the shards of a sharded cluster, while it serves
+
+usage: troupe shard status             each group with its nodes, its leader and its shards, and the open moves
+       troupe shard rebalance          gives each node a group to lead, and each group its share of the shards
+       troupe shard move SHARD GROUP   moves one shard
+
+Each needs --at. A cluster that was founded with --sharded has 256 shards of 64 slots each. Each shard is in one Raft
+group. Rebalance after troupe member add. troupe member remove and replace move the shards by themselves.
+
+rebalance and move show their progress, and end when the shards have arrived. The moves go on if you stop the command.
+Exit code 1 if it is refused, and 4 if nothing answers. Exit code 6 if the outcome is unknown, or the moves are stuck.
+status exits with 3 if a group with shards has no leader.
+
+examples
+  troupe shard status --at 127.0.0.1:7001
+  troupe shard rebalance --at 127.0.0.1:7001
+  troupe shard move 17 2 --at 127.0.0.1:7001
 )";
 
 constexpr std::string_view cert_about = R"(troupe cert - make and revoke certificates for TLS
@@ -225,7 +247,8 @@ examples
   troupe backup --at 127.0.0.1:7001 --keep 7 /backup
 )";
 
-constexpr std::string_view import_about = R"(troupe import - copy a serving Redis or Valkey into a cluster, and follow its writes
+constexpr std::string_view import_about =
+    R"(troupe import - copy a serving Redis or Valkey into a cluster, and follow its writes
 
 usage: troupe import --from HOST:PORT --at HOST:PORT[,...] [--finish] [--flush]
        troupe import --at HOST:PORT[,...] --abort
@@ -242,7 +265,8 @@ examples
   troupe import --from 127.0.0.1:6379 --at 127.0.0.1:7001 --finish
 )";
 
-constexpr std::string_view restore_about = R"(troupe restore - write the keys of a file into a running cluster, or a new one
+constexpr std::string_view restore_about =
+    R"(troupe restore - write the keys of a file into a running cluster, or a new one
 
 usage: troupe restore FILE --at HOST:PORT[,...]
        troupe restore FILE --data DIR [--data DIR]...     founds a cluster, with one member for each DIR
@@ -301,6 +325,7 @@ std::string_view about_verb(verb which) {
   case verb::member: return member_about;
   case verb::upgrade: return upgrade_about;
   case verb::import: return import_about;
+  case verb::shard: return shard_about;
   }
   return "";
 }

@@ -1,8 +1,10 @@
-// The settings of `troupe member`, and what a ticket sets of `troupe node`.
+// The settings of `troupe member` and `troupe shard`, and what a ticket sets of `troupe node`.
 #include "app/cli/options/checks.hpp"
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/value_kinds.hpp"
+#include "app/protocol/slots.hpp"
+#include "messages/shard_map.hpp"
 
 #include <algorithm>
 
@@ -80,6 +82,44 @@ std::vector<std::string> validate(const member_settings& member, const std::vect
   return wrong;
 }
 
+std::vector<setting> shard_table() {
+  const std::string section = "Settings (the first three may stand without their flags)";
+  const auto own = [](program_options& options) -> shard_settings& { return std::get<shard_settings>(options); };
+  std::vector<setting> table;
+  table.push_back(
+      as_operand(a_choice(named("action", section, "What to do."), {"status", "rebalance", "move"}, "",
+                          [own](program_options& options, std::string_view word) { own(options).action = word; }),
+                 true));
+  table.push_back(as_operand(
+      a_count(named("shard", section, "move: the shard, which is a key's CLUSTER KEYSLOT divided by 64."), std::nullopt,
+              0, shard_count - 1, [own](program_options& options) -> std::uint64_t& { return own(options).shard; }),
+      false));
+  table.push_back(as_operand(a_count(named("group", section, "move: the group that is to hold it."), std::nullopt, 1,
+                                     ~std::uint32_t{},
+                                     [own](program_options& options) -> std::uint64_t& { return own(options).group; }),
+                             false));
+  table.push_back(
+      node_addresses(section, [own](program_options& options) -> endpoint_list& { return own(options).at; }));
+  table.push_back(a_choice(named("output", section, "status: how to print it."), {"table", "json"}, "table",
+                           [own](program_options& options, std::string_view word) {
+                             own(options).output = word == "json" ? output_format::json : output_format::table;
+                           }));
+  table.push_back(
+      a_duration(named("timeout", section, "How long to wait for an answer, and for the next shard to arrive."), 120s,
+                 1ms, 600s, [own](program_options& options) -> duration& { return own(options).timeout; }));
+  add_server_access(table);
+  return table;
+}
+
+std::vector<std::string> validate(const shard_settings& shard, const std::vector<resolved_value>& values) {
+  std::vector<std::string> wrong;
+  for (const std::string name : {"shard", "group"})
+    if (const bool is_given = value_of(values, name).from == source::flag; is_given != (shard.action == "move"))
+      wrong.push_back(is_given ? "--" + name + ": troupe shard " + shard.action + " does not take it"
+                               : name + ": not set; usage: troupe shard move SHARD GROUP");
+  return wrong;
+}
+
 std::vector<std::string> choose_target(restore_settings& restore, const std::vector<resolved_value>& values) {
   const auto at = value_of(values, "at").from;
   const auto data = value_of(values, "data").from;
@@ -115,10 +155,14 @@ problem complete_by_ticket(node_settings& node, std::vector<resolved_value>& val
     return true;
   };
   const auto id = std::to_string(ticket.id.value());
-  if ((!fill("id", id) && node.id != ticket.id) || (!fill("cluster", ticket.cluster) && node.cluster != ticket.cluster))
-    return place + "is for node " + id + " of the cluster " + ticket.cluster + "; leave --id and --cluster out";
+  const auto cluster = name_without_shards(ticket.cluster);
+  if ((!fill("id", id) && node.id != ticket.id) || (!fill("cluster", cluster) && node.cluster != cluster))
+    return place + "is for node " + id + " of the cluster " + cluster + "; leave --id and --cluster out";
+  if (node.is_sharded && cluster == ticket.cluster)
+    return place + "is for a cluster that is not sharded; leave --sharded out";
   node.id = ticket.id;
-  node.cluster = ticket.cluster;
+  node.cluster = cluster;
+  node.is_sharded = cluster != ticket.cluster;
   if (const auto& address = ticket.members.find(ticket.id)->address; fill("peers", id + '=' + address))
     node.peers = {{ticket.id, parse_endpoint(address).value_or(endpoint{})}};
   return std::nullopt;

@@ -187,6 +187,23 @@ void add_identity(std::vector<setting>& table) {
                           [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
 
+void add_shards(std::vector<setting>& table) {
+  const std::string section = "Shards";
+  table.push_back(a_toggle(named("sharded", section,
+                                 "Spread the keys over many Raft groups. Give it to all founders, at every start. A "
+                                 "ticket says it by itself. See troupe shard --help."),
+                           [](program_options& options) -> bool& { return node_of(options).is_sharded; }));
+  auto replicas = a_choice(named("replicas", section, "How many nodes hold each shard. It counts only at founding."),
+                           {"3", "5"}, "3",
+                           [](program_options& options, std::string_view word) { node_of(options).replicas = word == "5" ? 5 : 3; });
+  replicas.form = setting::shape::count;
+  table.push_back(std::move(replicas));
+  table.push_back(an_endpoint(named("cluster-client", section,
+                                    "Where to accept clients in their mode for Redis Cluster. By default nowhere. Port 0 "
+                                    "picks a free one."),
+                              0, [](program_options& options) -> endpoint& { return node_of(options).cluster_client; }));
+}
+
 void add_unix_socket(std::vector<setting>& table) {
   const std::string section = "Clients on a Unix socket";
   auto path = a_file(named("unix-socket", section,
@@ -463,6 +480,7 @@ std::vector<setting> node_table() {
   add_storage(table);
   add_peer_bounds(table);
   add_client_access(table);
+  add_shards(table);
   add_unix_socket(table);
   add_sentinel(table);
   add_client_bounds(table);

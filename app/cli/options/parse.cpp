@@ -40,8 +40,10 @@ std::vector<std::string> take_all(program_options& options, std::vector<resolved
     if (each.from == source::none)
       continue;
     if (each.of->is_secret && each.from == source::flag && !each.written.empty()) {
-      wrong.push_back(each.of->flag() + ": all users of this machine can see flags; give the password with "
-                      "--password-file FILE, as " + each.of->variable() + ", or in the TOML file");
+      wrong.push_back(each.of->flag()
+                      + ": all users of this machine can see flags; give the password with "
+                        "--password-file FILE, as "
+                      + each.of->variable() + ", or in the TOML file");
       continue;
     }
     auto meant = each.of->is_secret
@@ -58,7 +60,8 @@ std::vector<std::string> take_all(program_options& options, std::vector<resolved
   return wrong;
 }
 
-/// `config` is the TOML file's path if it has a password, even one that another source overrides. Otherwise it is empty.
+/// `config` is the TOML file's path if it has a password, even one that another source overrides. Otherwise it is
+/// empty.
 void warn_of_exposed_passwords(const std::string& program, const std::string& config,
                                const std::vector<resolved_value>& values, const surroundings& world) {
   const auto check = [&](const std::string& path) {
@@ -133,15 +136,19 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   for (const auto& [of, text] : flags.repeats)
     values.push_back({of, source::flag, text, "", text, of});
   if (flags.print_config && !flags.repeats.empty())
-    return usage_error(program, {"--print-config: a file cannot hold " + flags.repeats.front().first->flag() + " twice"});
+    return usage_error(program,
+                       {"--print-config: a file cannot hold " + flags.repeats.front().first->flag() + " twice"});
   auto options = blank_options(which);
   std::vector<std::string> doubts;
   auto wrong = take_all(options, values, world, doubts);
   for (const auto& each : doubts)
     world.warn(program + ": " + each);
-  warn_of_exposed_passwords(program, file.values.contains("requirepass") || file.values.contains("from-requirepass") ? path : "", values, world);
+  warn_of_exposed_passwords(program,
+                            file.values.contains("requirepass") || file.values.contains("from-requirepass") ? path : "",
+                            values, world);
   if (wrong.empty())
-    for (const auto& each : complete_security(options, values, world)) // Who only looks need not be able to read secrets.
+    for (const auto& each :
+         complete_security(options, values, world)) // Who only looks need not be able to read secrets.
       flags.print_config ? world.warn(program + ": " + each) : wrong.push_back(each);
   if (auto* node = std::get_if<node_settings>(&options); node != nullptr && wrong.empty())
     if (const auto fault = complete_by_host_name(*node, values, world.host_name))
@@ -157,6 +164,8 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
     wrong = missing(values);
   if (auto* member = std::get_if<member_settings>(&options); member != nullptr && wrong.empty())
     wrong = validate(*member, values);
+  if (auto* shard = std::get_if<shard_settings>(&options); shard != nullptr && wrong.empty())
+    wrong = validate(*shard, values);
   if (auto* restore = std::get_if<restore_settings>(&options); restore != nullptr && wrong.empty())
     wrong = choose_target(*restore, values);
   if (auto* backup = std::get_if<backup_settings>(&options); backup != nullptr && wrong.empty())
@@ -192,13 +201,15 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
     return parse_recover({arguments.begin() + 1, arguments.end()}, world);
   if (first == "sim")
     return parse_sim({arguments.begin() + 1, arguments.end()}, world);
-  const std::vector<std::string> known{"node",    "demo",     "status",  "log",    "sim",       "bench",
-                                       "backup",  "restore",  "transfer", "recover", "cert", "member", "upgrade", "import", "--help",   "--version"};
+  const std::vector<std::string> known{"node",    "demo",    "status",   "log",     "sim",      "bench",
+                                       "backup",  "restore", "transfer", "recover", "cert",     "member",
+                                       "upgrade", "import",  "shard",    "--help",  "--version"};
   const auto near = nearest(first, known);
   return usage_error("troupe",
                      {shown(first) + " is neither a verb nor a flag known here"
                       + (near->is_close ? "; did you mean " + near->name + "?" : "")
-                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, upgrade, import, --help, --version"});
+                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, "
+                        "member, upgrade, import, shard, --help, --version"});
 }
 
 } // namespace troupe

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "actors/link/endpoint.hpp"
-#include "app/protocol/limits.hpp"
 #include "app/cli/server_access.hpp"
+#include "app/protocol/limits.hpp"
 #include "messages/membership.hpp"
 #include "troupe/peer_options.hpp"
 
@@ -30,17 +30,20 @@ struct node_settings {
   std::vector<peer_address> peers; ///< Sorted by id; this node included.
   endpoint listen;                 ///< Where the peers' links are accepted.
   endpoint client;                 ///< Where Redis clients are accepted.
-  endpoint announced_client;       ///< Where Sentinel clients are sent. Without a host: `client`.
-  endpoint http;                   ///< Where HTTP is served. Without a host: nowhere.
-  std::string unix_socket;         ///< A path at which clients are accepted, too. May be empty.
-  unsigned unix_socket_mode = 0;   ///< As for chmod.
-  bool is_pod = false;             ///< `--stateful-set`.
+  endpoint cluster_client;         ///< Where clients of Redis Cluster are accepted. Without a host: nowhere.
+  bool is_sharded = false;
+  std::uint64_t replicas = 0;    ///< Of each shard.
+  endpoint announced_client;     ///< Where Sentinel clients are sent. Without a host: `client`.
+  endpoint http;                 ///< Where HTTP is served. Without a host: nowhere.
+  std::string unix_socket;       ///< A path at which clients are accepted, too. May be empty.
+  unsigned unix_socket_mode = 0; ///< As for chmod.
+  bool is_pod = false;           ///< `--stateful-set`.
   std::string sentinel_name;
   std::string data_directory;
   std::string cluster;
   std::optional<join_ticket> ticket;
   bool listens_as_configured = false; ///< `listen` is only the ticket's: the member may have been moved since.
-  endpoint join; ///< A member's client address, where the ticket is checked first. May have no host.
+  endpoint join;         ///< A member's client address, where the ticket is checked first. May have no host.
   bool insecure = false; ///< Addresses other than loopback are wanted, though nothing keeps strangers out.
   tls_mode tls = tls_mode::off;
   tls_mode tls_clients = tls_mode::off;
@@ -73,6 +76,7 @@ struct demo_settings {
   std::string directory;         ///< Empty: a fresh one, removed at the end.
   std::uint64_t client_port = 0; ///< 0: free ports are picked.
   bool once = false;
+  bool is_sharded = false;
 };
 
 enum class output_format { table, json };
@@ -83,7 +87,7 @@ struct status_settings {
   output_format output = output_format::table;
   duration timeout{};
   server_access access;
-  bool waits = false; ///< Until all members have caught up.
+  bool waits = false;   ///< Until all members have caught up.
   bool watches = false; ///< Prints the status again each second.
 };
 
@@ -94,6 +98,17 @@ struct member_settings {
   endpoint address;
   bool stays_learner = false;
   std::string ticket_file;
+  endpoint_list at;
+  output_format output = output_format::table;
+  duration timeout{};
+  server_access access;
+};
+
+/// `troupe shard`.
+struct shard_settings {
+  std::string action;
+  std::uint64_t shard = 0;
+  std::uint64_t group = 0;
   endpoint_list at;
   output_format output = output_format::table;
   duration timeout{};
@@ -113,6 +128,7 @@ struct recover_settings {
   std::vector<std::string> directories; ///< Of nodes, or copies of them.
   /// Where the members of a new cluster get their data. None: it is only looked.
   std::vector<std::string> to;
+  std::string backup; ///< Instead of `to`, for a sharded cluster: the file that gets its keys.
   bool accepts_loss = false;
   output_format output = output_format::table;
 };
@@ -202,7 +218,7 @@ struct restore_settings {
   std::vector<std::string> data_directories; ///< Instead of `at`: one for each member of a new cluster.
   std::uint64_t id = 1;                      ///< Of the first member. The others count up from it.
   std::string cluster;
-  bool replace = false; ///< Also where there are keys already.
+  bool replace = false;   ///< Also where there are keys already.
   bool keys_only = false; ///< The users are left out.
   duration timeout{};
   server_access access;
@@ -220,9 +236,8 @@ struct cert_settings {
 };
 
 /// What to run: one alternative per verb.
-using program_options =
-    std::variant<node_settings, demo_settings, status_settings, log_settings, recover_settings, sim_settings,
-                 bench_settings, backup_settings, restore_settings, transfer_settings, cert_settings, member_settings,
-                 upgrade_settings, import_settings>;
+using program_options = std::variant<node_settings, demo_settings, status_settings, log_settings, recover_settings,
+                                     sim_settings, bench_settings, backup_settings, restore_settings, transfer_settings,
+                                     cert_settings, member_settings, upgrade_settings, import_settings, shard_settings>;
 
 } // namespace troupe

@@ -14,6 +14,7 @@ constexpr std::string_view recover_about =
 
 usage: troupe recover --dry-run DIR... [--output table|json]
        troupe recover --to NEW [--to NEW]... DIR... [--accept-loss]
+       troupe recover --to-backup FILE DIR... [--accept-loss]
 
 DIR is what a node was given as --data, or a copy of it. Name all that are left of one cluster.
 
@@ -49,6 +50,11 @@ Move each to its machine, and start all.
 No node starts on the given directories any more, whatever its release; `recover` can still read them. Where one cannot be
 written, such as on a backup, it says so. Members that were not named are not stopped: a majority of those, started, is the
 old cluster.
+
+--to-backup FILE
+For a sharded cluster, in place of the other two. Replays the best log of each group, and writes the newest copy of each
+shard into the new file FILE. It changes no DIR. Found a new cluster, and fill it with troupe restore --at. Without
+--accept-loss it writes nothing unless enough sound copies of every group are there.
 
 --accept-loss
 Does that though nobody can know what is missing, or though a new cluster was made of one of the directories before: what
@@ -97,6 +103,14 @@ std::variant<program_options, early_end> parse_recover(const std::vector<std::st
       if (meant.wrong)
         return recover_usage_error("--to: " + shown(given) + " " + *meant.wrong);
       settings.to.push_back(std::move(meant.text));
+    } else if (word == "--to-backup" || word.starts_with("--to-backup=")) {
+      if (word == "--to-backup" && at + 1 == arguments.size())
+        return recover_usage_error("--to-backup: has no value; give the name of a new file");
+      const auto given = word != "--to-backup" ? word.substr(word.find('=') + 1) : arguments[++at];
+      auto meant = as_meant(value_kind::path, given, world);
+      if (meant.wrong)
+        return recover_usage_error("--to-backup: " + shown(given) + " " + *meant.wrong);
+      settings.backup = std::move(meant.text);
     } else if (word == "--output" || is_glued) {
       if (!is_glued && at + 1 == arguments.size())
         return recover_usage_error("--output: has no value; give --output table|json");
@@ -106,8 +120,8 @@ std::variant<program_options, early_end> parse_recover(const std::vector<std::st
         return recover_usage_error("--output: " + shown(given) + " is no way to print it; accepted: table or json");
       settings.output = value == "json" ? output_format::json : output_format::table;
     } else if (word.starts_with("-") && word.size() > 1) {
-      return recover_usage_error(shown(word)
-                                 + ": no such flag; accepted: --dry-run, --to, --accept-loss, --output, --help");
+      return recover_usage_error(
+          shown(word) + ": no such flag; accepted: --dry-run, --to, --to-backup, --accept-loss, --output, --help");
     } else {
       auto meant = as_meant(value_kind::path, word, world);
       if (meant.wrong)
@@ -115,7 +129,9 @@ std::variant<program_options, early_end> parse_recover(const std::vector<std::st
       settings.directories.push_back(std::move(meant.text));
     }
   }
-  if (!is_dry && settings.to.empty())
+  if (!settings.backup.empty() && (is_dry || !settings.to.empty()))
+    return recover_usage_error("--to-backup goes with neither --dry-run nor --to");
+  if (!is_dry && settings.to.empty() && settings.backup.empty())
     return recover_usage_error(
         "give --dry-run, which looks and changes nothing, or --to NEW for each member of a new cluster");
   if (is_dry && !settings.to.empty())

@@ -19,6 +19,7 @@ std::string_view name_of(verb which) {
   case verb::member: return "member";
   case verb::upgrade: return "upgrade";
   case verb::import: return "import";
+  case verb::shard: return "shard";
   }
   return "";
 }
@@ -42,6 +43,7 @@ std::span<const setting> settings_of(verb which) {
   static const auto member = member_table();
   static const auto upgrade = upgrade_table();
   static const auto importing = import_table();
+  static const auto shard = shard_table();
   switch (which) {
   case verb::node: return node;
   case verb::demo: return demo;
@@ -54,6 +56,7 @@ std::span<const setting> settings_of(verb which) {
   case verb::member: return member;
   case verb::upgrade: return upgrade;
   case verb::import: return importing;
+  case verb::shard: return shard;
   }
   return {};
 }
@@ -96,6 +99,7 @@ program_options blank_options(verb which) {
   case verb::member: return member_settings{};
   case verb::upgrade: return upgrade_settings{};
   case verb::import: return import_settings{};
+  case verb::shard: return shard_settings{};
   }
   return node_settings{};
 }

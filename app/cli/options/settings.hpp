@@ -18,11 +18,11 @@ namespace troupe {
 /// What is wrong, in words; nothing if all is well.
 using problem = std::optional<std::string>;
 
-enum class verb { node, demo, status, bench, backup, restore, transfer, cert, member, upgrade, import };
+enum class verb { node, demo, status, bench, backup, restore, transfer, cert, member, upgrade, import, shard };
 
 inline constexpr std::array all_verbs{verb::node,   verb::demo,    verb::status,  verb::bench,
                                       verb::backup, verb::restore, verb::transfer, verb::cert, verb::member,
-                                      verb::upgrade, verb::import};
+                                      verb::upgrade, verb::import, verb::shard};
 
 [[nodiscard]] std::string_view name_of(verb which);
 
@@ -81,6 +81,7 @@ struct setting {
 [[nodiscard]] std::vector<setting> transfer_table();
 [[nodiscard]] std::vector<setting> cert_table();
 [[nodiscard]] std::vector<setting> member_table();
+[[nodiscard]] std::vector<setting> shard_table();
 [[nodiscard]] std::vector<setting> upgrade_table();
 [[nodiscard]] std::vector<setting> import_table();
 

@@ -45,21 +45,28 @@ std::vector<setting> demo_table() {
                                  "Prove it and end: write 1,000 keys, kill -9 the leader, wait for the next, read all "
                                  "back from another node, restart the killed one, wait until it has caught up."),
                            [](program_options& options) -> bool& { return demo_of(options).once; }));
+  table.push_back(
+      a_toggle(named("sharded", section, "Start a sharded cluster. Clients of Redis Cluster use the client port + 10."),
+               [](program_options& options) -> bool& { return demo_of(options).is_sharded; }));
   return table;
 }
 
 std::vector<setting> status_table() {
   const std::string section = "Settings";
   std::vector<setting> table;
-  table.push_back(node_addresses(section, [](program_options& options) -> endpoint_list& { return status_of(options).at; }));
+  table.push_back(
+      node_addresses(section, [](program_options& options) -> endpoint_list& { return status_of(options).at; }));
   table.push_back(a_choice(named("output", section, "How to print the answer."), {"table", "json"}, "table",
                            [](program_options& options, std::string_view word) {
                              status_of(options).output = word == "json" ? output_format::json : output_format::table;
                            }));
   table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 2s, 1ms, 600s,
                              [](program_options& options) -> duration& { return status_of(options).timeout; }));
-  table.push_back(a_toggle(named("wait", section, "First wait until all members are connected and have caught up. --timeout is 600s then, unless it is given."),
-                           [](program_options& options) -> bool& { return status_of(options).waits; }));
+  table.push_back(a_toggle(
+      named(
+          "wait", section,
+          "First wait until all members are connected and have caught up. --timeout is 600s then, unless it is given."),
+      [](program_options& options) -> bool& { return status_of(options).waits; }));
   table.push_back(a_toggle(named("watch", section, "Print the status again each second, until Ctrl-C."),
                            [](program_options& options) -> bool& { return status_of(options).watches; }));
   add_server_access(table);
@@ -69,9 +76,11 @@ std::vector<setting> status_table() {
 std::vector<setting> transfer_table() {
   const std::string section = "Settings";
   std::vector<setting> table;
-  table.push_back(node_addresses(section, [](program_options& options) -> endpoint_list& { return transfer_of(options).at; }));
-  auto to = a_count(named("to", section, "The id of the member that is to lead. By default any that can."), std::nullopt, 1,
-                    ~std::uint64_t{0}, [](program_options& options) -> std::uint64_t& { return transfer_of(options).to; });
+  table.push_back(
+      node_addresses(section, [](program_options& options) -> endpoint_list& { return transfer_of(options).at; }));
+  auto to =
+      a_count(named("to", section, "The id of the member that is to lead. By default any that can."), std::nullopt, 1,
+              ~std::uint64_t{0}, [](program_options& options) -> std::uint64_t& { return transfer_of(options).to; });
   to.required = false;
   table.push_back(std::move(to));
   table.push_back(a_duration(named("timeout", section, "How long to wait until another leads."), 10s, 1ms, 600s,
@@ -83,12 +92,14 @@ std::vector<setting> transfer_table() {
 std::vector<setting> upgrade_table() {
   const std::string section = "Settings (the first may stand without its flag)";
   std::vector<setting> table;
-  table.push_back(a_choice(named("action", section, "What to do."), {"finish"}, "", [](program_options&, std::string_view) {}));
+  table.push_back(
+      a_choice(named("action", section, "What to do."), {"finish"}, "", [](program_options&, std::string_view) {}));
   table.back().is_operand = table.back().required = true;
   table.push_back(node_addresses(
       section, [](program_options& options) -> endpoint_list& { return std::get<upgrade_settings>(options).at; }));
-  table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 30s, 1ms, 600s,
-                             [](program_options& options) -> duration& { return std::get<upgrade_settings>(options).timeout; }));
+  table.push_back(
+      a_duration(named("timeout", section, "How long to wait for the answer."), 30s, 1ms, 600s,
+                 [](program_options& options) -> duration& { return std::get<upgrade_settings>(options).timeout; }));
   add_server_access(table);
   return table;
 }

@@ -1,12 +1,9 @@
 #include "app/cli/recover/data_copy.hpp"
 
 #include "app/cli/recover/disk_copy.hpp"
-#include "persistence/inspected_files.hpp"
+#include "app/cli/recover/log_source.hpp"
 #include "persistence/log_storage.hpp"
-#include "persistence/loss.hpp"
-#include "persistence/snapshot_file.hpp"
 
-#include <algorithm>
 #include <cerrno>
 #include <utility>
 
@@ -21,10 +18,8 @@ class copier {
 public:
   copier(file_system& from_files, const disk_copy& from, file_system& files, const std::string& into,
          const disk_identity& owner)
-      : files_{from_files}, from_{from}, source_{from.directory + "/log"}, into_{into}, target_{files,
-                                                                                                into + "/log",
-                                                                                                {segment_bytes, false,
-                                                                                                 owner}} {}
+      : source_{from_files, from.directory + "/log", from.owner, its_group}, from_{from}, into_{into},
+        target_{files, into + "/log", {segment_bytes, false, owner}} {}
 
   void copy() {
     const auto start = copy_snapshot();
@@ -33,7 +28,9 @@ public:
       first.start = start;
     submit(std::move(first));
     if (start.before != *from_.last)
-      copy_entries(start.before.index.next());
+      source_.read_entries(start.before.index.next(), from_.last->index, [this](std::vector<entry_batch> batches) {
+        submit({its_group, std::nullopt, std::nullopt, std::move(batches)});
+      });
   }
 
 private:
@@ -46,17 +43,13 @@ private:
 
   /// Where the log is to begin: behind the snapshot, if there is one.
   log_start copy_snapshot() {
-    std::string newest;
-    for (const auto& each : snapshots_in(files_, source_, from_.owner))
-      if (each.what.group == its_group && !each.what.problem)
-        newest = each.what.file;
-    if (newest.empty())
+    const auto snapshot = source_.newest_snapshot();
+    if (!snapshot)
       return {};
-    snapshot_file snapshot{files_, newest, from_.owner};
-    const auto& mark = snapshot.mark();
+    const auto& mark = snapshot->mark();
     const auto sink = target_.plan_snapshot(its_group, mark)();
     for (std::uint64_t at = 0; at < mark.size_bytes;) {
-      const auto part = snapshot.read(at, bytes_at_once);
+      const auto part = snapshot->read(at, bytes_at_once);
       sink->append(part);
       at += part.size();
     }
@@ -64,23 +57,8 @@ private:
     return {mark.at, mark.time, mark.at.index};
   }
 
-  void copy_entries(log_index next) {
-    const auto read = read_log_or_good_part(files_, source_, from_.owner);
-    const auto& log = read.groups.at(its_group);
-    while (next <= from_.last->index) {
-      resolved_read what{source_, its_group, {}, {}, next, from_.last->index, bytes_at_once};
-      for (const auto& place : log.locate(next, what.last, bytes_at_once))
-        what.records.push_back(
-            {place, log.term_at(std::max(place.first, log.start().before.index.next())), read.salts.at(place.segment)});
-      auto batches = read_records(files_, what);
-      next = batches.back().last().next();
-      submit({its_group, std::nullopt, std::nullopt, std::move(batches)});
-    }
-  }
-
-  file_system& files_;
+  log_source source_;
   const disk_copy& from_;
-  std::string source_;
   std::string into_;
   log_storage target_;
 };

@@ -102,8 +102,8 @@ void write_draft(file_system& files, const std::string& directory, const new_clu
 }
 
 /// Writes a log that has only this snapshot.
-void write_snapshot(file_system& files, const std::string& directory, const disk_identity& owner,
-                    const snapshot_mark& mark, chunk_source& content) {
+void write_first_snapshot(file_system& files, const std::string& directory, const disk_identity& owner,
+                          const snapshot_mark& mark, chunk_source& content) {
   log_storage log{files, directory + "/log", {std::size_t{16} << 20, false, owner}};
   const auto sink = log.plan_snapshot(group_id{}, mark)();
   for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
@@ -174,7 +174,7 @@ void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>&
       auto& draft = drafts.emplace_back(files, draft_in(directory), cluster, id, ids_of(disks), disks.at(id));
       begun.emplace(id, directory);
       draft.remember_promise(level);
-      write_snapshot(files, directory, draft.identity(), mark, *content());
+      write_first_snapshot(files, directory, draft.identity(), mark, *content());
       replace_durably(files, restored_mark(directory), "no node has started here yet\n");
       remember_founding(draft, disks);
       for (const auto& part : draft_parts(directory))

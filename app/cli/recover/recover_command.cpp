@@ -6,6 +6,8 @@
 #include "app/cli/recover/judgement.hpp"
 #include "app/cli/recover/new_cluster.hpp"
 #include "app/cli/recover/report.hpp"
+#include "app/cli/recover/sharded_recovery.hpp"
+#include "messages/shard_map.hpp"
 #include "persistence/errors.hpp"
 #include "persistence/inspected_files.hpp"
 #include "troupe/storage.hpp"
@@ -114,6 +116,19 @@ exit_code make_new_cluster(file_system& files, const recover_settings& settings,
   return exit_code::ok;
 }
 
+exit_code make_backup(file_system& files, const recover_settings& settings, const std::vector<examined_directory>& all,
+                      const judgement& result) {
+  if (!result.best)
+    return refuse("there is no best copy: the directories are of several clusters, or none has a log that can be read",
+                  exit_code::bad_data);
+  for (const auto& each : all)
+    if (each.used_by)
+      return refuse(in_plain(each.copy.directory) + " is in use by process " + std::to_string(*each.used_by)
+                        + ": stop that node first",
+                    exit_code::bad_data);
+  return recover_to_backup(files, settings, all, result);
+}
+
 } // namespace
 
 exit_code run_recover(const recover_settings& settings) {
@@ -134,12 +149,20 @@ exit_code run_recover(const recover_settings& settings) {
       return complain_of(each, failure);
     }
   const auto result = judge(copies);
-  std::cout << (settings.output == output_format::json ? recovery_json(all, result) : recovery_text(all, result))
-            << std::flush;
-  if (settings.to.empty())
+  const bool is_sharded = std::ranges::any_of(copies, [&](const disk_copy& each) {
+    return shards_in_name(each.cluster) != 0 || files->exists(each.directory + "/groups/list");
+  });
+  if (is_sharded == settings.backup.empty())
+    return refuse(is_sharded ? "these directories are of a sharded cluster; use --to-backup FILE"
+                             : "--to-backup is for a sharded cluster; use --to NEW, and then troupe backup",
+                  exit_code::usage);
+  if (!is_sharded)
+    std::cout << (settings.output == output_format::json ? recovery_json(all, result) : recovery_text(all, result))
+              << std::flush;
+  if (!is_sharded && settings.to.empty())
     return code_of(result);
   try {
-    return make_new_cluster(*files, settings, all, result);
+    return is_sharded ? make_backup(*files, settings, all, result) : make_new_cluster(*files, settings, all, result);
   } catch (const storage_error& failure) {
     return refuse(failure.what(), exit_code::bad_data);
   } catch (const io_error& failure) {

@@ -45,7 +45,7 @@ void publish(call& c) {
     call::refuse("ERR this channel is reserved for the events of Sentinel; use another name");
   const auto count = c.all.shared().channels.subscribers(kind, c[1])
       + (kind == channel_kind::plain ? subscribers_by_pattern(c, c[1]) : 0);
-  if (auto* feed = c.all.context().feed; feed != nullptr && count > 0)
+  if (auto* feed = c.all.context().feed; feed != nullptr && (count > 0 || c.all.context().is_shard))
     feed->publish(kind, c[1], c[2]);
   c.reply.integer(count);
 }

@@ -72,6 +72,12 @@ rdb_writer::rdb_writer(kv::databases& all, const users::user_table& users) : ind
   }
 }
 
+rdb_writer rdb_writer::of_shard(kv::databases& all) {
+  rdb_writer writer{all};
+  writer.text_ = {};
+  return writer;
+}
+
 void rdb_writer::write_head(const kv::machine_clock& clock) {
   out() = rdb_magic;
   out() += "0010";

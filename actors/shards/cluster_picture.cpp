@@ -1,0 +1,89 @@
+#include "actors/shards/cluster_picture.hpp"
+
+#include <algorithm>
+
+namespace troupe::sharding {
+
+void cluster_picture::receive(peer_id from, const node_report& report, instant now) {
+  const auto before = connected_.find(from);
+  has_changed_ = has_changed_ || before == connected_.end() || before->second.is_full != report.is_full
+      || before->second.is_behind != report.is_behind;
+  connected_[from] = {now, report.is_full, report.is_disk_full, report.is_behind};
+  for (auto& [group, known] : leaders_)
+    if (known.leader == from && !report.leads.contains(group)) {
+      router_.set_leader(group, known.leader = nobody, now);
+      has_changed_ = true;
+    }
+  for (const auto& [group, led] : report.leads) {
+    auto& known = leaders_[group];
+    const bool is_new = led.term > known.term;
+    if (is_new) {
+      known = {from, led.term};
+      router_.set_leader(group, from, now);
+    }
+    for (const auto& [shard, epoch] : led.served)
+      if (router_.set_epoch(shard, group, epoch))
+        unsure_.insert(shard);
+    for (shard_id shard = 0; is_new && shard < shards_; ++shard)
+      if (router_.group_of(shard) == group)
+        unsure_.insert(shard);
+    has_changed_ = has_changed_ || is_new || !unsure_.empty();
+  }
+}
+
+void cluster_picture::lose_notices(peer_id from) {
+  for (shard_id shard = 0; shard < shards_; ++shard)
+    if (const auto found = leaders_.find(router_.group_of(shard));
+        found != leaders_.end() && found->second.leader == from)
+      unsure_.insert(shard);
+}
+
+void cluster_picture::disconnect(peer_id node) {
+  has_changed_ = connected_.erase(node) > 0 || has_changed_;
+}
+
+void cluster_picture::reconnect(peer_id node, instant now) {
+  for (const auto& [group, known] : leaders_)
+    if (known.leader == node)
+      router_.set_leader(group, node, now);
+}
+
+void cluster_picture::follow(const shard_map& map) {
+  std::erase_if(leaders_, [&](const auto& each) {
+    const bool is_deleted = each.first <= map.last_group && !map.groups.contains(each.first);
+    if (is_deleted)
+      router_.forget(each.first);
+    return is_deleted;
+  });
+  has_changed_ = true;
+}
+
+void cluster_picture::tick(instant now) {
+  std::erase_if(connected_, [&](const auto& each) {
+    return each.first != self_ && now - each.second.heard_at > 3 * status_exchange::interval;
+  });
+  has_changed_ = true;
+}
+
+bool cluster_picture::is_full(const data_group& group, const data_group& source) const {
+  return std::ranges::any_of(group.members, [&](const group_member& each) {
+    const auto found = connected_.find(each.id);
+    return found != connected_.end()
+        && (found->second.is_disk_full || (found->second.is_full && std::ranges::count(source.members, each) == 0));
+  });
+}
+
+void cluster_picture::describe(shard_view& view) const {
+  view.leaders = leaders_;
+  for (shard_id shard = 0; shard < shards_; ++shard)
+    view.groups.push_back(router_.group_of(shard));
+  for (const auto& [id, node] : connected_) {
+    view.connected.insert(id);
+    if (node.is_full)
+      view.full.insert(id);
+    if (node.is_behind)
+      view.behind.insert(id);
+  }
+}
+
+} // namespace troupe::sharding

@@ -1,0 +1,53 @@
+/// \file
+/// What a node makes of all nodes' reports, its own included.
+#pragma once
+
+#include "actors/shards/router.hpp"
+#include "actors/shards/shard_view.hpp"
+#include "actors/shards/status_exchange.hpp"
+
+namespace troupe::sharding {
+
+/// Believes the highest term of each group, and the highest epoch of each shard. Passes both on to the router.
+class cluster_picture {
+public:
+  cluster_picture(peer_id self, std::uint32_t shards, router& routes) : self_{self}, shards_{shards}, router_{routes} {}
+
+  void receive(peer_id from, const node_report& report, instant now);
+  void lose_notices(peer_id from);
+  /// The link from `node` has closed.
+  void disconnect(peer_id node);
+  /// The link to or from `node` is new, so what went over the old one may be lost.
+  void reconnect(peer_id node, instant now);
+  /// Forgets deleted groups.
+  void follow(const shard_map& map);
+  /// Counts silent nodes as disconnected.
+  void tick(instant now);
+
+  [[nodiscard]] bool is_connected(peer_id node) const { return connected_.contains(node); }
+  /// The memory of the members of `source` does not count: they hold the shard anyway.
+  [[nodiscard]] bool is_full(const data_group& group, const data_group& source = {}) const;
+
+  /// Returns whether `describe` has changed since the last call.
+  [[nodiscard]] bool take_change() { return std::exchange(has_changed_, false); }
+  [[nodiscard]] std::set<shard_id> take_unsure() { return std::exchange(unsure_, {}); }
+  void describe(shard_view& view) const;
+
+private:
+  struct node_record {
+    instant heard_at;
+    bool is_full = false;
+    bool is_disk_full = false;
+    bool is_behind = false;
+  };
+
+  peer_id self_;
+  std::uint32_t shards_;
+  router& router_;
+  std::map<group_id, shard_view::leadership> leaders_;
+  std::map<peer_id, node_record> connected_;
+  std::set<shard_id> unsure_;
+  bool has_changed_ = false;
+};
+
+} // namespace troupe::sharding

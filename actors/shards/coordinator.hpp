@@ -1,0 +1,187 @@
+/// \file
+/// All decisions of a sharded node beside Raft's: it connects router, movers, placer and the other nodes' reports.
+#pragma once
+
+#include "actors/link/sighting.hpp"
+#include "actors/shards/cluster_picture.hpp"
+#include "actors/shards/host.hpp"
+#include "actors/shards/mover.hpp"
+#include "actors/shards/placement_rules.hpp"
+
+namespace troupe::sharding {
+
+struct coordinator_options {
+  peer_id self;
+  std::uint64_t start = 0; ///< See `command_number::start`.
+  shard_options shards;
+  peer_options peer;
+  gather_limits gather;
+  move_limits moves;
+};
+
+/// The events of a coordinator, beside `shard_batch`, `shard_notice`, `room_changed`, `link_sighting` and `membership`.
+namespace event {
+
+struct map_applied {
+  std::shared_ptr<const shard_map> map;
+};
+struct holdings_applied {
+  group_id group;
+  holdings held;
+};
+/// Of this node's replica of any group, 0 included. `term` is 0 unless it leads.
+struct role_changed {
+  group_id group;
+  term_number term;
+};
+struct replica_described {
+  group_id group;
+  peer_state state;
+};
+struct replica_ended {
+  group_id group;
+};
+struct frame_received {
+  peer_id from;
+  std::string_view bytes;
+};
+struct batch_answered {
+  std::uint64_t number;
+  std::uint32_t offset;
+  const answer_list& answers;
+};
+struct batch_refused {
+  std::uint64_t number;
+  std::uint32_t offset;
+  refusal why;
+};
+/// One operation of a thread's.
+struct called {
+  operation_tag tag;
+  shard_id shard;
+  operation what;
+  shared_bytes content;
+};
+/// Ends with one of `output::results`.
+struct controller_asked : ask_controller {
+  std::uint64_t asker;
+  std::optional<member_change> member = {}; ///< The read is refused if this change would put shards at risk.
+};
+struct flush {};
+struct tick {};
+/// The node is about to stop, and hands over all its groups.
+struct leave {};
+/// Ends all operations.
+struct stop {};
+
+} // namespace event
+
+class coordinator {
+public:
+  struct output : router_output {
+    std::vector<status_exchange::frame> frames;
+    std::vector<std::pair<group_id, peer_id>> hand_overs; ///< To `nobody`: to any voter.
+    std::vector<std::pair<std::uint64_t, shard_result>> results;
+    std::vector<std::string> log;
+    shard_news news;
+    bool wants_descriptions = false; ///< `replica_described` is to follow for each replica.
+    bool is_unknown_batch = false;   ///< The reply is not for this coordinator.
+  };
+
+  explicit coordinator(const coordinator_options& options);
+  coordinator(const coordinator&) = delete;
+  coordinator& operator=(const coordinator&) = delete;
+
+  /// Operations and reports leave at the next `flush`.
+  [[nodiscard]] output step(auto&& event, instant now) {
+    now_ = now;
+    handle(std::forward<decltype(event)>(event));
+    return finish_step();
+  }
+
+  [[nodiscard]] bool wants_flush() const { return wants_flush_; }
+  /// Returns when a `tick` is due.
+  [[nodiscard]] instant deadline() const;
+  [[nodiscard]] bool leads_data_groups() const;
+  [[nodiscard]] const membership& roster() const { return roster_; }
+  /// Returns group 0's state, with the syncs and full disks of all replicas. Theirs are up to a second old.
+  [[nodiscard]] peer_state with_disks(peer_state root) const;
+
+private:
+  struct replica {
+    term_number leading_term; ///< 0 unless it leads.
+    holdings held;
+    peer_state state;
+  };
+  struct running_move {
+    mover core;
+    std::uint64_t request = 0; ///< The number of the one whose answer it awaits.
+  };
+  struct controller_request {
+    std::uint64_t asker = 0; ///< 0: a mover, or the placer.
+    operation_tag mover_tag = {};
+    std::optional<member_change> member = {};
+  };
+
+  void handle(shard_batch&& batch);
+  void handle(event::called&& call);
+  void handle(const event::batch_answered& reply);
+  void handle(const event::batch_refused& reply);
+  void handle(const event::controller_asked& asked);
+  void handle(const event::frame_received& frame);
+  void handle(const event::map_applied& applied);
+  void handle(const event::holdings_applied& applied);
+  void handle(const event::replica_described& described);
+  void handle(event::role_changed change);
+  void handle(event::replica_ended end);
+  void handle(const shard_notice& notice);
+  void handle(const membership& roster);
+  void handle(const link_sighting& seen);
+  void handle(room_changed change);
+  void handle(event::flush);
+  void handle(event::tick);
+  void handle(event::leave);
+  void handle(event::stop);
+
+  [[nodiscard]] output finish_step();
+  [[nodiscard]] bool leads(group_id group) const;
+  [[nodiscard]] bool has_caught_up(const peer_state& state) const;
+  [[nodiscard]] bool is_behind() const;
+  void report();
+  void hand_over_to(peer_id node, const std::set<group_id>& wanted);
+  [[nodiscard]] std::string why_not_now(const shard_change& change) const;
+  void place_groups();
+  void discard_copies();
+  void send_to_controller(operation what, std::string_view content, const controller_request& by);
+  void submit_step(group_id group, operation what, operation_header header, operation_tag tag, std::string content);
+  [[nodiscard]] shard_result result_of(const controller_request& request, std::string_view answer) const;
+  void match_movers();
+  void run_mover(shard_id shard, const auto& event);
+  void answer_mover(operation_tag tag, std::optional<std::string_view> answer);
+
+  coordinator_options options_;
+  router router_;
+  cluster_picture picture_{options_.self, options_.shards.shards, router_};
+  status_exchange exchange_{options_.start};
+  placer placer_{options_.shards};
+  membership roster_;
+  std::shared_ptr<const shard_map> map_;
+  std::map<group_id, replica> replicas_; ///< Of data groups.
+  duration_histogram ended_syncs_;       ///< Of deleted replicas, so that the node's counts never fall.
+  std::map<shard_id, running_move> movers_;
+  std::map<std::uint64_t, controller_request> controller_requests_;
+  std::vector<transmission> root_sends_; ///< For group 0, of the present step.
+  std::uint64_t last_request_;
+  std::set<group_id> wanted_to_lead_;
+  bool leads_root_ = false;
+  bool is_full_ = false;
+  bool was_behind_ = true; ///< By the last report.
+  bool is_leaving_ = false;
+  bool is_report_due_ = false;
+  bool wants_flush_ = false;
+  instant round_due_{};
+  instant now_{};
+  output out_;
+};
+
+} // namespace troupe::sharding

@@ -1,0 +1,239 @@
+#include "actors/shards/host.hpp"
+
+#include "messages/mutant.hpp"
+
+#include <array>
+#include <stdexcept>
+#include <utility>
+
+namespace troupe::sharding {
+
+namespace {
+
+constexpr std::uint64_t host_snapshot_format = 1;
+constexpr std::size_t most_prefetched = 32;
+
+void add_verdict(answer_list& answers, verdict what) {
+  answers.bytes += static_cast<char>(what);
+  answers.end_answer();
+}
+
+} // namespace
+
+host::host(parts made_of) : parts_{std::move(made_of)} {
+  shards_.reserve(parts_.shards);
+  for (shard_id shard = 0; shard < parts_.shards; ++shard)
+    shards_.emplace_back(parts_.around, shard);
+}
+
+hosted_shard* host::serving(const operation_header& header) {
+  if (header.shard >= shards_.size())
+    return nullptr;
+  auto& shard = shards_[header.shard];
+  const auto epoch = shard.served_epoch();
+  return epoch != 0 && (epoch == header.epoch || TROUPE_MUTANT(H10)) ? &shard : nullptr;
+}
+
+void host::prefetch(const auto& operations, const auto& bytes_of, bool are_entries) const {
+  std::array<shard_factory::upcoming, most_prefetched> next{};
+  std::size_t count = 0;
+  for (const auto& each : operations.first(std::min(operations.size(), next.size()))) {
+    number_reader in{std::invoke(bytes_of, each)};
+    const auto header = take_header(in);
+    if (are_entries)
+      static_cast<void>(take_number(in));
+    if (header.kind == operation_kind::client && header.shard < shards_.size() && shards_[header.shard].machine())
+      next.at(count++) = {shards_[header.shard].machine().get(), in.rest()};
+  }
+  parts_.around.factory->prefetch({next.data(), count});
+}
+
+void host::prefetch_queries(std::span<const std::string_view> contents) const {
+  prefetch(contents, std::identity{}, false);
+}
+
+std::size_t host::apply(std::span<const command> commands, answer_list& answers) {
+  std::size_t applied = 0;
+  do {
+    if (applied % most_prefetched == 0 && applied + 1 < commands.size())
+      prefetch(commands.subspan(applied), &command::content, true);
+    apply(commands[applied++], answers);
+  } while (applied < commands.size() && !answers.is_full());
+  if (has_stepped_)
+    notify();
+  return applied;
+}
+
+// The epoch is checked behind the duplicate check. So a retry gets its reply also after the shard has left.
+void host::apply(const command& entry, answer_list& answers) {
+  number_reader in{entry.content};
+  const auto header = take_header(in);
+  const auto by = take_number(in);
+  if (!in.sound())
+    return add_verdict(answers, verdict::out_of_turn);
+  if (header.kind > operation_kind::discard)
+    throw std::runtime_error{"entry " + std::to_string(entry.index.value())
+                             + " has a step that this release does not know; start the node with a newer release"};
+  const auto ruling = replies_.admit(by);
+  if (ruling.new_reply == nullptr)
+    return ruling.old_reply != nullptr ? answers.add(*ruling.old_reply) : add_verdict(answers, verdict::out_of_turn);
+  auto& reply = *ruling.new_reply;
+  reply += static_cast<char>(verdict::executed);
+  auto* shard = serving(header);
+  if (TROUPE_MUTANT(H1) && shard == nullptr && shards_.at(header.shard).is_owned())
+    shard = &shards_[header.shard];
+  if (header.kind != operation_kind::client) {
+    step(header, by, in.rest(), reply);
+  } else if (shard == nullptr) {
+    reply.front() = static_cast<char>(verdict::wrong_epoch);
+  } else {
+    shard->execute(entry.leader_time, in.rest(), scratch_, !is_fork_);
+    scratch_.append_whole(0, reply);
+    if (scratch_.is_full())
+      scratch_.bytes = std::string{};
+    scratch_.bytes.clear();
+    scratch_.ends.clear();
+    scratch_.shared.clear();
+  }
+  answers.add(reply);
+}
+
+void host::step(const operation_header& header, const command_number& by, std::string_view content,
+                std::string& reply) {
+  const auto asked = read_step(content);
+  if (!asked || header.shard >= shards_.size() || (is_fork_ && header.kind >= operation_kind::add_part))
+    return;
+  auto& shard = shards_[header.shard];
+  shard.step(header.kind, *asked, by.node == parts_.self && by.start == parts_.start);
+  put_report(reply, shard.report());
+  has_stepped_ = true;
+  has_activated_ = has_activated_ || header.kind == operation_kind::activate;
+}
+
+void host::notify() {
+  has_stepped_ = false;
+  holdings now;
+  for (shard_id shard = 0; shard < shards_.size(); ++shard)
+    if (const auto epoch = shards_[shard].served_epoch(); epoch != 0)
+      now.served.emplace_hint(now.served.end(), shard, epoch);
+    else if (const auto move = shards_[shard].copied_move(); move != 0)
+      now.copies[shard] = move;
+  if (parts_.notify && now != notified_)
+    parts_.notify(notified_ = std::move(now));
+}
+
+void host::query(std::string_view content, answer_list& answers) {
+  number_reader in{content};
+  const auto header = take_header(in);
+  if (header.kind == operation_kind::client) {
+    auto* shard = serving(header);
+    if (shard == nullptr && !TROUPE_MUTANT(H2))
+      return add_verdict(answers, verdict::wrong_epoch);
+    answers.bytes += static_cast<char>(verdict::executed);
+    if (shard == nullptr)
+      return parts_.around.factory->make(header.shard)->query(in.rest(), answers);
+    return shard->machine()->query(in.rest(), answers);
+  }
+  answers.bytes += static_cast<char>(verdict::executed);
+  if (const auto asked = read_step(in.rest()); asked && header.shard < shards_.size())
+    put_report(answers.bytes, shards_[header.shard].read(header.kind, *asked));
+  answers.end_answer();
+}
+
+// -- requests --------------------------------------------------------------------------------------------------------
+
+bool host::needs_evaluation(std::string_view content) const {
+  number_reader in{content};
+  const auto header = take_header(in);
+  static_cast<void>(take_number(in));
+  return header.kind == operation_kind::client && parts_.around.factory->needs_evaluation(in.rest());
+}
+
+std::unique_ptr<state_machine> host::fork() {
+  auto forked = std::make_unique<host>(parts{0, {parts_.around.factory}});
+  forked->shards_.reserve(shards_.size());
+  for (const auto& shard : shards_)
+    forked->shards_.push_back(shard.fork(forked->parts_.around));
+  forked->replies_ = replies_.without_replies();
+  forked->is_fork_ = true;
+  has_activated_ = false;
+  return forked;
+}
+
+// A request that will not run goes into the log as it is.
+evaluation host::evaluate(const command& request, const evaluation_limits& limits) {
+  number_reader in{request.content};
+  const auto header = take_header(in);
+  const auto by = take_number(in);
+  if (!in.sound() || replies_.admit(by).new_reply == nullptr)
+    return {std::string{request.content}};
+  auto* shard = serving(header);
+  if (shard == nullptr) // The log may have activated it meanwhile. Its machine then refuses the request.
+    return {std::string{request.content}, true};
+  const auto head = request.content.substr(0, request.content.size() - in.rest().size());
+  const evaluation_limits left{limits.time, limits.bytes - std::min(limits.bytes, head.size()), by.is_resent};
+  auto result = shard->evaluate(request.leader_time, in.rest(), left);
+  result.content.insert(0, head);
+  return result;
+}
+
+// -- snapshots -------------------------------------------------------------------------------------------------------
+
+class host::built_host final : public built_state {
+public:
+  built_host(host& of, chunk_source& chunks) : host_{of} {
+    section_reader sections{chunks};
+    const auto bytes = read_all(sections.next_section());
+    number_reader head{bytes};
+    if (head.next() != host_snapshot_format || head.next() != of.parts_.shards)
+      throw std::runtime_error{"the snapshot is of a newer release, or has another number of shards"};
+    replies_.load(head);
+    for (shard_id shard = 0; shard < of.parts_.shards; ++shard)
+      if (auto built = shards_.emplace_back(of.parts_.around, shard).load(head, sections))
+        states_.push_back(std::move(built));
+    if (!head.complete())
+      throw std::runtime_error{"the snapshot's records of shards are malformed"};
+    static_cast<void>(read_all(chunks)); // A source checks its checksum at its end.
+  }
+
+  void take_place() override {
+    for (const auto& each : states_)
+      each->take_place();
+    host_.shards_.swap(shards_);
+    std::swap(host_.replies_, replies_);
+    for (auto& shard : host_.shards_)
+      shard.resume();
+    host_.notify();
+  }
+
+private:
+  host& host_;
+  reply_table replies_;
+  std::vector<hosted_shard> shards_;
+  std::vector<std::unique_ptr<built_state>> states_;
+};
+
+std::unique_ptr<state_view> host::save() {
+  std::string head;
+  put_numbers(head, host_snapshot_format, shards_.size());
+  replies_.save(head);
+  std::deque<std::unique_ptr<state_view>> sections;
+  for (const auto& shard : shards_)
+    if (auto view = shard.save(head))
+      sections.push_back(std::move(view));
+  sections.push_front(view_of(std::move(head)));
+  return view_of_sections(std::move(sections));
+}
+
+std::unique_ptr<built_state> host::build(chunk_source& chunks) {
+  return std::make_unique<built_host>(*this, chunks);
+}
+
+std::optional<std::uint64_t> host::state_hash() const {
+  auto sum = replies_.hash();
+  for (const auto& shard : shards_)
+    sum += shard.hash();
+  return sum;
+}
+
+} // namespace troupe::sharding

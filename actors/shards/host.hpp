@@ -1,0 +1,71 @@
+/// \file
+/// The state machine of a data group (lab 4B). It holds the group's shards, and executes the steps of their moves.
+#pragma once
+
+#include "actors/applier/fork_source.hpp"
+#include "actors/shards/hosted_shard.hpp"
+#include "actors/shards/reply_table.hpp"
+
+namespace troupe::sharding {
+
+/// What a replica's applied state holds.
+struct holdings {
+  std::map<shard_id, epoch_number> served;
+  std::map<shard_id, std::uint64_t> copies; ///< The inactive ones, with their moves.
+  friend bool operator==(const holdings&, const holdings&) = default;
+};
+
+/// Its snapshot has a section with all records, and then one for each shard that has a state or a part of one.
+class host final : public state_machine, public fork_source {
+public:
+  struct parts {
+    std::uint32_t shards = 0;
+    shard_surroundings around;
+    /// This node and its `command_number::start`. A replica takes a view only for its own node's mover.
+    peer_id self = {};
+    std::uint64_t start = 0;
+    /// Called like `apply`, when the holdings have changed.
+    std::function<void(const holdings&)> notify = {};
+  };
+
+  explicit host(parts made_of);
+  host(const host&) = delete;
+  host& operator=(const host&) = delete;
+
+  [[nodiscard]] const std::vector<hosted_shard>& shards() const { return shards_; }
+
+  [[nodiscard]] std::size_t apply(std::span<const command> commands, answer_list& answers) override;
+  void query(std::string_view content, answer_list& answers) override;
+  void prefetch_queries(std::span<const std::string_view> contents) const override;
+  [[nodiscard]] std::unique_ptr<state_view> save() override;
+  void load(chunk_source& chunks) override { build(chunks)->take_place(); }
+  [[nodiscard]] std::unique_ptr<built_state> build(chunk_source& chunks) override;
+  [[nodiscard]] std::optional<std::uint64_t> state_hash() const override;
+
+  [[nodiscard]] bool needs_evaluation(std::string_view content) const override;
+  /// The fork gains no shards: it is outdated once this host has activated one.
+  [[nodiscard]] std::unique_ptr<state_machine> fork() override;
+  [[nodiscard]] bool is_fork_outdated() const override { return has_activated_; }
+  [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override;
+
+private:
+  class built_host;
+
+  /// Returns null unless the group serves the shard in that epoch.
+  [[nodiscard]] hosted_shard* serving(const operation_header& header);
+  void prefetch(const auto& operations, const auto& bytes_of, bool are_entries) const;
+  void apply(const command& entry, answer_list& answers);
+  void step(const operation_header& header, const command_number& by, std::string_view content, std::string& reply);
+  void notify();
+
+  parts parts_;
+  std::vector<hosted_shard> shards_;
+  reply_table replies_;
+  answer_list scratch_;
+  holdings notified_;
+  bool has_stepped_ = false;   ///< Since the last `notify`.
+  bool has_activated_ = false; ///< Since the last `fork`.
+  bool is_fork_ = false;
+};
+
+} // namespace troupe::sharding

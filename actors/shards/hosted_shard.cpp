@@ -1,0 +1,241 @@
+#include "actors/shards/hosted_shard.hpp"
+
+#include "messages/mutant.hpp"
+
+#include <stdexcept>
+#include <utility>
+
+namespace troupe::sharding {
+
+namespace {
+
+/// Shards exist from this level on. A shard's commands must mean the same in every group, so a later level has to come
+/// with each entry.
+constexpr feature_level level_of_shards = 2;
+
+/// Keeps a state machine for as long as its view is read.
+class owning_view final : public state_view {
+public:
+  explicit owning_view(std::shared_ptr<state_machine> machine)
+      : machine_{std::move(machine)}, view_{machine_->save()} {}
+  std::string next_chunk() override { return view_->next_chunk(); }
+
+private:
+  std::shared_ptr<state_machine> machine_;
+  std::unique_ptr<state_view> view_;
+};
+
+} // namespace
+
+std::uint64_t hosted_shard::copied_move() const {
+  return phase_ >= move_phase::copying && phase_ <= move_phase::sealed ? move_ : 0;
+}
+
+move_report hosted_shard::report() const {
+  return {move_, phase_, attempt_, parts_, epoch_, count_, machine_ ? machine_->state_hash().value_or(0) : 0};
+}
+
+std::uint64_t hosted_shard::hash() const {
+  std::string bytes;
+  put_numbers(bytes, id_, time_, unfinished_.size());
+  put_report(bytes, report());
+  return crc32c(bytes);
+}
+
+// -- the shard's own commands ----------------------------------------------------------------------------------------
+
+command hosted_shard::next_command(std::int64_t time, std::string_view content) {
+  time_ = TROUPE_MUTANT(H9) ? time : std::max(time_, time);
+  return {log_index{++count_}, {}, time_, 0, content, level_of_shards};
+}
+
+void hosted_shard::execute(std::int64_t time, std::string_view content, answer_list& answers, bool is_awaited) {
+  auto next = next_command(time, content);
+  next.is_awaited = is_awaited;
+  const auto before = answers.count();
+  const auto began = export_ ? around_->now() : instant{};
+  const auto applied = machine_->apply({&next, 1}, answers);
+  TROUPE_ASSERT(applied == 1 && answers.count() == before + 1, "a state machine answers each command it applies, once");
+  if (export_)
+    export_->record(time_, content, around_->now() - began);
+}
+
+evaluation hosted_shard::evaluate(std::int64_t time, std::string_view content, const evaluation_limits& limits) {
+  return machine_->evaluate(next_command(time, content), limits);
+}
+
+// -- moves -----------------------------------------------------------------------------------------------------------
+
+void hosted_shard::step(operation_kind kind, const move_step& asked, bool is_exporter) {
+  if (asked.move < move_)
+    return;
+  if (kind < operation_kind::add_part)
+    step_at_source(kind, asked, is_exporter);
+  else if (!is_owned())
+    step_at_target(kind, asked);
+}
+
+void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, bool is_exporter) {
+  const bool is_new = asked.move > move_ && served_epoch() != 0;
+  const bool is_frozen = asked.move == move_ && phase_ == move_phase::frozen;
+  const bool is_exported = asked.move == move_ && phase_ == move_phase::exported;
+  const bool is_revived = TROUPE_MUTANT(H5) && asked.move == move_ && phase_ == move_phase::cancelled;
+  if (kind == operation_kind::begin_export && (is_new || is_revived)) {
+    move_ = asked.move;
+    phase_ = move_phase::exported;
+    attempt_ = asked.attempt;
+    if (is_exporter)
+      export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes);
+  } else if (kind == operation_kind::freeze && is_exported) {
+    phase_ = move_phase::frozen;
+    ++epoch_;
+  } else if (kind == operation_kind::release && (is_frozen || is_revived)) {
+    phase_ = move_phase::released;
+    drop_export();
+    drop_state();
+  } else if (kind == operation_kind::cancel && (is_new || is_exported || is_frozen)) {
+    move_ = asked.move;
+    phase_ = move_phase::cancelled;
+    drop_export();
+  }
+}
+
+// A higher move replaces an inactive copy. Only a shard's first move has epoch 1, and it brings no copy.
+void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
+  if (asked.move > move_) {
+    const bool is_first_move = kind == operation_kind::activate && asked.epoch == 1;
+    if (!is_first_move && (kind != operation_kind::add_part || asked.part != 0))
+      return;
+    drop_state();
+    move_ = asked.move;
+    phase_ = is_first_move ? move_phase::sealed : move_phase::copying;
+    if (is_first_move)
+      machine_ = around_->factory->make(id_);
+  }
+  if (kind == operation_kind::add_part && asked.part == parts_) {
+    add_part(asked);
+  } else if (kind == operation_kind::seal && phase_ == move_phase::replaying) {
+    if (unfinished_.empty() && count_ == asked.count && report().hash == asked.hash)
+      phase_ = move_phase::sealed;
+  } else if (kind == operation_kind::activate && phase_ == move_phase::sealed) {
+    phase_ = move_phase::activated;
+    epoch_ = asked.epoch;
+  } else if (kind == operation_kind::discard && copied_move() != 0) {
+    phase_ = move_phase::discarded;
+    drop_state();
+  }
+}
+
+void hosted_shard::add_part(const move_step& part) {
+  if (phase_ == move_phase::copying && part.kind == part_kind::view && !part.bytes.empty()) {
+    view_.emplace_back(std::string{part.bytes});
+  } else if (phase_ == move_phase::copying && part.kind == part_kind::view_end) {
+    number_reader{part.bytes}.take(count_, time_);
+    phase_ = move_phase::building;
+    resume();
+  } else if ((phase_ == move_phase::building || phase_ == move_phase::replaying) && part.kind == part_kind::commands) {
+    if (std::exchange(phase_, move_phase::replaying) == move_phase::building) {
+      machine_ = std::exchange(build_, nullptr)->take();
+      if (around_->let_go)
+        around_->let_go(std::make_shared<std::vector<shared_bytes>>(std::move(view_)));
+      view_.clear();
+    }
+    replay(part.bytes);
+  } else {
+    return;
+  }
+  ++parts_;
+}
+
+void hosted_shard::resume() {
+  if (phase_ != move_phase::building)
+    return;
+  build_ = std::make_shared<shard_build>(around_->factory, id_, view_);
+  if (around_->build)
+    around_->build(build_);
+}
+
+void hosted_shard::replay(std::string_view bytes) {
+  unfinished_ += bytes;
+  std::string_view rest = unfinished_;
+  for (number_reader in{rest}; !rest.empty(); rest = in.rest()) {
+    const auto time = in.next<std::int64_t>();
+    const auto content = in.bytes();
+    if (!in.sound())
+      break;
+    answer_list dropped;
+    execute(time, content, dropped, false);
+  }
+  unfinished_.erase(0, unfinished_.size() - rest.size());
+}
+
+move_report hosted_shard::read(operation_kind kind, const move_step& asked) {
+  auto found = report();
+  found.is_built = !build_ || build_->is_built() || !around_->build;
+  if (kind == operation_kind::read_part && export_ && asked.move == move_ && asked.attempt == attempt_)
+    export_->read(asked.part, found);
+  return found;
+}
+
+void hosted_shard::drop_state() {
+  if (around_->let_go && (machine_ || !view_.empty()))
+    around_->let_go(std::make_shared<std::tuple<decltype(machine_), decltype(view_), decltype(build_)>>(
+        std::move(machine_), std::move(view_), std::move(build_)));
+  machine_.reset();
+  view_.clear();
+  build_.reset();
+  unfinished_ = {};
+  count_ = parts_ = 0;
+  time_ = 0;
+}
+
+void hosted_shard::drop_export() {
+  if (around_->let_go && export_)
+    around_->let_go(std::move(export_));
+  export_.reset();
+}
+
+// -- forks and snapshots ---------------------------------------------------------------------------------------------
+
+hosted_shard hosted_shard::fork(const shard_surroundings& around) const {
+  hosted_shard forked{around, id_};
+  if (!is_owned())
+    return forked;
+  forked.machine_ = machine_->fork();
+  if (!forked.machine_)
+    throw std::logic_error{"a shard's state machine has requests, but no fork"};
+  forked.epoch_ = epoch_;
+  forked.count_ = count_;
+  forked.time_ = time_;
+  forked.move_ = move_;
+  forked.phase_ = phase_;
+  return forked;
+}
+
+std::unique_ptr<state_view> hosted_shard::save(std::string& head) const {
+  put_numbers(head, epoch_, count_, time_, move_, phase_, attempt_, parts_, machine_ != nullptr, !view_.empty());
+  put_bytes(head, unfinished_);
+  if (machine_)
+    return std::make_unique<owning_view>(machine_);
+  return view_.empty() ? nullptr : view_of_pieces(view_);
+}
+
+std::unique_ptr<built_state> hosted_shard::load(number_reader& head, section_reader& sections) {
+  bool has_machine = false;
+  bool has_view = false;
+  head.take(epoch_, count_, time_, move_, phase_, attempt_, parts_, has_machine, has_view);
+  unfinished_ = head.bytes();
+  const bool needs_machine = phase_ == move_phase::replaying || phase_ == move_phase::sealed;
+  if (!head.sound() || phase_ > move_phase::discarded || (needs_machine && !has_machine))
+    throw std::runtime_error{"the snapshot's record of shard " + std::to_string(id_) + " is malformed"};
+  if (has_machine) {
+    machine_ = around_->factory->make(id_);
+    return machine_->build(sections.next_section());
+  }
+  if (has_view)
+    for (auto chunk = sections.next_section().next_chunk(); !chunk.empty(); chunk = sections.next_chunk())
+      view_.emplace_back(std::move(chunk));
+  return nullptr;
+}
+
+} // namespace troupe::sharding

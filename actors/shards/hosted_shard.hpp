@@ -1,0 +1,86 @@
+/// \file
+/// One shard in one data group: its state machine, and where the group stands in its latest move.
+#pragma once
+
+#include "actors/shards/sections.hpp"
+#include "actors/shards/transfer.hpp"
+
+#include <functional>
+
+namespace troupe::sharding {
+
+/// What all shards of one replica share.
+struct shard_surroundings {
+  std::shared_ptr<shard_factory> factory;
+  std::size_t part_bytes = std::size_t{1} << 20;
+  /// Has another thread call `run`. Without it, the applier builds.
+  std::function<void(std::shared_ptr<shard_build>)> build = {};
+  /// Has another thread free something large. Without it, the applier does.
+  std::function<void(std::shared_ptr<const void>)> let_go = {};
+  /// Times the commands of a shard that is being exported.
+  std::function<instant()> now = [] { return instant{}; };
+};
+
+/// A step of a lower move is refused, and a repeated step changes nothing.
+class hosted_shard {
+public:
+  hosted_shard(const shard_surroundings& around, shard_id id) : around_{&around}, id_{id} {}
+
+  /// Returns the epoch in which the group serves the shard; 0 if it does not.
+  [[nodiscard]] epoch_number served_epoch() const { return is_owned() && phase_ != move_phase::frozen ? epoch_ : 0; }
+  /// Returns the move of a copy that is not active; 0 if there is none.
+  [[nodiscard]] std::uint64_t copied_move() const;
+  /// Returns whether the group holds the shard itself, frozen or not.
+  [[nodiscard]] bool is_owned() const { return machine_ && copied_move() == 0; }
+  /// Null unless the group holds the shard or a built copy.
+  [[nodiscard]] const std::shared_ptr<state_machine>& machine() const { return machine_; }
+  [[nodiscard]] move_report report() const;
+  [[nodiscard]] std::uint64_t hash() const;
+
+  /// Applies a command of the shard's own, and adds its answer. `answers` must not be full.
+  void execute(std::int64_t time, std::string_view content, answer_list& answers, bool is_awaited = true);
+  [[nodiscard]] evaluation evaluate(std::int64_t time, std::string_view content, const evaluation_limits& limits);
+
+  /// With `is_exporter`, this replica is the one that takes the view.
+  void step(operation_kind kind, const move_step& asked, bool is_exporter);
+  /// Answers `read_part` and `read_progress`. The report's bytes last until the next call.
+  [[nodiscard]] move_report read(operation_kind kind, const move_step& asked);
+
+  /// Returns a fork of the shard. It holds no inactive copy.
+  [[nodiscard]] hosted_shard fork(const shard_surroundings& around) const;
+
+  /// Appends the record to `head`. Returns the view of the shard's section; null if it needs none.
+  [[nodiscard]] std::unique_ptr<state_view> save(std::string& head) const;
+  /// Reads what `save` wrote, on any thread. The applier then calls `take_place` of a result that is not null.
+  [[nodiscard]] std::unique_ptr<built_state> load(number_reader& head, section_reader& sections);
+  /// Begins the build that a loaded snapshot may need.
+  void resume();
+
+private:
+  [[nodiscard]] command next_command(std::int64_t time, std::string_view content);
+  void step_at_source(operation_kind kind, const move_step& asked, bool is_exporter);
+  void step_at_target(operation_kind kind, const move_step& asked);
+  void add_part(const move_step& part);
+  void replay(std::string_view bytes);
+  void drop_state();
+  void drop_export();
+
+  const shard_surroundings* around_;
+  shard_id id_;
+  std::shared_ptr<state_machine> machine_;
+  epoch_number epoch_ = 0;
+  std::uint64_t count_ = 0;
+  std::int64_t time_ = 0;
+
+  std::uint64_t move_ = 0;
+  move_phase phase_ = move_phase::none;
+  std::uint64_t attempt_ = 0;
+  std::uint64_t parts_ = 0;
+  std::vector<shared_bytes> view_; ///< Until the first commands come.
+  std::string unfinished_;         ///< The beginning of a command whose rest is in later parts.
+
+  std::shared_ptr<shard_export> export_;
+  std::shared_ptr<shard_build> build_;
+};
+
+} // namespace troupe::sharding

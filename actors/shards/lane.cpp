@@ -1,0 +1,166 @@
+#include "actors/shards/lane.hpp"
+
+#include <algorithm>
+
+namespace troupe::sharding {
+
+namespace {
+
+constexpr auto lane_pause_after_refusal = std::chrono::milliseconds{10};
+
+/// From here on the operations cost more than their batch's messages and sync.
+constexpr std::size_t worthwhile_batch_bytes = std::size_t{128} << 10;
+constexpr std::ptrdiff_t most_batches_under_way = 4;
+constexpr std::size_t most_batch_operations = 4096;
+
+} // namespace
+
+void lane::add(routed_operation next) {
+  bytes_ += next.cost_bytes();
+  unsent_bytes_ += next.cost_bytes();
+  open_.push_back(std::move(next));
+}
+
+// A small batch waits for the one before it. Queries always do, so that none sees an older state than an earlier one.
+bool lane::may_send() const {
+  if (unsent_bytes_ == 0 || first_unsent_ == first_)
+    return unsent_bytes_ != 0;
+  const auto is_under_way = [](const auto& each) { return !each.second.is_withdrawn; };
+  return what_ == operation::command && unsent_bytes_ >= worthwhile_batch_bytes
+      && std::ranges::count_if(batches_, is_under_way) < most_batches_under_way;
+}
+
+std::optional<entry_block> lane::next_batch(std::uint64_t number, instant now) {
+  if (now < sends_at_ || !may_send())
+    return std::nullopt;
+  if (first_unsent_ == first_)
+    silent_since_ = now;
+  entry_block_builder block;
+  block.payload().reserve(std::min(unsent_bytes_, limits_.batch_bytes));
+  std::size_t answer_bytes = 0;
+  auto by = sender_;
+  by.oldest = first_;
+  by.number = first_unsent_;
+  for (auto next = open_.begin() + static_cast<std::ptrdiff_t>(first_unsent_ - first_); next != open_.end(); ++next) {
+    answer_bytes += next->answer_bytes;
+    if (block.count() > 0
+        && (block.size_bytes() + next->cost_bytes() > limits_.batch_bytes || answer_bytes > limits_.batch_answer_bytes
+            || block.count() == most_batch_operations))
+      break;
+    block.begin_entry(entry_kind::command);
+    by.is_resent = next->copies++ > 0;
+    if (what_ == operation::command)
+      put_entry_header(block.payload(), next->header, by);
+    else
+      put_query_header(block.payload(), next->header);
+    block.payload() += next->content.view();
+    block.end_entry();
+    unsent_bytes_ -= next->cost_bytes();
+    ++by.number;
+  }
+  batches_[number] = {first_unsent_, by.number};
+  first_unsent_ = by.number;
+  return block.take();
+}
+
+routed_operation lane::pop() {
+  auto done = std::move(open_.front());
+  open_.pop_front();
+  bytes_ -= done.cost_bytes();
+  if (first_unsent_ == first_++) {
+    unsent_bytes_ -= done.cost_bytes();
+    ++first_unsent_;
+  }
+  return done;
+}
+
+// Another copy of these queries may have read an older state, so its answers must not follow.
+void lane::keep_only(std::uint64_t number) {
+  std::erase_if(batches_, [number](const auto& each) { return each.first != number; });
+  auto& batch = batches_.at(number);
+  batch.is_withdrawn = false;
+  first_unsent_ = batch.end;
+  unsent_bytes_ = 0;
+  for (auto at = first_unsent_ - first_; at < open_.size(); ++at)
+    unsent_bytes_ += open_[at].cost_bytes();
+}
+
+// The first copy that answers counts.
+void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now) {
+  const auto& sent = batches_.at(number);
+  auto at = sent.first + offset;
+  if (what_ == operation::query && (sent.is_withdrawn || batches_.size() > 1) && at <= first_
+      && first_ < at + answers.count())
+    keep_only(number);
+  const auto batch = sent;
+  if (at + answers.count() >= batch.end)
+    batches_.erase(number);
+  for (std::size_t i = 0; i < answers.count() && at < batch.end; ++i, ++at) {
+    if (at < first_)
+      continue;
+    const auto answer = answers.at(i);
+    const auto what = answer.empty() ? verdict::out_of_turn : static_cast<verdict>(answer.front());
+    if (at > first_ || what == verdict::out_of_turn) {
+      if (!batch.is_withdrawn)
+        go_back(at > first_ ? now : now + lane_pause_after_refusal);
+      break;
+    }
+    silent_since_ = now;
+    patience_ = first_patience();
+    to.answered(pop(), what, answer.substr(1));
+  }
+  forget_ended_batches();
+}
+
+void lane::receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now) {
+  const auto batch = batches_.extract(number).mapped();
+  if (why != refusal::uncertain)
+    for (auto at = std::max(batch.first + offset, first_); at < batch.end; ++at)
+      --open_[at - first_].copies;
+  if (batch.is_withdrawn)
+    return;
+  // A full disk lasts, so its refusal reaches the client at once.
+  if (why == refusal::busy || why == refusal::too_large)
+    while (first_ >= batch.first + offset && first_ < batch.end && open_.front().copies == 0)
+      give_up_front(why, to);
+  go_back(now + lane_pause_after_refusal);
+  forget_ended_batches();
+}
+
+void lane::go_back(instant at) {
+  for (auto& [number, batch] : batches_)
+    batch.is_withdrawn = true;
+  first_unsent_ = first_;
+  unsent_bytes_ = bytes_;
+  sends_at_ = at;
+}
+
+void lane::give_up_front(refusal if_not_run, listener& to) {
+  const bool may_have_run = what_ == operation::command && open_.front().copies > 0;
+  to.refused(pop(), may_have_run ? refusal::uncertain : if_not_run);
+}
+
+void lane::forget_ended_batches() {
+  std::erase_if(batches_, [this](const auto& each) { return each.second.end <= first_; });
+}
+
+void lane::tick(listener& to, bool may_lose, instant now) {
+  while (!open_.empty() && open_.front().deadline <= now)
+    give_up_front(refusal::no_leader, to);
+  forget_ended_batches();
+  if (may_lose && first_unsent_ != first_ && now - silent_since_ >= patience_) {
+    patience_ = std::min(2 * patience_, 4 * limits_.patience);
+    go_back(now);
+  }
+}
+
+instant lane::deadline(bool may_lose, instant now) const {
+  if (open_.empty())
+    return instant::max();
+  auto due = open_.front().deadline;
+  if (may_lose && first_unsent_ != first_)
+    due = std::min(due, silent_since_ + patience_);
+  return sends_at_ > now ? std::min(due, sends_at_) : due;
+}
+
+} // namespace troupe::sharding

@@ -1,0 +1,81 @@
+/// \file
+/// A node's commands, or its queries, for one data group.
+#pragma once
+
+#include "actors/shards/routed.hpp"
+#include "troupe/peer_options.hpp"
+
+#include <deque>
+
+namespace troupe::sharding {
+
+struct lane_limits {
+  std::size_t batch_bytes = 0; ///< A batch is closed at this size.
+  std::size_t batch_answer_bytes = 0;
+  duration patience{}; ///< Without an answer for so long, all is sent again. It doubles each time.
+};
+
+/// Numbers operations, and sends them to one leader after the other until they end. They end in their order.
+/// After any loss it goes back to the oldest one. The group's `reply_table` skips the commands that have run.
+class lane {
+public:
+  /// Receives the end of each operation.
+  class listener {
+  public:
+    virtual ~listener() = default;
+    virtual void answered(routed_operation&& done, verdict what, std::string_view answer) = 0;
+    virtual void refused(routed_operation&& done, refusal why) = 0;
+  };
+
+  /// `sender` has this node and its start.
+  lane(operation what, const command_number& sender, const lane_limits& limits)
+      : what_{what}, sender_{sender}, limits_{limits}, patience_{first_patience()} {}
+
+  void add(routed_operation next);
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] bool empty() const { return open_.empty(); }
+
+  /// Returns the next batch if one may go now. Its replies are to name `number`.
+  [[nodiscard]] std::optional<entry_block> next_batch(std::uint64_t number, instant now);
+  /// Returns whether a reply of this number is the lane's.
+  [[nodiscard]] bool awaits(std::uint64_t number) const { return batches_.contains(number); }
+  void receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now);
+  void receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now);
+
+  /// What was sent may be lost, and goes again from `at` on.
+  void go_back(instant at);
+  /// Ends overdue operations. `may_lose` says that the leader is another node.
+  void tick(listener& to, bool may_lose, instant now);
+  /// Returns when `tick` or `next_batch` is due.
+  [[nodiscard]] instant deadline(bool may_lose, instant now) const;
+
+private:
+  struct sent_batch {
+    std::uint64_t first = 0;
+    std::uint64_t end = 0;
+    bool is_withdrawn = false; ///< The lane has gone back since.
+  };
+
+  /// A repeated command costs its group little, but a slow query runs again.
+  [[nodiscard]] duration first_patience() const { return (what_ == operation::query ? 2 : 1) * limits_.patience; }
+  [[nodiscard]] bool may_send() const;
+  void keep_only(std::uint64_t number);
+  [[nodiscard]] routed_operation pop();
+  void give_up_front(refusal if_not_run, listener& to);
+  void forget_ended_batches();
+
+  operation what_;
+  command_number sender_;
+  lane_limits limits_;
+  std::deque<routed_operation> open_;
+  std::uint64_t first_ = 1;        ///< The number of the first open operation.
+  std::uint64_t first_unsent_ = 1; ///< Since the lane last went back.
+  std::size_t bytes_ = 0;
+  std::size_t unsent_bytes_ = 0;
+  std::map<std::uint64_t, sent_batch> batches_;
+  instant sends_at_{};
+  instant silent_since_{};
+  duration patience_;
+};
+
+} // namespace troupe::sharding

@@ -1,0 +1,190 @@
+#include "actors/shards/mover.hpp"
+
+#include "actors/log_quotes.hpp"
+#include "actors/shards/controller.hpp"
+#include "messages/mutant.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::sharding {
+
+namespace {
+
+constexpr auto between_build_polls = std::chrono::milliseconds{5};
+constexpr auto between_step_retries = std::chrono::milliseconds{50};
+
+} // namespace
+
+mover::mover(shard_id shard, const shard_move& move, std::uint64_t attempt, const move_limits& limits)
+    : shard_{shard}, move_{move}, attempt_{attempt}, limits_{limits}, stage_{move.from == no_group ? stage::activating
+                                                                                                   : stage::exporting} {
+  frozen_.epoch = 1;
+}
+
+bool mover::is_copying_to_target() const {
+  return stage_ == stage::adding || stage_ == stage::awaiting_build || stage_ == stage::sealing;
+}
+
+void mover::enter(stage next, const move_step& step) {
+  stage_ = next;
+  is_waiting_ = true;
+  due_ = is_copying_to_target() ? now_ + limits_.patience : instant::max();
+  const auto send = [&](group_id group, operation what, operation_kind kind, move_step asked) {
+    asked.move = move_.number;
+    asked.attempt = attempt_;
+    asked.part = part_;
+    out_.next = {group, what, kind, {}};
+    put_step(out_.next->content, asked);
+  };
+  switch (next) {
+  case stage::exporting: return send(move_.from, operation::command, operation_kind::begin_export, {});
+  case stage::reading: return send(move_.from, operation::query, operation_kind::read_part, {});
+  case stage::adding: return send(move_.to, operation::command, operation_kind::add_part, step);
+  case stage::awaiting_build: return send(move_.to, operation::query, operation_kind::read_progress, {});
+  case stage::freezing: return send(move_.from, operation::command, operation_kind::freeze, {});
+  case stage::sealing: return send(move_.to, operation::command, operation_kind::seal, frozen_);
+  case stage::releasing: return send(move_.from, operation::command, operation_kind::release, {});
+  case stage::cancelling: return send(move_.from, operation::command, operation_kind::cancel, {});
+  case stage::activating: return send(move_.to, operation::command, operation_kind::activate, frozen_);
+  case stage::closing:
+    out_.next = {no_group, operation::command, {}, close_command(shard_, move_.number, has_moved_)};
+    return;
+  case stage::done: is_waiting_ = false;
+  }
+}
+
+void mover::enter_after(stage next, duration pause) {
+  stage_ = next;
+  is_waiting_ = false;
+  due_ = now_ + pause;
+}
+
+void mover::handle(tick) {
+  if (now_ < due_)
+    return;
+  if (is_waiting_)
+    cancel("the target is silent");
+  else
+    enter(stage_);
+}
+
+void mover::handle(called_off order) {
+  if (stage_ >= stage::releasing)
+    return;
+  pause_after_cancel_ = std::max(pause_after_cancel_, order.pause);
+  cancel(order.why);
+}
+
+void mover::handle(refused) {
+  if (is_copying_to_target())
+    cancel("the target refuses commands");
+  else
+    enter_after(stage_, between_step_retries);
+}
+
+void mover::handle(answered reply) {
+  if (stage_ == stage::closing)
+    return enter(stage::done);
+  const auto report = read_report(reply.answer);
+  if (!report)
+    return handle(refused{});
+  if (report->move > move_.number) // The move is closed, and this node's map will show that soon.
+    return enter(stage::done);
+  if (is_copying_to_target() || stage_ == stage::activating)
+    receive_from_target(*report);
+  else
+    receive_from_source(*report);
+}
+
+// The source's phase decides what comes next, whatever this mover has asked for.
+void mover::receive_from_source(const move_report& report) {
+  if (report.move != move_.number)
+    return handle(refused{});
+  if (report.phase == move_phase::released) {
+    frozen_.epoch = report.epoch;
+    enter(stage::activating);
+  } else if (report.phase == move_phase::cancelled) {
+    close(false);
+  } else if (report.attempt != attempt_) {
+    cancel("an earlier leader has begun it");
+  } else if (stage_ == stage::reading) {
+    receive_part(report);
+  } else {
+    if (stage_ == stage::freezing)
+      frozen_ = {.epoch = report.epoch, .count = report.count, .hash = report.hash};
+    if (stage_ == stage::freezing && last_part_ == part_kind::view_end)
+      enter(stage::awaiting_build);
+    else
+      enter(stage::reading);
+  }
+}
+
+void mover::receive_part(const move_report& report) {
+  if (report.kind == part_kind::missing)
+    return cancel("the source's leader has no view of the shard");
+  backlog_bytes_ = report.backlog_bytes;
+  is_drained_ = frozen_at_ && report.kind == part_kind::commands && backlog_bytes_ == 0;
+  if (is_drained_ && report.bytes.empty() && last_part_ == part_kind::commands)
+    return enter(stage::sealing);
+  last_part_ = report.kind;
+  moved_bytes_ += report.bytes.size();
+  enter(stage::adding, {.kind = report.kind, .bytes = report.bytes});
+}
+
+void mover::receive_from_target(const move_report& report) {
+  const bool is_this_move = report.move == move_.number;
+  if (stage_ == stage::activating) {
+    if (!is_this_move || report.phase != move_phase::activated)
+      return handle(refused{});
+    if (TROUPE_MUTANT(H6) && frozen_at_ && !has_moved_) {
+      has_moved_ = true;
+      return enter(stage::releasing);
+    }
+    if (frozen_at_)
+      out_.log = "event=shard_moved shard=" + text(shard_) + " from=" + text(move_.from) + " to=" + text(move_.to)
+          + " bytes=" + text(moved_bytes_)
+          + " paused_us=" + std::to_string((now_ - *frozen_at_) / std::chrono::microseconds{1});
+    close(true);
+  } else if (stage_ == stage::sealing) {
+    if (is_this_move && report.phase == move_phase::sealed)
+      enter(TROUPE_MUTANT(H6) ? stage::activating : stage::releasing);
+    else
+      cancel("the target's copy differs from the shard; its state machine may not be deterministic");
+  } else if (!is_this_move || report.parts != part_ + (stage_ == stage::adding ? 1 : 0)) {
+    cancel("the target refuses a part");
+  } else if (stage_ == stage::adding) {
+    ++part_;
+    go_on_copying();
+  } else if (report.is_built) {
+    enter(stage::reading);
+  } else {
+    enter_after(stage::awaiting_build, between_build_polls);
+  }
+}
+
+void mover::go_on_copying() {
+  const bool has_caught_up = last_part_ == part_kind::commands && backlog_bytes_ < limits_.short_backlog_bytes;
+  if (is_drained_) {
+    enter(stage::sealing);
+  } else if (!frozen_at_ && (has_caught_up || backlog_bytes_ > limits_.long_backlog_bytes)) {
+    frozen_at_ = now_;
+    enter(stage::freezing);
+  } else {
+    enter(last_part_ == part_kind::view_end ? stage::awaiting_build : stage::reading);
+  }
+}
+
+void mover::cancel(std::string_view why) {
+  out_.log = "event=move_cancelled shard=" + text(shard_) + " from=" + text(move_.from) + " to=" + text(move_.to)
+      + " why=" + in_log_quotes(why);
+  enter(stage::cancelling);
+}
+
+void mover::close(bool has_moved) {
+  has_moved_ = has_moved;
+  if (has_moved)
+    enter(stage::closing);
+  else
+    enter_after(stage::closing, pause_after_cancel_);
+}
+
+} // namespace troupe::sharding

@@ -1,0 +1,112 @@
+/// \file
+/// Drives one move of a shard. It runs at the source's leader; for a shard's first move, at the target's.
+#pragma once
+
+#include "actors/shards/operations.hpp"
+#include "troupe/raft_messages.hpp"
+
+#include <utility>
+
+namespace troupe::sharding {
+
+struct move_limits {
+  /// The shard is frozen once fewer recorded bytes are left to replay,
+  std::uint64_t short_backlog_bytes = std::uint64_t{256} << 10;
+  /// or more than these. A heavily written shard then pauses longer, but moves.
+  std::uint64_t long_backlog_bytes = std::uint64_t{64} << 20;
+  /// A move is cancelled if its target is silent for so long.
+  duration patience = std::chrono::seconds{2};
+};
+
+/// Has one request under way at a time. Every step may be repeated, or come late. A mover that finds the move begun by
+/// another cancels it, unless the source has released the shard: then it completes the move.
+class mover {
+public:
+  struct request {
+    group_id group; ///< `no_group`: the content is a command for the controller.
+    operation what = operation::command;
+    operation_kind kind = operation_kind::receipt;
+    std::string content;
+  };
+  struct output {
+    std::optional<request> next; ///< An answer to an earlier request must not be delivered any more.
+    std::string log;             ///< A line for the node's log, if not empty.
+  };
+
+  struct answered {
+    std::string_view answer;
+  };
+  struct refused {};
+  struct tick {};
+  /// The move is not to be made. It is too late for that once the shard is released.
+  struct called_off {
+    std::string_view why;
+    duration pause = {}; ///< Before the move is closed, and so tried again.
+  };
+
+  /// `attempt` must differ from that of every other mover of this move. It begins at its first `tick`.
+  mover(shard_id shard, const shard_move& move, std::uint64_t attempt, const move_limits& limits);
+
+  [[nodiscard]] output step(const auto& event, instant now) {
+    now_ = now;
+    handle(event);
+    return std::exchange(out_, {});
+  }
+
+  [[nodiscard]] const shard_move& move() const { return move_; }
+  [[nodiscard]] bool is_under_way() const { return stage_ < stage::closing; }
+  /// Returns when a `tick` is due.
+  [[nodiscard]] instant deadline() const { return due_; }
+
+private:
+  enum class stage : std::uint8_t {
+    exporting,
+    reading,
+    adding,
+    awaiting_build,
+    freezing,
+    sealing,
+    releasing,
+    cancelling,
+    activating,
+    closing,
+    done,
+  };
+
+  void handle(answered reply);
+  void handle(refused);
+  void handle(tick);
+  void handle(called_off order);
+
+  void receive_from_source(const move_report& report);
+  void receive_part(const move_report& report);
+  void receive_from_target(const move_report& report);
+  void go_on_copying();
+  void cancel(std::string_view why);
+  void close(bool has_moved);
+  void enter(stage next, const move_step& step = {});
+  void enter_after(stage next, duration pause);
+  [[nodiscard]] bool is_copying_to_target() const;
+
+  shard_id shard_;
+  shard_move move_;
+  std::uint64_t attempt_;
+  move_limits limits_;
+  stage stage_;
+  bool is_waiting_ = false; ///< For an answer. Otherwise the stage's request goes at `due_`.
+  instant due_{};
+  std::uint64_t part_ = 0;
+  part_kind last_part_ = part_kind::missing;
+  std::uint64_t backlog_bytes_ = 0;
+  std::uint64_t moved_bytes_ = 0;
+  std::optional<instant> frozen_at_;
+  bool is_drained_ = false; ///< The last part was read behind the freeze, and left nothing.
+  move_step frozen_;        ///< The epoch, count and hash of the frozen shard.
+  bool has_moved_ = false;
+  /// The controller opens the next move at once, and that may fail for the same reason.
+  duration pause_after_cancel_ = std::chrono::milliseconds{200};
+  instant now_{};
+  output out_;
+};
+
+} // namespace troupe::sharding

@@ -1,0 +1,182 @@
+#include "actors/shards/replica_keeper.hpp"
+
+#include "actors/link/log_throttle.hpp"
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
+#include "messages/mutant.hpp"
+#include "persistence/replica_directory.hpp"
+
+namespace troupe::sharding {
+
+namespace {
+
+constexpr auto between_tries_for_room = std::chrono::milliseconds{500};
+
+struct keeper_parts {
+  shard_node_parts node;
+  std::shared_ptr<replica_directory> directory;
+  caf::actor shard_actor;
+};
+
+// Data groups begin at level 2, and their members never change. The router numbers their commands itself.
+replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, const caf::actor& keeper,
+                          group_id group, std::shared_ptr<storage> store) {
+  const auto& node = parts.node;
+  const auto& members = parts.directory->list().replicas.at(group);
+  auto machine = std::make_shared<host>(host::parts{
+      node.shards.options.shards,
+      {node.shards.factory, node.shards.part_bytes,
+       [keeper](const std::shared_ptr<shard_build>& build) { caf::anon_send(keeper, shard_build_handle{build}); },
+       [keeper](std::shared_ptr<const void> what) { caf::anon_send(keeper, let_go{std::move(what)}); },
+       [&system] { return system.clock().now(); }},
+      node.self.id,
+      start_of(node),
+      [to = parts.shard_actor, group](const holdings& held) {
+        caf::anon_send(to, event::holdings_applied{group, held});
+      }});
+  std::vector<peer_id> voters;
+  for (const auto& each : members)
+    voters.push_back(each.id);
+  std::ranges::sort(voters);
+  peer_parts peer;
+  peer.self = node.self.id;
+  peer.group = group;
+  peer.members = configuration::of(voters);
+  peer.options = node.options;
+  peer.store = std::move(store);
+  peer.machine = node.wrap_host ? node.wrap_host(group, machine) : machine;
+  peer.where = node.where;
+  peer.on_fatal = [on_fatal = node.on_fatal, group](const std::string& why) {
+    on_fatal("group " + std::to_string(group.value()) + ": " + why);
+  };
+  return {group, members, make_peer(system, std::move(peer), {}, {.options = {{2, 2}, 2, 2}}).peer};
+}
+
+class replica_keeper final : public caf::event_based_actor {
+public:
+  replica_keeper(caf::actor_config& config, keeper_parts parts)
+      : caf::event_based_actor{config}, parts_{std::move(parts)} {}
+
+  caf::behavior make_behavior() override {
+    set_down_handler([this](const caf::down_msg& m) { note_end(m); });
+    return {
+        [this](const event::map_applied& m) {
+          map_ = m.map;
+          match_replicas();
+        },
+        [this](room_due) {
+          waits_for_room_ = false;
+          match_replicas();
+        },
+        [this](const replica_made& m) { adopt(m); },
+        [this](const shard_build_handle& m) {
+          if (const auto build = m.build.lock())
+            guarded([&] { build->run(); });
+        },
+        [](const let_go&) {},
+        [this](stop_peer) {
+          is_stopping_ = true;
+          for (const auto& [group, peer] : peers_)
+            send(peer, stop_peer{});
+          if (peers_.empty())
+            quit();
+        },
+    };
+  }
+
+  void on_exit() override {
+    peers_.clear();
+    parts_ = {};
+  }
+
+private:
+  void adopt(const replica_made& made) {
+    monitor(peers_[made.group] = made.peer);
+    send(parts_.shard_actor, made);
+  }
+
+  [[nodiscard]] bool is_deleted(group_id group) const {
+    return map_ && group <= map_->last_group && !map_->groups.contains(group);
+  }
+
+  [[nodiscard]] bool is_member(const data_group& group) const {
+    return std::ranges::any_of(group.members, [this](const group_member& each) {
+      return each == parts_.node.self || (TROUPE_MUTANT(H7) && each.id == parts_.node.self.id);
+    });
+  }
+
+  void match_replicas() {
+    if (is_stopping_ || waits_for_room_ || !map_)
+      return;
+    guarded([this] {
+      auto& directory = *parts_.directory;
+      for (const auto& [group, members] : std::map{directory.list().replicas})
+        if (is_deleted(group))
+          peers_.contains(group) ? send(peers_.at(group), stop_peer{}) : remove(group);
+      for (const auto& [id, group] : map_->groups)
+        if (is_member(group)
+            && (TROUPE_MUTANT(H8) ? !directory.list().replicas.contains(id) : id > directory.list().highest)) {
+          adopt(make_replica(system(), parts_, this, id, directory.create(id, group.members)));
+          logs().info("event=replica_created group={}", id.value());
+        }
+    });
+  }
+
+  void remove(group_id group) {
+    parts_.directory->remove(group);
+    logs().info("event=replica_deleted group={}", group.value());
+  }
+
+  void note_end(const caf::down_msg& m) {
+    const auto ended =
+        std::ranges::find_if(peers_, [&](const auto& each) { return each.second.address() == m.source; });
+    if (ended == peers_.end())
+      return;
+    const auto group = peers_.extract(ended).key();
+    if (is_stopping_ && peers_.empty())
+      quit();
+    else if (!is_stopping_ && !is_deleted(group))
+      parts_.node.on_fatal("the peer of group " + std::to_string(group.value()) + " has ended unasked");
+    match_replicas();
+  }
+
+  /// A full disk is a state. Any other failure ends the node.
+  void guarded(const auto& work) {
+    try {
+      work();
+    } catch (const io_error& failure) {
+      failure.is_lack_of_room() ? wait_for_room(failure) : parts_.node.on_fatal(failure.what());
+    } catch (const std::exception& failure) {
+      parts_.node.on_fatal(failure.what());
+    }
+  }
+
+  void wait_for_room(const io_error& failure) {
+    if (const auto times = logged_.times("full", clock().now()); times > 0)
+      logs().warn("event=replica_not_created times={} why={}", times, in_log_quotes(failure.what()));
+    if (!std::exchange(waits_for_room_, true))
+      delayed_send(this, between_tries_for_room, room_due{});
+  }
+
+  keeper_parts parts_;
+  std::shared_ptr<const shard_map> map_;
+  std::map<group_id, peer_actor> peers_;
+  log_throttle logged_;
+  bool waits_for_room_ = false;
+  bool is_stopping_ = false;
+};
+
+} // namespace
+
+void start_replicas(caf::actor_system& system, const shard_node_parts& parts,
+                    const std::shared_ptr<replica_directory>& directory, const caf::actor& shard_actor,
+                    caf::actor& keeper) {
+  const keeper_parts made_of{parts, directory, shard_actor};
+  keeper = parts.where.archivist == placement::detached ? system.spawn<replica_keeper, caf::detached>(made_of)
+                                                        : system.spawn<replica_keeper>(made_of);
+  // The keeper touches the directory only behind its first map, and group 0 has not begun.
+  for (const auto& [group, members] : directory->list().replicas)
+    caf::anon_send(keeper, make_replica(system, made_of, keeper, group, directory->open(group)));
+}
+
+} // namespace troupe::sharding

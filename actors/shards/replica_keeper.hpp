@@ -1,0 +1,39 @@
+/// \file
+/// The actor that creates and deletes a node's replicas of data groups. It blocks on the disk, and also builds and
+/// frees shards.
+#pragma once
+
+#include "actors/shards/coordinator.hpp"
+#include "actors/shards/shard_actor.hpp"
+
+namespace troupe::sharding {
+
+/// From the keeper to the shard actor. The peer has not begun.
+struct replica_made {
+  group_id group;
+  std::vector<group_member> members;
+  peer_actor peer;
+};
+
+/// From a host to the keeper. The copy may be dropped before its turn comes.
+struct shard_build_handle {
+  std::weak_ptr<shard_build> build;
+};
+
+/// Returns a `command_number::start`. A later disk has a higher `since`.
+[[nodiscard]] inline std::uint64_t start_of(const shard_node_parts& parts) {
+  return parts.self.since << 32 | parts.boot;
+}
+
+/// Spawns the keeper into `keeper`, and then recovers the listed replicas on the caller's thread.
+/// The keeper takes `event::map_applied`. After `stop_peer` it ends behind its last peer.
+void start_replicas(caf::actor_system& system, const shard_node_parts& parts,
+                    const std::shared_ptr<replica_directory>& directory, const caf::actor& shard_actor,
+                    caf::actor& keeper);
+
+} // namespace troupe::sharding
+
+TROUPE_LOCAL_MESSAGE(sharding::replica_made)
+TROUPE_LOCAL_MESSAGE(sharding::shard_build_handle)
+TROUPE_LOCAL_MESSAGE(sharding::event::map_applied)
+TROUPE_LOCAL_MESSAGE(sharding::event::holdings_applied)

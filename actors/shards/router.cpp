@@ -1,0 +1,205 @@
+#include "actors/shards/router.hpp"
+
+#include "messages/mutant.hpp"
+
+#include <algorithm>
+
+namespace troupe::sharding {
+
+router::channel& router::channel_of(group_id group) {
+  auto found = channels_.find(group);
+  if (found == channels_.end())
+    found = channels_
+                .emplace(group,
+                         channel{{operation::command, options_.sender, options_.lanes},
+                                 {operation::query, options_.sender, options_.lanes}})
+                .first;
+  return found->second;
+}
+
+// -- on the way out --------------------------------------------------------------------------------------------------
+
+void router::submit(routed_operation next) {
+  auto& by = routes_.at(next.header.shard);
+  const auto waiting = by.sent_to != nullptr ? by.sent_to->of(next.what).bytes() : held_bytes_;
+  if (next.content.size() > options_.operation_bytes)
+    end(next, refusal::too_large);
+  else if (waiting > 0 && waiting + next.cost_bytes() > options_.waiting_bytes)
+    end(next, refusal::busy);
+  else if (by.sent_to != nullptr)
+    send(by, std::move(next));
+  else
+    hold(by.held, std::move(next));
+}
+
+void router::submit(group_id group, routed_operation step) {
+  auto& to = channel_of(group).of(step.what);
+  to.add(std::move(step));
+}
+
+void router::send(route& by, routed_operation next) {
+  ++by.under_way;
+  next.header.epoch = by.sent_epoch;
+  next.copies = 0;
+  auto& to = by.sent_to->of(next.what);
+  to.add(std::move(next));
+}
+
+void router::hold(std::vector<routed_operation>& line, routed_operation next) {
+  held_bytes_ += next.cost_bytes();
+  held_due_ = std::min(held_due_, next.deadline);
+  holding_.insert(next.header.shard);
+  line.push_back(std::move(next));
+}
+
+void router::resume(shard_id shard) {
+  auto& by = routes_[shard];
+  if (by.epoch == by.sent_epoch || (by.under_way > 0 && !TROUPE_MUTANT(H4)))
+    return;
+  by.sent_epoch = by.epoch;
+  by.sent_to = &channel_of(by.group);
+  for (auto* line : {&by.refused, &by.held})
+    for (auto& each : std::exchange(*line, {})) {
+      held_bytes_ -= each.cost_bytes();
+      send(by, std::move(each));
+    }
+  holding_.erase(shard);
+}
+
+void router::flush(instant now) {
+  constexpr std::size_t most_unreceipted_bytes = std::size_t{64} << 10;
+  for (auto& [group, to] : channels_) {
+    if (to.leader == nobody)
+      continue;
+    if (to.unreceipted_bytes > most_unreceipted_bytes && to.commands.empty())
+      to.commands.add(
+          {origin::own, operation::command, {operation_kind::receipt}, {}, {}, 0, 0, now + options_.lanes.patience});
+    for (const auto what : {operation::command, operation::query})
+      while (auto block = to.of(what).next_batch(last_number_ + 1, now)) {
+        out_.sends.push_back({group, to.leader, ++last_number_, what, std::move(*block)});
+        if (what == operation::command)
+          to.unreceipted_bytes = 0;
+      }
+  }
+}
+
+// -- news ------------------------------------------------------------------------------------------------------------
+
+void router::set_leader(group_id group, peer_id leader, instant now) {
+  auto& to = channel_of(group);
+  to.leader = leader;
+  to.commands.go_back(now);
+  to.queries.go_back(now);
+}
+
+bool router::set_epoch(shard_id shard, group_id group, epoch_number epoch) {
+  if (shard >= routes_.size() || epoch <= routes_[shard].epoch)
+    return false;
+  auto& by = routes_[shard];
+  by.group = group;
+  by.epoch = epoch;
+  by.sent_to = nullptr;
+  resume(shard);
+  return true;
+}
+
+// A channel must not begin its numbers again while its group may answer. So it stays, without a leader.
+void router::forget(group_id group) {
+  if (const auto found = channels_.find(group); found != channels_.end())
+    found->second.leader = nobody;
+  for (auto& by : routes_)
+    if (by.group == group)
+      by.sent_to = nullptr;
+}
+
+// -- on the way back -------------------------------------------------------------------------------------------------
+
+bool router::receive_at_lane(std::uint64_t number, const auto& receive) {
+  for (auto& [group, to] : channels_)
+    for (auto* each : {&to.commands, &to.queries})
+      if (each->awaits(number)) {
+        receive(to, *each);
+        return true;
+      }
+  return false;
+}
+
+bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, instant now) {
+  return receive_at_lane(number, [&](channel& to, lane& each) {
+    if (&each == &to.commands)
+      to.unreceipted_bytes += answers.bytes.size();
+    each.receive(number, offset, answers, *this, now);
+  });
+}
+
+bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, instant now) {
+  return receive_at_lane(number, [&](channel&, lane& each) { each.receive(number, offset, why, *this, now); });
+}
+
+void router::answered(routed_operation&& done, verdict what, std::string_view answer) {
+  if (done.header.kind != operation_kind::client)
+    return end(done, std::nullopt, answer);
+  const auto shard = done.header.shard;
+  auto& by = routes_[shard];
+  --by.under_way;
+  if (what == verdict::executed) {
+    end(done, std::nullopt, answer);
+  } else if (TROUPE_MUTANT(H4) && done.header.epoch < by.sent_epoch && by.sent_to != nullptr) {
+    send(by, std::move(done));
+  } else {
+    by.sent_to = nullptr;
+    hold(by.refused, std::move(done));
+  }
+  resume(shard);
+}
+
+void router::refused(routed_operation&& done, refusal why) {
+  if (done.header.kind != operation_kind::client)
+    return end(done, why);
+  const auto shard = done.header.shard;
+  auto& by = routes_[shard];
+  --by.under_way;
+  if (TROUPE_MUTANT(H3) && why == refusal::uncertain && by.epoch > by.sent_epoch) {
+    done.deadline += 4 * options_.lanes.patience;
+    hold(by.refused, std::move(done));
+  } else {
+    end(done, why);
+  }
+  resume(shard);
+}
+
+void router::end(routed_operation& done, std::optional<refusal> why, std::string_view answer) {
+  auto& to = out_.outcomes.at(static_cast<std::size_t>(done.from));
+  to.items.push_back({done.tag, why, done.header.shard, std::move(done.content)});
+  to.answers.add(answer);
+}
+
+// -- time ------------------------------------------------------------------------------------------------------------
+
+void router::tick(instant now) {
+  if (held_due_ <= now) {
+    held_due_ = instant::max();
+    for (const auto shard : holding_)
+      for (auto* line : {&routes_[shard].refused, &routes_[shard].held})
+        for (auto& each : std::exchange(*line, {}))
+          if (each.deadline > now) {
+            held_due_ = std::min(held_due_, each.deadline);
+            line->push_back(std::move(each));
+          } else {
+            held_bytes_ -= each.cost_bytes();
+            end(each, refusal::no_leader);
+          }
+  }
+  for (auto& [group, to] : channels_)
+    for (auto* each : {&to.commands, &to.queries})
+      each->tick(*this, may_lose(to), now);
+}
+
+instant router::deadline(instant now) const {
+  auto due = held_bytes_ > 0 ? held_due_ : instant::max();
+  for (const auto& [group, to] : channels_)
+    due = std::min({due, to.commands.deadline(may_lose(to), now), to.queries.deadline(may_lose(to), now)});
+  return due;
+}
+
+} // namespace troupe::sharding

@@ -1,0 +1,99 @@
+/// \file
+/// Takes a node's operations to the groups that serve their shards.
+#pragma once
+
+#include "actors/shards/lane.hpp"
+
+namespace troupe::sharding {
+
+struct router_options {
+  std::uint32_t shards = 0;
+  command_number sender;          ///< This node and its start.
+  std::uint64_t first_number = 0; ///< Of batches. Drawn at each start, so that no reply to an earlier one fits.
+  lane_limits lanes;
+  std::size_t operation_bytes = 0; ///< A larger operation is refused.
+  std::size_t waiting_bytes = 0;   ///< For each lane, and for all held operations together.
+};
+
+struct router_output {
+  std::vector<transmission> sends;
+  std::array<shard_outcomes, 3> outcomes; ///< By `origin`.
+};
+
+/// Four rules keep each shard's order:
+///
+/// 1. An operation goes only in an epoch that a leader has reported.
+/// 2. After a refusal for its epoch, or news of a higher one, the shard's new operations are held.
+/// 3. Once all of the old epoch has ended and a higher one is known, the refused operations go, and then the held ones.
+/// 4. A command whose outcome is unknown is retried only at the same group, in the same epoch.
+class router final : private lane::listener {
+public:
+  explicit router(const router_options& options) : options_{options}, routes_(options.shards) {}
+
+  /// Takes an operation of the kind `client`.
+  void submit(routed_operation next);
+  /// Takes a step of a move. Only a caller that awaits each step may use it: no bound applies.
+  void submit(group_id group, routed_operation step);
+
+  /// `leader` is `nobody` if none is known. Call it again if that leader's term or link is new.
+  void set_leader(group_id group, peer_id leader, instant now);
+  /// Returns whether the epoch is news.
+  bool set_epoch(shard_id shard, group_id group, epoch_number epoch);
+  /// The group was deleted. Its operations end by their deadlines.
+  void forget(group_id group);
+
+  /// Both return false if the batch is not the router's, or no longer.
+  bool receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, instant now);
+  bool receive(std::uint64_t number, std::uint32_t offset, refusal why, instant now);
+
+  /// Ends what is overdue; with `instant::max()`, everything.
+  void tick(instant now);
+  /// Sends what may go now.
+  void flush(instant now);
+  [[nodiscard]] instant deadline(instant now) const;
+  [[nodiscard]] router_output take_output() { return std::exchange(out_, {}); }
+
+  /// Returns the group of the shard's highest known epoch.
+  [[nodiscard]] group_id group_of(shard_id shard) const { return routes_[shard].group; }
+
+private:
+  struct channel {
+    lane commands;
+    lane queries;
+    peer_id leader = {};
+    std::size_t unreceipted_bytes = 0; ///< Of replies that the group keeps until the next command.
+
+    [[nodiscard]] lane& of(operation what) { return what == operation::command ? commands : queries; }
+  };
+
+  struct route {
+    group_id group;
+    epoch_number epoch = 0;      ///< The highest that is known.
+    epoch_number sent_epoch = 0; ///< That of the operations under way.
+    channel* sent_to = nullptr;  ///< Null while operations are held.
+    std::size_t under_way = 0;
+    std::vector<routed_operation> refused;
+    std::vector<routed_operation> held;
+  };
+
+  [[nodiscard]] channel& channel_of(group_id group);
+  [[nodiscard]] bool may_lose(const channel& to) const { return to.leader != options_.sender.node; }
+  bool receive_at_lane(std::uint64_t number, const auto& receive);
+  void answered(routed_operation&& done, verdict what, std::string_view answer) override;
+  void refused(routed_operation&& done, refusal why) override;
+  void hold(std::vector<routed_operation>& line, routed_operation next);
+  void send(route& by, routed_operation next);
+  void end(routed_operation& done, std::optional<refusal> why, std::string_view answer = {});
+  void resume(shard_id shard);
+
+  router_options options_;
+  std::vector<route> routes_;
+  std::map<group_id, channel> channels_;
+  std::set<shard_id> holding_; ///< The shards that have refused or held operations.
+  std::size_t held_bytes_ = 0;
+  instant held_due_ = instant::max();
+  std::uint64_t last_number_ = options_.first_number;
+  router_output out_;
+};
+
+} // namespace troupe::sharding

@@ -1,0 +1,415 @@
+#include "actors/shards/shard_actor.hpp"
+
+#include "actors/link/dialer.hpp"
+#include "actors/logging.hpp"
+#include "actors/peer/handover.hpp"
+#include "actors/placement.hpp"
+#include "actors/port/port.hpp"
+#include "actors/shards/replica_keeper.hpp"
+#include "actors/shards/root_machine.hpp"
+#include "messages/mutant.hpp"
+#include "messages/single_entry.hpp"
+
+#include <unordered_map>
+
+namespace troupe::sharding {
+
+/// Group 0's peer exists.
+struct root_attached {
+  peer_actor root;
+  caf::actor keeper;
+};
+
+} // namespace troupe::sharding
+
+TROUPE_LOCAL_MESSAGE(sharding::root_attached)
+
+namespace troupe::sharding {
+
+namespace {
+
+class shard_actor final : public on_loop<caf::event_based_actor> {
+  template <class Message>
+  auto from_link() {
+    return [this](Message& m) { deliver(std::move(m)); };
+  }
+
+  template <class Message>
+  auto to_core() {
+    return [this](Message& m) { step(std::move(m)); };
+  }
+
+public:
+  shard_actor(caf::actor_config& config, const coordinator_options& options)
+      : on_loop{config}, self_{options.self}, core_{options} {}
+
+  caf::behavior make_behavior() override {
+    set_down_handler([this](const caf::down_msg& m) { note_end(m); });
+    // CAF tries the handlers in this order, so those of every write and read stand first.
+    return {
+        [this](append_entries& m) { deliver_entries(std::move(m)); },
+        from_link<append_reply>(),
+        [this](forward& m) { receive(std::move(m)); },
+        [this](forward_reply& m) { receive(std::move(m)); },
+        to_core<shard_batch>(),
+        [](submission_accepted) {},
+        [this](const submission_answered& m) { receive(m); },
+        [this](flush_due) {
+          is_flush_due_ = false;
+          step(event::flush{});
+        },
+        [this](shard_call& m) {
+          calls_[++last_asker_] = std::move(m.then);
+          step(event::called{{0, last_asker_}, m.shard, m.what, std::move(m.content)});
+        },
+        to_core<shard_notice>(),
+        [this](const submission_refused& m) {
+          step(event::batch_refused{m.number, m.offset, m.why});
+        },
+        [this](deadline_due m) { fire_timer(m); },
+        from_link<request_vote>(),
+        from_link<vote_reply>(),
+        from_link<install_snapshot>(),
+        from_link<snapshot_reply>(),
+        from_link<timeout_now>(),
+        to_core<event::holdings_applied>(),
+        to_core<room_changed>(),
+        [this](const event::map_applied& m) {
+          send(keeper_, m);
+          step(m);
+        },
+        [this](const leadership_change& m) { note_role(m); },
+        [this](const link_sighting& m) { note_sighting(m); },
+        [this](const links_changed& m) { note_links(m); },
+        [this](const level_report& m) { send(caf::actor_cast<level_actor>(root_), m); },
+        [this](const ticket_shown& m) { send(caf::actor_cast<member_changer>(root_), m); },
+        [this](const replica_made& m) { add_replica(m); },
+        [this](const root_attached& m) {
+          keeper_ = m.keeper;
+          watch(root_ = m.root);
+        },
+        [this](const serve_client& m) {
+          client_ = m.client;
+          if (view_)
+            send(client_, shard_news{view_, {}, {}});
+        },
+        [this](const ask_controller& m) {
+          auto asker = make_response_promise<shard_result>();
+          askers_[++last_asker_] = [asker](shard_result result) mutable { asker.deliver(std::move(result)); };
+          step(event::controller_asked{m, last_asker_});
+          return asker;
+        },
+        [this](const watch_health& m) { send(caf::actor_cast<watched_peer>(root_), m); },
+        [this](ask_state) { return describe_node(); },
+        [this](const change_request& m) { return check_change(m); },
+        [this](hand_over_groups) {
+          step(event::leave{});
+          return core_.leads_data_groups();
+        },
+    };
+  }
+
+  void on_exit() override {
+    deliver_outcomes(core_.step(event::stop{}, clock().now()).outcomes);
+    calls_.clear();
+    askers_.clear();
+    replicas_.clear();
+    links_.clear();
+    root_ = nullptr;
+    keeper_ = nullptr;
+    client_ = nullptr;
+  }
+
+private:
+  // -- from the links ------------------------------------------------------------------------------------------------
+
+  /// Returns whether what comes from `node` comes from the disk that is a member of the replica's group.
+  [[nodiscard]] bool is_member(const replica_made& replica, peer_id node) const {
+    return std::ranges::any_of(replica.members, [&](const group_member& each) {
+      return each.id == node && (is_in_roster(core_.roster(), each) || TROUPE_MUTANT(H7));
+    });
+  }
+
+  void deliver(auto message) {
+    const auto [group, from, to, term] = message.about;
+    if (group == no_group)
+      send(root_, std::move(message));
+    else if (const auto found = replicas_.find(group); found != replicas_.end() && is_member(found->second, from))
+      send(found->second.peer, std::move(message));
+  }
+
+  void deliver_entries(append_entries request) {
+    if (request.number == 0)
+      keep_alive(request.about);
+    deliver(std::move(request));
+  }
+
+  /// A link makes up a message while a large one comes in. The other groups' heartbeats and replies wait behind it,
+  /// too.
+  void keep_alive(envelope about) {
+    const auto large = about.group;
+    const auto notify = [&](group_id group) {
+      about.group = group;
+      if (group == large)
+        return;
+      deliver(forward{about, 0, operation::command, {}});
+      deliver(forward_reply{about, 0, 0, 0, 0, {}, {}});
+    };
+    notify(no_group);
+    for (const auto& [group, replica] : replicas_)
+      notify(group);
+  }
+
+  /// Any member of the cluster may forward to a data group.
+  void receive(forward request) {
+    const auto about = request.about;
+    if (request.block.count == 0) {
+      keep_alive(about);
+      deliver(std::move(request));
+    } else if (about.group == status_group) {
+      step(event::frame_received{about.from, first_entry(request.block).content});
+    } else if (about.group == no_group) {
+      send(root_, std::move(request));
+    } else if (const auto found = replicas_.find(about.group); found != replicas_.end()) {
+      send(found->second.peer, std::move(request));
+    }
+  }
+
+  /// A deposed local leader forwards the router's batch by itself, so a reply may be for a peer.
+  void receive(forward_reply reply) {
+    if (reply.count == 0 && reply.refused == 0)
+      keep_alive(reply.about);
+    else if (reply.about.group != no_group && is_for_router(reply))
+      return;
+    deliver(std::move(reply));
+  }
+
+  [[nodiscard]] bool is_for_router(forward_reply& reply) {
+    if (reply.refused != 0)
+      return step(event::batch_refused{reply.number, reply.offset, static_cast<refusal>(reply.refused)});
+    answer_list answers{std::move(reply.answers), std::move(reply.ends)};
+    const bool is_known = step(event::batch_answered{reply.number, reply.offset, answers});
+    reply.answers = std::move(answers.bytes);
+    reply.ends = std::move(answers.ends);
+    return is_known;
+  }
+
+  void receive(const submission_answered& m) {
+    if (m.answers->shared.empty())
+      step(event::batch_answered{m.number, m.offset, *m.answers});
+    else
+      step(event::batch_answered{m.number, m.offset, m.answers->whole()});
+  }
+
+  void note_sighting(const link_sighting& seen) {
+    send(caf::actor_cast<link_witness>(root_), seen);
+    for (const auto& [group, replica] : replicas_)
+      if (is_member(replica, seen.peer))
+        send(caf::actor_cast<link_witness>(replica.peer), seen);
+    step(seen);
+  }
+
+  /// Data groups begin with the first of these: the cluster is founded then.
+  void note_links(const links_changed& m) {
+    send(caf::actor_cast<member_changer>(root_), m);
+    if (!std::exchange(is_linked_, true) || links_ != m.handles)
+      for (const auto& [group, replica] : replicas_)
+        send(replica.peer, begin{m.handles});
+    links_ = m.handles;
+    step(m.linked.members);
+  }
+
+  // -- from the program ----------------------------------------------------------------------------------------------
+
+  caf::typed_response_promise<peer_state> describe_node() {
+    auto asker = make_response_promise<peer_state>();
+    request(root_, caf::infinite, ask_state{})
+        .then([this, asker](peer_state& root) mutable { asker.deliver(core_.with_disks(std::move(root))); },
+              [asker](caf::error& failure) mutable { asker.deliver(std::move(failure)); });
+    return asker;
+  }
+
+  caf::typed_response_promise<change_outcome> check_change(change_request change) {
+    auto asker = make_response_promise<change_outcome>();
+    const bool replaces = change.what == change_request::kind::replace;
+    if (!replaces && change.what != change_request::kind::remove) {
+      asker.delegate(caf::actor_cast<member_changer>(root_), std::move(change));
+      return asker;
+    }
+    askers_[++last_asker_] = [this, asker, change, replaces](const shard_result& risk) mutable {
+      if (replaces)
+        change.checked_with = core_.roster().version;
+      if (risk.what == change_result::kind::done)
+        asker.delegate(caf::actor_cast<member_changer>(root_), std::move(change));
+      else
+        asker.deliver(change_outcome{{change_result::kind::not_done, risk.why}});
+    };
+    const auto what = replaces ? member_change::kind::replace : member_change::kind::remove;
+    step(event::controller_asked{{}, last_asker_, member_change{what, change.id}});
+    return asker;
+  }
+
+  // -- from the peers ------------------------------------------------------------------------------------------------
+
+  void add_replica(const replica_made& made) {
+    replicas_[made.group] = made;
+    monitor(made.peer);
+    watch(made.peer);
+    if (is_linked_)
+      send(made.peer, begin{links_});
+  }
+
+  void watch(const peer_actor& peer) {
+    send(caf::actor_cast<governed_peer>(peer), add_leadership_listener{caf::actor_cast<leadership_actor>(this)});
+  }
+
+  [[nodiscard]] std::optional<group_id> group_of(const caf::actor_addr& peer) const {
+    for (const auto& [group, replica] : replicas_)
+      if (replica.peer.address() == peer)
+        return group;
+    return root_.address() == peer ? std::optional{no_group} : std::nullopt;
+  }
+
+  void note_role(const leadership_change& m) {
+    if (const auto group = group_of(caf::actor_cast<caf::actor_addr>(current_sender())))
+      step(event::role_changed{*group, m.is_leader ? m.term : term_number{}});
+  }
+
+  void note_end(const caf::down_msg& m) {
+    if (const auto group = group_of(m.source); group && replicas_.erase(*group) > 0)
+      step(event::replica_ended{*group});
+  }
+
+  // -- the core's output ---------------------------------------------------------------------------------------------
+
+  /// Returns false for a reply that the core does not await.
+  bool step(auto&& event) {
+    const auto now = clock().now();
+    auto out = core_.step(std::forward<decltype(event)>(event), now);
+    for (const auto& each : out.frames)
+      if (const auto link = links_.find(each.to); link != links_.end())
+        send(link->second,
+             forward{{status_group, self_, each.to, {}},
+                     0,
+                     operation::command,
+                     single_entry(entry_kind::command, each.bytes)});
+    for (auto& each : out.sends)
+      transmit(std::move(each));
+    deliver_news(std::move(out.news));
+    deliver_outcomes(std::move(out.outcomes));
+    for (auto& [asker, result] : out.results)
+      askers_.extract(asker).mapped()(std::move(result));
+    for (const auto& line : out.log)
+      logs().info("{}", line);
+    for (const auto& [group, to] : out.hand_overs)
+      request(caf::actor_cast<governed_peer>(replicas_.at(group).peer), caf::infinite, hand_over{to})
+          .then([](const std::string&) {}, [](const caf::error&) {});
+    if (out.wants_descriptions)
+      describe_replicas();
+    if (core_.wants_flush() && !std::exchange(is_flush_due_, true))
+      send(this, flush_due{});
+    set_timer(now);
+    return !out.is_unknown_batch;
+  }
+
+  void transmit(transmission batch) {
+    const auto local = replicas_.find(batch.group);
+    const auto link = links_.find(batch.to);
+    if (batch.to == self_ && (batch.group == no_group || local != replicas_.end()))
+      send(batch.group == no_group ? root_ : local->second.peer,
+           submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block)});
+    else if (link != links_.end())
+      send(link->second, forward{{batch.group, self_, batch.to, {}}, batch.number, batch.what, std::move(batch.block)});
+    else
+      send(this, submission_refused{batch.number, 0, refusal::no_leader});
+  }
+
+  void deliver_news(shard_news news) {
+    if (news.view)
+      view_ = news.view;
+    if (client_ && !news.empty())
+      send(client_, std::move(news));
+  }
+
+  void deliver_outcomes(std::array<shard_outcomes, 3> all) {
+    if (auto& outcomes = all.at(static_cast<std::size_t>(origin::gateway)); !outcomes.items.empty() && client_)
+      send(client_, std::move(outcomes));
+    const auto& [items, answers] = all.at(static_cast<std::size_t>(origin::caller));
+    for (std::size_t i = 0; i < items.size(); ++i)
+      calls_.extract(items[i].tag.sequence).mapped()->tell({items[i].refused, std::string{answers.at(i)}});
+  }
+
+  void describe_replicas() {
+    for (const auto& [group, replica] : replicas_)
+      request(replica.peer, caf::infinite, ask_state{})
+          .then(
+              [this, id = group](peer_state& state) {
+                step(event::replica_described{id, std::move(state)});
+              },
+              [](const caf::error&) {});
+  }
+
+  // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
+  void set_timer(instant now) {
+    if (const auto due = core_.deadline(); due < timer_due_) {
+      timer_due_ = due;
+      const auto after = std::max(due - now, duration::zero());
+      delayed_send(this, after, deadline_due{++timer_epoch_}, {.late = after / 8});
+    }
+  }
+
+  void fire_timer(deadline_due timer) {
+    if (timer.epoch != timer_epoch_)
+      return;
+    timer_due_ = instant::max();
+    step(event::tick{});
+  }
+
+  peer_id self_;
+  coordinator core_;
+  peer_actor root_;
+  caf::actor keeper_;
+  shard_client client_;
+  std::shared_ptr<const shard_view> view_;
+  std::map<group_id, replica_made> replicas_;
+  std::map<peer_id, raft_actor> links_;
+  std::unordered_map<std::uint64_t, std::shared_ptr<awaited_outcome>> calls_;
+  std::map<std::uint64_t, std::function<void(shard_result)>> askers_;
+  std::uint64_t last_asker_ = 0;
+  std::uint64_t timer_epoch_ = 0;
+  instant timer_due_ = instant::max();
+  bool is_flush_due_ = false;
+  bool is_linked_ = false;
+};
+
+} // namespace
+
+shard_node::shard_node(caf::actor_system& system, shard_node_parts parts)
+    : system_{system}, parts_{std::move(parts)}, actor_{spawn_at<shard_actor, caf::actor>(
+                                                     system, parts_.where.peer,
+                                                     coordinator_options{parts_.self.id, start_of(parts_),
+                                                                         parts_.shards.options, parts_.options,
+                                                                         parts_.shards.gather, parts_.shards.moves})} {}
+
+std::shared_ptr<state_machine> shard_node::root_machine(std::shared_ptr<state_machine> program) const {
+  return std::make_shared<sharding::root_machine>(
+      parts_.shards.options.shards, std::move(program), [to = actor_](const shard_map& map) {
+        caf::anon_send(to, event::map_applied{std::make_shared<const shard_map>(map)});
+      });
+}
+
+void shard_node::attach(const peer_actor& root, const std::shared_ptr<replica_directory>& directory) {
+  start_replicas(system_, parts_, directory, actor_, keeper_);
+  caf::anon_send(caf::actor_cast<governed_peer>(root), keep_operations{});
+  caf::anon_send(actor_, root_attached{root, keeper_});
+}
+
+std::vector<caf::actor> shard_node::stop() const {
+  caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
+  if (!keeper_)
+    return {actor_};
+  caf::anon_send(keeper_, stop_peer{});
+  return {actor_, keeper_};
+}
+
+} // namespace troupe::sharding

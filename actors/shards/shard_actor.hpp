@@ -1,0 +1,98 @@
+/// \file
+/// The actor around a node's `coordinator`. It stands between the links and all the node's peers.
+#pragma once
+
+#include "actors/node.hpp"
+#include "actors/shards/mover.hpp"
+#include "actors/shards/routed.hpp"
+#include "actors/shards/shard_view.hpp"
+#include "troupe/shards.hpp"
+
+namespace troupe {
+class awaited_outcome;
+class replica_directory;
+} // namespace troupe
+
+namespace troupe::sharding {
+
+class host;
+
+/// What makes a node sharded.
+struct setup {
+  shard_options options;
+  std::shared_ptr<shard_factory> factory;
+  gather_limits gather = {};
+  move_limits moves = {};
+  std::size_t part_bytes = std::size_t{1} << 20; ///< Of a shard on its way.
+};
+
+using shard_client = caf::typed_actor<caf::reacts_to<shard_outcomes>, caf::reacts_to<shard_news>>;
+
+/// `client` receives all news, and the outcomes of each `shard_batch`. There is one such client.
+struct serve_client {
+  shard_client client;
+};
+
+/// One operation of a thread's.
+struct shard_call {
+  shard_id shard = 0;
+  operation what = operation::command;
+  shared_bytes content;
+  std::shared_ptr<awaited_outcome> then;
+};
+
+/// Hands over each data group that the node leads. The reply says whether it leads any.
+struct hand_over_groups {};
+
+/// The actor also takes a `change_request` in place of group 0's peer, and refuses one that would put shards at risk.
+using shard_handle = caf::typed_actor<caf::reacts_to<shard_batch>, caf::reacts_to<serve_client>,
+                                      caf::reacts_to<shard_call>, caf::reacts_to<shard_notice>,
+                                      caf::reacts_to<room_changed>, caf::replies_to<ask_controller>::with<shard_result>,
+                                      caf::replies_to<hand_over_groups>::with<bool>>;
+
+struct shard_node_parts {
+  group_member self;
+  std::uint64_t boot = 0;
+  setup shards;
+  peer_options options;
+  placements where;
+  fatal_handler on_fatal;
+  /// Sees each data group's state machine before its peer does, and may return another in its place.
+  std::function<std::shared_ptr<state_machine>(group_id, std::shared_ptr<host>)> wrap_host = {};
+};
+
+/// The sharded half of a node. Build group 0's peer with `root_machine`, call `attach`, and give `inbox` to the links.
+class shard_node {
+public:
+  shard_node(caf::actor_system& system, shard_node_parts parts);
+
+  [[nodiscard]] std::shared_ptr<state_machine> root_machine(std::shared_ptr<state_machine> program) const;
+  /// Recovers the listed replicas. Throws as `make` does; call `stop` then.
+  void attach(const peer_actor& root, const std::shared_ptr<replica_directory>& directory);
+
+  /// Takes what the links send to a peer, and passes group 0's on.
+  [[nodiscard]] raft_actor inbox() const { return caf::actor_cast<raft_actor>(actor_); }
+  [[nodiscard]] shard_handle handle() const { return caf::actor_cast<shard_handle>(actor_); }
+
+  /// Stops all data groups. Returns the actors whose ends mean that their files are closed.
+  [[nodiscard]] std::vector<caf::actor> stop() const;
+
+private:
+  caf::actor_system& system_;
+  shard_node_parts parts_;
+  caf::actor actor_;
+  caf::actor keeper_;
+};
+
+} // namespace troupe::sharding
+
+TROUPE_LOCAL_MESSAGE(sharding::shard_batch)
+TROUPE_LOCAL_MESSAGE(sharding::shard_outcomes)
+TROUPE_LOCAL_MESSAGE(sharding::shard_news)
+TROUPE_LOCAL_MESSAGE(sharding::shard_notice)
+TROUPE_LOCAL_MESSAGE(sharding::room_changed)
+TROUPE_LOCAL_MESSAGE(sharding::serve_client)
+TROUPE_LOCAL_MESSAGE(sharding::shard_call)
+TROUPE_LOCAL_MESSAGE(sharding::ask_controller)
+TROUPE_LOCAL_MESSAGE(sharding::hand_over_groups)
+TROUPE_LOCAL_MESSAGE(shard_result)

@@ -1,0 +1,32 @@
+/// \file
+/// A node's replicas share its disk. Group 0 seldom writes, so its own state says little about that disk.
+#pragma once
+
+#include "troupe/client_messages.hpp"
+
+#include <algorithm>
+
+namespace troupe::sharding {
+
+inline void add_counts(duration_histogram& sum, const duration_histogram& more) {
+  std::ranges::transform(sum.counts, more.counts, sum.counts.begin(), std::plus{});
+  sum.sum += more.sum;
+}
+
+/// Adds to `node` what `replica` knows of syncs and full disks.
+inline void add_disk_state(peer_state& node, const peer_state& replica) {
+  if (replica.sync_times.count() > 0
+      && (node.sync_times.count() == 0 || replica.since_last_sync < node.since_last_sync)) {
+    node.recent_sync = replica.recent_sync;
+    node.since_last_sync = replica.since_last_sync;
+  }
+  add_counts(node.sync_times, replica.sync_times);
+  node.sync_pending_for = std::max(node.sync_pending_for, replica.sync_pending_for);
+  node.is_disk_full = node.is_disk_full || replica.is_disk_full;
+  node.lacks_room = node.lacks_room || replica.lacks_room;
+  for (const auto id : replica.full_disks)
+    if (const auto at = std::ranges::lower_bound(node.full_disks, id); at == node.full_disks.end() || *at != id)
+      node.full_disks.insert(at, id);
+}
+
+} // namespace troupe::sharding

@@ -1,0 +1,77 @@
+#include "actors/shards/status_exchange.hpp"
+
+namespace troupe::sharding {
+
+namespace {
+
+/// Never renumbered.
+enum class status_code : std::uint8_t { report = 1, notice = 2 };
+
+node_report take_node_report(number_reader& in) {
+  node_report report;
+  in.take(report.is_full, report.is_disk_full, report.is_behind);
+  for (auto left = in.count(); left > 0; --left)
+    report.wants_to_lead.insert(in.next<group_id>());
+  for (auto left = in.count(); left > 0; --left) {
+    auto& group = report.leads[in.next<group_id>()];
+    in.take(group.term);
+    for (auto shards = in.count(); shards > 0; --shards)
+      in.take(group.served[in.next<shard_id>()]);
+  }
+  return report;
+}
+
+} // namespace
+
+std::vector<status_exchange::frame> status_exchange::encode(const node_report& own,
+                                                            const std::vector<peer_id>& receivers) {
+  std::string body;
+  put_numbers(body, ++sequence_, own.is_full, own.is_disk_full, own.is_behind, own.wants_to_lead.size());
+  for (const auto group : own.wants_to_lead)
+    put_numbers(body, group);
+  put_numbers(body, own.leads.size());
+  for (const auto& [id, group] : own.leads) {
+    put_numbers(body, id, group.term, group.served.size());
+    for (const auto& [shard, epoch] : group.served)
+      put_numbers(body, shard, epoch);
+  }
+  std::vector<frame> frames;
+  for (const auto to : receivers) {
+    auto& bytes = frames.emplace_back(frame{to, {}}).bytes;
+    put_numbers(bytes, status_code::report, start_, notices_sent_[to]);
+    bytes += body;
+  }
+  return frames;
+}
+
+status_exchange::frame status_exchange::encode_notice(peer_id to, std::string_view notice) {
+  frame made{to, {}};
+  put_numbers(made.bytes, status_code::notice, start_, ++notices_sent_[to]);
+  made.bytes += notice;
+  return made;
+}
+
+status_exchange::received status_exchange::decode(peer_id from, std::string_view bytes) {
+  number_reader in{bytes};
+  const auto code = in.next<status_code>();
+  const auto start = in.next();
+  const auto notices = in.next();
+  auto& known = senders_[from];
+  if (!in.sound() || start < known.start || (code != status_code::report && code != status_code::notice))
+    return {};
+  if (start > known.start)
+    known = {start};
+  received out;
+  out.has_lost_notices = notices > known.notices + (code == status_code::notice ? 1 : 0);
+  known.notices = std::max(known.notices, notices);
+  if (code == status_code::notice) {
+    out.notice = in.rest();
+  } else if (const auto sequence = in.next(); sequence > known.sequence) {
+    known.sequence = sequence;
+    if (auto report = take_node_report(in); in.sound()) // A later release may add fields.
+      out.report = std::move(report);
+  }
+  return out;
+}
+
+} // namespace troupe::sharding

@@ -1,0 +1,67 @@
+/// \file
+/// What sharded nodes send each other beside Raft: who leads which shards, and notices from shards.
+///
+/// Each frame is the one entry of a `forward` for `status_group` (varints, messages/numbers.hpp):
+///
+///     1 | start | notices so far | sequence | is full | is disk full | is behind
+///       | count | groups that the sender wants to lead
+///       | count | per led group: id | term | count | per served shard: shard | epoch
+///     2 | start | number | the notice
+#pragma once
+
+#include "actors/shards/operations.hpp"
+
+namespace troupe::sharding {
+
+/// No Raft group has this id.
+inline constexpr group_id status_group{0xffffffff};
+
+/// Each node sends it to all others, at each change and once a second.
+struct node_report {
+  struct led_group {
+    term_number term;
+    std::map<shard_id, epoch_number> served; ///< By the leader's applied state.
+  };
+  bool is_full = false; ///< By its program: see `room_changed`.
+  bool is_disk_full = false;
+  bool is_behind = false; ///< See `shard_view::behind`.
+  std::set<group_id> wants_to_lead;
+  std::map<group_id, led_group> leads;
+};
+
+/// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.
+class status_exchange {
+public:
+  static constexpr auto interval = std::chrono::seconds{1};
+
+  struct frame {
+    peer_id to;
+    std::string bytes;
+  };
+  struct received {
+    std::optional<node_report> report;
+    std::optional<std::string_view> notice;
+    bool has_lost_notices = false;
+  };
+
+  explicit status_exchange(std::uint64_t start) : start_{start} {}
+
+  [[nodiscard]] std::vector<frame> encode(const node_report& own, const std::vector<peer_id>& receivers);
+  [[nodiscard]] frame encode_notice(peer_id to, std::string_view notice);
+  /// Ignores what is malformed or outdated.
+  [[nodiscard]] received decode(peer_id from, std::string_view bytes);
+
+private:
+  struct sender {
+    std::uint64_t start = 0;
+    std::uint64_t sequence = 0;
+    std::uint64_t notices = 0;
+  };
+
+  std::uint64_t start_;
+  std::uint64_t sequence_ = 0;
+  std::map<peer_id, std::uint64_t> notices_sent_;
+  std::map<peer_id, sender> senders_;
+};
+
+} // namespace troupe::sharding

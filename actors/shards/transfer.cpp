@@ -1,0 +1,88 @@
+#include "actors/shards/transfer.hpp"
+
+#include "actors/shards/sections.hpp"
+
+namespace troupe::sharding {
+
+shard_export::shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time,
+                           std::size_t part_bytes)
+    : machine_{std::move(machine)}, view_{machine_->save()}, part_bytes_{part_bytes} {
+  put_numbers(view_end_, count, time);
+}
+
+void shard_export::record(std::int64_t time, std::string_view content, duration took) {
+  constexpr auto longest_part = std::chrono::milliseconds{20};
+  std::string head;
+  put_numbers(head, time, content.size());
+  for (auto rest : {std::string_view{head}, content})
+    while (!rest.empty()) {
+      if (recorded_.empty() || recorded_.back().size() == part_bytes_ || last_part_took_ >= longest_part) {
+        recorded_.emplace_back();
+        last_part_took_ = {};
+      }
+      const auto piece = rest.substr(0, part_bytes_ - recorded_.back().size());
+      recorded_.back() += piece;
+      rest.remove_prefix(piece.size());
+    }
+  last_part_took_ += took;
+}
+
+void shard_export::read(std::uint64_t number, move_report& out) {
+  if (number == parts_)
+    make_next_part();
+  if (number + 1 != parts_)
+    return;
+  out.kind = kind_;
+  out.bytes = part_;
+  out.backlog_bytes = recorded_.empty() ? 0 : (recorded_.size() - 1) * part_bytes_ + recorded_.back().size();
+}
+
+void shard_export::make_next_part() {
+  ++parts_;
+  part_.clear();
+  if (!view_) {
+    kind_ = part_kind::commands;
+    if (!recorded_.empty()) {
+      part_ = std::move(recorded_.front());
+      recorded_.pop_front();
+    }
+    return;
+  }
+  if (chunk_at_ == chunk_.size()) {
+    chunk_ = view_->next_chunk();
+    chunk_at_ = 0;
+  }
+  kind_ = chunk_.empty() ? part_kind::view_end : part_kind::view;
+  if (chunk_.empty()) {
+    view_.reset();
+    part_ = view_end_;
+    return;
+  }
+  // A chunk that is a little too large goes whole. Its small rest would cost another commit.
+  const auto left = chunk_.size() - chunk_at_;
+  part_.assign(chunk_, chunk_at_, left <= part_bytes_ + part_bytes_ / 4 ? left : part_bytes_);
+  chunk_at_ += part_.size();
+}
+
+shard_build::shard_build(std::shared_ptr<shard_factory> factory, shard_id shard, std::vector<shared_bytes> view)
+    : factory_{std::move(factory)}, shard_{shard}, view_{std::move(view)} {}
+
+void shard_build::run() {
+  const std::lock_guard lock{mutex_};
+  if (is_built_)
+    return;
+  machine_ = factory_->make(shard_);
+  built_ = machine_->build(*view_of_pieces(view_));
+  view_.clear();
+  is_built_ = true;
+}
+
+std::shared_ptr<state_machine> shard_build::take() {
+  run();
+  const std::lock_guard lock{mutex_};
+  built_->take_place();
+  built_.reset();
+  return std::move(machine_);
+}
+
+} // namespace troupe::sharding

@@ -1,0 +1,159 @@
+#include "app/cli/members/shard_command.hpp"
+
+#include "app/cli/cluster_table.hpp"
+#include "app/cli/options/shown.hpp"
+#include "app/cli/progress_line.hpp"
+
+#include <nlohmann/json.hpp>
+#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
+
+#include <algorithm>
+#include <iostream>
+#include <set>
+#include <thread>
+
+namespace troupe {
+
+namespace {
+
+/// Returns null for a cluster that is not sharded.
+nlohmann::json shards_in(const node_status& status) {
+  return nlohmann::json::parse(status.json).value("shards", nlohmann::json{});
+}
+
+class shard_tool {
+public:
+  shard_tool(tool_client& client, std::string_view verb, duration patience)
+      : client_{client}, verb_{verb}, patience_{patience} {}
+
+  [[nodiscard]] exit_code fail(exit_code code, const std::string& why) const {
+    progress_.clear();
+    std::cerr << "troupe " << verb_ << ": " << why << '\n';
+    return code;
+  }
+
+  /// Sends the command, and then waits for its moves.
+  [[nodiscard]] exit_code change(const std::vector<std::string>& command) {
+    const auto answer = client_.call(command);
+    const auto text = server_error(answer.text);
+    if (answer.is_lost() || answer.is_error("UNCERTAIN"))
+      return fail(exit_code::unknown, "unknown: " + text + "; see troupe shard status");
+    if (answer.what == resp_reply::kind::error)
+      return fail(exit_code::failed, text.starts_with("ERR not done") ? text.substr(4) : "not done: " + text);
+    return await_moves(std::strtoull(answer.text.c_str(), nullptr, 10));
+  }
+
+  /// Returns once a node has that configuration or a later one, and no shard is left to move.
+  [[nodiscard]] exit_code await_moves(std::uint64_t configuration) {
+    using clock = std::chrono::steady_clock;
+    std::optional<std::uint64_t> least;
+    std::string problems;
+    for (auto until = clock::now() + patience_; clock::now() < until;
+         std::this_thread::sleep_for(std::chrono::milliseconds{50})) {
+      const auto replies = client_.call_any({"TROUPE", "STATUS"}, until).replies;
+      const auto status = replies.empty() ? no_status{} : status_in(replies.front());
+      const auto* known = std::get_if<node_status>(&status);
+      const auto shards = known != nullptr ? shards_in(*known) : nlohmann::json{};
+      if (!shards.is_object() || shards.at("configuration") < configuration)
+        continue;
+      const auto left = shards.at("to_move").get<std::uint64_t>();
+      if (left == 0) {
+        progress_.clear();
+        return exit_code::ok;
+      }
+      if (std::exchange(least, std::min(left, least.value_or(left))) != least)
+        until = clock::now() + patience_;
+      problems.clear();
+      for (const auto& each : problems_in(*known))
+        problems += "; " + each.text;
+      progress_.show(clock::now(), "moving shards: " + std::to_string(left) + " left");
+    }
+    return fail(exit_code::unknown,
+                "no shard has arrived within --timeout" + problems + ". The moves go on: see troupe shard status");
+  }
+
+private:
+  tool_client& client_;
+  std::string_view verb_;
+  duration patience_;
+  progress_line progress_;
+};
+
+exit_code print_shards(const node_status& status, output_format format) {
+  const auto shards = shards_in(status);
+  std::cout << (format == output_format::json ? shards.dump() + '\n'
+                                              : shard_table_text(status).substr(1) + problems_text(status));
+  const auto is_down = [](const auto& group) { return group.at("leader").is_null() && group.at("shards") > 0; };
+  return std::ranges::any_of(shards.at("groups"), is_down) ? exit_code::no_leader : exit_code::ok;
+}
+
+} // namespace
+
+std::string shard_table_text(const node_status& status) try {
+  const auto shards = shards_in(status);
+  if (!shards.is_object())
+    return {};
+  const auto row = [](const auto&... cells) { return fmt::format("{:<6} {:<15} {:<7} {:<7} {:<7} {}\n", cells...); };
+  auto text = '\n' + row("group", "nodes", "leader", "shards", "wanted", "which");
+  for (const auto& each : shards.at("groups")) {
+    const auto ranges = in_plain(each.at("ranges").get<std::string>(), 60);
+    text += row(each.at("id").dump(),
+                fmt::format("{}", fmt::join(each.at("members").get<std::vector<std::uint64_t>>(), ",")),
+                each.at("leader").is_null() ? "none" : each.at("leader").dump(), each.at("shards").dump(),
+                each.at("wanted").dump(), ranges.empty() && each.at("joined") == false ? "(replaced)" : ranges);
+  }
+  for (const auto& each : shards.at("moves"))
+    text += fmt::format("moving shard {} from group {} to group {}\n", each.at("shard").dump(), each.at("from").dump(),
+                        each.at("to").dump());
+  if (shards.at("groups").empty())
+    return text + "the groups are not founded yet\n";
+  return shards.at("to_move") == 0 ? text : text + "shards left to move: " + shards.at("to_move").dump() + '\n';
+} catch (const nlohmann::json::exception&) {
+  return "\nthis program cannot read the node's list of groups: see --output json\n";
+}
+
+exit_code drain_node(tool_client& client, const node_status& status, peer_id node, duration patience) try {
+  const auto shards = shards_in(status);
+  if (!shards.is_object())
+    return exit_code::ok;
+  std::set<std::uint64_t> ring;
+  for (const auto& group : shards.at("groups"))
+    if (group.at("joined") == true)
+      ring.merge(group.at("members").get<std::set<std::uint64_t>>());
+  shard_tool tool{client, "member", patience};
+  if (!ring.contains(node.value()))
+    return tool.await_moves(0);
+  std::vector<std::string> command{"TROUPE", "SHARD", "REBALANCE"};
+  for (const auto& each : nlohmann::json::parse(status.json).value("cluster", nlohmann::json::array()))
+    if (each.at("id") != node.value() && each.at("reachable") == true)
+      command.push_back(each.at("id").dump());
+  return tool.change(command);
+} catch (const nlohmann::json::exception&) {
+  return exit_code::ok; // The node itself refuses to remove a member that holds shards.
+}
+
+exit_code run_shard(const shard_settings& settings) try {
+  tool_client client{settings.at, settings.access, settings.timeout};
+  shard_tool tool{client, "shard", settings.timeout};
+  const auto status = client.choose();
+  if (const auto* none = std::get_if<no_status>(&status))
+    return tool.fail(exit_code_of(*none), to_string(client.address()) + ": " + server_error(none->why));
+  if (!shards_in(std::get<node_status>(status)).is_object())
+    return tool.fail(exit_code::failed,
+                     "this cluster is not sharded; found a new one with --sharded, and restore a backup into it");
+  if (settings.action == "status")
+    return print_shards(std::get<node_status>(status), settings.output);
+  std::vector<std::string> command{"TROUPE", "SHARD", settings.action};
+  if (settings.action == "move")
+    command.insert(command.end(), {std::to_string(settings.shard), std::to_string(settings.group)});
+  const auto code = tool.change(command);
+  if (code == exit_code::ok)
+    std::cout << "done: every shard is where it is wanted\n";
+  return code;
+} catch (const nlohmann::json::exception&) {
+  std::cerr << "troupe shard: this program cannot read the node's status; use the nodes' release\n";
+  return exit_code::failed;
+}
+
+} // namespace troupe

@@ -1,0 +1,19 @@
+/// \file
+/// `troupe shard`, and the moves that `troupe member remove` makes first.
+#pragma once
+
+#include "app/cli/options/program_options.hpp"
+#include "app/cli/tool_client.hpp"
+
+namespace troupe {
+
+[[nodiscard]] exit_code run_shard(const shard_settings& settings);
+
+/// Rebalances without `node`, and waits until it holds no shards. Does nothing in a cluster that is not sharded.
+/// Prints why it fails.
+[[nodiscard]] exit_code drain_node(tool_client& client, const node_status& status, peer_id node, duration patience);
+
+/// Returns the table of groups and moves, after an empty line. It is empty for a cluster that is not sharded.
+[[nodiscard]] std::string shard_table_text(const node_status& status);
+
+} // namespace troupe

@@ -1,0 +1,37 @@
+#include "app/cli/recover/log_source.hpp"
+
+#include "persistence/inspected_files.hpp"
+#include "persistence/loss.hpp"
+#include "persistence/record_reader.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+std::shared_ptr<snapshot_file> log_source::newest_snapshot() const {
+  std::string newest;
+  for (const auto& each : snapshots_in(files, directory, owner))
+    if (each.what.group == group && !each.what.problem)
+      newest = each.what.file;
+  return newest.empty() ? nullptr : std::make_shared<snapshot_file>(files, newest, owner);
+}
+
+void log_source::read_entries(log_index next, log_index last,
+                              const std::function<void(std::vector<entry_batch>)>& take) const {
+  constexpr std::size_t read_bytes = std::size_t{4} << 20;
+  if (next > last)
+    return;
+  const auto read = read_log_or_good_part(files, directory, owner);
+  const auto& log = read.groups.at(group);
+  while (next <= last) {
+    resolved_read what{directory, group, {}, {}, next, last, read_bytes};
+    for (const auto& place : log.locate(next, last, read_bytes))
+      what.records.push_back(
+          {place, log.term_at(std::max(place.first, log.start().before.index.next())), read.salts.at(place.segment)});
+    auto batches = read_records(files, what);
+    next = batches.back().last().next();
+    take(std::move(batches));
+  }
+}
+
+} // namespace troupe

@@ -1,0 +1,203 @@
+#include "app/cli/recover/sharded_recovery.hpp"
+
+#include "actors/applier/applier_core.hpp"
+#include "actors/shards/host.hpp"
+#include "actors/shards/root_machine.hpp"
+#include "app/cli/backup/joined_rdb.hpp"
+#include "app/cli/options/shown.hpp"
+#include "app/cli/progress_line.hpp"
+#include "app/cli/recover/log_source.hpp"
+#include "app/store/shard_store.hpp"
+#include "messages/snapshot_content.hpp"
+#include "persistence/replica_directory.hpp"
+
+#include <iostream>
+
+namespace troupe {
+
+namespace {
+
+/// Applies a log as a node would, up to `last`.
+void replay_log(const log_source& source, log_index last, const std::shared_ptr<state_machine>& machine) {
+  applier_core applier{source.owner.node, source.group, machine, 0, highest_feature_level};
+  const auto run = [&](auto event) {
+    auto out = applier.step(std::move(event), {});
+    while (out.failure.empty() && (out.yields || applier.has_work()))
+      out = out.yields ? applier.step(apply_due{}, {}) : applier.step(work_on{}, {});
+    if (!out.failure.empty())
+      throw std::runtime_error{source.directory + ": " + out.failure};
+  };
+  log_index next{1};
+  if (const auto snapshot = source.newest_snapshot()) {
+    snapshot_state state{snapshot};
+    run(load_snapshot{snapshot->mark()});
+    run(state_built{machine->build(state), {}, state.head().level, state.head().sessions});
+    next = snapshot->mark().at.index.next();
+  }
+  source.read_entries(next, last, [&](std::vector<entry_batch> batches) {
+    run(apply_entries{std::move(batches), {}});
+  });
+}
+
+/// What is left of one data group.
+struct group_remains {
+  std::size_t members = 0;
+  std::set<peer_id> sound; ///< The members of which there is a sound copy.
+  const disk_copy* best = nullptr;
+  log_position last;
+
+  /// Every quorum then includes one of them.
+  [[nodiscard]] bool is_complete() const { return 2 * sound.size() >= members && members > 0; }
+};
+
+class sharded_recovery {
+public:
+  sharded_recovery(file_system& files, const recover_settings& settings) : files_{files}, settings_{settings} {}
+
+  exit_code run(const std::vector<examined_directory>& all, const judgement& root) {
+    backup::backup_file file{settings_.backup};
+    if (!file.trouble().empty())
+      return refuse(exit_code::failed, file.trouble());
+    const auto& best = all[*root.best].copy;
+    const auto users = std::make_shared<kv::store>();
+    const auto controller = std::make_shared<sharding::root_machine>(shard_count, users);
+    replay_log({files_, replica_directory::path_of(best.directory, no_group), best.owner, no_group}, best.last->index,
+               controller);
+    for (const auto at : root.clusters.front())
+      examine_replicas(all[at].copy);
+    choose_copies();
+    if (!report(controller->map(), root) && !settings_.accepts_loss)
+      return refuse(exit_code::unreachable,
+                    "nobody can know what is missing. If that is to be accepted, add --accept-loss");
+    backup::joined_rdb joined{file};
+    if (!joined.add(whole(commands::rdb_writer{users->state().all, *users->state().users})) || !write_shards(joined)
+        || !joined.end() || !file.finish())
+      return refuse(exit_code::failed, file.trouble());
+    progress_.clear();
+    std::cerr << "backup of " << keys_ << " keys in " << chosen_.size()
+              << " shards: " << in_plain(settings_.backup, 400) << ", " << size_in_words(joined.bytes())
+              << "\nFound a new cluster, fill it with troupe restore --at, and never start the old nodes again.\n";
+    return exit_code::ok;
+  }
+
+private:
+  exit_code refuse(exit_code code, const std::string& why) const {
+    progress_.clear();
+    std::cerr << "troupe recover: nothing was written: " << why << '\n';
+    return code;
+  }
+
+  std::string whole(commands::rdb_writer writer) {
+    keys_ += writer.keys();
+    std::string bytes;
+    for (auto piece = writer.next(); !piece.empty(); piece = writer.next())
+      bytes += piece;
+    return bytes;
+  }
+
+  /// Without a sound list, it takes the directories that are there. None of them counts as sound then.
+  void examine_replicas(const disk_copy& node) {
+    std::map<group_id, std::size_t> sizes;
+    try {
+      for (const auto& [group, members] : replica_directory::read_list(files_, node.directory).replicas)
+        sizes[group] = members.size();
+    } catch (const storage_error& failure) {
+      std::cerr << in_plain(failure.file(), 400) << ": " << failure.why() << '\n';
+      if (files_.exists(node.directory + "/groups"))
+        for (const auto& name : files_.list(node.directory + "/groups"))
+          sizes.emplace(static_cast<std::uint32_t>(std::strtoul(name.c_str(), nullptr, 10)), 0);
+      sizes.erase(no_group);
+    }
+    for (const auto& [id, size] : sizes) {
+      progress_.show(std::chrono::steady_clock::now(), "reading group " + std::to_string(id.value()));
+      const auto found = verify_log(files_, node.directory, id);
+      auto& group = groups_[id];
+      group.members = std::max(group.members, size);
+      if (size > 0 && found.verdict <= log_verdict::torn && found.losses.empty() && !found.is_restless)
+        group.sound.insert(node.owner.node);
+      for (const auto& end : found.ends)
+        if (end.group == id && end.is_whole && end.at > group.last) {
+          group.best = &node;
+          group.last = end.at;
+        }
+    }
+  }
+
+  std::shared_ptr<sharding::host> replayed(group_id id) {
+    progress_.show(std::chrono::steady_clock::now(), "replaying group " + std::to_string(id.value()));
+    const auto& group = groups_.at(id);
+    auto host = std::make_shared<sharding::host>(sharding::host::parts{shard_count, {kv::make_shard_factory({})}});
+    replay_log({files_, replica_directory::path_of(group.best->directory, id), group.best->owner, id}, group.last.index,
+               host);
+    return host;
+  }
+
+  // A shard has one history of commands, so the copy with the highest count has all that the others have.
+  void choose_copies() {
+    std::array<std::uint64_t, shard_count> counts{};
+    for (const auto& [id, group] : groups_) {
+      const auto host = group.best != nullptr ? replayed(id) : nullptr;
+      for (shard_id shard = 0; host && shard < shard_count; ++shard)
+        if (const auto& copy = host->shards()[shard];
+            copy.machine() && (!chosen_.contains(shard) || copy.report().count > counts[shard])) {
+          chosen_[shard] = id;
+          counts[shard] = copy.report().count;
+        }
+    }
+  }
+
+  /// Prints what is left. Returns whether that is all which was acknowledged.
+  bool report(const shard_map& map, const judgement& root) {
+    progress_.clear();
+    bool is_complete = root.is_complete() && chosen_.size() == shard_count;
+    std::cerr << "group 0: " << root.sound << " sound copies of " << root.members.size()
+              << (root.is_complete() ? "\n" : ", too few to know what is missing\n");
+    for (const auto& [id, group] : map.groups)
+      if (map.is_in_use(id)) {
+        auto& remains = groups_[id];
+        remains.members = group.members.size();
+        is_complete = is_complete && remains.is_complete();
+        std::cerr << "group " << id.value() << ": " << remains.sound.size() << " sound copies of " << remains.members;
+        std::string_view before = ", too few to know what is missing; look for the disk of node ";
+        for (const auto& each : group.members)
+          if (!remains.is_complete() && !remains.sound.contains(each.id))
+            std::cerr << std::exchange(before, " or ") << each.id.value();
+        std::cerr << '\n';
+      }
+    if (chosen_.size() < shard_count)
+      std::cerr << "nothing is left of " << shard_count - chosen_.size() << " shards\n";
+    return is_complete;
+  }
+
+  bool write_shards(backup::joined_rdb& joined) {
+    for (const auto& [id, group] : groups_) {
+      std::shared_ptr<sharding::host> host;
+      for (const auto& [shard, owner] : chosen_) {
+        if (owner != id)
+          continue;
+        if (!host)
+          host = replayed(id);
+        if (!joined.add(
+                whole(commands::rdb_writer::of_shard(kv::store_of(*host->shards()[shard].machine()).state().all))))
+          return false;
+      }
+    }
+    return true;
+  }
+
+  file_system& files_;
+  const recover_settings& settings_;
+  progress_line progress_;
+  std::map<group_id, group_remains> groups_;
+  std::map<shard_id, group_id> chosen_;
+  std::uint64_t keys_ = 0;
+};
+
+} // namespace
+
+exit_code recover_to_backup(file_system& files, const recover_settings& settings,
+                            const std::vector<examined_directory>& all, const judgement& root) {
+  return sharded_recovery{files, settings}.run(all, root);
+}
+
+} // namespace troupe

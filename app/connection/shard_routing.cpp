@@ -1,0 +1,200 @@
+#include "app/connection/shard_routing.hpp"
+
+#include "app/commands/slot_rules.hpp"
+#include "app/connection/shard_sweep.hpp"
+#include "app/scripts/lua/interpreter.hpp"
+
+namespace troupe::resp {
+
+namespace {
+
+using commands::command_place;
+
+bool brings_source(const connection_call& c) {
+  return c.row.name == "eval" || c.row.name == "eval_ro";
+}
+
+/// Returns the name of a script or function in `script_cache`.
+std::string code_name(const connection_call& c) {
+  if (c.row.name.starts_with("fcall"))
+    return 'f' + lower_case(c[1]);
+  return 's' + (brings_source(c) ? scripts::digest_of(c[1]) : lower_case(c[1].substr(0, kv::digest_bytes + 1)));
+}
+
+/// Fetches code from group 0. For EVAL it registers the source there, so that EVALSHA finds it at every node.
+class code_lookup final : public pending_command {
+public:
+  code_lookup(const connection_call& c, std::string name)
+      : name_{std::move(name)},
+        generation_{c.connection.node.shards->scripts.generation()}, asked_at_{c.connection.node.now} {
+    auto& encoder = c.connection.encoder;
+    std::string content;
+    if (brings_source(c)) {
+      own_code_ = name_ + std::string{c[1]};
+      const std::array<std::string_view, 3> load{"script", "load", c[1]};
+      encoder.detach();
+      encoder.append_call(content, *c.connection.node.table.find(command_words{load}), load);
+    } else {
+      kv::append_opcode(content, kv::opcode::script_code);
+      kv::append_argument(content, name_);
+    }
+    c.connection.requests.submit_preparation(own_code_.empty() ? operation::query : operation::command, content.size(),
+                                             [&](std::string& out) { out += content; });
+  }
+
+  // An EVAL that could not be registered runs all the same, or gets its own error.
+  output step(const event& what, connection_state& connection) override {
+    const auto* answer = std::get_if<answered>(&what);
+    if (answer == nullptr)
+      return {};
+    auto& code = connection.prepared.script_code;
+    code = std::make_shared<const std::string>(own_code_.empty() ? std::string{answer->reply} : std::move(own_code_));
+    if (!answer->reply.empty() && !answer->reply.starts_with('-'))
+      connection.node.shards->scripts.add(name_, code, generation_, asked_at_);
+    return {.is_done = true};
+  }
+
+private:
+  std::string name_;
+  std::string own_code_;
+  std::uint64_t generation_;
+  instant asked_at_;
+};
+
+/// Holds the reply to a change of functions until no node uses their old code.
+class function_change final : public pending_command {
+public:
+  output step(const event& what, connection_state& connection) override {
+    if (const auto* answer = std::get_if<answered>(&what)) {
+      reply_ = answer->reply;
+      leases_end_ = connection.node.now + (reply_.starts_with('-') ? duration{} : script_cache::function_lease);
+    }
+    return leases_end_ && *leases_end_ <= connection.node.now
+        ? output{.is_done = true, .reply = reply_, .was_waiting = true}
+        : output{};
+  }
+
+  [[nodiscard]] std::optional<instant> wakes_at() const override { return leases_end_; }
+
+private:
+  std::string reply_;
+  std::optional<instant> leases_end_;
+};
+
+/// A new library changes nothing that a node has cached.
+bool changes_functions(const connection_call& c) {
+  return c.row.name.starts_with("function|") && c.row.is_write() && (c.row.name != "function|load" || c.size() > 3);
+}
+
+dispatch_result change_functions(const connection_call& c) {
+  auto& encoder = c.connection.encoder;
+  if (c.connection.multi.is_open())
+    return c.reject("ERR a transaction of a sharded cluster cannot change functions");
+  return c.submit(
+      encoder.plan_call(c.row, c.arguments), [&](std::string& out) { encoder.append_call(out, c.row, c.arguments); },
+      [] { return std::make_unique<function_change>(); });
+}
+
+/// Attaches the code to the command's request, or to its transaction.
+std::optional<dispatch_result> attach_code(const connection_call& c, slot_number slot) {
+  auto& connection = c.connection;
+  if (connection.requests.awaits_root()) // An earlier command may change the code.
+    return dispatch_result::postponed();
+  auto name = code_name(c);
+  auto& code = connection.prepared.script_code;
+  if (!code)
+    code = connection.node.shards->scripts.find(name, connection.node.now);
+  if (!code)
+    return dispatch_result::preparing(std::make_unique<code_lookup>(c, std::move(name)));
+  if (code->starts_with('-'))
+    return c.abort(std::string_view{*code}.substr(1, code->size() - 3));
+  const auto needed = brings_source(c) ? std::string_view{} : std::string_view{*code};
+  if (connection.multi.is_open()) {
+    connection.multi.add_code(name, *code);
+  } else {
+    std::string codes;
+    kv::append_argument(codes, needed);
+    connection.encoder.attach(slot, codes);
+  }
+  return std::nullopt;
+}
+
+/// A TROUPE.ONCE is always forwarded: its client may not know how to follow a redirection.
+std::optional<dispatch_result> redirect(const connection_call& c, slot_number slot) {
+  const auto& connection = c.connection;
+  if (!connection.client.who.origin.is_cluster_client || c.wrapper != nullptr || connection.prepared.large_value)
+    return std::nullopt;
+  const auto* leader = connection.node.shards->slots.redirect_of(shard_of(slot));
+  if (leader == nullptr)
+    return std::nullopt;
+  return c.reject("MOVED " + std::to_string(slot) + ' ' + leader->host + ':' + std::to_string(leader->port));
+}
+
+std::optional<dispatch_result> route_transaction(const connection_call& c) {
+  auto& connection = c.connection;
+  const auto slot = connection.multi.slot();
+  if (!slot || !connection.multi.is_open())
+    return std::nullopt;
+  connection.requests.aim_at(shard_of(*slot));
+  if (connection.multi.has_scripts())
+    connection.encoder.attach(*slot, connection.multi.codes());
+  return std::nullopt;
+}
+
+/// Notes what a queued command needs. Returns the error if the transaction needs something else already.
+std::string_view join_transaction(transaction& multi, const command_place& place) {
+  constexpr std::string_view mixed = "ERR a transaction of a sharded cluster can use only the keys of one slot, and "
+                                     "not this command beside them";
+  if (place.what == command_place::all_shards || (place.what == command_place::root && multi.slot())
+      || (place.what == command_place::one_slot && multi.needs_root()))
+    return mixed;
+  if (place.what == command_place::one_slot && multi.slot().value_or(place.slot) != place.slot)
+    return commands::cross_slot;
+  if (place.what == command_place::one_slot)
+    multi.set_slot(place.slot);
+  else if (place.what == command_place::root)
+    multi.require_root();
+  return {};
+}
+
+} // namespace
+
+std::optional<dispatch_result> route(const connection_call& c) {
+  auto& connection = c.connection;
+  auto& multi = connection.multi;
+  auto place = commands::place_of(c.row, c.arguments);
+  if (place.what != command_place::one_slot) {
+    if (c.row.name == "exec" && (c.wrapper == nullptr || multi.slot() || !multi.is_open() || multi.is_aborted()))
+      return route_transaction(c);
+    if (place.what == command_place::refused)
+      return c.reject(place.error);
+    if (c.wrapper != nullptr)
+      return c.reject("ERR in a sharded cluster TROUPE.ONCE needs a command with a key; nothing was done");
+    if (changes_functions(c) && connection.node.level >= c.row.since)
+      return change_functions(c);
+    if (c.row.has(evaluated) && place.what == command_place::anywhere) // A script without keys.
+      place = multi.is_open() && multi.slot() ? command_place{command_place::one_slot, *multi.slot()}
+                                              : command_place{command_place::root};
+    else if (c.row.group == "scripting" && c.row.is_write())
+      connection.node.shards->scripts.clear();
+  } else if (auto moved = redirect(c, place.slot)) {
+    return moved;
+  }
+  if (multi.is_open() && !c.row.has(not_queued)) {
+    if (const auto error = join_transaction(multi, place); !error.empty())
+      return c.reject(error);
+  } else if (multi.slot() && multi.slot() != place.slot && c.row.name == "watch" && !multi.is_open()) {
+    return c.reject(commands::cross_slot);
+  }
+  if (place.what == command_place::all_shards)
+    return sweep_shards(c);
+  if (place.what != command_place::one_slot)
+    return std::nullopt;
+  if (c.row.has(evaluated) && connection.node.level >= c.row.since) [[unlikely]]
+    if (auto waits = attach_code(c, place.slot))
+      return waits;
+  connection.requests.aim_at(shard_of(place.slot));
+  return std::nullopt;
+}
+
+} // namespace troupe::resp

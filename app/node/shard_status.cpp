@@ -1,0 +1,151 @@
+#include "app/node/shard_status.hpp"
+
+#include "actors/shards/placement_rules.hpp"
+#include "messages/text.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+
+namespace troupe::resp {
+
+namespace {
+
+/// Returns `nobody` for a leader whose reports have stopped.
+peer_id connected_leader_of(const sharding::shard_view& view, group_id group) {
+  const auto leader = view.leader_of(group);
+  return view.connected.contains(leader) ? leader : nobody;
+}
+
+/// Returns whether the member's disk was removed or replaced.
+bool has_left(const shard_map& map, const peer_state& root, const group_member& member) {
+  const auto now = std::ranges::find(root.members, member.id, &member_info::id);
+  const auto is_successor = [&](const group_member& each) { return each.id == member.id && each.since > member.since; };
+  return now == root.members.end() || now->role == member_role::invited
+      || std::ranges::any_of(map.groups,
+                             [&](const auto& each) { return std::ranges::any_of(each.second.members, is_successor); });
+}
+
+/// As "0-84,90".
+std::string ranges_owned_by(const shard_map& map, group_id group) {
+  std::string ranges;
+  for (std::size_t first = 0; first < map.owners.size(); ++first) {
+    if (map.owners[first] != group)
+      continue;
+    auto last = first;
+    while (last + 1 < map.owners.size() && map.owners[last + 1] == group)
+      ++last;
+    ranges += (ranges.empty() ? "" : ",") + troupe::text(first) + (last > first ? "-" + troupe::text(last) : "");
+    first = last;
+  }
+  return ranges;
+}
+
+nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id, const data_group& group) {
+  const auto& map = *view.map;
+  const auto leader = connected_leader_of(view, id);
+  nlohmann::ordered_json json{{"id", id.value()}, {"members", nlohmann::ordered_json::array()}, {"leader", nullptr}};
+  for (const auto& each : group.members)
+    json["members"].push_back(each.id.value());
+  if (leader != nobody)
+    json["leader"] = leader.value();
+  json["joined"] = map.configuration.joined.contains(id);
+  json["shards"] = std::ranges::count(map.owners, id);
+  json["wanted"] = std::ranges::count(map.configuration.wanted, id);
+  json["ranges"] = ranges_owned_by(map, id);
+  return json;
+}
+
+} // namespace
+
+nlohmann::ordered_json shards_json(const sharding::shard_view& view) {
+  const auto& map = *view.map;
+  nlohmann::ordered_json json{{"count", map.owners.size()},
+                              {"replicas", map.replicas},
+                              {"configuration", map.configuration.number},
+                              {"to_move", map.shards_to_move()},
+                              {"groups", nlohmann::ordered_json::array()},
+                              {"moves", nlohmann::ordered_json::array()}};
+  for (const auto& [id, group] : map.groups)
+    json["groups"].push_back(group_json(view, id, group));
+  for (const auto& [shard, move] : map.moves)
+    if (move.from != no_group)
+      json["moves"].push_back({{"shard", shard}, {"from", move.from.value()}, {"to", move.to.value()}});
+  return json;
+}
+
+std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, const peer_state& root) {
+  std::vector<cluster_problem> problems;
+  const auto& map = *view.map;
+  std::set<peer_id> used;
+  for (const auto& [id, group] : map.groups) {
+    std::string members;
+    std::size_t left = 0;
+    for (const auto& each : group.members) {
+      if (has_left(map, root, each))
+        ++left;
+      else
+        members += (members.empty() ? "" : ", ") + troupe::text(each.id);
+      used.insert(map.configuration.joined.contains(id) ? each.id : nobody);
+    }
+    if (!map.is_in_use(id))
+      continue;
+    const auto name = "group " + troupe::text(id);
+    const auto shards = "its " + troupe::text(std::ranges::count(map.owners, id)) + " shards";
+    if (connected_leader_of(view, id) == nobody)
+      problems.push_back({"group_down", nobody,
+                          std::string{name}.append(" has no leader, so ").append(shards) + " do not serve",
+                          "it needs " + troupe::text(group.members.size() / 2 + 1) + " of the nodes " + members
+                              + "; start them, or if their disks are lost, see troupe recover --help"});
+    else if (left > 0)
+      problems.push_back({"group_degraded", nobody,
+                          std::string{name}.append(" lacks a replaced disk, until ").append(shards) + " have moved",
+                          "start the new node, and stop none of the nodes " + members + " meanwhile"});
+  }
+  for (const auto id : view.full)
+    problems.push_back(
+        {"memory_full", id,
+         "node " + troupe::text(id) + " is over its memory limit, so its shards refuse commands that take memory",
+         "delete keys, raise its --max-memory, or add nodes and run troupe shard rebalance"});
+  for (const auto& each : root.members)
+    if (!map.groups.empty() && view.connected.contains(each.id) && !used.contains(each.id))
+      problems.push_back({"no_shards", each.id, "node " + troupe::text(each.id) + " holds no shards",
+                          "run troupe shard rebalance, or remove the node"});
+  return problems;
+}
+
+std::uint64_t log_windows_of(const sharding::shard_view* view) {
+  std::uint64_t bytes = 0;
+  if (view != nullptr)
+    for (const auto& [group, replica] : view->replicas)
+      bytes += replica.log_window_bytes;
+  return bytes;
+}
+
+std::string why_groups_lag(const sharding::shard_view* view, const membership& roster) {
+  if (view == nullptr || std::ranges::count(view->map->owners, no_group) > 0)
+    return "the groups of the shards are not founded yet";
+  for (const auto& [id, member] : roster.members)
+    if (!member.is_invited() && !view->connected.contains(id))
+      return "node " + troupe::text(id) + " is not connected";
+  for (const auto& [id, group] : view->map->groups) {
+    if (!view->map->is_in_use(id))
+      continue;
+    if (connected_leader_of(*view, id) == nobody)
+      return "group " + troupe::text(id) + " has no leader";
+    for (const auto& each : group.members) {
+      if (!sharding::is_in_roster(roster, each))
+        return "shards are still leaving the groups of the old disk of node " + troupe::text(each.id);
+      if (view->behind.contains(each.id))
+        return "the replicas of shards at node " + troupe::text(each.id) + " have not caught up";
+    }
+  }
+  return {};
+}
+
+std::size_t held_shards(const sharding::shard_view& view) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(view.map->owners, [&](group_id owner) { return view.replicas.contains(owner); }));
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,27 @@
+/// \file
+/// Groups and moves, as `TROUPE STATUS` shows them.
+#pragma once
+
+#include "actors/shards/shard_view.hpp"
+#include "app/node/diagnosis.hpp"
+#include "messages/membership.hpp"
+
+#include <nlohmann/json_fwd.hpp>
+
+namespace troupe::resp {
+
+/// docs/operations.md lists its fields.
+[[nodiscard]] nlohmann::ordered_json shards_json(const sharding::shard_view& view);
+
+[[nodiscard]] std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, const peer_state& root);
+
+/// Returns how many shards the groups of this node's replicas own.
+[[nodiscard]] std::size_t held_shards(const sharding::shard_view& view);
+
+/// Returns the memory that the logs of this node's replicas take. `view` may be null.
+[[nodiscard]] std::uint64_t log_windows_of(const sharding::shard_view* view);
+
+/// Returns what keeps a shard from serving with all its replicas; empty if nothing does. `view` may be null.
+[[nodiscard]] std::string why_groups_lag(const sharding::shard_view* view, const membership& roster);
+
+} // namespace troupe::resp

@@ -1,0 +1,211 @@
+#include "app/store/shard_store.hpp"
+
+#include "app/protocol/reply_parts.hpp"
+#include "app/store/execute.hpp"
+
+namespace troupe::kv {
+
+namespace {
+
+using commands::store_statistics;
+
+/// Precedes each message in an answer. No reply begins with it.
+constexpr char message_mark = '^';
+
+std::string_view take_bulk(std::string_view& replies) {
+  const auto whole = replies.substr(0, resp::first_reply_bytes(replies));
+  replies.remove_prefix(whole.size());
+  const auto begin = whole.find('\n') + 1;
+  return whole.substr(begin, whole.size() - begin - 2);
+}
+
+void append_message(std::string& out, const message_feed::message& message) {
+  auto body = message.body.view();
+  const auto channel = take_bulk(body);
+  const bool is_sharded = message.key.starts_with(static_cast<char>(channel_kind::sharded));
+  const std::array<std::string_view, 3> words{is_sharded ? "spublish" : "publish", channel, take_bulk(body)};
+  std::string entry;
+  append_opcode(entry, opcode::call);
+  commands::append_call(entry, {}, words);
+  append_argument(out += message_mark, entry);
+}
+
+/// Hands the present request's attachment to the calling thread's engine.
+class attaching_engine final : public commands::script_engine {
+public:
+  explicit attaching_engine(std::shared_ptr<const shard_listeners> listeners) : listeners_{std::move(listeners)} {}
+
+  std::string run(commands::call& c, commands::script_request& request) override {
+    request.attached = attached;
+    return listeners_->scripts().run(c, request);
+  }
+
+  const commands::script_attachment* attached = nullptr;
+
+private:
+  std::shared_ptr<const shard_listeners> listeners_;
+};
+
+class shard_store final : public state_machine {
+public:
+  shard_store(shard_id id, const std::shared_ptr<const shard_listeners>& listeners)
+      : id_{static_cast<std::uint16_t>(id)},
+        listeners_{listeners}, engine_{listeners->scripts ? std::make_shared<attaching_engine>(listeners) : nullptr},
+        store_{
+            std::make_unique<store>(store_listeners{{},
+                                                    [this](const commands::replica_events& events) { report(events); },
+                                                    false,
+                                                    engine_,
+                                                    store_listeners::shard})} {}
+
+  /// A fork, which reports and counts nothing.
+  shard_store(std::unique_ptr<state_machine> forked, std::shared_ptr<attaching_engine> engine)
+      : engine_{std::move(engine)}, store_{dynamic_cast<store*>(forked.release())} {}
+
+  shard_store(const shard_store&) = delete;
+  shard_store& operator=(const shard_store&) = delete;
+
+  ~shard_store() override {
+    for (unsigned sum = 0; sum < counted_.size(); ++sum)
+      count(sum, 0);
+  }
+
+  [[nodiscard]] store& contents() const { return *store_; }
+
+  // A group's host hands over one command at a time, and an empty list.
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    auto next = commands.front();
+    if (next.content.starts_with(commands::code_of_attached)) [[unlikely]]
+      static_cast<void>(commands::take_attachment(next.content, false));
+    auto& state = store_->state();
+    const auto expired_before = state.all.shared().expired_keys;
+    is_replaying_ = !next.is_awaited;
+    const auto applied = store_->apply({&next, 1}, answers);
+    if (!messages_.empty()) [[unlikely]] {
+      answers.append_whole(0, messages_);
+      answers = {};
+      answers.add(std::exchange(messages_, {}));
+    }
+    const auto code = next.content.empty() ? opcode::call : static_cast<opcode>(next.content.front());
+    const auto expired = state.all.shared().expired_keys - expired_before;
+    if (code == opcode::tick)
+      report({commands::entry_due{state.next_due()}});
+    if (expired > 0 && listeners_ && listeners_->statistics)
+      listeners_->statistics->add_to_shards(store_statistics::shard_expired, expired);
+    recount(code < opcode::call && expired == 0 ? 1 : databases::count); // A short entry knows only database 0.
+    return applied;
+  }
+
+  void query(std::string_view content, answer_list& answers) override { store_->query(content, answers); }
+  std::unique_ptr<state_view> save() override { return store_->save(); }
+  void load(chunk_source& chunks) override { store_->load(chunks); }
+  std::unique_ptr<built_state> build(chunk_source& chunks) override { return store_->build(chunks); }
+  [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return store_->state_hash(); }
+  std::unique_ptr<state_machine> fork() override { return std::make_unique<shard_store>(store_->fork(), engine_); }
+
+  evaluation evaluate(const command& request, const evaluation_limits& limits) override {
+    auto bare = request;
+    const auto attached = commands::take_attachment(bare.content, true);
+    if (!attached || !engine_)
+      return {std::string{bare.content}, true};
+    engine_->attached = &*attached;
+    auto result = store_->evaluate(bare, limits);
+    engine_->attached = nullptr;
+    return result;
+  }
+
+private:
+  void count(unsigned sum, std::uint64_t value) {
+    if (value != counted_[sum] && listeners_ && listeners_->statistics)
+      listeners_->statistics->add_to_shards(sum, value - std::exchange(counted_[sum], value));
+  }
+
+  void recount(unsigned first_databases) {
+    const auto& state = store_->state();
+    for (unsigned number = 0; number < first_databases; ++number) {
+      count(store_statistics::shard_keys + number, state.all.at(number).size());
+      count(store_statistics::shard_expiring + number, state.all.at(number).expiring());
+    }
+    count(store_statistics::shard_uploads, state.uploads.bytes());
+    count(store_statistics::shard_sessions, state.sessions.bytes());
+  }
+
+  // A copy that replays a move's commands keeps quiet: the source has reported them.
+  void report(const commands::replica_events& events) {
+    if (!listeners_)
+      return;
+    if (commands::find_event<commands::state_replaced>(events) != nullptr)
+      return recount(databases::count);
+    commands::replica_events own;
+    if (const auto* dropped = commands::find_event<commands::strings_dropped>(events))
+      own.emplace_back(*dropped);
+    commands::shard_changed change{id_};
+    if (const auto* waiters = commands::find_event<commands::waiters_changed>(events))
+      change.waiters = waiters->waiters;
+    if (const auto* due = commands::find_event<commands::entry_due>(events))
+      change.due = due->unix_time;
+    if (const auto* published = commands::find_event<commands::messages_published>(events))
+      for (const auto& each : published->feed->items)
+        if (const auto* message = std::get_if<message_feed::message>(&each))
+          append_message(messages_, *message);
+    if (!is_replaying_ && (!change.waiters.empty() || change.due != 0))
+      own.emplace_back(std::move(change));
+    if (!own.empty() && listeners_->notify)
+      listeners_->notify(own);
+  }
+
+  std::uint16_t id_ = 0;
+  std::shared_ptr<const shard_listeners> listeners_;
+  std::shared_ptr<attaching_engine> engine_;
+  std::unique_ptr<store> store_;
+  std::array<std::uint64_t, store_statistics::shard_sums>
+      counted_{};        ///< What the node's statistics have of this shard.
+  std::string messages_; ///< Of the present command.
+  bool is_replaying_ = false;
+};
+
+class store_factory final : public shard_factory {
+public:
+  explicit store_factory(shard_listeners listeners)
+      : listeners_{std::make_shared<const shard_listeners>(std::move(listeners))} {}
+
+  std::shared_ptr<state_machine> make(shard_id shard) override {
+    return std::make_shared<shard_store>(shard, listeners_);
+  }
+  [[nodiscard]] bool needs_evaluation(std::string_view content) const override {
+    return content.starts_with(commands::code_of_attached);
+  }
+
+  void prefetch(std::span<const upcoming> next) const override {
+    constexpr std::size_t least_keys = 8; // Small shards fill the cache together.
+    trie_prefetch keys{least_keys};
+    for (const auto& [machine, content] : next)
+      commands::add_likely_key(keys, static_cast<const shard_store*>(machine)->contents().state().all, content);
+    keys.run();
+  }
+
+private:
+  std::shared_ptr<const shard_listeners> listeners_;
+};
+
+} // namespace
+
+std::shared_ptr<shard_factory> make_shard_factory(shard_listeners listeners) {
+  return std::make_shared<store_factory>(std::move(listeners));
+}
+
+std::vector<std::string_view> take_messages(std::string_view& answer) {
+  std::vector<std::string_view> entries;
+  while (answer.starts_with(message_mark)) {
+    command_reader parts{answer.substr(1)};
+    entries.push_back(parts.next().value_or(""));
+    answer = parts.rest();
+  }
+  return entries;
+}
+
+store& store_of(state_machine& shard) {
+  return dynamic_cast<shard_store&>(shard).contents();
+}
+
+} // namespace troupe::kv

@@ -1,0 +1,78 @@
+/// \file
+/// A node of a cluster whose state is split into shards. Each shard is a state machine of its own. Several Raft groups
+/// hold the shards, and shards move between them while they serve. See docs/shards.md. Includes no CAF.
+#pragma once
+
+#include "troupe/node.hpp"
+#include "troupe/shard_map.hpp"
+
+#include <optional>
+
+namespace troupe {
+
+/// Makes the state machines of shards. Any thread calls it, several at a time.
+class shard_factory {
+public:
+  virtual ~shard_factory() = default;
+
+  /// Returns an empty state machine. It gets the same commands wherever it lives: `command::index` counts the shard's
+  /// own commands, `term` is 0, and `leader_time` never falls. It can have no agenda and no state on disk.
+  [[nodiscard]] virtual std::shared_ptr<state_machine> make(shard_id shard) = 0;
+
+  /// Takes the place of `state_machine::needs_evaluation` for all shards.
+  [[nodiscard]] virtual bool needs_evaluation(std::string_view /*content*/) const { return false; }
+
+  /// A command or query, with the machine that is about to get it.
+  struct upcoming {
+    const state_machine* machine;
+    std::string_view content;
+  };
+  /// A hint, on the thread that applies. Each machine gets one operation at a time, so this is the place to load what
+  /// several need into the processor's cache. It must change nothing.
+  virtual void prefetch(std::span<const upcoming> /*next*/) const {}
+};
+
+inline constexpr std::uint32_t most_shards = 4096;
+
+/// The same on all nodes of a cluster.
+struct shard_options {
+  /// From 1 to `most_shards`. It is fixed at founding, and a node with another number is refused.
+  std::uint32_t shards = 256;
+  /// The members of each group that a rebalance creates. It is fixed by the first rebalance.
+  std::uint32_t replicas = 3;
+  /// The cluster rebalances by itself when it is founded, and when a disk was replaced.
+  bool places_groups = true;
+  /// A replaced group is deleted once it has been empty for so long. Until then it answers late retries.
+  duration deletes_after = std::chrono::minutes{1};
+};
+
+/// Every node is a member of group 0, which holds the shard map. All members of `node` concern that group.
+/// `change_members` refuses to remove a node that holds shards: rebalance without it first.
+class sharded_node : public node {
+public:
+  /// Starts a node as `node` does, at feature level 2 and with the system's wall clock. Each replica of a data group
+  /// adds two threads, and three segments of log. `machine` runs in group 0 and may be null. It can have no state on
+  /// disk, and its commands must not begin with the bytes `FF FE 53 48`.
+  sharded_node(node_config config, const shard_options& options, std::shared_ptr<shard_factory> factory,
+               std::shared_ptr<state_machine> machine = nullptr);
+
+  using node::read;
+  using node::submit;
+
+  /// Submits a command to a shard, wherever that lives. It runs at most once, also across moves and failovers.
+  /// This node's commands for one shard take effect in their order. Throws `std::out_of_range` for an unknown shard.
+  [[nodiscard]] std::future<outcome> submit(shard_id shard, std::string command);
+  void submit(shard_id shard, std::string command, std::function<void(outcome)> then);
+
+  /// Asks a shard one query, linearizably. Throws as `submit` does.
+  [[nodiscard]] std::future<outcome> read(shard_id shard, std::string query);
+  void read(shard_id shard, std::string query, std::function<void(outcome)> then);
+
+  /// Changes where shards are wanted. Returns within about `options.client_deadline`, before they have moved.
+  [[nodiscard]] shard_result change_shards(const shard_change& change);
+
+  /// Reads the map linearizably, with the configuration `number` or else the newest. The newest 1,000 are kept.
+  [[nodiscard]] shard_result read_map(std::optional<std::uint64_t> number = {});
+};
+
+} // namespace troupe

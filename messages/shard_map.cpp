@@ -1,0 +1,122 @@
+#include "messages/shard_map.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace troupe {
+
+namespace {
+
+constexpr std::string_view before_shard_count = " with ";
+constexpr std::string_view behind_shard_count = " shards";
+
+void put_groups(std::string& out, const auto& groups) {
+  put_numbers(out, groups.size());
+  for (const auto group : groups)
+    put_numbers(out, group);
+}
+
+std::vector<group_id> take_groups(number_reader& in) {
+  std::vector<group_id> groups(in.count());
+  for (auto& group : groups)
+    in.take(group);
+  return groups;
+}
+
+} // namespace
+
+std::size_t shard_map::shards_to_move() const {
+  std::size_t count = 0;
+  for (shard_id shard = 0; shard < owners.size(); ++shard)
+    if (const auto wanted = configuration.wanted[shard];
+        moves.contains(shard) || (wanted != no_group && wanted != owners[shard]))
+      ++count;
+  return count;
+}
+
+bool shard_map::is_in_use(group_id group) const {
+  return std::ranges::find(owners, group) != owners.end()
+      || std::ranges::any_of(moves, [&](const auto& each) { return each.second.to == group; });
+}
+
+void put_members(std::string& out, const std::vector<group_member>& members) {
+  put_numbers(out, members.size());
+  for (const auto& each : members)
+    put_numbers(out, each.id, each.since);
+}
+
+std::vector<group_member> take_members(number_reader& in) {
+  std::vector<group_member> members(in.count());
+  for (auto& each : members)
+    in.take(each.id, each.since);
+  return members;
+}
+
+void put_configuration(std::string& out, const shard_configuration& configuration) {
+  put_numbers(out, configuration.number);
+  put_groups(out, configuration.joined);
+  put_groups(out, configuration.wanted);
+}
+
+shard_configuration take_configuration(number_reader& in) {
+  const auto number = in.next();
+  const auto joined = take_groups(in);
+  return {number, {joined.begin(), joined.end()}, take_groups(in)};
+}
+
+void put_map(std::string& out, const shard_map& map) {
+  put_configuration(out, map.configuration);
+  put_numbers(out, map.last_group, map.last_move, map.replicas, map.groups.size());
+  for (const auto& [id, group] : map.groups) {
+    put_numbers(out, id, group.is_replaced);
+    put_members(out, group.members);
+  }
+  put_groups(out, map.owners);
+  put_numbers(out, map.moves.size());
+  for (const auto& [shard, move] : map.moves)
+    put_numbers(out, shard, move.number, move.from, move.to);
+}
+
+std::optional<shard_map> take_map(number_reader& in) {
+  shard_map map;
+  map.configuration = take_configuration(in);
+  in.take(map.last_group, map.last_move, map.replicas);
+  for (auto left = in.count(); left > 0; --left) {
+    auto& group = map.groups[in.next<group_id>()];
+    in.take(group.is_replaced);
+    group.members = take_members(in);
+  }
+  map.owners = take_groups(in);
+  for (auto left = in.count(); left > 0; --left) {
+    auto& move = map.moves[in.next<shard_id>()];
+    in.take(move.number, move.from, move.to);
+  }
+  const auto shards = map.owners.size();
+  if (!in.sound() || map.configuration.wanted.size() != shards
+      || (!map.moves.empty() && map.moves.rbegin()->first >= shards))
+    return std::nullopt;
+  return map;
+}
+
+std::string name_with_shards(std::string_view cluster, std::uint32_t shards) {
+  std::string name{cluster};
+  if (shards != 0)
+    name.append(before_shard_count).append(std::to_string(shards)).append(behind_shard_count);
+  return name;
+}
+
+std::uint32_t shards_in_name(std::string_view cluster) {
+  const auto at = cluster.rfind(before_shard_count);
+  if (at == std::string_view::npos)
+    return 0;
+  const auto digits = cluster.substr(at + before_shard_count.size());
+  std::uint32_t shards = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), shards);
+  return name_with_shards(cluster.substr(0, at), shards) == cluster ? shards : 0;
+}
+
+std::string name_without_shards(std::string_view cluster) {
+  return std::string{shards_in_name(cluster) == 0 ? cluster : cluster.substr(0, cluster.rfind(before_shard_count))};
+}
+
+} // namespace troupe

@@ -1,0 +1,254 @@
+#include "stage/shards/sharded_play.hpp"
+
+#include "messages/text.hpp"
+#include "stage/shards/sharded_cluster.hpp"
+
+#include <algorithm>
+#include <list>
+
+namespace troupe {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr auto sharded_faults_last = std::chrono::seconds{30};
+constexpr auto sharded_recovery_takes = std::chrono::seconds{90};
+
+sharded_cluster_options drawn_sharded_options(dice& chance) {
+  sharded_cluster_options options;
+  options.voters = options.nodes = 4 + chance.below(2);
+  options.shards = {.shards = 6, .deletes_after = milliseconds{chance.chance(50) ? 500 : 6000}};
+  options.peer.client_deadline = milliseconds{chance.chance(50) ? 1500 : 5000};
+  options.peer.state_hash_entries = 20;
+  options.peer.times.read_lease = milliseconds{chance.chance(30) ? 20 : 0};
+  if (chance.chance(70))
+    options.peer.snapshots = {.log_entries = 20 + chance.below(200), .ratio_percent = 0, .trailing_entries = 10};
+  options.part_bytes = 50 + chance.below(400);
+  options.moves.short_backlog_bytes = 1 + chance.below(200);
+  options.moves.long_backlog_bytes = 200 + chance.below(5000);
+  return options;
+}
+
+class sharded_play {
+public:
+  sharded_play(std::uint64_t seed, sharded_run& result)
+      : chance_{seed}, options_{drawn_sharded_options(chance_)}, result_{result}, cluster_{seed, options_} {}
+
+  void play() {
+    cluster_.ledger().on_step = [this](group_id group, sharding::operation_kind kind) { strike_after(group, kind); };
+    scripts_.push_back(run_clients());
+    scripts_.push_back(run_operator());
+    scripts_.push_back(run_faults());
+    scripts_.push_back(replace_disks());
+    runtime_.run_for(sharded_faults_last);
+    is_calm_ = true;
+    heal();
+    if (!runtime_.run_until(runtime_.now() + sharded_recovery_takes, [this] { return has_settled(); }))
+      throw story_failed{"the cluster has not settled after the faults: " + unsettled_};
+    read_every_shard();
+    result_.moves = cluster_.ledger().steps(sharding::operation_kind::release);
+    result_.cancelled_moves = cluster_.ledger().steps(sharding::operation_kind::cancel);
+  }
+
+private:
+  [[nodiscard]] peer_id any_node() { return peer_id{1 + chance_.below(options_.nodes)}; }
+  [[nodiscard]] milliseconds up_to(std::uint64_t most) { return milliseconds{1 + chance_.below(most)}; }
+  [[nodiscard]] shard_id any_shard() { return static_cast<shard_id>(chance_.below(options_.shards.shards)); }
+
+  // Operations come in bursts without waiting, as a pipeline's do. The ledger judges their outcomes.
+  script run_clients() {
+    constexpr std::array kinds{lab_operation::get,    lab_operation::get,     lab_operation::append,
+                               lab_operation::append, lab_operation::request, lab_operation::put};
+    for (std::uint64_t written = 0; !is_calm_; co_await runtime_.sleep(up_to(60))) {
+      const auto at = any_node();
+      auto shard = any_shard();
+      if (const auto view = cluster_.view(at); view && !view->map->moves.empty() && chance_.chance(60))
+        shard = view->map->moves.begin()->first;
+      for (auto left = 1 + chance_.below(4); left > 0 && cluster_.is_alive(at); --left)
+        cluster_.submit(at,
+                        {kinds.at(chance_.below(kinds.size())), shard, text(chance_.below(3)), text(++written) + ' '},
+                        [this](const auto& answer) { result_.answered += answer ? 1 : 0; });
+    }
+  }
+
+  script run_operator() {
+    for (; !is_calm_; co_await runtime_.sleep(up_to(1500))) {
+      const auto at = any_node();
+      const auto view = cluster_.view(at);
+      if (!view || view->map->configuration.joined.empty())
+        continue;
+      const auto& joined = view->map->configuration.joined;
+      shard_change change{shard_change::kind::move,
+                          {*std::next(joined.begin(), static_cast<std::ptrdiff_t>(chance_.below(joined.size())))},
+                          {},
+                          any_shard()};
+      if (chance_.chance(25)) {
+        change = {};
+        for (peer_id id{1}; id.value() <= options_.nodes; id = id.next())
+          if (chance_.chance(85))
+            change.nodes.push_back(id);
+      }
+      static_cast<void>(cluster_.ask(at, {.change = change}));
+    }
+  }
+
+  script replace_disks() {
+    for (co_await runtime_.sleep(up_to(30'000)); !is_calm_; co_await runtime_.sleep(up_to(30'000))) {
+      const auto first = any_node();
+      const peer_id second{1 + first.value() % options_.nodes};
+      is_replacing_ = true;
+      // Two operators may act at once. Then one must wait, or a group would lose its majority.
+      auto* other = chance_.chance(30) ? &scripts_.emplace_back(cluster_.replace_disk(second)) : nullptr;
+      co_await cluster_.replace_disk(first);
+      while (other != nullptr && !other->done())
+        co_await runtime_.sleep(milliseconds{100});
+      is_replacing_ = false;
+      result_.replaced_disks += other != nullptr ? 2 : 1;
+    }
+  }
+
+  script run_faults() {
+    for (co_await runtime_.sleep(up_to(3000)); !is_calm_; co_await runtime_.sleep(up_to(2500))) {
+      const auto id = any_node();
+      switch (chance_.below(7)) {
+      case 0: crash_for_a_while(id); break;
+      case 1: cut_for_a_while(id, chance_.chance(50)); break;
+      case 2: cluster_.pause(id, up_to(3000)); break;
+      case 3: cluster_.set_clock_error(id, up_to(1600) - milliseconds{800}); break;
+      case 4:
+        cluster_.valve(id).stalled = true;
+        runtime_.after(up_to(2000), [this, id] { cluster_.valve(id).open(); });
+        break;
+      case 5:
+        cluster_.network().set_quality({.most_delay = up_to(40),
+                                        .loss_percent = static_cast<unsigned>(chance_.below(8)),
+                                        .duplicate_percent = 2,
+                                        .in_order = chance_.chance(50)});
+        break;
+      default: cluster_.network().set_quality({});
+      }
+    }
+  }
+
+  void crash_for_a_while(peer_id id) {
+    cluster_.crash(id);
+    runtime_.after(up_to(2000), [this, id] { cluster_.start(id); });
+  }
+
+  void cut_for_a_while(peer_id id, bool both_ways) {
+    const auto set = [this, id, both_ways, inward = chance_.chance(50)](bool is_cut) {
+      for (peer_id other{1}; other.value() <= options_.nodes; other = other.next()) {
+        if (both_ways || inward)
+          cluster_.network().cut(other, id, is_cut);
+        if (both_ways || !inward)
+          cluster_.network().cut(id, other, is_cut);
+      }
+    };
+    set(true);
+    runtime_.after(up_to(3000), [set] { set(false); });
+  }
+
+  /// Strikes a party of a move right behind a step: the group's leader, all its members, or any other leader.
+  void strike_after(group_id group, sharding::operation_kind kind) {
+    if (is_calm_ || !chance_.chance(kind == sharding::operation_kind::add_part ? 1 : 4))
+      return;
+    ++result_.crashes_after[kind];
+    runtime_.after_steps(1 + chance_.below(12), [this, group] {
+      const auto leader = cluster_.leader_of(group);
+      const auto view = leader != nobody ? cluster_.view(leader) : nullptr;
+      if (!view || !view->map->groups.contains(group) || view->map->moves.empty())
+        return;
+      const auto& move = view->map->moves.begin()->second;
+      const std::array parties{group, group, move.from, move.to, no_group};
+      const auto party = cluster_.leader_of(parties.at(chance_.below(parties.size())));
+      if (chance_.chance(15))
+        for (const auto& each : view->map->groups.at(group).members)
+          crash_for_a_while(each.id);
+      else if (party != nobody && chance_.chance(30))
+        delay_for_a_while(party);
+      else if (party != nobody)
+        crash_for_a_while(party);
+    });
+  }
+
+  /// What the node sends now arrives seconds late, behind what its successor does.
+  void delay_for_a_while(peer_id id) {
+    for (peer_id other{1}; other.value() <= options_.nodes; other = other.next())
+      cluster_.network().set_quality(id, other, {milliseconds{1000}, milliseconds{4000}, 0, 0, false});
+    runtime_.after(up_to(1500), [this] { cluster_.network().set_quality({}); });
+  }
+
+  void heal() {
+    cluster_.network().set_quality({});
+    for (peer_id id{1}; id.value() <= options_.nodes; id = id.next())
+      cluster_.set_clock_error(id, {});
+  }
+
+  bool has_settled() {
+    if (runtime_.now() < looks_at_)
+      return false;
+    looks_at_ = runtime_.now() + milliseconds{500};
+    unsettled_ = is_replacing_ ? "a new disk has not joined" : "";
+    for (peer_id id{1}; id.value() <= options_.nodes && unsettled_.empty(); id = id.next())
+      unsettled_ = why_unsettled(id);
+    return unsettled_.empty();
+  }
+
+  std::string why_unsettled(peer_id id) {
+    const auto view = cluster_.view(id);
+    if (!view || view->map->configuration.joined.empty())
+      return "node " + text(id) + " has no map";
+    const auto& map = *view->map;
+    if (map.shards_to_move() > 0)
+      return text(map.shards_to_move()) + " shards are left to move";
+    std::size_t replicas = 0;
+    for (const auto& [group, each] : map.groups) {
+      if (each.is_replaced || cluster_.ledger().inactive_copies(group) > 0)
+        return "group " + text(group) + " is not deleted, or has an inactive copy";
+      for (const auto& member : each.members) {
+        if (cluster_.roster().find(member.id)->since != member.since)
+          return "group " + text(group) + " has a replaced disk";
+        replicas += member.id == id ? 1 : 0;
+      }
+      if (view->leader_of(group) != each.members.front().id)
+        return "group " + text(group) + " is not led by its first member";
+    }
+    return replicas == cluster_.replicas_on_disk(id) ? "" : "node " + text(id) + " has other replicas than its groups";
+  }
+
+  void read_every_shard() {
+    std::size_t answered = 0;
+    for (shard_id shard = 0; shard < options_.shards.shards; ++shard)
+      for (const auto what : {lab_operation::get, lab_operation::append})
+        cluster_.submit(any_node(), {what, shard, "0", "end"}, [&](const auto& answer) { answered += answer ? 1 : 0; });
+    runtime_.run_for(options_.peer.client_deadline + milliseconds{1000});
+    if (answered != 2 * std::size_t{options_.shards.shards})
+      throw story_failed{"a shard does not serve after the faults"};
+  }
+
+  dice chance_;
+  sharded_cluster_options options_;
+  sharded_run& result_;
+  std::list<script> scripts_; ///< They outlive the runtime, which may still hold their handles.
+  sharded_cluster cluster_;
+  stage_runtime& runtime_ = cluster_.runtime();
+  bool is_calm_ = false;
+  bool is_replacing_ = false;
+  instant looks_at_ = runtime_.now() + sharded_faults_last + milliseconds{5000};
+  std::string unsettled_;
+};
+
+} // namespace
+
+sharded_run play_sharded(std::uint64_t seed) {
+  sharded_run result;
+  try {
+    sharded_play{seed, result}.play();
+  } catch (const story_failed& failure) {
+    result.violation = failure.what();
+  }
+  return result;
+}
+
+} // namespace troupe

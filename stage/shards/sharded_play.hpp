@@ -1,0 +1,21 @@
+/// \file
+/// One run of a sharded cluster: clients, moves and faults, all drawn from a seed.
+#pragma once
+
+#include "actors/shards/operations.hpp"
+
+namespace troupe {
+
+struct sharded_run {
+  std::optional<std::string> violation; ///< The first broken promise.
+  std::uint64_t answered = 0;
+  std::uint64_t moves = 0;
+  std::uint64_t cancelled_moves = 0;
+  std::uint64_t replaced_disks = 0;
+  std::map<sharding::operation_kind, std::uint64_t> crashes_after; ///< By step of a move.
+};
+
+/// After the faults, every shard must arrive and serve, and all that is left over must be deleted.
+[[nodiscard]] sharded_run play_sharded(std::uint64_t seed);
+
+} // namespace troupe

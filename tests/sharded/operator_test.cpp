@@ -1,0 +1,168 @@
+#include "tests/sharded/sharded_nodes.hpp"
+
+#include <future>
+
+namespace troupe::sharded_tests {
+
+TEST_CASE("shards: each bad change is refused by its cause, and nothing is lost") {
+  sharded_nodes all;
+  all.fill(500);
+  require_end(all.tool(1, {"shard", "move", "3", "9"}), 1, "there is no group 9");
+  require_end(all.tool(1, {"shard", "move", "256", "1"}), 2, "255");
+  require_end(all.tool(1, {"member", "remove", "3"}), 1, "each shard needs 3 nodes");
+  CHECK(has(all.ask(1, {"RAFT.NODE", "REMOVE", "3"}).text, "holds shards"));
+
+  REQUIRE(all.ask(2, {"CONFIG", "SET", "maxmemory", "1"}).is_ok());
+  REQUIRE(comes_true([&] { return all.ask(1, {"SET", "probe", "1"}).is_error("OOM"); }));
+  require_end(all.tool(1, {"shard", "move", "3", "2"}), 1, "has a member whose memory or disk is full");
+  CHECK(has(all.tool(3, {"status"}).out, "node 2 is over its memory limit"));
+  REQUIRE(all.ask(2, {"CONFIG", "SET", "maxmemory", "0"}).is_ok());
+  REQUIRE(comes_true([&] { return all.ask(1, {"SET", "probe", "1"}).is_ok(); }));
+
+  all.invite(4, 1);
+  require_end(all.tool(1, {"shard", "rebalance"}), 1, "node 4 would get shards, but is not connected");
+  all.run(4, all.with_ticket(4));
+  CHECK(comes_true([&] { return has(all.tool(1, {"status"}).out, "node 4 holds no shards"); }));
+  const auto replies = all.client(1).connection.call_all(
+      {{"TROUPE", "SHARD", "REBALANCE"}, {"TROUPE", "SHARD", "REBALANCE"}}, fault_patience);
+  CHECK(replies[0].text == "2");
+  CHECK(has(replies[1].text, "a rebalance is under way"));
+  REQUIRE(comes_true([&] { return all.shards(1).at("configuration") >= 2; }));
+  all.await_moves(1);
+  check_filled(all.node(4).client, 500);
+}
+
+TEST_CASE("shards: a node whose --sharded differs from its disk or its cluster is refused") {
+  sharded_nodes all;
+  all.fill(100);
+  all.node(3).process.reset();
+  auto flags = all.cluster.flags(all.node(3));
+  std::erase(flags, "--sharded");
+  require_end(run_to_end(flags), 5, "shards");
+  all.start(peer_id{3});
+  check_filled(all.node(3).client, 100);
+
+  growing_cluster plain{1};
+  require_end(plain.tool(1, {"shard", "status"}), 1, "this cluster is not sharded");
+  plain.invite(2, 1);
+  require_end(run_to_end(plain.with_ticket(2, {"--sharded"})), 2, "is for a cluster that is not sharded");
+  plain.node(1).process.reset();
+  flags = plain.cluster.flags(plain.node(1));
+  flags.emplace_back("--sharded");
+  require_end(run_to_end(flags), 2, "too few nodes for --sharded");
+}
+
+TEST_CASE("shards: status, INFO and troupe log show the groups, and a group without a quorum stops only its shards") {
+  sharded_nodes all{5, {"--client-deadline", "2s"}};
+  all.fill(200);
+  const auto table = all.tool(4, {"shard", "status"}).out;
+  CHECK_MESSAGE(has(table, "1      1,2,3"), table);
+  CHECK_MESSAGE(has(table, "5      5,1,2"), table);
+  CHECK(has(all.ask(4, {"INFO", "cluster"}).text, "shards:256"));
+  for (const std::uint64_t id : {2, 3})
+    all.node(id).process.reset();
+  CHECK(comes_true(
+      [&] { return has(all.tool(5, {"status"}).out, "group 2 has no leader, so its 51 shards do not serve"); }));
+  require_end(all.tool(5, {"shard", "status"}), 3, "it needs 2 of the nodes 2, 3, 4");
+  require_end(run_to_end({"log", "dump", all.node(2).data_directory}), 0, "group=5");
+
+  const auto key_in = [](unsigned shard) {
+    for (int i = 0;; ++i)
+      if (auto key = "probe:" + std::to_string(i); shard_of(slot_of(key)) == shard)
+        return key;
+  };
+  auto redis = all.client(1);
+  CHECK(comes_true([&] { return redis({"SET", key_in(200), "1"}) == "OK"; }));
+  CHECK(redis({"WATCH", key_in(60)}).starts_with("CLUSTERDOWN the group of shard 60"));
+  CHECK(redis({"WATCH", key_in(200)}) == "OK");
+  all.node(4).process.reset(); // Group 0 has no majority now, and group 5 has nodes 5 and 1.
+  CHECK(comes_true([&] { return redis({"PUBLISH", "news", "lost"}).starts_with("CLUSTERDOWN"); }));
+  CHECK(comes_true([&] { return redis({"SET", key_in(250), "1"}) == "OK"; }));
+  all.start(peer_id{4});
+  all.start(peer_id{2});
+  CHECK(comes_true([&] { return redis({"DBSIZE"}) == "202"; }));
+}
+
+TEST_CASE("shards: of two replacements at once, one is refused") {
+  sharded_nodes all{5};
+  all.fill(200);
+  auto first = std::async(std::launch::async, [&] { return all.ask(1, {"TROUPE", "MEMBER", "REPLACE", "2"}); });
+  const auto second = all.ask(5, {"TROUPE", "MEMBER", "REPLACE", "3"});
+  CHECK(first.get().is_error("ERR") != second.is_error("ERR"));
+  check_filled(all.node(4).client, 200);
+}
+
+TEST_CASE(
+    "shards: nodes at their memory limit spread to a new one, and then delete the old groups with their snapshots") {
+  sharded_nodes all{3, {"--snapshot-log-entries", "300"}};
+  all.fill(3000);
+  const auto replica = all.node(1).data_directory + "/groups/2";
+  REQUIRE(comes_true([&] { return std::filesystem::exists(replica + "/snapshots"); }));
+  all.join(4, 1);
+  for (std::uint64_t id = 1; id <= 3; ++id)
+    REQUIRE(all.ask(id, {"CONFIG", "SET", "maxmemory", "1"}).is_ok());
+  REQUIRE(comes_true([&] { return all.ask(4, {"SET", "probe", "1"}).is_error("OOM"); }));
+  require_end(all.tool(4, {"shard", "rebalance"}), 0, "done");
+  CHECK(comes_true([&] { return !std::filesystem::exists(replica); }, patience_for_moves));
+  all.kill_all();
+  all.start_all();
+  all.await_all(1);
+  check_filled(all.node(4).client, 3000);
+}
+
+TEST_CASE("shards: a backup moves keys and functions into an unsharded cluster, and back") {
+  constexpr int keys = 2000;
+  sharded_nodes sharded;
+  growing_cluster plain{1};
+  sharded.fill(keys);
+  auto redis = sharded.client(2);
+  REQUIRE(redis({"FUNCTION", "LOAD", "#!lua name=f\nredis.register_function('seven', function() return 7 end)"})
+          == "f");
+  REQUIRE(redis({"SELECT", "5"}) == "OK");
+  REQUIRE(redis({"HSET", "hash", "field", "value"}) == "1");
+  const auto there = sharded.scratch / "there.rdb";
+  const auto back = sharded.scratch / "back.rdb";
+  require_end(sharded.tool(1, {"backup", there}), 0, "backup of 2001 keys in 256 shards");
+  require_end(run_to_end({"backup", "--verify", there}), 0);
+  require_end(plain.tool(1, {"restore", there}), 0);
+  check_filled(plain.node(1).client, keys);
+
+  require_end(plain.tool(1, {"backup", back}), 0);
+  REQUIRE(redis({"FLUSHALL"}) == "OK");
+  REQUIRE(redis({"FUNCTION", "FLUSH"}) == "OK");
+  require_end(sharded.tool(3, {"restore", back}), 0);
+  check_filled(sharded.node(2).client, keys);
+  CHECK(redis({"HGETALL", "hash"}) == "[field value]");
+  CHECK(redis({"FCALL", "seven", "0"}) == "7");
+}
+
+TEST_CASE("shards: recover --to-backup saves all keys of a cluster that was killed while shards moved") {
+  constexpr int keys = 2000;
+  sharded_nodes all{3, {"--snapshot-log-entries", "500"}};
+  all.fill(keys);
+  all.join(4, 1);
+  REQUIRE(all.ask(1, {"TROUPE", "SHARD", "REBALANCE"}).text == "2");
+  REQUIRE(comes_true([&] {
+    const auto now = all.shards(1);
+    return now.at("configuration") >= 2 && now.at("to_move") < 150;
+  }));
+  all.kill_all();
+  all.node(4).process.reset();
+  const auto file = all.scratch / "saved.rdb";
+  const auto directory = [&](std::uint64_t id) { return all.node(id).data_directory; };
+  require_end(run_to_end({"recover", "--to", all.scratch / "new", directory(1), directory(2)}), 2, "--to-backup");
+  require_end(run_to_end({"recover", "--to-backup", file, directory(1), directory(2)}), 4,
+              "look for the disk of node 3 or 4");
+  CHECK_FALSE(std::filesystem::exists(file));
+  require_end(run_to_end({"recover", "--to-backup", file, directory(1), directory(2), directory(4)}), 0, "2000 keys");
+  growing_cluster plain{1};
+  require_end(plain.tool(1, {"restore", file}), 0);
+  check_filled(plain.node(1).client, keys);
+}
+
+TEST_CASE("shards: troupe demo --sharded --once loses nothing") {
+  testing::reserve_demo_ports();
+  require_end(run_to_end({"demo", "--sharded", "--once", "--client-port", "0"}), 0);
+}
+
+} // namespace troupe::sharded_tests

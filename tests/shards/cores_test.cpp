@@ -1,0 +1,223 @@
+#include "actors/shards/lane.hpp"
+#include "actors/shards/placement_rules.hpp"
+#include "actors/shards/status_exchange.hpp"
+#include "persistence/replica_directory.hpp"
+#include "tests/shards/lab_cluster.hpp"
+
+namespace troupe::sharding {
+
+namespace {
+
+change_command rebalance_over(std::uint64_t nodes) {
+  change_command change{.replicas = 3};
+  for (std::uint64_t id = 1; id <= nodes; ++id)
+    change.nodes.push_back({peer_id{id}});
+  return change;
+}
+
+std::string why_refused(controller& map, const change_command& change) {
+  return read_result(map.apply(encode(change))).why;
+}
+
+void finish_moves(controller& map) {
+  while (!map.map().moves.empty()) {
+    const auto [shard, move] = *map.map().moves.begin();
+    static_cast<void>(map.apply(close_command(shard, move.number, true)));
+  }
+}
+
+/// One host, and the commands of one node.
+class lone_host {
+public:
+  std::string send(const operation_header& header, std::string_view content, std::uint64_t number = 0) {
+    std::string entry;
+    put_entry_header(entry, header, {peer_id{1}, 1, number != 0 ? number : ++last_number_, 1});
+    entry += content;
+    const command one{log_index{++index_}, {}, 0, 0, entry};
+    answer_list answers;
+    REQUIRE(machine.apply({&one, 1}, answers) == 1);
+    return answers.bytes;
+  }
+  move_phase step(operation_kind kind, const move_step& asked) {
+    std::string content;
+    put_step(content, asked);
+    return read_report(send({kind}, content).substr(1)).value().phase;
+  }
+  std::string write() { return ledger.begin(1, {lab_operation::append, 0, "key", "x"}).second; }
+
+  troupe::verdict judge;
+  shard_ledger ledger{judge, 1};
+  host machine{{1, {ledger.factory()}, peer_id{1}, 1}};
+
+private:
+  std::uint64_t last_number_ = 0;
+  std::uint64_t index_ = 0;
+};
+
+} // namespace
+
+TEST_CASE("The controller refuses bad changes by their cause, and changes nothing") {
+  using kind = shard_change::kind;
+  controller map{8};
+  CHECK(why_refused(map, rebalance_over(2))
+        == "each shard needs 3 nodes, and only 2 would hold shards; add a node first");
+  CHECK(why_refused(map, rebalance_over(3)).empty());
+  const auto before = map.save();
+  CHECK(why_refused(map, rebalance_over(3)).starts_with("a rebalance is under way, with 8 shards left"));
+  CHECK(why_refused(map, {kind::move, {group_id{9}}}).starts_with("there is no group 9"));
+  CHECK(why_refused(map, {kind::move, {group_id{1}}, {}, 8}).starts_with("there is no shard 8"));
+  CHECK(why_refused(map, {kind::remove, {group_id{1}}}).starts_with("group 1 is joined or holds shards"));
+  CHECK(
+      why_refused(map, {kind::create, {group_id{2}}, {{peer_id{1}}}}).starts_with("a new group's id must be above 3"));
+  CHECK(why_refused(map, {kind::create, {}, {{peer_id{1}}, {peer_id{1}}}}) == "a node is named twice");
+  CHECK(why_refused(map, {.what = kind::leave, .groups = {group_id{1}}, .based_on = 7}).ends_with("changed meanwhile"));
+  const auto whole = encode(rebalance_over(4));
+  for (auto size = controller_mark.size(); size < whole.size(); ++size)
+    CHECK(read_result(map.apply(whole.substr(0, size))).why == "the change is malformed");
+  CHECK(map.save() == before);
+}
+
+TEST_CASE("The controller keeps the newest 1,000 configurations, also through a snapshot") {
+  controller map{8};
+  static_cast<void>(why_refused(map, rebalance_over(3)));
+  for (shard_id i = 0; i < 1200; ++i)
+    REQUIRE(why_refused(map, {shard_change::kind::move, {group_id{1 + i % 3}}, {}, i % 8}).empty());
+  const auto loaded = controller::load(map.save());
+  CHECK(loaded.map() == map.map());
+  CHECK(read_result(loaded.query(map_query(202))).map.configuration.number == 202);
+  CHECK(read_result(loaded.query(map_query(201))).why == "configuration 201 is no longer kept");
+  CHECK_THROWS_AS(static_cast<void>(controller::load(map.save().substr(0, 40))), std::runtime_error);
+}
+
+TEST_CASE("A member with shards is not removed, and no disk is replaced whose group would lack a majority") {
+  controller map{8};
+  membership roster;
+  for (std::uint64_t id = 1; id <= 4; ++id)
+    roster.members[peer_id{id}] = {};
+  static_cast<void>(why_refused(map, rebalance_over(3)));
+  finish_moves(map);
+  const auto why = [&](member_change::kind what, std::uint64_t id) {
+    return why_unsafe({what, peer_id{id}}, map.map(), roster);
+  };
+  CHECK(why(member_change::kind::remove, 4).empty());
+  CHECK(why(member_change::kind::remove, 3).starts_with("node 3 holds shards"));
+  CHECK(why(member_change::kind::replace, 3).empty());
+  roster.members[peer_id{3}].since = 5;
+  CHECK(why(member_change::kind::remove, 3).starts_with("node 3 holds shards"));
+  CHECK(why(member_change::kind::replace, 2).starts_with("group 1 would lack a majority"));
+  CHECK(why(member_change::kind::replace, 3).empty());
+}
+
+TEST_CASE("A cancelled move takes no further step, and its freeze has raised the epoch for good") {
+  lone_host one;
+  CHECK(one.step(operation_kind::activate, {.move = 1, .epoch = 1}) == move_phase::activated);
+  CHECK(one.step(operation_kind::begin_export, {.move = 2}) == move_phase::exported);
+  CHECK(one.step(operation_kind::release, {.move = 2}) == move_phase::exported);
+  CHECK(one.step(operation_kind::freeze, {.move = 2}) == move_phase::frozen);
+  CHECK(one.step(operation_kind::cancel, {.move = 2}) == move_phase::cancelled);
+  for (const auto late : {operation_kind::begin_export, operation_kind::freeze, operation_kind::release})
+    CHECK(one.step(late, {.move = 2}) == move_phase::cancelled);
+  CHECK(one.step(operation_kind::add_part, {.move = 3, .kind = part_kind::view, .bytes = "x"})
+        == move_phase::cancelled);
+  CHECK(one.send({operation_kind::client, 0, 1}, one.write()).front() == static_cast<char>(verdict::wrong_epoch));
+  CHECK(one.send({operation_kind::client, 0, 2}, one.write()).front() == static_cast<char>(verdict::executed));
+}
+
+TEST_CASE("A repeated command gets its reply after its shard has left, and after a snapshot") {
+  lone_host one;
+  one.step(operation_kind::activate, {.move = 1, .epoch = 1});
+  const auto content = one.write();
+  const auto reply = one.send({operation_kind::client, 0, 1}, content);
+  for (const auto kind : {operation_kind::begin_export, operation_kind::freeze, operation_kind::release})
+    one.step(kind, {.move = 2});
+  const auto hash = one.machine.state_hash();
+  const auto bytes = read_all(*one.machine.save());
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    CHECK_THROWS_AS(one.machine.load(*view_of(bytes.substr(0, size))), std::runtime_error);
+  one.machine.load(*view_of(bytes));
+  CHECK(one.machine.state_hash() == hash);
+  CHECK(one.send({operation_kind::client, 0, 1}, content, 2) == reply);
+  CHECK(one.send({operation_kind::client, 0, 1}, content, 99).front() == static_cast<char>(verdict::out_of_turn));
+  CHECK_FALSE(one.judge.failed());
+}
+
+TEST_CASE("A slow query gets the answer of its first copy, and no other copy's answers follow") {
+  using namespace std::chrono_literals;
+  struct final : lane::listener {
+    void answered(routed_operation&& /*done*/, verdict /*what*/, std::string_view answer) override { all += answer; }
+    void refused(routed_operation&& /*done*/, refusal /*why*/) override { all += '-'; }
+    std::string all;
+  } ends;
+  const auto answers = [](std::string_view each) {
+    answer_list list;
+    list.add(static_cast<char>(verdict::executed) + std::string{each});
+    return list;
+  };
+  const instant start{};
+  lane queries{operation::query, {peer_id{1}, 1}, {1000, 1000, 500ms}};
+  const routed_operation query{origin::caller, operation::query, {}, {}, {}, 0, 0, start + 5s};
+  queries.add(query);
+  REQUIRE(queries.next_batch(1, start));
+  queries.add(query);
+  queries.tick(ends, true, start + 1s);
+  REQUIRE(queries.next_batch(2, start + 1s).value().count == 2);
+  queries.receive(1, 0, answers("a"), ends, start + 2s);
+  CHECK_FALSE(queries.awaits(2));
+  REQUIRE(queries.next_batch(3, start + 2s).value().count == 1);
+  queries.receive(3, 0, answers("b"), ends, start + 2s);
+  CHECK(ends.all == "ab");
+  CHECK(queries.empty());
+}
+
+TEST_CASE("Commands that took long at the source travel in parts of their own") {
+  using namespace std::chrono_literals;
+  lone_host one;
+  shard_export leaving{one.ledger.factory()->make(0), 0, 0, 1000};
+  for (const auto took : {1ms, 1ms, 30ms, 30ms, 1ms})
+    leaving.record(0, "x", took);
+  std::vector<std::size_t> commands;
+  for (std::uint64_t part = 0; commands.empty() || commands.back() > 0; ++part) {
+    move_report report;
+    leaving.read(part, report);
+    if (report.kind == part_kind::commands)
+      commands.push_back(static_cast<std::size_t>(std::ranges::count(report.bytes, 'x')));
+  }
+  CHECK(commands == std::vector<std::size_t>{3, 1, 1, 0});
+}
+
+TEST_CASE("A lost notice is detected by the next notice, or by the next report") {
+  status_exchange sender{1};
+  status_exchange receiver{1};
+  const peer_id from{1};
+  const peer_id to{2};
+  CHECK_FALSE(receiver.decode(from, sender.encode_notice(to, "a").bytes).has_lost_notices);
+  static_cast<void>(sender.encode_notice(to, "b"));
+  CHECK(receiver.decode(from, sender.encode_notice(to, "c").bytes).has_lost_notices);
+  CHECK_FALSE(receiver.decode(from, sender.encode({}, {to}).front().bytes).has_lost_notices);
+  static_cast<void>(sender.encode_notice(to, "d"));
+  CHECK(receiver.decode(from, sender.encode({}, {to}).front().bytes).has_lost_notices);
+}
+
+TEST_CASE("A start refuses a missing list of replicas or a missing replica, and removes an unlisted one") {
+  simulated_disk disk{1};
+  log_options log;
+  log.segment_bytes = 8192;
+  log.prewrite = false;
+  {
+    replica_directory first{disk, "data", log};
+    static_cast<void>(first.create(group_id{7}, {{peer_id{1}}}));
+    const log_storage unlisted{disk, "data/groups/8", log};
+  }
+  log.must_exist = true;
+  replica_directory second{disk, "data", log};
+  CHECK(disk.list("data/groups") == std::vector<std::string>{"7", "list"});
+  for (const auto& name : disk.list("data/groups/7"))
+    disk.remove("data/groups/7/" + name + (name == "snapshots" ? "/" : ""));
+  CHECK_THROWS_AS(static_cast<void>(second.open(group_id{7})), storage_error);
+  disk.corrupt("data/groups/list", 1, "x");
+  CHECK_THROWS_AS(replica_directory(disk, "data", log), storage_error);
+  disk.remove("data/groups/list");
+  CHECK_THROWS_AS(replica_directory(disk, "data", log), storage_error);
+}
+
+} // namespace troupe::sharding
