@@ -11,11 +11,14 @@ const {defer, diskShim, eventually, scratchDirectory, troupe} = require('./brows
 
 const IDS = [1, 2, 3];
 
-/// Returns free ports among the 300 from `first`. Other suites use none below 7,000, and each file here has its own 300.
+/// Each test file has its own ports. Other suites use none below 7,000, and Chromium refuses several below 6,700.
+const PORTS = {live: 6700, tutorial: 6850}, PORTS_PER_FILE = 150;
+
+/// Returns free ports of the range that begins at `first`, one of `PORTS`.
 async function freePorts(first, count) {
-  const ports = [], offset = Math.floor(Math.random() * 300);
-  for (let i = 0; i < 300 && ports.length < count; ++i) {
-    const port = first + (offset + i) % 300, probe = net.createServer().listen(port, '127.0.0.1');
+  const ports = [], offset = Math.floor(Math.random() * PORTS_PER_FILE);
+  for (let i = 0; i < PORTS_PER_FILE && ports.length < count; ++i) {
+    const port = first + (offset + i) % PORTS_PER_FILE, probe = net.createServer().listen(port, '127.0.0.1');
     if (await once(probe, 'listening').then(() => true, () => false)) ports.push(port);
     await new Promise(resolve => probe.close(resolve));
   }
@@ -34,7 +37,7 @@ function startProgram(t, program, flags, options) {
 class Cluster {
   /// Returns a founded cluster that node 1 leads. The others dial node 3 through a relay.
   static async start(t, password, flags = []) {
-    const cluster = new Cluster(t, await freePorts(6400, 10), password);
+    const cluster = new Cluster(t, await freePorts(PORTS.live, 10), password);
     cluster.flags = flags;
     await cluster.openRelay();
     for (const id of IDS) {
@@ -118,4 +121,4 @@ class Cluster {
   }
 }
 
-module.exports = {Cluster, freePorts, startProgram};
+module.exports = {Cluster, PORTS, freePorts, startProgram};

@@ -7,7 +7,7 @@ const path = require('node:path');
 const readline = require('node:readline');
 const {test} = require('node:test');
 const {defer, openPage, repository, saveScreenshot, scratchDirectory, shows, showsNode, troupe} = require('./browser');
-const {freePorts} = require('./nodes');
+const {PORTS, freePorts} = require('./nodes');
 
 /// Returns a function that runs a command in one bash, and returns its exit code and output.
 function startShell(t) {
@@ -30,7 +30,7 @@ function startShell(t) {
 
 test('The tutorial\'s commands work, and the page shows what it describes', async t => {
   const written = fs.readFileSync(path.join(repository, 'docs/tutorial.md'), 'utf8'), port = /\b7[012]0\d\b/g;
-  const named = [...new Set(written.match(port))], free = await freePorts(6700, named.length);
+  const named = [...new Set(written.match(port))], free = await freePorts(PORTS.tutorial, named.length);
   const text = written.replace(port, each => free[named.indexOf(each)]);
   const steps = [...text.matchAll(/^```console\n(.*?)^```/gms)].flatMap(block => block[1].split(/^\$ /m).slice(1));
   const page = await openPage(t, 'about:blank', {reducedMotion: 'reduce'}), type = startShell(t);
