@@ -102,24 +102,24 @@ void directory_disk::fail_sync(bool fails) {
     files_->on_call(nullptr);
 }
 
-std::optional<std::string> directory_disk::rot(dice& chance) {
+std::optional<std::string> flip_any_bit(simulated_disk& files, dice& chance) {
   // Each kind of file as often as any other: most are segments. Nobody reads the block set aside for the identity.
   std::map<std::string, std::vector<std::string>> kinds;
-  for (const auto& path : files_->paths())
+  for (const auto& path : files.paths())
     if (!path.ends_with(".room"))
       kinds[path.substr(path.find_last_of("./"))].push_back(path);
   if (kinds.empty())
     return std::nullopt;
   const auto& [kind, paths] = *std::next(kinds.begin(), static_cast<std::ptrdiff_t>(chance.below(kinds.size())));
   const auto& path = paths[chance.below(paths.size())];
-  const auto bytes = files_->contents(path);
+  const auto bytes = files.contents(path);
   if (bytes.empty())
     return std::nullopt;
   // Mostly where something is: a segment is zeros for the most part.
   const auto used = bytes.find_last_not_of('\0') + 1;
   const auto at = chance.below(used > 0 && chance.chance(75) ? used : bytes.size());
   const auto bit = chance.below(8);
-  files_->corrupt(path, at, std::string(1, static_cast<char>(bytes[at] ^ (1 << bit))));
+  files.corrupt(path, at, std::string(1, static_cast<char>(bytes[at] ^ (1 << bit))));
   return path + " byte " + std::to_string(at) + " bit " + std::to_string(bit);
 }
 

@@ -16,6 +16,9 @@
 
 namespace troupe {
 
+/// Flips one bit in any of the files. Returns its place in words; nothing if there is no file.
+std::optional<std::string> flip_any_bit(simulated_disk& files, dice& chance);
+
 class directory_disk final : public node_disk {
 public:
   directory_disk(dice chance, peer_id node, std::vector<peer_id> members, std::size_t segment_bytes);
@@ -57,7 +60,7 @@ public:
   /// what chance decides, or nothing. A disk that takes this one's place is honest.
   void lie(bool lies) { files_->lie(lies); }
   /// Flips one bit somewhere in its files. Says where; nothing if there is no file.
-  std::optional<std::string> rot(dice& chance);
+  std::optional<std::string> rot(dice& chance) { return flip_any_bit(*files_, chance); }
 
   /// What recovery would find if power went now in one of the ways chance can think of: production's own recovery, on a
   /// copy. Throws as `open` does.

@@ -295,6 +295,13 @@ void stage_runtime::adopt(const caf::strong_actor_ptr& actor, peer_id owner) {
   engine_->owners[actor->id()] = owner;
 }
 
+void stage_runtime::spawn_for(peer_id owner, const std::function<void()>& spawn) {
+  auto id = system().latest_actor_id();
+  spawn();
+  while (id < system().latest_actor_id())
+    engine_->owners[++id] = owner;
+}
+
 void stage_runtime::kill(const caf::strong_actor_ptr& actor) {
   adopted_.erase(actor->id());
   engine_->owners.erase(actor->id());
@@ -313,6 +320,12 @@ void stage_runtime::kill(const caf::strong_actor_ptr& actor) {
 
 bool stage_runtime::is_gone(const caf::strong_actor_ptr& actor) {
   return actor == nullptr || actor->get()->getf(caf::abstract_actor::is_terminated_flag);
+}
+
+caf::strong_actor_ptr stage_runtime::any_waiting_actor() {
+  const auto& jobs = engine_->scheduler.jobs;
+  const auto* actor = jobs.empty() ? nullptr : dynamic_cast<caf::abstract_actor*>(jobs[dice_.below(jobs.size())]);
+  return actor != nullptr ? actor->ctrl() : nullptr;
 }
 
 void stage_runtime::hold(const caf::strong_actor_ptr& actor) {

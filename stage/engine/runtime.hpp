@@ -117,6 +117,8 @@ public:
 
   /// An actor to end at the latest when the simulator is struck. What the actors of an owner spawn is the owner's, too.
   void adopt(const caf::strong_actor_ptr& actor, peer_id owner = nobody);
+  /// Calls `spawn`. The actors that it spawns are `owner`'s.
+  void spawn_for(peer_id owner, const std::function<void()>& spawn);
   /// Ends an actor at once, as a crash would, and waits until it is gone. It may handle one more message before: mute
   /// it first.
   void kill(const caf::strong_actor_ptr& actor);
@@ -124,6 +126,8 @@ public:
   /// Whether an actor has ended.
   [[nodiscard]] static bool is_gone(const caf::strong_actor_ptr& actor);
 
+  /// Returns one of the actors that have a message waiting; null if none has.
+  [[nodiscard]] caf::strong_actor_ptr any_waiting_actor();
   /// Keeps an actor from being picked until it is released: a slow actor.
   void hold(const caf::strong_actor_ptr& actor);
   void release(const caf::strong_actor_ptr& actor);

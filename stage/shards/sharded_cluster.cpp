@@ -1,10 +1,10 @@
 #include "stage/shards/sharded_cluster.hpp"
 
+#include "actors/peer/handover.hpp"
 #include "actors/port/port.hpp"
 #include "actors/shards/status_exchange.hpp"
 #include "messages/text.hpp"
 #include "persistence/replica_directory.hpp"
-#include "stage/disk/two_step_log.hpp"
 
 namespace troupe {
 
@@ -12,11 +12,12 @@ namespace {
 
 constexpr std::int64_t sharded_epoch_microseconds = 1'800'000'000'000'000;
 constexpr node_levels sharded_levels{2, 2};
+constexpr auto between_member_requests = std::chrono::milliseconds{300};
 
 } // namespace
 
 sharded_cluster::sharded_cluster(std::uint64_t seed, const sharded_cluster_options& options)
-    : options_{options}, runtime_{seed}, chance_{seed ^ 0x5348} {
+    : options_{options}, runtime_{seed}, chance_{seed ^ 0x5348}, links_{surroundings_of_links()} {
   roster_.cluster_id = 1;
   for (peer_id id{1}; id.value() <= options.nodes; id = id.next()) {
     give_new_disk(id);
@@ -28,6 +29,9 @@ sharded_cluster::sharded_cluster(std::uint64_t seed, const sharded_cluster_optio
     return roster_.has(from, nodes_.at(from).disk_id) && roster_.has(to, nodes_.at(to).disk_id);
   };
   network_.watch([this](const peer_message& message) { check_message(message); });
+  network_.on_delivered = [this](std::uint64_t, const peer_message& message) {
+    links_.carried(about(message).from, about(message).to);
+  };
   for (const auto& [id, each] : nodes_)
     start(id);
 }
@@ -36,7 +40,7 @@ sharded_cluster::~sharded_cluster() {
   has_ended_ = true;
   ledger_.on_step = nullptr;
   for (const auto& [id, each] : nodes_)
-    crash(id);
+    stop(id, false);
   runtime_.strike();
 }
 
@@ -46,21 +50,7 @@ void sharded_cluster::give_new_disk(peer_id id) {
   nodes_.erase(id);
   auto& fresh = nodes_[id];
   fresh.disk_id = uuid_of_name(text(chance_.roll()));
-  fresh.disk = std::make_shared<simulated_disk>(chance_.roll());
-}
-
-std::shared_ptr<storage> sharded_cluster::open_log(peer_id id, group_id group, const std::string& path,
-                                                   const log_options& options) {
-  auto& own = nodes_.at(id);
-  if (!options.must_exist && own.replicas.contains(group))
-    runtime_.judge().fail("I32: node " + text(id) + " creates its replica of group " + text(group) + " again");
-  if (!options.must_exist)
-    own.models[group] = std::make_shared<durable_model>();
-  auto store = std::make_shared<delayed_storage>(runtime_, chance_.fork(), sync_latency{},
-                                                 std::make_unique<two_step_log>(*own.disk, path, options),
-                                                 own.models.at(group), own.valve);
-  own.stores.push_back(store);
-  return store;
+  fresh.disk = &disks_.emplace_back(runtime_, chance_.fork());
 }
 
 caf::actor sharded_cluster::spawn_program(peer_id id) {
@@ -78,11 +68,31 @@ caf::actor sharded_cluster::spawn_program(peer_id id) {
 
 void sharded_cluster::start(peer_id id) {
   auto& own = nodes_.at(id);
-  if (own.life || roster_.find(id) == nullptr || roster_.find(id)->since != own.since)
+  if (own.life || own.is_ruined || !roster_.has(id, own.disk_id))
     return;
-  const auto sender = own.sender = ++senders_;
-  network_.open(id);
-  const log_options log{std::size_t{32} << 10, false, {uuid_of_name("shards"), own.disk_id, id}, own.boot++ > 0};
+  try {
+    runtime_.spawn_for(id, [&] { spawn_node(id); });
+    own.is_ruined = own.disk->take_unnoticed_loss();
+  } catch (const storage_error& refused) {
+    own.is_ruined = true;
+    if (!own.disk->is_damaged())
+      runtime_.judge().fail("I17: node " + text(id) + " refuses a sound disk: " + refused.what());
+  } catch (const io_error& failure) {
+    if (!failure.is_lack_of_room())
+      throw;
+    return stop(id, false);
+  }
+  if (own.is_ruined)
+    return stop(id, false);
+  const auto& [shards, root, program] = *own.life;
+  network_.put(id, shards.inbox());
+  links_.began(id);
+  runtime_.tell(shards.handle(), sharding::serve_client{caf::actor_cast<sharding::shard_client>(program)});
+  send_links(id);
+  runtime_.tell(root, begin{});
+}
+
+peer_parts sharded_cluster::root_parts(peer_id id) {
   peer_parts root;
   root.self = id;
   root.options = options_.peer;
@@ -93,22 +103,44 @@ void sharded_cluster::start(peer_id id) {
   };
   root.options.lease_clock = [this] { return runtime_.now(); };
   root.where = placements::all_scheduled();
-  root.on_fatal = [this, id, sender](const std::string& why) {
-    if (nodes_.at(id).sender == sender)
-      runtime_.judge().fail("node " + text(id) + " ended itself: " + why);
+  // The node is within a message, so it ends behind that.
+  root.on_fatal = [this, id, sender = nodes_.at(id).sender](const std::string& why) {
+    runtime_.after_steps(0, [this, id, sender, why] {
+      if (nodes_.at(id).sender != sender)
+        return;
+      if (!disk(id).has_failed_sync())
+        runtime_.judge().fail("node " + text(id) + " ended itself: " + why);
+      kill(id);
+    });
   };
-  root.store = open_log(id, no_group, "data/log", log);
+  return root;
+}
+
+void sharded_cluster::spawn_node(peer_id id) {
+  auto& own = nodes_.at(id);
+  auto& files = own.disk->files();
+  const auto sender = own.sender = ++senders_;
+  ++own.boot;
+  network_.open(id);
+  log_options log{std::size_t{32} << 10, false, {uuid_of_name("shards"), own.disk_id, id}, own.has_log};
+  log.may_lose = true;
+  auto root = root_parts(id);
+  root.store = own.disk->open_log(no_group, replica_directory::path_of(sharded_disk::directory, no_group), log);
   const auto watch = [this, id](group_id group, std::shared_ptr<sharding::host> host) {
     nodes_.at(id).hosts[group] = host;
     return ledger_.watch(group, std::move(host));
   };
   // The keeper of a crashed node may still create a replica. That one must not reach the node's next disk.
-  const auto open = [this, id, sender, disk = own.disk](group_id group, const std::string& path,
-                                                        const log_options& options) -> std::shared_ptr<storage> {
+  const auto open = [this, id, sender, &files](group_id group, const std::string& path,
+                                               const log_options& options) -> std::shared_ptr<storage> {
     if (nodes_.at(id).sender != sender)
-      return std::make_shared<log_storage>(*disk, path, options);
-    return open_log(id, group, path, options);
+      return std::make_shared<log_storage>(files, path, options);
+    if (!options.must_exist && nodes_.at(id).replicas.contains(group))
+      runtime_.judge().fail("I32: node " + text(id) + " creates its replica of group " + text(group) + " again");
+    return disk(id).open_log(group, path, options);
   };
+  const auto replicas = std::make_shared<replica_directory>(files, sharded_disk::directory, log, open);
+  own.has_log = true;
   const sharding::setup setup{options_.shards, ledger_.factory(), {}, options_.moves, options_.part_bytes};
   sharding::shard_node shards{runtime_.system(),
                               {{id, own.since}, own.boot, setup, root.options, root.where, root.on_fatal, watch}};
@@ -116,44 +148,52 @@ void sharded_cluster::start(peer_id id) {
   const auto peer = make_peer(runtime_.system(), std::move(root), roster_,
                               {{sharded_levels, 1, 2}, {}, {own.disk_id, own.boot, sender}})
                         .peer;
-  shards.attach(peer, std::make_shared<replica_directory>(*own.disk, "data", log, open));
-  own.life.emplace(running_parts{shards, peer, spawn_program(id)});
-  network_.put(id, shards.inbox());
-  runtime_.tell(shards.handle(), sharding::serve_client{caf::actor_cast<sharding::shard_client>(own.life->program)});
-  send_links(id);
-  runtime_.tell(peer, begin{});
+  own.life.emplace(running_parts{shards, peer, spawn_program(id)}).shards.attach(peer, replicas);
 }
 
-// The disk is copied as the power leaves it. The node's actors are mute from here on, and end on the original.
-void sharded_cluster::crash(peer_id id) {
+// The node's actors are mute from here on.
+void sharded_cluster::stop(peer_id id, bool loses_power) {
   auto& own = nodes_.at(id);
+  own.sender = ++senders_;
+  own.view = nullptr;
+  own.disk->end_run(loses_power);
+  network_.remove(id);
+  set_paused(id, false);
   if (!own.life)
     return;
-  own.sender = ++senders_;
-  network_.remove(id);
-  for (const auto& each : std::exchange(own.stores, {}))
-    if (const auto store = each.lock())
-      store->cut_power();
-  old_disks_.push_back(std::exchange(own.disk, own.disk->clone()));
-  own.disk->crash();
-  own.valve = std::make_shared<disk_valve>();
-  own.view = nullptr;
-  runtime_.release(caf::actor_cast<caf::strong_actor_ptr>(own.life->shards.inbox()));
   static_cast<void>(own.life->shards.stop());
   caf::anon_send(own.life->root, stop_peer{});
   caf::anon_send_exit(own.life->program, caf::exit_reason::user_shutdown);
   own.life.reset();
 }
 
-void sharded_cluster::pause(peer_id id, duration span) {
-  if (!is_alive(id))
-    return;
-  const auto actor = caf::actor_cast<caf::strong_actor_ptr>(nodes_.at(id).life->shards.inbox());
-  runtime_.hold(actor);
-  runtime_.after(span, [this, actor] { runtime_.release(actor); });
+void sharded_cluster::crash(peer_id id) {
+  stop(id, true);
+}
+
+void sharded_cluster::kill(peer_id id) {
+  stop(id, false);
+  links_.killed(id);
+}
+
+void sharded_cluster::set_paused(peer_id id, bool is_paused) {
+  nodes_.at(id).is_paused = is_paused;
+  if (is_paused)
+    runtime_.hold_all_of(id);
+  else
+    runtime_.release_all_of(id);
 }
 
 // -- members ---------------------------------------------------------------------------------------------------------
+
+link_surroundings sharded_cluster::surroundings_of_links() {
+  return {runtime_, network_, [this](peer_id id) { return is_alive(id) ? nodes_.at(id).sender : 0; },
+          [this](peer_id id) { return nodes_.at(id).is_paused; },
+          [this](peer_id id, const link_sighting& seen) {
+            if (is_alive(id))
+              runtime_.tell(nodes_.at(id).life->shards.inbox(), seen);
+          }};
+}
 
 void sharded_cluster::send_links(peer_id id) {
   const auto& life = *nodes_.at(id).life;
@@ -181,14 +221,34 @@ peer_id sharded_cluster::any_alive(peer_id but) {
   return id != but && is_alive(id) ? id : nobody;
 }
 
-script sharded_cluster::replace_disk(peer_id id) {
-  constexpr auto between_tries = std::chrono::milliseconds{300};
+void sharded_cluster::transfer_root(peer_id to) {
+  if (const auto leader = leader_of(no_group); leader != nobody && is_alive(leader))
+    runtime_.post<std::string>(nodes_.at(leader).life->root, hand_over{to});
+}
+
+script sharded_cluster::remove(peer_id id) {
+  shard_change without;
+  without.nodes = roster_.ids().members();
+  std::erase(without.nodes, id);
+  while (roster_.find(id) != nullptr) {
+    if (const auto at = any_alive(id); at != nobody) {
+      static_cast<void>(ask(at, {.change = without}));
+      runtime_.post<change_outcome>(nodes_.at(at).life->shards.inbox(),
+                                    change_request{change_request::kind::remove, id});
+    }
+    co_await runtime_.sleep(between_member_requests);
+  }
+  kill(id);
+}
+
+script sharded_cluster::join_new_disk(peer_id id) {
   const auto ticket = text(chance_.roll());
-  const change_request request{change_request::kind::replace, id, "node" + text(id) + ":1", false, ticket};
+  const auto what = roster_.find(id) != nullptr ? change_request::kind::replace : change_request::kind::add;
+  const change_request request{what, id, "node" + text(id) + ":1", false, ticket};
   while (roster_.find(id) == nullptr || roster_.find(id)->ticket_hash != ticket) {
     if (const auto at = any_alive(id); at != nobody)
       runtime_.post<change_outcome>(nodes_.at(at).life->shards.inbox(), request);
-    co_await runtime_.sleep(between_tries);
+    co_await runtime_.sleep(between_member_requests);
   }
   crash(id);
   give_new_disk(id);
@@ -202,7 +262,7 @@ script sharded_cluster::replace_disk(peer_id id) {
       if (each.life && other != id)
         runtime_.tell(each.life->root,
                       ticket_shown{{change_request::kind::join, id, {}, false, ticket, nodes_.at(id).disk_id}, 2});
-    co_await runtime_.sleep(between_tries);
+    co_await runtime_.sleep(between_member_requests);
   }
   start(id);
 }
@@ -253,7 +313,9 @@ std::shared_ptr<sharding::host> sharded_cluster::host_at(peer_id id, group_id gr
 }
 
 std::size_t sharded_cluster::replicas_on_disk(peer_id id) const {
-  return nodes_.at(id).disk->list("data/groups").size() - 1;
+  const auto names = nodes_.at(id).disk->files().list(std::string{sharded_disk::directory} + "/groups");
+  return static_cast<std::size_t>(
+      std::ranges::count_if(names, [](const std::string& name) { return !name.starts_with("list"); }));
 }
 
 } // namespace troupe

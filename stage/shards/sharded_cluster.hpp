@@ -4,11 +4,11 @@
 
 #include "actors/members/messages.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "persistence/log_storage.hpp"
-#include "stage/disk/delayed_storage.hpp"
-#include "stage/disk/simulated_disk.hpp"
-#include "stage/network/packet_network.hpp"
+#include "stage/network/links.hpp"
 #include "stage/shards/shard_ledger.hpp"
+#include "stage/shards/sharded_disk.hpp"
+
+#include <list>
 
 namespace troupe {
 
@@ -31,19 +31,30 @@ public:
 
   [[nodiscard]] stage_runtime& runtime() { return runtime_; }
   [[nodiscard]] packet_network& network() { return network_; }
+  [[nodiscard]] stage_links& links() { return links_; }
   [[nodiscard]] shard_ledger& ledger() { return ledger_; }
   [[nodiscard]] const membership& roster() const { return roster_; }
 
   [[nodiscard]] bool is_alive(peer_id id) const { return nodes_.at(id).life.has_value(); }
-  /// Each does nothing if the node is in that state already. A crash is a loss of power.
+  /// Starts a member that is down. It stays down if its disk is full or ruined.
   void start(peer_id id);
+  /// The node's machine loses power.
   void crash(peer_id id);
-  /// The node's shard actor handles nothing for so long, while its peers go on.
-  void pause(peer_id id, duration span);
+  /// The node's process ends. Its machine keeps what was written, and closes the links.
+  void kill(peer_id id);
+  void set_paused(peer_id id, bool is_paused);
   void set_clock_error(peer_id id, duration error) { nodes_.at(id).clock_error = error; }
-  [[nodiscard]] disk_valve& valve(peer_id id) { return *nodes_.at(id).valve; }
-  /// Gives the node an empty disk, as an operator would, once that is accepted. Ends when that has joined.
-  script replace_disk(peer_id id);
+  [[nodiscard]] sharded_disk& disk(peer_id id) { return *nodes_.at(id).disk; }
+  /// Returns whether the node's disk must be replaced: a start has refused it, or its lie has lost data unnoticed.
+  [[nodiscard]] bool is_ruined(peer_id id) const { return nodes_.at(id).is_ruined; }
+
+  /// Asks the leader of group 0 to hand over.
+  void transfer_root(peer_id to);
+  /// Moves the shards off the node and removes it, as `troupe member remove` does.
+  script remove(peer_id id);
+  /// Invites an empty disk for the node, until that is accepted: as a replacement, or anew after `remove`.
+  /// Ends when the disk has joined.
+  script join_new_disk(peer_id id);
 
   /// Submits an operation at a node that is alive. `then` gets the result of `shard_ledger::end`, also after a crash.
   void submit(peer_id at, const lab_operation& asked, std::function<void(std::optional<std::string>)> then);
@@ -69,11 +80,11 @@ private:
     std::uint64_t since = 0;
     std::uint64_t boot = 0;
     std::uint64_t sender = 0; ///< Counts all starts and crashes of the cluster.
-    std::shared_ptr<simulated_disk> disk;
-    std::shared_ptr<disk_valve> valve = std::make_shared<disk_valve>();
-    std::map<group_id, std::shared_ptr<durable_model>> models;
+    sharded_disk* disk = nullptr;
+    bool has_log = false;
+    bool is_ruined = false;
+    bool is_paused = false;
     std::set<group_id> replicas; ///< All that have ever sent a message from this disk.
-    std::vector<std::weak_ptr<delayed_storage>> stores;
     std::map<group_id, std::weak_ptr<sharding::host>> hosts;
     duration clock_error{};
     std::shared_ptr<const sharding::shard_view> view;
@@ -81,22 +92,26 @@ private:
   };
 
   void give_new_disk(peer_id id);
-  [[nodiscard]] std::shared_ptr<storage> open_log(peer_id id, group_id group, const std::string& path,
-                                                  const log_options& options);
+  /// Throws as a start does.
+  void spawn_node(peer_id id);
+  [[nodiscard]] peer_parts root_parts(peer_id id);
+  void stop(peer_id id, bool loses_power);
   [[nodiscard]] caf::actor spawn_program(peer_id id);
+  [[nodiscard]] link_surroundings surroundings_of_links();
   void send_links(peer_id id);
   void note_roster(const membership& committed);
   void check_message(const peer_message& message);
   [[nodiscard]] peer_id any_alive(peer_id but);
 
   sharded_cluster_options options_;
+  std::list<sharded_disk> disks_; ///< Replaced ones too: the actors of stopped nodes run out on them.
   stage_runtime runtime_;
   dice chance_;
   packet_network network_{runtime_, chance_.fork()};
+  stage_links links_;
   shard_ledger ledger_{runtime_.judge(), options_.shards.shards};
   membership roster_;
   std::map<peer_id, node> nodes_;
-  std::vector<std::shared_ptr<simulated_disk>> old_disks_; ///< The actors of crashed nodes run out on these.
   std::map<group_id, std::map<term_number, peer_id>> leaders_;
   std::map<group_id, std::vector<group_member>> group_members_;
   std::uint64_t senders_ = 0;

@@ -1,7 +1,7 @@
 #include "stage/shards/sharded_play.hpp"
 
 #include "messages/text.hpp"
-#include "stage/shards/sharded_cluster.hpp"
+#include "stage/shards/sharded_faults.hpp"
 
 #include <algorithm>
 #include <list>
@@ -19,6 +19,7 @@ sharded_cluster_options drawn_sharded_options(dice& chance) {
   sharded_cluster_options options;
   options.voters = options.nodes = 4 + chance.below(2);
   options.shards = {.shards = 6, .deletes_after = milliseconds{chance.chance(50) ? 500 : 6000}};
+  options.shards.replicas = options.nodes == 5 && chance.chance(20) ? 5 : 3;
   options.peer.client_deadline = milliseconds{chance.chance(50) ? 1500 : 5000};
   options.peer.state_hash_entries = 20;
   options.peer.times.read_lease = milliseconds{chance.chance(30) ? 20 : 0};
@@ -39,14 +40,18 @@ public:
     cluster_.ledger().on_step = [this](group_id group, sharding::operation_kind kind) { strike_after(group, kind); };
     scripts_.push_back(run_clients());
     scripts_.push_back(run_operator());
-    scripts_.push_back(run_faults());
-    scripts_.push_back(replace_disks());
+    scripts_.push_back(supervise());
+    scripts_.push_back(change_members());
+    for (const auto& each : drawn_plan())
+      runtime_.after(each.at, [this, each] { faults_.strike(each); });
     runtime_.run_for(sharded_faults_last);
     is_calm_ = true;
-    heal();
+    faults_.heal();
     if (!runtime_.run_until(runtime_.now() + sharded_recovery_takes, [this] { return has_settled(); }))
       throw story_failed{"the cluster has not settled after the faults: " + unsettled_};
     read_every_shard();
+    result_.faults.insert(faults_.counts().begin(), faults_.counts().end());
+    result_.damaged_replicas = damaged_groups_.size();
     result_.moves = cluster_.ledger().steps(sharding::operation_kind::release);
     result_.cancelled_moves = cluster_.ledger().steps(sharding::operation_kind::cancel);
   }
@@ -93,60 +98,71 @@ private:
     }
   }
 
-  script replace_disks() {
-    for (co_await runtime_.sleep(up_to(30'000)); !is_calm_; co_await runtime_.sleep(up_to(30'000))) {
-      const auto first = any_node();
-      const peer_id second{1 + first.value() % options_.nodes};
-      is_replacing_ = true;
-      // Two operators may act at once. Then one must wait, or a group would lose its majority.
-      auto* other = chance_.chance(30) ? &scripts_.emplace_back(cluster_.replace_disk(second)) : nullptr;
-      co_await cluster_.replace_disk(first);
-      while (other != nullptr && !other->done())
-        co_await runtime_.sleep(milliseconds{100});
-      is_replacing_ = false;
-      result_.replaced_disks += other != nullptr ? 2 : 1;
+  /// Restarts the nodes that have ended themselves, or have found no room.
+  script supervise() {
+    for (;; co_await runtime_.sleep(milliseconds{100})) {
+      faults_.enforce();
+      if (victim_ != nobody)
+        damaged_groups_.merge(cluster_.disk(victim_).unrepaired());
+      damaged_groups_.erase(no_group);
     }
   }
 
-  script run_faults() {
-    for (co_await runtime_.sleep(up_to(3000)); !is_calm_; co_await runtime_.sleep(up_to(2500))) {
-      const auto id = any_node();
-      switch (chance_.below(7)) {
-      case 0: crash_for_a_while(id); break;
-      case 1: cut_for_a_while(id, chance_.chance(50)); break;
-      case 2: cluster_.pause(id, up_to(3000)); break;
-      case 3: cluster_.set_clock_error(id, up_to(1600) - milliseconds{800}); break;
-      case 4:
-        cluster_.valve(id).stalled = true;
-        runtime_.after(up_to(2000), [this, id] { cluster_.valve(id).open(); });
-        break;
-      case 5:
-        cluster_.network().set_quality({.most_delay = up_to(40),
-                                        .loss_percent = static_cast<unsigned>(chance_.below(8)),
-                                        .duplicate_percent = 2,
-                                        .in_order = chance_.chance(50)});
-        break;
-      default: cluster_.network().set_quality({});
-      }
+  script change_members() {
+    for (auto due = runtime_.now() + up_to(30'000);; co_await runtime_.sleep(milliseconds{500})) {
+      const bool is_ruined = victim_ != nobody && cluster_.is_ruined(victim_);
+      if (!is_ruined && (is_calm_ || runtime_.now() < due))
+        continue;
+      result_.ruined_disks += is_ruined ? 1 : 0;
+      is_changing_members_ = true;
+      const auto id = victim_ != nobody ? victim_ : any_node();
+      if (options_.nodes > options_.shards.replicas && chance_.chance(25))
+        co_await remove_and_add(id);
+      else
+        co_await replace(id);
+      is_changing_members_ = false;
+      due = runtime_.now() + up_to(30'000);
     }
+  }
+
+  script remove_and_add(peer_id id) {
+    ++result_.faults[fault_kind::remove];
+    co_await cluster_.remove(id);
+    co_await runtime_.sleep(std::chrono::seconds{15}); // A late request would remove the new disk too.
+    co_await cluster_.join_new_disk(id);
+  }
+
+  // Two operators may act at once. Then one must wait, or a group would lose its majority.
+  script replace(peer_id id) {
+    ++result_.faults[fault_kind::replace];
+    const script* other = nullptr;
+    if (victim_ == nobody && chance_.chance(40))
+      other = &scripts_.emplace_back(cluster_.join_new_disk(peer_id{1 + id.value() % options_.nodes}));
+    co_await cluster_.join_new_disk(id);
+    while (other != nullptr && !other->done())
+      co_await runtime_.sleep(milliseconds{100});
+  }
+
+  fault_plan drawn_plan() {
+    auto kinds = sharded_faults::kinds();
+    const std::set damage{fault_kind::lie, fault_kind::rot};
+    std::erase_if(kinds, [&](fault_kind each) { return damage.contains(each); });
+    auto plan = draw_plan(chance_, options_.nodes, sharded_faults_last, 1, kinds);
+    add_member_faults(plan, chance_, options_.nodes, sharded_faults_last, {fault_kind::transfer});
+    add_clock_faults(plan, chance_, options_.nodes, sharded_faults_last);
+    for (auto each : draw_plan(chance_, options_.nodes, sharded_faults_last, victim_ != nobody ? 0.2 : 0, damage)) {
+      each.node = victim_;
+      plan.push_back(each);
+    }
+    return plan;
   }
 
   void crash_for_a_while(peer_id id) {
-    cluster_.crash(id);
-    runtime_.after(up_to(2000), [this, id] { cluster_.start(id); });
-  }
-
-  void cut_for_a_while(peer_id id, bool both_ways) {
-    const auto set = [this, id, both_ways, inward = chance_.chance(50)](bool is_cut) {
-      for (peer_id other{1}; other.value() <= options_.nodes; other = other.next()) {
-        if (both_ways || inward)
-          cluster_.network().cut(other, id, is_cut);
-        if (both_ways || !inward)
-          cluster_.network().cut(id, other, is_cut);
-      }
-    };
-    set(true);
-    runtime_.after(up_to(3000), [set] { set(false); });
+    fault f;
+    f.what = chance_.chance(70) ? fault_kind::crash : fault_kind::kill;
+    f.node = id;
+    f.lasts = up_to(2000);
+    faults_.strike(f);
   }
 
   /// Strikes a party of a move right behind a step: the group's leader, all its members, or any other leader.
@@ -174,22 +190,22 @@ private:
 
   /// What the node sends now arrives seconds late, behind what its successor does.
   void delay_for_a_while(peer_id id) {
-    for (peer_id other{1}; other.value() <= options_.nodes; other = other.next())
-      cluster_.network().set_quality(id, other, {milliseconds{1000}, milliseconds{4000}, 0, 0, false});
-    runtime_.after(up_to(1500), [this] { cluster_.network().set_quality({}); });
-  }
-
-  void heal() {
-    cluster_.network().set_quality({});
-    for (peer_id id{1}; id.value() <= options_.nodes; id = id.next())
-      cluster_.set_clock_error(id, {});
+    fault f;
+    f.what = fault_kind::way;
+    f.node = id;
+    f.lasts = up_to(1500);
+    f.quality = {milliseconds{1000}, milliseconds{4000}, 0, 0, false};
+    for (f.other = peer_id{1}; f.other.value() <= options_.nodes; f.other = f.other.next())
+      faults_.strike(f);
   }
 
   bool has_settled() {
     if (runtime_.now() < looks_at_)
       return false;
     looks_at_ = runtime_.now() + milliseconds{500};
-    unsettled_ = is_replacing_ ? "a new disk has not joined" : "";
+    for (const auto& each : scripts_)
+      each.demand();
+    unsettled_ = is_changing_members_ ? "a change of members has not ended" : "";
     for (peer_id id{1}; id.value() <= options_.nodes && unsettled_.empty(); id = id.next())
       unsettled_ = why_unsettled(id);
     return unsettled_.empty();
@@ -199,6 +215,8 @@ private:
     const auto view = cluster_.view(id);
     if (!view || view->map->configuration.joined.empty())
       return "node " + text(id) + " has no map";
+    if (!cluster_.disk(id).unrepaired().empty())
+      return "a log of node " + text(id) + " is not repaired";
     const auto& map = *view->map;
     if (map.shards_to_move() > 0)
       return text(map.shards_to_move()) + " shards are left to move";
@@ -233,8 +251,12 @@ private:
   std::list<script> scripts_; ///< They outlive the runtime, which may still hold their handles.
   sharded_cluster cluster_;
   stage_runtime& runtime_ = cluster_.runtime();
+  sharded_faults faults_{cluster_, options_.nodes};
+  /// If there is one, only its disk is damaged or replaced: a group of three survives no second loss.
+  peer_id victim_ = chance_.chance(50) ? any_node() : nobody;
+  std::set<group_id> damaged_groups_;
   bool is_calm_ = false;
-  bool is_replacing_ = false;
+  bool is_changing_members_ = false;
   instant looks_at_ = runtime_.now() + sharded_faults_last + milliseconds{5000};
   std::string unsettled_;
 };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/shards/operations.hpp"
+#include "stage/scenario/fault.hpp"
 
 namespace troupe {
 
@@ -11,11 +12,13 @@ struct sharded_run {
   std::uint64_t answered = 0;
   std::uint64_t moves = 0;
   std::uint64_t cancelled_moves = 0;
-  std::uint64_t replaced_disks = 0;
+  std::uint64_t ruined_disks = 0;
+  std::uint64_t damaged_replicas = 0; ///< Of data groups. They were seen to await their repair.
+  std::map<fault_kind, std::uint64_t> faults;
   std::map<sharding::operation_kind, std::uint64_t> crashes_after; ///< By step of a move.
 };
 
-/// After the faults, every shard must arrive and serve, and all that is left over must be deleted.
+/// After the faults, every shard must arrive and serve, every log be repaired, and all leftovers be deleted.
 [[nodiscard]] sharded_run play_sharded(std::uint64_t seed);
 
 } // namespace troupe

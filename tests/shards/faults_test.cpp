@@ -1,3 +1,4 @@
+#include "stage/shards/sharded_faults.hpp"
 #include "stage/shards/sharded_play.hpp"
 #include "tests/shards/lab_cluster.hpp"
 #include "tests/support/seeds.hpp"
@@ -30,7 +31,7 @@ double busiest_messages_per_write(std::uint64_t nodes) {
 
 } // namespace
 
-TEST_CASE("I29 to I32: shards move among crashes, partitions and new disks, and every step meets a crash") {
+TEST_CASE("I29 to I32: shards move among faults of processes, links, disks and members, and every step meets a crash") {
   using kind = sharding::operation_kind;
   sharded_run sum;
   std::uint64_t runs = 0;
@@ -41,15 +42,23 @@ TEST_CASE("I29 to I32: shards move among crashes, partitions and new disks, and 
     sum.answered += run.answered;
     sum.moves += run.moves;
     sum.cancelled_moves += run.cancelled_moves;
-    sum.replaced_disks += run.replaced_disks;
+    sum.ruined_disks += run.ruined_disks;
+    sum.damaged_replicas += run.damaged_replicas;
+    for (const auto& [what, count] : run.faults)
+      sum.faults[what] += count;
     for (const auto& [step, count] : run.crashes_after)
       sum.crashes_after[step] += count;
   });
   MESSAGE(runs, " runs: ", sum.answered, " answers, ", sum.moves, " moves, ", sum.cancelled_moves, " cancelled, ",
-          sum.replaced_disks, " new disks");
+          sum.damaged_replicas, " damaged replicas, ", sum.ruined_disks, " ruined disks");
   if (runs < 30)
     return;
-  CHECK(sum.replaced_disks > 0);
+  CHECK(sum.ruined_disks > 0);
+  CHECK(sum.damaged_replicas > 0);
+  auto kinds = sharded_faults::kinds();
+  kinds.insert({fault_kind::remove, fault_kind::replace});
+  for (const auto what : kinds)
+    CHECK_MESSAGE(sum.faults[what] > 0, std::string{name_of(what)});
   for (const auto step :
        {kind::begin_export, kind::add_part, kind::freeze, kind::seal, kind::release, kind::activate, kind::cancel})
     CHECK_MESSAGE(sum.crashes_after[step] > 0, "step ", static_cast<int>(step));
