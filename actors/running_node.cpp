@@ -186,10 +186,7 @@ level_options levels_at_start(const data_directory& directory, const node_option
           wants_max ? options.max_feature_level : 1};
 }
 
-void log_recovery(peer_id self, const data_directory& directory, const recovery_report& report) {
-  logs().info("peer={} event=recovered dir={} disk={} boot={} segments={} records={} bytes={}", self.value(),
-              directory.path(), to_string(directory.uuid()), directory.boot(), report.segments, report.records,
-              report.bytes);
+void log_damage(peer_id self, const recovery_report& report) {
   if (report.cut)
     logs().warn("peer={} event=torn_write_undone file={} offset={} bytes={} why={}", self.value(), report.cut->file,
                 report.cut->offset, report.cut->bytes, in_log_quotes(report.cut->why));
@@ -202,6 +199,22 @@ void log_recovery(peer_id self, const data_directory& directory, const recovery_
   for (const auto& damaged : report.damaged_snapshots)
     logs().warn("peer={} event=snapshot_passed_over file={} offset={} why={}", self.value(), damaged.file,
                 damaged.offset, in_log_quotes(damaged.why));
+}
+
+void log_recovery(peer_id self, const data_directory& directory, const recovery_report& report) {
+  logs().info("peer={} event=recovered dir={} disk={} boot={} segments={} records={} bytes={}", self.value(),
+              directory.path(), to_string(directory.uuid()), directory.boot(), report.segments, report.records,
+              report.bytes);
+  log_damage(self, report);
+}
+
+std::shared_ptr<replica_directory> open_replicas(file_system& files, const std::string& path, const log_options& log) {
+  const auto open = [&files](group_id, const std::string& replica, const log_options& options) {
+    auto store = std::make_shared<log_storage>(files, replica, options);
+    log_damage(options.identity.node, store->report());
+    return store;
+  };
+  return std::make_shared<replica_directory>(files, path, log, open);
 }
 
 } // namespace
@@ -300,7 +313,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   log.must_exist = directory_->has_log();
   log.may_lose = directory_->can_be_repaired();
   auto store = std::make_shared<log_storage>(files, directory_->log_path(), log);
-  const auto replicas = options.shards ? std::make_shared<replica_directory>(files, directory_->path(), log) : nullptr;
+  const auto replicas = options.shards ? open_replicas(files, directory_->path(), log) : nullptr;
   directory_->remember_log();
   log_recovery(options.self, *directory_, store->report());
 

@@ -34,6 +34,7 @@ replica_directory::replica_directory(file_system& files, const std::string& data
     save({});
   }
   list_ = read_list(files, data_directory);
+  files.sync_directory(groups); // A killed node may have renamed the list, and not synced that.
   for (const auto& name : files.list(groups)) {
     const auto is_it = [&](const auto& each) { return std::to_string(each.first.value()) == name; };
     if (is_group_name(name) && std::ranges::none_of(list_.replicas, is_it))

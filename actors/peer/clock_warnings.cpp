@@ -24,8 +24,10 @@ std::vector<fact> clock_warnings::step(const raft_state& peer, instant now) {
   const bool is_stuck = peer.clock.ahead() > 0 && !peer.clock.can_set_back();
   if (!std::exchange(was_ahead_, is_stuck) && is_stuck)
     lines.push_back(fact::of(fact::weight::warn, "event=log_time_ahead ms=", peer.clock.ahead() / 1000,
-                             " why=\"keys with a fixed deadline expire that much too early; setting the time back "
-                             "needs feature level 2: see troupe upgrade finish\""));
+                             " why=\"keys with a fixed deadline expire that much too early; ",
+                             peer.group == group_id{}
+                                 ? "setting the time back needs feature level 2: see troupe upgrade finish\""
+                                 : "the time of shards cannot be set back: see docs/shards.md\""));
   return lines;
 }
 

@@ -8,7 +8,7 @@ void cluster_picture::receive(peer_id from, const node_report& report, instant n
   const auto before = connected_.find(from);
   has_changed_ = has_changed_ || before == connected_.end() || before->second.is_full != report.is_full
       || before->second.is_behind != report.is_behind;
-  connected_[from] = {now, report.is_full, report.is_disk_full, report.is_behind};
+  connected_[from] = {now, report.is_full, report.is_disk_full, report.is_behind, report.is_damaged};
   for (auto& [group, known] : leaders_)
     if (known.leader == from && !report.leads.contains(group)) {
       router_.set_leader(group, known.leader = nobody, now);
@@ -63,6 +63,12 @@ void cluster_picture::tick(instant now) {
     return each.first != self_ && now - each.second.heard_at > 3 * status_exchange::interval;
   });
   has_changed_ = true;
+}
+
+std::string_view cluster_picture::why_unable(peer_id node) const {
+  if (!is_connected(node))
+    return "is not connected";
+  return connected_.at(node).is_damaged ? "has a damaged log" : "";
 }
 
 bool cluster_picture::is_full(const data_group& group, const data_group& source) const {

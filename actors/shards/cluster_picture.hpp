@@ -25,6 +25,8 @@ public:
   void tick(instant now);
 
   [[nodiscard]] bool is_connected(peer_id node) const { return connected_.contains(node); }
+  /// Returns why no group can count on the node's vote, such as "is not connected"; empty if they can.
+  [[nodiscard]] std::string_view why_unable(peer_id node) const;
   /// The memory of the members of `source` does not count: they hold the shard anyway.
   [[nodiscard]] bool is_full(const data_group& group, const data_group& source = {}) const;
 
@@ -39,6 +41,7 @@ private:
     bool is_full = false;
     bool is_disk_full = false;
     bool is_behind = false;
+    bool is_damaged = false;
   };
 
   peer_id self_;

@@ -172,8 +172,9 @@ void coordinator::handle(const event::controller_asked& asked) {
 
 shard_result coordinator::result_of(const controller_request& request, std::string_view answer) const {
   auto result = read_result(answer);
+  const auto why_unable = [this](peer_id node) { return picture_.why_unable(node); };
   if (request.member)
-    if (auto risk = why_unsafe(*request.member, result.map, roster_); !risk.empty())
+    if (auto risk = why_unsafe(*request.member, result.map, roster_, why_unable); !risk.empty())
       return {change_result::kind::not_done, std::move(risk)};
   return result;
 }
@@ -247,8 +248,8 @@ void coordinator::handle(const event::replica_described& described) {
   const auto known = map_->groups.find(group);
   if (own == replicas_.end())
     return;
-  own->second.state = state;
-  is_report_due_ = is_report_due_ || was_behind_ != is_behind();
+  const bool could_vote = std::exchange(own->second.state, state).has_say;
+  is_report_due_ = is_report_due_ || could_vote != state.has_say || was_behind_ != is_behind();
   if (known != map_->groups.end() && known->second.members.front().id == options_.self && !state.is_leader
       && !is_leaving_ && !state.is_disk_full && has_caught_up(state)) {
     wanted_to_lead_.insert(group);
@@ -290,9 +291,10 @@ void coordinator::handle(event::leave) {
 void coordinator::report() {
   is_report_due_ = false;
   was_behind_ = is_behind();
-  node_report own{is_full_, false, was_behind_, std::exchange(wanted_to_lead_, {}), {}};
+  node_report own{is_full_, false, was_behind_, false, std::exchange(wanted_to_lead_, {}), {}};
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || each.state.is_disk_full;
+    own.is_damaged = own.is_damaged || !each.state.has_say;
     if (leads(group))
       own.leads[group] = {each.leading_term, each.held.served};
   }

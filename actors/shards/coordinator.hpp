@@ -104,7 +104,7 @@ public:
   [[nodiscard]] instant deadline() const;
   [[nodiscard]] bool leads_data_groups() const;
   [[nodiscard]] const membership& roster() const { return roster_; }
-  /// Returns group 0's state, with the syncs and full disks of all replicas. Theirs are up to a second old.
+  /// Returns group 0's state, with the syncs, damage and room of all replicas. Theirs are up to a second old.
   [[nodiscard]] peer_state with_disks(peer_state root) const;
 
 private:

@@ -27,7 +27,8 @@ std::variant<change_command, std::string> resolve(const shard_change& change, co
   return command;
 }
 
-std::string why_unsafe(const member_change& change, const shard_map& map, const membership& roster) {
+std::string why_unsafe(const member_change& change, const shard_map& map, const membership& roster,
+                       const std::function<std::string_view(peer_id)>& why_unable) {
   const auto* leaving = roster.find(change.id);
   if (leaving == nullptr || (change.what != member_change::kind::remove && change.what != member_change::kind::replace))
     return {};
@@ -42,11 +43,20 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
     if (removes)
       return "node " + text(change.id) + " holds shards in group " + text(id)
           + "; rebalance without it first, as troupe member remove does";
-    const auto left = std::ranges::count_if(
-        group.members, [&](const group_member& each) { return each != disk && is_in_roster(roster, each); });
-    if (2 * left <= std::ssize(group.members))
-      return "group " + text(id) + " would lack a majority of its disks without node " + text(change.id)
-          + "; wait until troupe shard status shows no move";
+    auto left = group.members.size() - 1;
+    std::string cause = "; a group needs three members to replace one";
+    for (const auto& each : group.members) {
+      if (each == disk || (is_in_roster(roster, each) && why_unable(each.id).empty()))
+        continue;
+      --left;
+      cause = ", since node " + text(each.id) + ' ';
+      if (is_in_roster(roster, each))
+        cause.append(why_unable(each.id)).append("; start the group's nodes, or see troupe recover --help");
+      else
+        cause += "has lost its disk; start its new one, and wait until troupe shard status shows no move";
+    }
+    if (2 * left <= group.members.size())
+      return "group " + text(id) + " would lack a majority without node " + text(change.id) + cause;
   }
   return {};
 }

@@ -6,6 +6,7 @@
 #include "messages/membership.hpp"
 #include "troupe/shards.hpp"
 
+#include <functional>
 #include <variant>
 
 namespace troupe::sharding {
@@ -18,7 +19,9 @@ namespace troupe::sharding {
                                                                 std::uint32_t replicas);
 
 /// Returns why a change of members would put shards at risk; empty if it does not.
-[[nodiscard]] std::string why_unsafe(const member_change& change, const shard_map& map, const membership& roster);
+/// `why_unable` is that of `cluster_picture`.
+[[nodiscard]] std::string why_unsafe(const member_change& change, const shard_map& map, const membership& roster,
+                                     const std::function<std::string_view(peer_id)>& why_unable);
 
 /// The changes that group 0's leader makes by itself. Each names the configuration that it is based on.
 class placer {

@@ -9,7 +9,7 @@ enum class status_code : std::uint8_t { report = 1, notice = 2 };
 
 node_report take_node_report(number_reader& in) {
   node_report report;
-  in.take(report.is_full, report.is_disk_full, report.is_behind);
+  in.take(report.is_full, report.is_disk_full, report.is_behind, report.is_damaged);
   for (auto left = in.count(); left > 0; --left)
     report.wants_to_lead.insert(in.next<group_id>());
   for (auto left = in.count(); left > 0; --left) {
@@ -26,7 +26,8 @@ node_report take_node_report(number_reader& in) {
 std::vector<status_exchange::frame> status_exchange::encode(const node_report& own,
                                                             const std::vector<peer_id>& receivers) {
   std::string body;
-  put_numbers(body, ++sequence_, own.is_full, own.is_disk_full, own.is_behind, own.wants_to_lead.size());
+  put_numbers(body, ++sequence_, own.is_full, own.is_disk_full, own.is_behind, own.is_damaged,
+              own.wants_to_lead.size());
   for (const auto group : own.wants_to_lead)
     put_numbers(body, group);
   put_numbers(body, own.leads.size());

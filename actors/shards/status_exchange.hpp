@@ -3,7 +3,7 @@
 ///
 /// Each frame is the one entry of a `forward` for `status_group` (varints, messages/numbers.hpp):
 ///
-///     1 | start | notices so far | sequence | is full | is disk full | is behind
+///     1 | start | notices so far | sequence | is full | is disk full | is behind | is damaged
 ///       | count | groups that the sender wants to lead
 ///       | count | per led group: id | term | count | per served shard: shard | epoch
 ///     2 | start | number | the notice
@@ -24,7 +24,8 @@ struct node_report {
   };
   bool is_full = false; ///< By its program: see `room_changed`.
   bool is_disk_full = false;
-  bool is_behind = false; ///< See `shard_view::behind`.
+  bool is_behind = false;  ///< See `shard_view::behind`.
+  bool is_damaged = false; ///< The log of one of its data groups awaits its repair.
   std::set<group_id> wants_to_lead;
   std::map<group_id, led_group> leads;
 };

@@ -64,6 +64,9 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
   CHECK(comes_true(
       [&] { return has(all.tool(5, {"status"}).out, "group 2 has no leader, so its 51 shards do not serve"); }));
   require_end(all.tool(5, {"shard", "status"}), 3, "it needs 2 of the nodes 2, 3, 4");
+  CHECK(comes_true([&] {
+    return has(all.tool(5, {"backup", all.scratch / "part.rdb", "--timeout", "1s"}).err, "shard 0");
+  }));
   require_end(run_to_end({"log", "dump", all.node(2).data_directory}), 0, "group=5");
 
   const auto key_in = [](unsigned shard) {
@@ -154,6 +157,8 @@ TEST_CASE("shards: recover --to-backup saves all keys of a cluster that was kill
   require_end(run_to_end({"recover", "--to-backup", file, directory(1), directory(2)}), 4,
               "look for the disk of node 3 or 4");
   CHECK_FALSE(std::filesystem::exists(file));
+  require_end(run_to_end({"recover", "--dry-run", directory(1), directory(2)}), 4, "look for the disk of node 3 or 4");
+  require_end(run_to_end({"recover", "--dry-run", directory(1), directory(2), directory(4)}), 0, "2 sound copies of 3");
   require_end(run_to_end({"recover", "--to-backup", file, directory(1), directory(2), directory(4)}), 0, "2000 keys");
   growing_cluster plain{1};
   require_end(plain.tool(1, {"restore", file}), 0);

@@ -96,12 +96,19 @@ TEST_CASE("A member with shards is not removed, and no disk is replaced whose gr
     roster.members[peer_id{id}] = {};
   static_cast<void>(why_refused(map, rebalance_over(3)));
   finish_moves(map);
+  peer_id away;
   const auto why = [&](member_change::kind what, std::uint64_t id) {
-    return why_unsafe({what, peer_id{id}}, map.map(), roster);
+    return why_unsafe({what, peer_id{id}}, map.map(), roster,
+                      [&](peer_id node) { return node == away ? "is away" : ""; });
   };
   CHECK(why(member_change::kind::remove, 4).empty());
   CHECK(why(member_change::kind::remove, 3).starts_with("node 3 holds shards"));
   CHECK(why(member_change::kind::replace, 3).empty());
+  away = peer_id{3};
+  CHECK(why(member_change::kind::replace, 3).empty());
+  CHECK(why(member_change::kind::replace, 2)
+            .starts_with("group 1 would lack a majority without node 2, since node 3 is away"));
+  away = nobody;
   roster.members[peer_id{3}].since = 5;
   CHECK(why(member_change::kind::remove, 3).starts_with("node 3 holds shards"));
   CHECK(why(member_change::kind::replace, 2).starts_with("group 1 would lack a majority"));
@@ -218,6 +225,24 @@ TEST_CASE("A start refuses a missing list of replicas or a missing replica, and 
   CHECK_THROWS_AS(replica_directory(disk, "data", log), storage_error);
   disk.remove("data/groups/list");
   CHECK_THROWS_AS(replica_directory(disk, "data", log), storage_error);
+}
+
+TEST_CASE("A start makes the list of replicas durable, which a killed node may have left unsynced") {
+  simulated_disk disk{1};
+  log_options log;
+  log.segment_bytes = 8192;
+  log.prewrite = false;
+  replica_directory killed{disk, "data", log};
+  disk.on_call([](const simulated_disk::call& call) {
+    const bool saves_list = call.what == simulated_disk::operation::sync_directory && call.path == "data/groups";
+    return saves_list ? std::optional{EIO} : std::nullopt;
+  });
+  CHECK_THROWS_AS(static_cast<void>(killed.create(group_id{7}, {{peer_id{1}}})), io_error);
+  disk.end_processes();
+  log.must_exist = true;
+  REQUIRE(replica_directory{disk, "data", log}.list().replicas.contains(group_id{7}));
+  disk.crash_losing_all();
+  CHECK(replica_directory{disk, "data", log}.list().replicas.contains(group_id{7}));
 }
 
 } // namespace troupe::sharding

@@ -83,6 +83,10 @@ private:
   }
 
   exit_code refuse(const resp_reply& why) {
+    if (why.is_lost() && shard_ >= 0)
+      return refuse(exit_code::unreachable,
+                    to_string(settings_.at) + ": shard " + std::to_string(shard_) + ": " + server_error(why.text)
+                        + "; troupe shard status shows whether its group has a leader");
     if (why.is_lost())
       return refuse(exit_code::unreachable, to_string(settings_.at) + ": " + server_error(why.text));
     if (why.text.find("unknown") != why.text.npos && why.text.find("command") != why.text.npos)
@@ -100,8 +104,8 @@ private:
       return code;
     // A shard waits in memory until it is whole, so that it can begin anew by itself.
     joined_rdb joined{file_};
-    for (int shard = -1; shard < shard_count; ++shard) {
-      if (const auto part = copy_whole({"TROUPE", "BACKUP", "BEGIN", shard < 0 ? "ROOT" : std::to_string(shard)});
+    for (; shard_ < shard_count; ++shard_) {
+      if (const auto part = copy_whole({"TROUPE", "BACKUP", "BEGIN", shard_ < 0 ? "ROOT" : std::to_string(shard_)});
           part != exit_code::ok)
         return part;
       if (!joined.add(shard_bytes_))
@@ -187,6 +191,7 @@ private:
   std::uint64_t bytes_ = 0;
   bool is_whole_ = false;
   bool is_sharded_ = false;
+  int shard_ = -1; ///< The one that is being copied. Group 0 comes first, as -1.
   std::string shard_bytes_;
   std::int64_t earlier_keys_ = 0; ///< Of the shards that are written.
   std::uint64_t earlier_bytes_ = 0;

@@ -188,8 +188,6 @@ exit_code run_member(const member_settings& settings) {
   } else {
     print_invitation(file ? std::cout : std::cerr, settings, setup_of(client, settings, known),
                      parse_ticket(answer.text).value_or(join_ticket{}).members);
-    if (settings.action == "add" && known != nullptr && !shard_table_text(*known).empty())
-      std::cerr << "It gets shards when you then run troupe shard rebalance.\n";
   }
   return exit_code::ok;
 }

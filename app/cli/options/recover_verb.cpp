@@ -52,9 +52,10 @@ written, such as on a backup, it says so. Members that were not named are not st
 old cluster.
 
 --to-backup FILE
-For a sharded cluster, in place of the other two. Replays the best log of each group, and writes the newest copy of each
+For a sharded cluster, in place of --to. Replays the best log of each group, and writes the newest copy of each
 shard into the new file FILE. It changes no DIR. Found a new cluster, and fill it with troupe restore --at. Without
---accept-loss it writes nothing unless enough sound copies of every group are there.
+--accept-loss it writes nothing unless enough sound copies of every group are there. --dry-run counts these copies, once
+the nodes are stopped.
 
 --accept-loss
 Does that though nobody can know what is missing, or though a new cluster was made of one of the directories before: what

@@ -152,7 +152,9 @@ exit_code run_recover(const recover_settings& settings) {
   const bool is_sharded = std::ranges::any_of(copies, [&](const disk_copy& each) {
     return shards_in_name(each.cluster) != 0 || files->exists(each.directory + "/groups/list");
   });
-  if (is_sharded == settings.backup.empty())
+  if (is_sharded && settings.output == output_format::json)
+    return refuse("the report of a sharded cluster has no JSON form; leave out --output", exit_code::usage);
+  if (is_sharded ? !settings.to.empty() : !settings.backup.empty())
     return refuse(is_sharded ? "these directories are of a sharded cluster; use --to-backup FILE"
                              : "--to-backup is for a sharded cluster; use --to NEW, and then troupe backup",
                   exit_code::usage);

@@ -55,9 +55,9 @@ public:
   sharded_recovery(file_system& files, const recover_settings& settings) : files_{files}, settings_{settings} {}
 
   exit_code run(const std::vector<examined_directory>& all, const judgement& root) {
-    backup::backup_file file{settings_.backup};
-    if (!file.trouble().empty())
-      return refuse(exit_code::failed, file.trouble());
+    std::optional<backup::backup_file> file;
+    if (!settings_.backup.empty() && !file.emplace(settings_.backup).trouble().empty())
+      return refuse(exit_code::failed, file->trouble());
     const auto& best = all[*root.best].copy;
     const auto users = std::make_shared<kv::store>();
     const auto controller = std::make_shared<sharding::root_machine>(shard_count, users);
@@ -66,13 +66,19 @@ public:
     for (const auto at : root.clusters.front())
       examine_replicas(all[at].copy);
     choose_copies();
-    if (!report(controller->map(), root) && !settings_.accepts_loss)
+    if (!file) {
+      const bool is_complete = report(std::cout, controller->map(), root);
+      std::cout << "troupe recover --to-backup FILE" << (is_complete ? "" : " --accept-loss")
+                << " saves what is left.\n";
+      return is_complete ? exit_code::ok : exit_code::unreachable;
+    }
+    if (!report(std::cerr, controller->map(), root) && !settings_.accepts_loss)
       return refuse(exit_code::unreachable,
                     "nobody can know what is missing. If that is to be accepted, add --accept-loss");
-    backup::joined_rdb joined{file};
+    backup::joined_rdb joined{*file};
     if (!joined.add(whole(commands::rdb_writer{users->state().all, *users->state().users})) || !write_shards(joined)
-        || !joined.end() || !file.finish())
-      return refuse(exit_code::failed, file.trouble());
+        || !joined.end() || !file->finish())
+      return refuse(exit_code::failed, file->trouble());
     progress_.clear();
     std::cerr << "backup of " << keys_ << " keys in " << chosen_.size()
               << " shards: " << in_plain(settings_.backup, 400) << ", " << size_in_words(joined.bytes())
@@ -147,25 +153,25 @@ private:
   }
 
   /// Prints what is left. Returns whether that is all which was acknowledged.
-  bool report(const shard_map& map, const judgement& root) {
+  bool report(std::ostream& out, const shard_map& map, const judgement& root) {
     progress_.clear();
     bool is_complete = root.is_complete() && chosen_.size() == shard_count;
-    std::cerr << "group 0: " << root.sound << " sound copies of " << root.members.size()
-              << (root.is_complete() ? "\n" : ", too few to know what is missing\n");
+    out << "group 0: " << root.sound << " sound copies of " << root.members.size()
+        << (root.is_complete() ? "\n" : ", too few to know what is missing\n");
     for (const auto& [id, group] : map.groups)
       if (map.is_in_use(id)) {
         auto& remains = groups_[id];
         remains.members = group.members.size();
         is_complete = is_complete && remains.is_complete();
-        std::cerr << "group " << id.value() << ": " << remains.sound.size() << " sound copies of " << remains.members;
+        out << "group " << id.value() << ": " << remains.sound.size() << " sound copies of " << remains.members;
         std::string_view before = ", too few to know what is missing; look for the disk of node ";
         for (const auto& each : group.members)
           if (!remains.is_complete() && !remains.sound.contains(each.id))
-            std::cerr << std::exchange(before, " or ") << each.id.value();
-        std::cerr << '\n';
+            out << std::exchange(before, " or ") << each.id.value();
+        out << '\n';
       }
     if (chosen_.size() < shard_count)
-      std::cerr << "nothing is left of " << shard_count - chosen_.size() << " shards\n";
+      out << "nothing is left of " << shard_count - chosen_.size() << " shards\n";
     return is_complete;
   }
 
