@@ -15,19 +15,23 @@ endif()
 # TROUPE_FUZZ_SECONDS is how long ctest lets each look for something new; script/fuzz lets them look longer.
 set(TROUPE_FUZZ_SECONDS 6 CACHE STRING "Seconds ctest gives each fuzz target")
 
+find_package(fmt REQUIRED)
+
 # Only what the targets look at is built, with coverage.
 set(coverage -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
 file(GLOB looked_at CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
 file(GLOB_RECURSE server CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/app/*.cpp)
-list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli|server)/")
-add_library(troupe_looked_at STATIC ${looked_at} ${server} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
+list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli|http|server)/")
+file(GLOB shards CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/shards/*.cpp)
+list(FILTER shards EXCLUDE REGEX "(shard_actor|replica_keeper).cpp$")
+add_library(troupe_looked_at STATIC ${looked_at} ${server} ${shards} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
             ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/endpoint.cpp
             ${PROJECT_SOURCE_DIR}/actors/client/resp_reply_reader.cpp ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(troupe_looked_at PUBLIC ${coverage})
-target_link_libraries(troupe_looked_at PUBLIC ISAL::isal OpenSSL::SSL LUAJIT::luajit)
+target_link_libraries(troupe_looked_at PUBLIC ISAL::isal OpenSSL::SSL LUAJIT::luajit fmt::fmt)
 troupe_unity_by_folder(troupe_looked_at)
 
 # troupe_fuzz(name [option...]): libFuzzer's options. A length that is believed shows as one allocation beyond
@@ -64,6 +68,7 @@ troupe_fuzz(reply -max_len=2048 ${words})
 troupe_fuzz(store -max_len=2048 -malloc_limit_mb=64 -dict=${CMAKE_CURRENT_SOURCE_DIR}/store.dict)
 troupe_fuzz(restore -max_len=2048)
 troupe_fuzz(lua_codecs -max_len=1024 -malloc_limit_mb=256)
+troupe_fuzz(shards -max_len=512)
 troupe_fuzz(snapshot -max_len=6144)
 troupe_fuzz(votes -max_len=4096)
 troupe_fuzz(hint -max_len=1025)
