@@ -65,7 +65,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
 }
 
 // The epoch is checked behind the duplicate check. So a retry gets its reply also after the shard has left.
-void host::apply(const command& entry, answer_list& answers) {
+[[gnu::flatten]] void host::apply(const command& entry, answer_list& answers) {
   number_reader in{entry.content};
   const auto header = take_header(in);
   const auto by = take_number(in);
@@ -88,7 +88,10 @@ void host::apply(const command& entry, answer_list& answers) {
     reply.front() = static_cast<char>(verdict::wrong_epoch);
   } else {
     shard->execute(entry.leader_time, in.rest(), scratch_, !is_fork_);
-    scratch_.append_whole(0, reply);
+    if (scratch_.shared.empty())
+      reply += scratch_.bytes;
+    else
+      scratch_.append_whole(0, reply);
     if (scratch_.is_full())
       scratch_.bytes = std::string{};
     scratch_.bytes.clear();

@@ -128,6 +128,8 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_li
   return receive_at_lane(number, [&](channel& to, lane& each) {
     if (&each == &to.commands)
       to.unreceipted_bytes += answers.bytes.size();
+    if (answers.count() > 1)
+      out_.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.reserve(answers.count());
     each.receive(number, offset, answers, *this, now);
   });
 }

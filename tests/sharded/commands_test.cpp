@@ -65,6 +65,8 @@ TEST_CASE("shards: a command, a transaction or a script with keys of several slo
   CHECK(redis({"CLIENT", "TRACKING", "ON"}).starts_with("ERR a sharded cluster"));
   CHECK(redis({"CLUSTER", "SLOTS"}) == "ERR This instance has cluster support disabled");
   CHECK(redis({"CLUSTER", "KEYSLOT", "a"}) == "15495");
+  CHECK(redis({"CLUSTER", "KEYSLOT", "123456789"}) == "12739");
+  CHECK(redis({"CLUSTER", "KEYSLOT", "\xff\xfe\xfd\xfc\xfb\xfa\xf9"}) == "11170");
   CHECK(redis({"DBSIZE"}) == "2");
   CHECK(redis({"MGET", "{u}a", "{u}b"}) == "[1 2]");
 }
