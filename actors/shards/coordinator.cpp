@@ -259,12 +259,17 @@ void coordinator::handle(const event::replica_described& described) {
 
 void coordinator::handle(event::replica_ended end) {
   handle(event::role_changed{end.group, {}});
-  add_counts(ended_syncs_, replicas_.extract(end.group).mapped().state.sync_times);
+  const auto ended = replicas_.extract(end.group);
+  add_counts(ended_syncs_, ended.mapped().state.sync_times);
+  ended_lease_reads_ += ended.mapped().state.lease_reads;
 }
 
-peer_state coordinator::with_disks(peer_state root) const {
-  for (const auto& [group, each] : replicas_)
+peer_state coordinator::node_state(peer_state root) const {
+  for (const auto& [group, each] : replicas_) {
     add_disk_state(root, each.state);
+    root.lease_reads += each.state.lease_reads;
+  }
+  root.lease_reads += ended_lease_reads_;
   add_counts(root.sync_times, ended_syncs_);
   return root;
 }

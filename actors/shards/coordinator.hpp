@@ -104,8 +104,8 @@ public:
   [[nodiscard]] instant deadline() const;
   [[nodiscard]] bool leads_data_groups() const;
   [[nodiscard]] const membership& roster() const { return roster_; }
-  /// Returns group 0's state, with the syncs, damage and room of all replicas. Theirs are up to a second old.
-  [[nodiscard]] peer_state with_disks(peer_state root) const;
+  /// Returns group 0's state, with the disk and lease reads of all replicas. Theirs are up to a second old.
+  [[nodiscard]] peer_state node_state(peer_state root) const;
 
 private:
   struct replica {
@@ -168,6 +168,7 @@ private:
   std::shared_ptr<const shard_map> map_;
   std::map<group_id, replica> replicas_; ///< Of data groups.
   duration_histogram ended_syncs_;       ///< Of deleted replicas, so that the node's counts never fall.
+  std::uint64_t ended_lease_reads_ = 0;
   std::map<shard_id, running_move> movers_;
   std::map<std::uint64_t, controller_request> controller_requests_;
   std::vector<transmission> root_sends_; ///< For group 0, of the present step.

@@ -224,7 +224,7 @@ private:
   caf::typed_response_promise<peer_state> describe_node() {
     auto asker = make_response_promise<peer_state>();
     request(root_, caf::infinite, ask_state{})
-        .then([this, asker](peer_state& root) mutable { asker.deliver(core_.with_disks(std::move(root))); },
+        .then([this, asker](peer_state& root) mutable { asker.deliver(core_.node_state(std::move(root))); },
               [asker](caf::error& failure) mutable { asker.deliver(std::move(failure)); });
     return asker;
   }

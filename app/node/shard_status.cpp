@@ -92,7 +92,11 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
       continue;
     const auto name = "group " + troupe::text(id);
     const auto shards = "its " + troupe::text(std::ranges::count(map.owners, id)) + " shards";
-    if (connected_leader_of(view, id) == nobody)
+    const bool is_down = connected_leader_of(view, id) == nobody;
+    if (is_down && std::ranges::count(map.owners, id) == 0 && std::ranges::count(map.owners, no_group) > 0)
+      problems.push_back({"group_down", nobody, name + " is being founded, and has no leader yet",
+                          "keep the nodes " + members + " running"});
+    else if (is_down)
       problems.push_back({"group_down", nobody,
                           std::string{name}.append(" has no leader, so ").append(shards) + " do not serve",
                           "it needs " + troupe::text(group.members.size() / 2 + 1) + " of the nodes " + members

@@ -89,6 +89,15 @@ TEST_CASE("A replica without Lua repeats what a script has done by chance") {
   CHECK(both.logged == words{"one 2"});
 }
 
+TEST_CASE("Scripts and functions written for Valkey find `server`") {
+  replicas both;
+  CHECK(both.eval("return server.call('incr','n')") == ":1\r\n");
+  CHECK(both.eval("server.call = nil").starts_with("-ERR"));
+  both.ask({"FUNCTION", "LOAD",
+            "#!lua name=v\nserver.register_function('next', function() return server.call('incr','n') end)"});
+  CHECK(both.ask({"FCALL", "next", "0"}) == ":2\r\n");
+}
+
 TEST_CASE("A fork changes nothing in its store and notifies nobody, and the store changes nothing in it") {
   replicas both;
   for (const auto& each : {words{"SET", "a", "1"}, {"RPUSH", "l", "x"}, {"SET", "t", "1", "PX", "900"}})

@@ -1,5 +1,6 @@
 #include "tests/sharded/sharded_nodes.hpp"
 
+#include <fstream>
 #include <future>
 
 namespace troupe::sharded_tests {
@@ -84,6 +85,22 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
   all.start(peer_id{4});
   all.start(peer_id{2});
   CHECK(comes_true([&] { return redis({"DBSIZE"}) == "202"; }));
+}
+
+TEST_CASE("shards: INFO counts the lease reads of data groups, and troupe shard reads a node's file") {
+  sharded_nodes all{3, {"--read-lease", "200ms"}};
+  const auto lease_reads = [&] {
+    const auto info = all.ask(1, {"INFO", "raft"}).text;
+    return std::stoi(info.substr(info.find(':', info.find("raft_lease_reads")) + 1));
+  };
+  auto redis = all.client(1);
+  CHECK(comes_true([&] {
+    for (int i = 0; i < 100; ++i)
+      redis({"GET", std::to_string(i)});
+    return lease_reads() > 200;
+  }));
+  std::ofstream{all.scratch / "node.toml"} << "id = 1\nclient = \"" << to_string(all.node(1).client) << "\"\n";
+  require_end(run_to_end({"shard", "status", "--config", all.scratch / "node.toml"}), 0, "1,2,3");
 }
 
 TEST_CASE("shards: of two replacements at once, one is refused") {

@@ -47,7 +47,8 @@ resp_reply import_target::ask(std::vector<std::string> command) {
     if (reply.is_error("SUPERSEDED"))
       throw superseded{};
     if (reply.is_error("IMPORTFAILED"))
-      throw must_begin_again{"the cluster has refused " + in_plain(reply.text.substr(reply.text.find(' ') + 1), 600)};
+      throw must_begin_again{"the cluster has refused " + in_plain(reply.text.substr(reply.text.find(' ') + 1), 600)
+                             + "; have the source's clients do without that form of the command"};
     backup::require_done(settings_.at, reply);
     return reply;
   }

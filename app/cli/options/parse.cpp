@@ -116,8 +116,9 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   const auto& path = meant.text;
   if (meant.doubt)
     world.warn(program + ": config: " + *meant.doubt);
+  const bool takes_node_file = which == verb::status || which == verb::shard;
   auto file = path.empty() || meant.wrong ? collected_file{}
-      : which == verb::status             ? collect_status_file(path, world)
+      : takes_node_file                   ? collect_status_file(which, path, world)
                                           : collect_file(which, path, world);
   if (meant.wrong)
     file.wrong.push_back("file " + in_plain(config) + " " + *meant.wrong);

@@ -22,13 +22,13 @@ bool requires_tls_of_clients(const written_values& node) {
 
 } // namespace
 
-collected_file collect_status_file(const std::string& path, const surroundings& world) {
+collected_file collect_status_file(verb which, const std::string& path, const surroundings& world) {
   const auto contents = world.read_file(path); // A pipe can be read only once.
   auto with_contents = world;
   with_contents.read_file = [&contents](const std::string&) -> const file_contents& { return contents; };
   auto node = collect_file(verb::node, path, with_contents);
   if (!node.values.contains("client") && !node.values.contains("data") && !node.values.contains("peers"))
-    return collect_file(verb::status, path, with_contents);
+    return collect_file(which, path, with_contents);
   collected_file status{{}, std::move(node.wrong)};
   const bool uses_tls = requires_tls_of_clients(node.values);
   for (const auto& [name, value] : node.values)

@@ -1,5 +1,5 @@
 /// \file
-/// `troupe status --config` also takes a node's own file, and then asks that node.
+/// `troupe status` and `troupe shard` also take a node's own file as `--config`, and then ask that node.
 #pragma once
 
 #include "app/cli/options/sources.hpp"
@@ -10,6 +10,6 @@ namespace troupe {
 
 /// Reads a file of either kind. From a node's file it takes the client address, the password, and the CA if clients
 /// must use TLS.
-[[nodiscard]] collected_file collect_status_file(const std::string& path, const surroundings& world);
+[[nodiscard]] collected_file collect_status_file(verb which, const std::string& path, const surroundings& world);
 
 } // namespace troupe

@@ -283,6 +283,7 @@ void push_script_globals(lua_State* lua) {
   set_library(lua, "struct");
   push_redis(lua);
   set_library(lua, "redis");
+  set_alias(lua, "server", "redis"); // Valkey's name.
 }
 
 } // namespace
@@ -301,6 +302,7 @@ void install_globals(lua_State* lua) {
   push_redis_for_libraries(lua);
   make_strict(lua);
   set_library(lua, "redis");
+  set_alias(lua, "server", "redis");
   make_strict(lua);
   context.library_globals = luaL_ref(lua, LUA_REGISTRYINDEX);
 
