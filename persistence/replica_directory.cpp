@@ -75,16 +75,21 @@ std::shared_ptr<storage> replica_directory::open(group_id group) {
 
 std::shared_ptr<storage> replica_directory::create(group_id group, const std::vector<group_member>& members) {
   const auto path = path_of(data_directory_, group);
-  if (files_.exists(path)) // An earlier attempt has found no room.
-    remove_files(path);
   auto options = log_;
   options.must_exist = options.may_lose = false;
-  auto made = make_(group, path, options);
   auto next = list_;
   next.highest = std::max(next.highest, group);
   next.replicas[group] = members;
-  save(std::move(next));
-  return made;
+  try {
+    auto made = make_(group, path, options);
+    save(std::move(next));
+    return made;
+  } catch (const io_error& failure) {
+    // Half a replica would take what room there is. One that the list on disk names is whole, and must stay.
+    if (failure.is_lack_of_room() && !read_list(files_, data_directory_).replicas.contains(group))
+      remove_files(path);
+    throw;
+  }
 }
 
 void replica_directory::remove(group_id group) {

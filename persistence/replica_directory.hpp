@@ -36,7 +36,7 @@ public:
 
   /// Opens a listed replica. A missing log is damage.
   [[nodiscard]] std::shared_ptr<storage> open(group_id group);
-  /// Makes an empty log durable, and then lists it. `group` becomes the highest id.
+  /// Makes an empty log durable, and then lists it. `group` becomes the highest id. Without room, call it again.
   [[nodiscard]] std::shared_ptr<storage> create(group_id group, const std::vector<group_member>& members);
   /// Unlists a replica, and then removes its files. Its storage must be closed.
   void remove(group_id group);

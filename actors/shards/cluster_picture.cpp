@@ -8,7 +8,7 @@ void cluster_picture::receive(peer_id from, const node_report& report, instant n
   const auto before = connected_.find(from);
   has_changed_ = has_changed_ || before == connected_.end() || before->second.is_full != report.is_full
       || before->second.is_behind != report.is_behind;
-  connected_[from] = {now, report.is_full, report.is_disk_full, report.is_behind, report.is_damaged};
+  connected_[from] = {report, now};
   for (auto& [group, known] : leaders_)
     if (known.leader == from && !report.leads.contains(group)) {
       router_.set_leader(group, known.leader = nobody, now);
@@ -65,10 +65,19 @@ void cluster_picture::tick(instant now) {
   has_changed_ = true;
 }
 
-std::string_view cluster_picture::why_unable(peer_id node) const {
+const node_report::led_group* cluster_picture::leaders_report(group_id group) const {
+  const auto known = leaders_.find(group);
+  const auto node = known != leaders_.end() ? connected_.find(known->second.leader) : connected_.end();
+  return node != connected_.end() && node->second.leads.contains(group) ? &node->second.leads.at(group) : nullptr;
+}
+
+replica_health cluster_picture::health_of(group_id group, peer_id node) const {
   if (!is_connected(node))
-    return "is not connected";
-  return connected_.at(node).is_damaged ? "has a damaged log" : "";
+    return replica_health::not_connected;
+  const auto& replicas = connected_.at(node).replicas;
+  const auto own = replicas.contains(group) ? replicas.at(group) : replica_health::not_open;
+  const auto* led = leaders_report(group);
+  return own == replica_health::sound && led != nullptr && led->lagging.contains(node) ? replica_health::lagging : own;
 }
 
 bool cluster_picture::is_full(const data_group& group, const data_group& source) const {
@@ -81,6 +90,12 @@ bool cluster_picture::is_full(const data_group& group, const data_group& source)
 
 void cluster_picture::describe(shard_view& view) const {
   view.leaders = leaders_;
+  for (const auto& [id, group] : view.map->groups) {
+    for (const auto& each : group.members)
+      view.health[{id, each.id}] = health_of(id, each.id);
+    if (const auto* led = leaders_report(id); led != nullptr && led->is_time_ahead)
+      view.ahead.insert(id);
+  }
   for (shard_id shard = 0; shard < shards_; ++shard)
     view.groups.push_back(router_.group_of(shard));
   for (const auto& [id, node] : connected_) {

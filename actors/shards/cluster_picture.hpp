@@ -25,24 +25,24 @@ public:
   void tick(instant now);
 
   [[nodiscard]] bool is_connected(peer_id node) const { return connected_.contains(node); }
-  /// Returns why no group can count on the node's vote, such as "is not connected"; empty if they can.
-  [[nodiscard]] std::string_view why_unable(peer_id node) const;
+  /// Returns what the node and the group's leader have last reported of that replica.
+  [[nodiscard]] replica_health health_of(group_id group, peer_id node) const;
   /// The memory of the members of `source` does not count: they hold the shard anyway.
   [[nodiscard]] bool is_full(const data_group& group, const data_group& source = {}) const;
 
   /// Returns whether `describe` has changed since the last call.
   [[nodiscard]] bool take_change() { return std::exchange(has_changed_, false); }
   [[nodiscard]] std::set<shard_id> take_unsure() { return std::exchange(unsure_, {}); }
+  /// `view.map` must be set.
   void describe(shard_view& view) const;
 
 private:
-  struct node_record {
+  struct node_record : node_report {
     instant heard_at;
-    bool is_full = false;
-    bool is_disk_full = false;
-    bool is_behind = false;
-    bool is_damaged = false;
   };
+
+  /// Returns null unless the group has a connected leader.
+  [[nodiscard]] const node_report::led_group* leaders_report(group_id group) const;
 
   peer_id self_;
   std::uint32_t shards_;

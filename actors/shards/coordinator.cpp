@@ -19,6 +19,12 @@ constexpr auto pause_for_room = std::chrono::seconds{3};
 /// A preferred leader with more entries to apply would keep clients waiting.
 constexpr std::uint64_t most_unapplied_entries = 20'000;
 
+replica_health health_by(const peer_state& state) {
+  if (!state.has_say)
+    return replica_health::damaged;
+  return state.is_disk_full ? replica_health::disk_full : replica_health::sound;
+}
+
 router_options router_options_of(const coordinator_options& options) {
   const auto& limits = options.peer.limits;
   const auto operation_bytes = limits.proposal_bytes - std::min(limits.proposal_bytes, 2 * most_header_bytes);
@@ -172,9 +178,9 @@ void coordinator::handle(const event::controller_asked& asked) {
 
 shard_result coordinator::result_of(const controller_request& request, std::string_view answer) const {
   auto result = read_result(answer);
-  const auto why_unable = [this](peer_id node) { return picture_.why_unable(node); };
+  const auto health_of = [this](group_id group, peer_id node) { return picture_.health_of(group, node); };
   if (request.member)
-    if (auto risk = why_unsafe(*request.member, result.map, roster_, why_unable); !risk.empty())
+    if (auto risk = why_unsafe(*request.member, result.map, roster_, health_of); !risk.empty())
       return {change_result::kind::not_done, std::move(risk)};
   return result;
 }
@@ -213,6 +219,7 @@ void coordinator::handle(event::role_changed change) {
   }
   if (std::exchange(replicas_[change.group].leading_term, change.term) == change.term)
     return;
+  replicas_[change.group].watch = {}; // A new leader does not know yet what its followers have.
   wanted_to_lead_.erase(change.group);
   is_report_due_ = true;
   std::erase_if(movers_, [&](const auto& each) { return each.second.core.move().from == change.group; });
@@ -248,8 +255,12 @@ void coordinator::handle(const event::replica_described& described) {
   const auto known = map_->groups.find(group);
   if (own == replicas_.end())
     return;
-  const bool could_vote = std::exchange(own->second.state, state).has_say;
-  is_report_due_ = is_report_due_ || could_vote != state.has_say || was_behind_ != is_behind();
+  auto& record = own->second;
+  const auto before = std::pair{record.health, record.lagging};
+  record.state = state;
+  record.health = health_by(state);
+  record.lagging = record.watch.step(state, now_);
+  is_report_due_ = is_report_due_ || before != std::pair{record.health, record.lagging} || was_behind_ != is_behind();
   if (known != map_->groups.end() && known->second.members.front().id == options_.self && !state.is_leader
       && !is_leaving_ && !state.is_disk_full && has_caught_up(state)) {
     wanted_to_lead_.insert(group);
@@ -296,12 +307,12 @@ void coordinator::handle(event::leave) {
 void coordinator::report() {
   is_report_due_ = false;
   was_behind_ = is_behind();
-  node_report own{is_full_, false, was_behind_, false, std::exchange(wanted_to_lead_, {}), {}};
+  node_report own{is_full_, false, was_behind_, std::exchange(wanted_to_lead_, {}), {}};
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || each.state.is_disk_full;
-    own.is_damaged = own.is_damaged || !each.state.has_say;
+    own.replicas[group] = each.health;
     if (leads(group))
-      own.leads[group] = {each.leading_term, each.held.served};
+      own.leads[group] = {each.leading_term, each.held.served, each.state.time_ahead > 0, each.lagging};
   }
   picture_.receive(options_.self, own, now_);
   auto others = roster_.ids().members();

@@ -5,6 +5,7 @@
 #include "actors/link/sighting.hpp"
 #include "actors/shards/cluster_picture.hpp"
 #include "actors/shards/host.hpp"
+#include "actors/shards/lag_watch.hpp"
 #include "actors/shards/mover.hpp"
 #include "actors/shards/placement_rules.hpp"
 
@@ -112,6 +113,9 @@ private:
     term_number leading_term; ///< 0 unless it leads.
     holdings held;
     peer_state state;
+    replica_health health = replica_health::not_open; ///< Until it is described.
+    lag_watch watch;
+    std::set<peer_id> lagging;
   };
   struct running_move {
     mover core;

@@ -6,6 +6,19 @@
 
 namespace troupe::sharding {
 
+namespace {
+
+std::string_view trouble_and_remedy(replica_health health) {
+  switch (health) {
+  case replica_health::not_connected: return "is not connected; start it, or see troupe recover --help";
+  case replica_health::damaged: return "has a damaged log; start the group's nodes, or see troupe recover --help";
+  case replica_health::disk_full: return "has a full disk; free some space there";
+  default: return "has not caught up; try again in a few seconds, and see troupe status";
+  }
+}
+
+} // namespace
+
 bool is_in_roster(const membership& roster, const group_member& member) {
   const auto* found = roster.find(member.id);
   return found != nullptr && found->since == member.since;
@@ -28,7 +41,7 @@ std::variant<change_command, std::string> resolve(const shard_change& change, co
 }
 
 std::string why_unsafe(const member_change& change, const shard_map& map, const membership& roster,
-                       const std::function<std::string_view(peer_id)>& why_unable) {
+                       const std::function<replica_health(group_id, peer_id)>& health_of) {
   const auto* leaving = roster.find(change.id);
   if (leaving == nullptr || (change.what != member_change::kind::remove && change.what != member_change::kind::replace))
     return {};
@@ -46,12 +59,12 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
     auto left = group.members.size() - 1;
     std::string cause = "; a group needs three members to replace one";
     for (const auto& each : group.members) {
-      if (each == disk || (is_in_roster(roster, each) && why_unable(each.id).empty()))
+      if (each == disk || (is_in_roster(roster, each) && health_of(id, each.id) == replica_health::sound))
         continue;
       --left;
       cause = ", since node " + text(each.id) + ' ';
       if (is_in_roster(roster, each))
-        cause.append(why_unable(each.id)).append("; start the group's nodes, or see troupe recover --help");
+        cause += trouble_and_remedy(health_of(id, each.id));
       else
         cause += "has lost its disk; start its new one, and wait until troupe shard status shows no move";
     }

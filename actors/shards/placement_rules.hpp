@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/shards/controller.hpp"
+#include "actors/shards/shard_view.hpp"
 #include "messages/membership.hpp"
 #include "troupe/shards.hpp"
 
@@ -19,9 +20,8 @@ namespace troupe::sharding {
                                                                 std::uint32_t replicas);
 
 /// Returns why a change of members would put shards at risk; empty if it does not.
-/// `why_unable` is that of `cluster_picture`.
 [[nodiscard]] std::string why_unsafe(const member_change& change, const shard_map& map, const membership& roster,
-                                     const std::function<std::string_view(peer_id)>& why_unable);
+                                     const std::function<replica_health(group_id, peer_id)>& health_of);
 
 /// The changes that group 0's leader makes by itself. Each names the configuration that it is based on.
 class placer {

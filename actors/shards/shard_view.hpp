@@ -7,6 +7,16 @@
 
 namespace troupe::sharding {
 
+/// Whether a group can count on a member's replica. Never renumbered.
+enum class replica_health : std::uint8_t {
+  sound = 0,
+  not_open = 1, ///< Its node is starting, or has not created it.
+  damaged = 2,  ///< It cannot vote until its log is repaired.
+  disk_full = 3,
+  lagging = 4,
+  not_connected = 5,
+};
+
 /// The cluster as one node knows it. All of it may be outdated.
 struct shard_view {
   struct leadership {
@@ -21,6 +31,8 @@ struct shard_view {
   std::set<peer_id> connected; ///< The nodes whose reports arrive, and this one.
   std::set<peer_id> full;
   std::set<peer_id> behind; ///< The connected nodes with a replica that is missing, or has not caught up.
+  std::map<std::pair<group_id, peer_id>, replica_health> health; ///< Of each member of each group in `map`.
+  std::set<group_id> ahead;                ///< The groups whose time is ahead of their members' clocks.
   std::map<group_id, peer_state> replicas; ///< This node's, at most a second old.
 
   [[nodiscard]] peer_id leader_of(group_id group) const {

@@ -13,7 +13,7 @@ inline void add_counts(duration_histogram& sum, const duration_histogram& more) 
   sum.sum += more.sum;
 }
 
-/// Adds to `node` what `replica` knows of syncs, damage and full disks.
+/// Adds to `node` what `replica` knows of syncs and full disks.
 inline void add_disk_state(peer_state& node, const peer_state& replica) {
   if (replica.sync_times.count() > 0
       && (node.sync_times.count() == 0 || replica.since_last_sync < node.since_last_sync)) {
@@ -22,7 +22,6 @@ inline void add_disk_state(peer_state& node, const peer_state& replica) {
   }
   add_counts(node.sync_times, replica.sync_times);
   node.sync_pending_for = std::max(node.sync_pending_for, replica.sync_pending_for);
-  node.has_say = node.has_say && replica.has_say;
   node.is_disk_full = node.is_disk_full || replica.is_disk_full;
   node.lacks_room = node.lacks_room || replica.lacks_room;
   for (const auto id : replica.full_disks)

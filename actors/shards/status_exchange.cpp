@@ -9,12 +9,16 @@ enum class status_code : std::uint8_t { report = 1, notice = 2 };
 
 node_report take_node_report(number_reader& in) {
   node_report report;
-  in.take(report.is_full, report.is_disk_full, report.is_behind, report.is_damaged);
+  in.take(report.is_full, report.is_disk_full, report.is_behind);
+  for (auto left = in.count(); left > 0; --left)
+    in.take(report.replicas[in.next<group_id>()]);
   for (auto left = in.count(); left > 0; --left)
     report.wants_to_lead.insert(in.next<group_id>());
   for (auto left = in.count(); left > 0; --left) {
     auto& group = report.leads[in.next<group_id>()];
-    in.take(group.term);
+    in.take(group.term, group.is_time_ahead);
+    for (auto nodes = in.count(); nodes > 0; --nodes)
+      group.lagging.insert(in.next<peer_id>());
     for (auto shards = in.count(); shards > 0; --shards)
       in.take(group.served[in.next<shard_id>()]);
   }
@@ -26,13 +30,18 @@ node_report take_node_report(number_reader& in) {
 std::vector<status_exchange::frame> status_exchange::encode(const node_report& own,
                                                             const std::vector<peer_id>& receivers) {
   std::string body;
-  put_numbers(body, ++sequence_, own.is_full, own.is_disk_full, own.is_behind, own.is_damaged,
-              own.wants_to_lead.size());
+  put_numbers(body, ++sequence_, own.is_full, own.is_disk_full, own.is_behind, own.replicas.size());
+  for (const auto& [group, health] : own.replicas)
+    put_numbers(body, group, health);
+  put_numbers(body, own.wants_to_lead.size());
   for (const auto group : own.wants_to_lead)
     put_numbers(body, group);
   put_numbers(body, own.leads.size());
   for (const auto& [id, group] : own.leads) {
-    put_numbers(body, id, group.term, group.served.size());
+    put_numbers(body, id, group.term, group.is_time_ahead, group.lagging.size());
+    for (const auto node : group.lagging)
+      put_numbers(body, node);
+    put_numbers(body, group.served.size());
     for (const auto& [shard, epoch] : group.served)
       put_numbers(body, shard, epoch);
   }

@@ -3,13 +3,16 @@
 ///
 /// Each frame is the one entry of a `forward` for `status_group` (varints, messages/numbers.hpp):
 ///
-///     1 | start | notices so far | sequence | is full | is disk full | is behind | is damaged
+///     1 | start | notices so far | sequence | is full | is disk full | is behind
+///       | count | per open replica: group | health
 ///       | count | groups that the sender wants to lead
-///       | count | per led group: id | term | count | per served shard: shard | epoch
+///       | count | per led group: id | term | is time ahead | count | lagging nodes
+///         | count | per served shard: shard | epoch
 ///     2 | start | number | the notice
 #pragma once
 
 #include "actors/shards/operations.hpp"
+#include "actors/shards/shard_view.hpp"
 
 namespace troupe::sharding {
 
@@ -21,13 +24,15 @@ struct node_report {
   struct led_group {
     term_number term;
     std::map<shard_id, epoch_number> served; ///< By the leader's applied state.
+    bool is_time_ahead = false;
+    std::set<peer_id> lagging = {};
   };
   bool is_full = false; ///< By its program: see `room_changed`.
   bool is_disk_full = false;
-  bool is_behind = false;  ///< See `shard_view::behind`.
-  bool is_damaged = false; ///< The log of one of its data groups awaits its repair.
+  bool is_behind = false; ///< See `shard_view::behind`.
   std::set<group_id> wants_to_lead;
   std::map<group_id, led_group> leads;
+  std::map<group_id, replica_health> replicas = {};
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.

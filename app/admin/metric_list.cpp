@@ -226,6 +226,8 @@ constexpr metric metric_rows[] = {
      READ(by_group(s, [](const auto& view, group_id id) { return view.connected.count(view.leader_of(id)); }))},
     {"group_is_leader", "", "1 while this node leads a data group.",
      READ(by_replica(s, [](const peer_state& peer) { return peer.is_leader; }))},
+    {"group_can_vote", "", "0 while the damaged log of this node's replica waits for repair.",
+     READ(by_replica(s, [](const peer_state& peer) { return peer.has_say; }))},
     {"group_commit_index", "", "The last committed entry at this node's replica.",
      READ(by_replica(s, [](const peer_state& peer) { return peer.commit.value(); }))},
     {"group_applied_index", "", "The last applied entry at this node's replica.",

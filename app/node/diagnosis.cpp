@@ -199,8 +199,15 @@ void diagnosis::check_leader() {
                          "ask again in a few seconds; if elections recur, raise --election-timeout"});
 }
 
+const health_report* diagnosis::leader_without_room() const {
+  for (const auto& each : members_)
+    if (each.report && each.report->lacks_room && each.is_reachable)
+      return &*each.report;
+  return nullptr;
+}
+
 void diagnosis::check_room() {
-  if (const auto* leader = leader_report(); leader != nullptr && leader->lacks_room)
+  if (const auto* leader = leader_without_room())
     problems_.push_back({"no_room", nobody, "writes are refused: " + full_disks_text(leader->full_disks),
                          "free some space there; reads go on, and writes resume by themselves"});
 }
@@ -233,8 +240,8 @@ void diagnosis::check_clocks() {
 std::string diagnosis::why_busy(bool is_write) const {
   const auto* leader = leader_report();
   const std::string many = is_write ? "too many writes wait " : "too many reads wait ";
-  if (is_write && leader != nullptr && leader->lacks_room)
-    return full_disks_text(leader->full_disks);
+  if (const auto* refusing = leader_without_room(); is_write && refusing != nullptr)
+    return full_disks_text(refusing->full_disks);
   if (own().leader == nobody)
     return many + "for a leader to be elected (--max-forwarded)";
   if (own().leader != self_ && is_write && leader == nullptr)

@@ -56,6 +56,25 @@ nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id,
   return json;
 }
 
+// The diagnosis of all members names full disks and broken links.
+void add_replica_problems(std::vector<cluster_problem>& problems, const sharding::shard_view& view, group_id id) {
+  const auto name = "group " + troupe::text(id);
+  for (const auto& each : view.map->groups.at(id).members) {
+    const auto health = view.health.at({id, each.id});
+    if (health == sharding::replica_health::damaged)
+      problems.push_back({"cannot_vote", each.id,
+                          "node " + troupe::text(each.id) + " cannot vote in " + name + ": its log was damaged",
+                          "keep it running: the group's leader repairs its log"});
+    else if (health == sharding::replica_health::lagging)
+      problems.push_back({"lagging", each.id, "node " + troupe::text(each.id) + " lags in " + name,
+                          "if that lasts, check its disk, processor and network"});
+  }
+  if (view.ahead.contains(id))
+    problems.push_back({"time_ahead", nobody,
+                        "the time of " + name + " is ahead of the clocks, so keys expire too early",
+                        "it runs 1 % slow until it is right; for a large error, restore a backup into a new cluster"});
+}
+
 } // namespace
 
 nlohmann::ordered_json shards_json(const sharding::shard_view& view) {
@@ -105,6 +124,7 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
       problems.push_back({"group_degraded", nobody,
                           std::string{name}.append(" lacks a replaced disk, until ").append(shards) + " have moved",
                           "start the new node, and stop none of the nodes " + members + " meanwhile"});
+    add_replica_problems(problems, view, id);
   }
   for (const auto id : view.full)
     problems.push_back(
@@ -140,7 +160,7 @@ std::string why_groups_lag(const sharding::shard_view* view, const membership& r
     for (const auto& each : group.members) {
       if (!sharding::is_in_roster(roster, each))
         return "shards are still leaving the groups of the old disk of node " + troupe::text(each.id);
-      if (view->behind.contains(each.id))
+      if (view->behind.contains(each.id) || view->health.at({id, each.id}) == sharding::replica_health::lagging)
         return "the replicas of shards at node " + troupe::text(each.id) + " have not caught up";
     }
   }

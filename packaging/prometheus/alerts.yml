@@ -46,7 +46,7 @@ groups:
           summary: Node {{ $labels.peer }} of {{ $labels.job }} is {{ $value }} entries behind.
           description: Check its disk and its link to the leader.
       - alert: TroupeNodeCannotVote
-        expr: troupe_raft_can_vote == 0
+        expr: troupe_raft_can_vote == 0 or troupe_group_can_vote == 0
         for: 5m
         labels: {severity: warning}
         annotations:

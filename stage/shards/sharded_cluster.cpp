@@ -110,6 +110,7 @@ peer_parts sharded_cluster::root_parts(peer_id id) {
         return;
       if (!disk(id).has_failed_sync())
         runtime_.judge().fail("node " + text(id) + " ended itself: " + why);
+      ++failed_syncs_;
       kill(id);
     });
   };
@@ -293,6 +294,10 @@ void sharded_cluster::check_message(const peer_message& message) {
   if (group == sharding::status_group || std::holds_alternative<forward>(message))
     return;
   nodes_.at(from).replicas.insert(group);
+  const auto* vote = std::get_if<vote_reply>(&message);
+  if ((std::holds_alternative<request_vote>(message) || (vote != nullptr && vote->granted))
+      && disk(from).unrepaired().contains(group))
+    runtime_.judge().fail("I14: node " + text(from) + " votes in group " + text(group) + " before its repair");
   const group_member sender{from, nodes_.at(from).since};
   if (const auto known = group_members_.find(group);
       known != group_members_.end() && std::ranges::find(known->second, sender) == known->second.end())

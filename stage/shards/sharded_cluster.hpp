@@ -68,6 +68,8 @@ public:
   /// Returns the state machine of a node's replica; null if there is none.
   [[nodiscard]] std::shared_ptr<sharding::host> host_at(peer_id id, group_id group) const;
   [[nodiscard]] std::size_t replicas_on_disk(peer_id id) const;
+  /// Returns how often a node has ended itself after a failed sync.
+  [[nodiscard]] std::uint64_t failed_syncs() const { return failed_syncs_; }
 
 private:
   struct running_parts {
@@ -115,6 +117,7 @@ private:
   std::map<group_id, std::map<term_number, peer_id>> leaders_;
   std::map<group_id, std::vector<group_member>> group_members_;
   std::uint64_t senders_ = 0;
+  std::uint64_t failed_syncs_ = 0;
   bool has_ended_ = false;
 };
 

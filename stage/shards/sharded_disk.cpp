@@ -15,7 +15,7 @@ sharded_disk::sharded_disk(stage_runtime& runtime, dice chance) : runtime_{runti
 
 std::shared_ptr<storage> sharded_disk::open_log(group_id group, const std::string& path, const log_options& options) {
   auto log = std::make_unique<two_step_log>(files(), path, options);
-  if (log->report().lost && !is_damaged_)
+  if (log->report().lost && !is_damaged())
     runtime_.judge().fail("I17: a sound disk has lost part of " + path);
   auto& model = models_[group];
   if (!options.must_exist)
@@ -57,12 +57,11 @@ void sharded_disk::fail_next_sync() {
 }
 
 void sharded_disk::lie() {
-  is_damaged_ = true;
   files().lie(true);
 }
 
 void sharded_disk::rot() {
-  is_damaged_ = true;
+  has_rotted_ = true;
   static_cast<void>(flip_any_bit(files(), chance_));
 }
 
@@ -79,7 +78,7 @@ bool sharded_disk::take_unnoticed_loss() {
 std::set<group_id> sharded_disk::unrepaired() const {
   std::set<group_id> groups;
   for (const auto& [group, log] : logs_)
-    if (!log.expired() && models_.at(group)->vote().lost != 0)
+    if (!log.expired() && models_.at(group)->written_vote().lost != 0)
       groups.insert(group);
   return groups;
 }

@@ -32,8 +32,9 @@ public:
   void lie();
   /// Flips one bit of any file. The node must be down.
   void rot();
-  /// Returns whether the disk has ever lied or rotted. A start may then refuse it, or declare a loss.
-  [[nodiscard]] bool is_damaged() const { return is_damaged_; }
+  /// Returns whether the disk has rotted, or has just lost what it lied about. A start may then refuse it, or declare a
+  /// loss.
+  [[nodiscard]] bool is_damaged() const { return has_rotted_ || highest_before_loss_.has_value(); }
 
   /// Call it after a start. Returns whether a lie has cost something that the start could not notice.
   [[nodiscard]] bool take_unnoticed_loss();
@@ -51,7 +52,7 @@ private:
   std::map<group_id, std::weak_ptr<delayed_storage>> logs_; ///< Of the present run.
   std::optional<group_id> highest_before_loss_;             ///< The highest replica, when a lying disk lost power.
   bool has_failed_sync_ = false;
-  bool is_damaged_ = false;
+  bool has_rotted_ = false;
   bool had_unnoticed_loss_ = false; ///< In an earlier run, such as a start that found no room.
 };
 

@@ -38,6 +38,13 @@ public:
 
   void play() {
     cluster_.ledger().on_step = [this](group_id group, sharding::operation_kind kind) { strike_after(group, kind); };
+    cluster_.network().watch([&result = result_](const peer_message& message) {
+      const auto* reply = std::get_if<append_reply>(&message);
+      if (reply == nullptr || reply->about.group == no_group)
+        return;
+      result.full_replies += reply->is_full ? 1 : 0;
+      result.damaged_replies += reply->lost != 0 ? 1 : 0;
+    });
     scripts_.push_back(run_clients());
     scripts_.push_back(run_operator());
     scripts_.push_back(supervise());
@@ -51,7 +58,7 @@ public:
       throw story_failed{"the cluster has not settled after the faults: " + unsettled_};
     read_every_shard();
     result_.faults.insert(faults_.counts().begin(), faults_.counts().end());
-    result_.damaged_replicas = damaged_groups_.size();
+    result_.failed_syncs = cluster_.failed_syncs();
     result_.moves = cluster_.ledger().steps(sharding::operation_kind::release);
     result_.cancelled_moves = cluster_.ledger().steps(sharding::operation_kind::cancel);
   }
@@ -100,12 +107,8 @@ private:
 
   /// Restarts the nodes that have ended themselves, or have found no room.
   script supervise() {
-    for (;; co_await runtime_.sleep(milliseconds{100})) {
+    for (;; co_await runtime_.sleep(milliseconds{100}))
       faults_.enforce();
-      if (victim_ != nobody)
-        damaged_groups_.merge(cluster_.disk(victim_).unrepaired());
-      damaged_groups_.erase(no_group);
-    }
   }
 
   script change_members() {
@@ -148,6 +151,11 @@ private:
     const std::set damage{fault_kind::lie, fault_kind::rot};
     std::erase_if(kinds, [&](fault_kind each) { return damage.contains(each); });
     auto plan = draw_plan(chance_, options_.nodes, sharded_faults_last, 1, kinds);
+    for (auto& each : plan)
+      if (each.what == fault_kind::fill) { // These logs grow slowly.
+        each.amount /= 10;
+        each.lasts *= 10;
+      }
     add_member_faults(plan, chance_, options_.nodes, sharded_faults_last, {fault_kind::transfer});
     add_clock_faults(plan, chance_, options_.nodes, sharded_faults_last);
     for (auto each : draw_plan(chance_, options_.nodes, sharded_faults_last, victim_ != nobody ? 0.2 : 0, damage)) {
@@ -254,7 +262,6 @@ private:
   sharded_faults faults_{cluster_, options_.nodes};
   /// If there is one, only its disk is damaged or replaced: a group of three survives no second loss.
   peer_id victim_ = chance_.chance(50) ? any_node() : nobody;
-  std::set<group_id> damaged_groups_;
   bool is_calm_ = false;
   bool is_changing_members_ = false;
   instant looks_at_ = runtime_.now() + sharded_faults_last + milliseconds{5000};

@@ -13,7 +13,9 @@ struct sharded_run {
   std::uint64_t moves = 0;
   std::uint64_t cancelled_moves = 0;
   std::uint64_t ruined_disks = 0;
-  std::uint64_t damaged_replicas = 0; ///< Of data groups. They were seen to await their repair.
+  std::uint64_t failed_syncs = 0;
+  std::uint64_t full_replies = 0;    ///< Replies in data groups that reported a full disk.
+  std::uint64_t damaged_replies = 0; ///< Those that reported a damaged log.
   std::map<fault_kind, std::uint64_t> faults;
   std::map<sharding::operation_kind, std::uint64_t> crashes_after; ///< By step of a move.
 };

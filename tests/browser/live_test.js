@@ -106,7 +106,7 @@ test('The page works behind a password, and names from outside stay text', async
 });
 
 test('The page of a sharded cluster shows its groups, and names one without a leader', async t => {
-  const cluster = await Cluster.start(t, undefined, ['--sharded', '--segment-size', '2MiB']);
+  const cluster = await Cluster.start(t, undefined, ['--sharded']);
   const page = await openPage(t, cluster.url(1), {reducedMotion: 'reduce'});
   await shows(page, '#group-table', /2\s+2, 3, 1\s+2\s+85\s+85\s+86-170/);
   await cluster.troupe('shard', 'move', '0', '2');

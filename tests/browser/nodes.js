@@ -61,8 +61,8 @@ class Cluster {
     const peers = IDS.map(each => `${each}=${each === 3 ? this.address('relay', 1) : this.address('peer', each)}`);
     this.nodes[id] = startProgram(this.t, troupe, [
       'node', '--id', id, '--peers', peers.join(), '--listen', this.address('peer', id), '--client', this.address('client', id),
-      '--http', this.address('http', id), '--data', path.join(this.directory, 'node-' + id), '--election-timeout', '2s..3s',
-      ...this.flags,
+      '--http', this.address('http', id), '--data', path.join(this.directory, 'node-' + id), '--election-timeout', '3s..4s',
+      '--segment-size', '2MiB', ...this.flags,
     ], {env: {
       ...this.environment, LD_PRELOAD: diskShim + ' /usr/$LIB/faketime/libfaketimeMT.so.1',
       DISK_FAULTS: path.join(this.directory, 'disk-' + id), FAKETIME_TIMESTAMP_FILE: path.join(this.directory, 'clock-' + id),

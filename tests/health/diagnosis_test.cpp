@@ -237,6 +237,11 @@ TEST_CASE("A write that waits for room is no hanging disk, and only disks that s
   three.run(2s);
   CHECK(three.seen_by(3).why_busy(true) == "the disks of nodes 2 and 3 are full");
   CHECK(three.seen_by(3).why_busy(false) == "too many reads wait for the leader, node 1");
+  three.at(1).lacks_room = false;
+  three.at(2).lacks_room = true; // It leads a data group.
+  three.at(2).full_disks = three.at(1).full_disks;
+  three.run(2s);
+  CHECK(three.seen_by(3).why_busy(true) == "the disks of nodes 2 and 3 are full");
 }
 
 TEST_CASE("A member of release 0.2 sends no reports, and is no problem") {

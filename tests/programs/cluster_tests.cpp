@@ -3,6 +3,8 @@
 #include "tests/process/growing_cluster.hpp"
 #include "tests/programs/running_program.hpp"
 
+#include <nlohmann/json.hpp>
+
 namespace troupe::cluster_tests {
 
 namespace {
@@ -16,7 +18,13 @@ struct sharded_four : real_cluster {
     for (const auto& each : cluster.members())
       REQUIRE(comes_true([&] {
         auto client = resp_client::connect(each.cluster_client, fault_patience);
-        return client.call({"CLUSTER", "SLOTS"}, fault_patience).elements.size() == 4
+        const auto status =
+            nlohmann::json::parse(client.call({"TROUPE", "STATUS"}, fault_patience).text, nullptr, false);
+        const auto has_settled = [](const nlohmann::json& group) {
+          return group.at("shards") == shard_count / 4 && group.at("leader") == group.at("members").front();
+        };
+        return status.contains("shards") && std::ranges::count_if(status["shards"].at("groups"), has_settled) == 4
+            && client.call({"CLUSTER", "SLOTS"}, fault_patience).elements.size() == 4
             && has(client.call({"CLUSTER", "INFO"}, fault_patience).text, "cluster_size:4");
       }));
   }

@@ -44,7 +44,8 @@ TEST_CASE("shards: a damaged log of a data group is logged, named by status, gua
   all.start(peer_id{2});
   CHECK(comes_true([&] { return has(contents(all.node(1).log), "event=log_lost "); }));
   CHECK(has(contents(all.node(1).log), "file=" + segment));
-  CHECK(comes_true([&] { return has(all.tool(5, {"status"}).out, "node 1 cannot vote: its log was damaged"); }));
+  CHECK(comes_true(
+      [&] { return has(all.tool(5, {"status"}).out, "node 1 cannot vote in group 1: its log was damaged"); }));
   // Without the disk of node 3, the group could never elect a leader again.
   REQUIRE(comes_true([&] {
     const auto reply = all.ask(1, {"TROUPE", "MEMBER", "REPLACE", "3"});

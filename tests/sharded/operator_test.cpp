@@ -78,7 +78,7 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
   auto redis = all.client(1);
   CHECK(comes_true([&] { return redis({"SET", key_in(200), "1"}) == "OK"; }));
   CHECK(redis({"WATCH", key_in(60)}).starts_with("CLUSTERDOWN the group of shard 60"));
-  CHECK(redis({"WATCH", key_in(200)}) == "OK");
+  CHECK(comes_true([&] { return redis({"WATCH", key_in(200)}) == "OK"; }));
   all.node(4).process.reset(); // Group 0 has no majority now, and group 5 has nodes 5 and 1.
   CHECK(comes_true([&] { return redis({"PUBLISH", "news", "lost"}).starts_with("CLUSTERDOWN"); }));
   CHECK(comes_true([&] { return redis({"SET", key_in(250), "1"}) == "OK"; }));
@@ -119,6 +119,7 @@ TEST_CASE(
   const auto replica = all.node(1).data_directory + "/groups/2";
   REQUIRE(comes_true([&] { return std::filesystem::exists(replica + "/snapshots"); }));
   all.join(4, 1);
+  all.await_all(4);
   for (std::uint64_t id = 1; id <= 3; ++id)
     REQUIRE(all.ask(id, {"CONFIG", "SET", "maxmemory", "1"}).is_ok());
   REQUIRE(comes_true([&] { return all.ask(4, {"SET", "probe", "1"}).is_error("OOM"); }));
@@ -180,6 +181,22 @@ TEST_CASE("shards: recover --to-backup saves all keys of a cluster that was kill
   growing_cluster plain{1};
   require_end(plain.tool(1, {"restore", file}), 0);
   check_filled(plain.node(1).client, keys);
+}
+
+TEST_CASE("shards: recover does not count the older copy of a disk") {
+  sharded_nodes all;
+  const auto copy = all.scratch / "copy";
+  all.node(2).process.reset();
+  std::filesystem::copy(all.node(2).data_directory, copy, std::filesystem::copy_options::recursive);
+  all.start(peer_id{2});
+  all.await_all(1);
+  all.fill(100);
+  all.kill_all();
+  require_end(run_to_end({"recover", "--dry-run", all.node(1).data_directory, all.node(2).data_directory, copy}), 0,
+              "copy is an older copy");
+  std::filesystem::remove(all.node(2).data_directory + "/groups/list");
+  require_end(run_to_end({"recover", "--dry-run", all.node(1).data_directory, all.node(2).data_directory, copy}), 4,
+              "group 1: 1 sound copies of 3");
 }
 
 TEST_CASE("shards: troupe demo --sharded --once loses nothing") {

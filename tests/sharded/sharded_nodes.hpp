@@ -73,8 +73,10 @@ struct sharded_nodes : growing_cluster {
     commands.reserve(static_cast<std::size_t>(keys));
     for (int i = 0; i < keys; ++i)
       commands.push_back({"SET", "key:" + std::to_string(i), "key:" + std::to_string(i)});
-    for (const auto& each : client(1).connection.call_all(commands, fault_patience))
-      REQUIRE_MESSAGE(each.is_ok(), each.text);
+    const auto is_written = [&] {
+      return std::ranges::all_of(client(1).connection.call_all(commands, fault_patience), &resp_reply::is_ok);
+    };
+    REQUIRE_MESSAGE(comes_true(is_written), log_tails()); // A short client deadline may pass on a busy machine.
   }
 
 private:

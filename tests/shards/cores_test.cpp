@@ -1,3 +1,5 @@
+#include "actors/shards/cluster_picture.hpp"
+#include "actors/shards/lag_watch.hpp"
 #include "actors/shards/lane.hpp"
 #include "actors/shards/placement_rules.hpp"
 #include "actors/shards/status_exchange.hpp"
@@ -98,8 +100,9 @@ TEST_CASE("A member with shards is not removed, and no disk is replaced whose gr
   finish_moves(map);
   peer_id away;
   const auto why = [&](member_change::kind what, std::uint64_t id) {
-    return why_unsafe({what, peer_id{id}}, map.map(), roster,
-                      [&](peer_id node) { return node == away ? "is away" : ""; });
+    return why_unsafe({what, peer_id{id}}, map.map(), roster, [&](group_id, peer_id node) {
+      return node == away ? replica_health::not_connected : replica_health::sound;
+    });
   };
   CHECK(why(member_change::kind::remove, 4).empty());
   CHECK(why(member_change::kind::remove, 3).starts_with("node 3 holds shards"));
@@ -107,12 +110,55 @@ TEST_CASE("A member with shards is not removed, and no disk is replaced whose gr
   away = peer_id{3};
   CHECK(why(member_change::kind::replace, 3).empty());
   CHECK(why(member_change::kind::replace, 2)
-            .starts_with("group 1 would lack a majority without node 2, since node 3 is away"));
+            .starts_with("group 1 would lack a majority without node 2, since node 3 is not connected"));
   away = nobody;
   roster.members[peer_id{3}].since = 5;
   CHECK(why(member_change::kind::remove, 3).starts_with("node 3 holds shards"));
   CHECK(why(member_change::kind::replace, 2).starts_with("group 1 would lack a majority"));
   CHECK(why(member_change::kind::replace, 3).empty());
+}
+
+TEST_CASE("A replica counts as sound only if its node reports that, and its leader does not see it lag") {
+  using enum replica_health;
+  router_options options;
+  options.shards = 1;
+  router routes{options};
+  cluster_picture picture{peer_id{1}, 1, routes};
+  const auto send = [&](std::uint64_t from, const node_report& report) {
+    const auto frame = status_exchange{1}.encode(report, {peer_id{1}}).front();
+    picture.receive(peer_id{from}, status_exchange{1}.decode(peer_id{from}, frame.bytes).report.value(), {});
+  };
+  const auto health = [&](std::uint32_t group) { return picture.health_of(group_id{group}, peer_id{2}); };
+  CHECK(health(1) == not_connected);
+  node_report follower;
+  follower.replicas = {{group_id{1}, sound}, {group_id{2}, damaged}};
+  send(2, follower);
+  CHECK(std::array{health(1), health(2), health(3)} == std::array{sound, damaged, not_open});
+  node_report leader;
+  leader.leads[group_id{1}] = {term_number{1}, {}, true, {peer_id{2}}};
+  send(3, leader);
+  CHECK(health(1) == lagging);
+  controller map{1};
+  static_cast<void>(why_refused(map, rebalance_over(3)));
+  shard_view view;
+  view.map = std::make_shared<shard_map>(map.map());
+  picture.describe(view);
+  CHECK(view.ahead == std::set{group_id{1}});
+  picture.disconnect(peer_id{3});
+  CHECK(health(1) == sound);
+}
+
+TEST_CASE("A follower lags once it lacks an entry that was committed a period ago") {
+  lag_watch watch;
+  peer_state leader;
+  leader.commit = log_index{10};
+  leader.followers = {{peer_id{2}, log_index{9}}, {peer_id{3}, log_index{10}}};
+  CHECK(watch.step(leader, {}).empty());
+  leader.commit = log_index{20};
+  const instant later{lag_watch::period};
+  CHECK(watch.step(leader, later) == std::set{peer_id{2}});
+  leader.followers.front().match = log_index{10};
+  CHECK(watch.step(leader, later).empty());
 }
 
 TEST_CASE("A cancelled move takes no further step, and its freeze has raised the epoch for good") {
@@ -225,6 +271,29 @@ TEST_CASE("A start refuses a missing list of replicas or a missing replica, and 
   CHECK_THROWS_AS(replica_directory(disk, "data", log), storage_error);
   disk.remove("data/groups/list");
   CHECK_THROWS_AS(replica_directory(disk, "data", log), storage_error);
+}
+
+TEST_CASE("A replica that finds no room leaves nothing unlisted behind, and is created at the next try") {
+  for (std::uint64_t nth = 1;; ++nth) {
+    CAPTURE(nth);
+    simulated_disk disk{1};
+    log_options log;
+    log.segment_bytes = 8192;
+    replica_directory replicas{disk, "data", log};
+    disk.on_call([failing = disk.changes() + nth](const simulated_disk::call& call) {
+      return call.is_change && call.change == failing ? std::optional{ENOSPC} : std::nullopt;
+    });
+    try {
+      static_cast<void>(replicas.create(group_id{7}, {{peer_id{1}}}));
+      REQUIRE(nth > 5);
+      break;
+    } catch (const io_error&) {
+      CHECK(disk.exists("data/groups/7") == replica_directory::read_list(disk, "data").replicas.contains(group_id{7}));
+    }
+    static_cast<void>(replicas.create(group_id{7}, {{peer_id{1}}}));
+    disk.crash_losing_all();
+    CHECK_NOTHROW(static_cast<void>(replica_directory{disk, "data", log}.open(group_id{7})));
+  }
 }
 
 TEST_CASE("A start makes the list of replicas durable, which a killed node may have left unsynced") {

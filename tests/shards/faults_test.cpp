@@ -42,19 +42,23 @@ TEST_CASE("I29 to I32: shards move among faults of processes, links, disks and m
     sum.answered += run.answered;
     sum.moves += run.moves;
     sum.cancelled_moves += run.cancelled_moves;
+    sum.failed_syncs += run.failed_syncs;
+    sum.full_replies += run.full_replies;
     sum.ruined_disks += run.ruined_disks;
-    sum.damaged_replicas += run.damaged_replicas;
+    sum.damaged_replies += run.damaged_replies;
     for (const auto& [what, count] : run.faults)
       sum.faults[what] += count;
     for (const auto& [step, count] : run.crashes_after)
       sum.crashes_after[step] += count;
   });
   MESSAGE(runs, " runs: ", sum.answered, " answers, ", sum.moves, " moves, ", sum.cancelled_moves, " cancelled, ",
-          sum.damaged_replicas, " damaged replicas, ", sum.ruined_disks, " ruined disks");
+          sum.ruined_disks, " ruined disks");
   if (runs < 30)
     return;
+  CHECK(sum.failed_syncs > 0);
+  CHECK(sum.full_replies > 0);
   CHECK(sum.ruined_disks > 0);
-  CHECK(sum.damaged_replicas > 0);
+  CHECK(sum.damaged_replies > 0);
   auto kinds = sharded_faults::kinds();
   kinds.insert({fault_kind::remove, fault_kind::replace});
   for (const auto what : kinds)

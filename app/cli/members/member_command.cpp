@@ -83,11 +83,13 @@ std::vector<resp_reply> member_rows(tool_client& client) {
 }
 
 /// At a terminal, asks before `replace` ends a voter that is not known to be down. Scripts are not asked.
-bool may_replace(tool_client& client, const member_settings& settings) {
+/// A sharded cluster's learners vote in data groups.
+bool may_replace(tool_client& client, const member_settings& settings, bool is_sharded) {
   if (::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0)
     return true;
   const auto is_this_voter = [&](const resp_reply& row) {
-    return row.elements[0].text == std::to_string(settings.id) && row.elements[1].text == "voter";
+    return row.elements[0].text == std::to_string(settings.id)
+        && (row.elements[1].text == "voter" || (is_sharded && row.elements[1].text == "learner"));
   };
   if (std::ranges::none_of(member_rows(client), is_this_voter))
     return true;
@@ -167,7 +169,8 @@ exit_code run_member(const member_settings& settings) {
                     "not done: " + to_string(client.address()) + ": " + server_error(none->why)
                         + (none->reached || !client.has_connected() ? "" : "; --at takes a member's client address"));
   const auto* known = std::get_if<node_status>(&status);
-  if (settings.action == "replace" && !may_replace(client, settings))
+  if (settings.action == "replace"
+      && !may_replace(client, settings, known != nullptr && !shard_table_text(*known).empty()))
     return end_with(exit_code::failed, "not done: the replacement was not confirmed");
   if (settings.action == "remove" && known != nullptr)
     if (const auto code = drain_node(client, *known, peer_id{settings.id}, 4 * settings.timeout); code != exit_code::ok)

@@ -64,12 +64,12 @@ public:
     replay_log({files_, replica_directory::path_of(best.directory, no_group), best.owner, no_group}, best.last->index,
                controller);
     for (const auto at : root.clusters.front())
-      examine_replicas(all[at].copy);
+      examine_replicas(all[at].copy, std::ranges::count(root.outdated, at) > 0);
     choose_copies();
     if (!file) {
       const bool is_complete = report(std::cout, controller->map(), root);
       std::cout << "troupe recover --to-backup FILE" << (is_complete ? "" : " --accept-loss")
-                << " saves what is left.\n";
+                << " saves what is left. If each group has a majority of its original disks, start these instead.\n";
       return is_complete ? exit_code::ok : exit_code::unreachable;
     }
     if (!report(std::cerr, controller->map(), root) && !settings_.accepts_loss)
@@ -102,7 +102,9 @@ private:
   }
 
   /// Without a sound list, it takes the directories that are there. None of them counts as sound then.
-  void examine_replicas(const disk_copy& node) {
+  void examine_replicas(const disk_copy& node, bool is_outdated) {
+    if (is_outdated)
+      std::cerr << in_plain(node.directory, 400) << " is an older copy: its node has started since\n";
     std::map<group_id, std::size_t> sizes;
     try {
       for (const auto& [group, members] : replica_directory::read_list(files_, node.directory).replicas)
@@ -119,7 +121,7 @@ private:
       const auto found = verify_log(files_, node.directory, id);
       auto& group = groups_[id];
       group.members = std::max(group.members, size);
-      if (size > 0 && found.verdict <= log_verdict::torn && found.losses.empty() && !found.is_restless)
+      if (size > 0 && !is_outdated && found.verdict <= log_verdict::torn && found.losses.empty() && !found.is_restless)
         group.sound.insert(node.owner.node);
       for (const auto& end : found.ends)
         if (end.group == id && end.is_whole && end.at > group.last) {
@@ -172,6 +174,8 @@ private:
       }
     if (chosen_.size() < shard_count)
       out << "nothing is left of " << shard_count - chosen_.size() << " shards\n";
+    if (is_complete)
+      out << "They hold all that was acknowledged before the first of them was copied, or its node stopped.\n";
     return is_complete;
   }
 
