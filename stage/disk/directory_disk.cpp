@@ -102,11 +102,11 @@ void directory_disk::fail_sync(bool fails) {
     files_->on_call(nullptr);
 }
 
-std::optional<std::string> flip_any_bit(simulated_disk& files, dice& chance) {
+std::optional<std::string> flip_any_bit(simulated_disk& files, dice& chance, std::string_view suffix) {
   // Each kind of file as often as any other: most are segments. Nobody reads the block set aside for the identity.
   std::map<std::string, std::vector<std::string>> kinds;
   for (const auto& path : files.paths())
-    if (!path.ends_with(".room"))
+    if (path.ends_with(suffix) && !path.ends_with(".room"))
       kinds[path.substr(path.find_last_of("./"))].push_back(path);
   if (kinds.empty())
     return std::nullopt;

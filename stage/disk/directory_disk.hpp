@@ -16,8 +16,8 @@
 
 namespace troupe {
 
-/// Flips one bit in any of the files. Returns its place in words; nothing if there is no file.
-std::optional<std::string> flip_any_bit(simulated_disk& files, dice& chance);
+/// Flips one bit in any file whose name ends with `suffix`. Returns its place in words; nothing if there is no file.
+std::optional<std::string> flip_any_bit(simulated_disk& files, dice& chance, std::string_view suffix = {});
 
 class directory_disk final : public node_disk {
 public:

@@ -62,7 +62,7 @@ void sharded_disk::lie() {
 
 void sharded_disk::rot() {
   has_rotted_ = true;
-  static_cast<void>(flip_any_bit(files(), chance_));
+  static_cast<void>(flip_any_bit(files(), chance_, chance_.chance(70) ? ".log" : ""));
 }
 
 bool sharded_disk::has_unnoticed_loss() const {

@@ -30,7 +30,7 @@ public:
   [[nodiscard]] bool has_failed_sync() const { return has_failed_sync_; }
   /// Syncs save nothing from now on, until the power fails.
   void lie();
-  /// Flips one bit of any file. The node must be down.
+  /// Flips one bit, mostly of a segment: that damage can be repaired. The node must be down.
   void rot();
   /// Returns whether the disk has rotted, or has just lost what it lied about. A start may then refuse it, or declare a
   /// loss.
