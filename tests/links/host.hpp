@@ -11,6 +11,7 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 
 namespace troupe::testing {
@@ -55,35 +56,34 @@ struct io_config : caf::actor_system_config {
   }
 };
 
+/// Returns the next message of type `T`, or nothing if none has come by `until`. Other messages stay in the mailbox.
+template <class T>
+std::optional<T> receive_until(caf::scoped_actor& self, std::chrono::steady_clock::time_point until) {
+  std::optional<T> found;
+  // CAF restarts a timeout at each message that it skips. So a long one never ends while a dialer reports its retries.
+  do
+    self->receive([&](const T& m) { found = m; }, caf::after(1ms) >> [] {});
+  while (!found && std::chrono::steady_clock::now() < until);
+  return found;
+}
+
 /// Waits for a message that `fits`, passing over others of its type. Fails the test if none comes.
 template <class T>
 T await(
     caf::scoped_actor& self, std::function<bool(const T&)> fits = [](const T&) { return true; }) {
-  T found{};
-  bool done = false;
   const auto until = std::chrono::steady_clock::now() + patience;
-  while (!done) {
-    const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(until - std::chrono::steady_clock::now());
-    bool late = false;
-    self->receive(
-        [&](const T& m) {
-          if (fits(m)) {
-            found = m;
-            done = true;
-          }
-        },
-        caf::after(std::max(left, 0ms)) >> [&] { late = true; });
-    REQUIRE_MESSAGE(!late, "waited in vain for a message");
+  for (;;) {
+    const auto found = receive_until<T>(self, until);
+    REQUIRE_MESSAGE(found.has_value(), "waited in vain for a message");
+    if (fits(*found))
+      return *found;
   }
-  return found;
 }
 
 /// Whether a message of type `T` comes within `wait`.
 template <class T>
 bool comes(caf::scoped_actor& self, std::chrono::milliseconds wait) {
-  bool came = false;
-  self->receive([&](const T&) { came = true; }, caf::after(wait) >> [] {});
-  return came;
+  return receive_until<T>(self, std::chrono::steady_clock::now() + wait).has_value();
 }
 
 /// Passes on all it hears, and says that what is to be remembered is.
