@@ -1,4 +1,5 @@
 """`troupe backup --keep` and `--verify`, and the files of packaging/ that run them."""
+import os
 import pathlib
 import re
 import shutil
@@ -50,6 +51,30 @@ class Keeping(Case):
         back_up(1, 4)
         self.assertEqual(own(), {newest})
 
+    def test_a_damaged_file_does_not_take_the_place_of_a_good_one(self):
+        [node] = self.cluster(1)
+        node("SET", "k", os.urandom(3_000_000))
+
+        def back_up(*words):
+            self.troupe("backup", "--at", node.address, "--keep", 2, ".").require_end(0, *words)
+            return sorted(self.folder.glob("troupe-*.rdb"))
+
+        back_up()
+        good, damaged = back_up()
+        os.truncate(damaged, 5000)
+        *older, third = back_up(f"{damaged.name} is damaged")
+        self.assertEqual(older, [good, damaged])
+        self.assertEqual(back_up()[:-1], [third])
+
+    def test_a_backup_during_an_import_is_marked_and_not_kept(self):
+        [node] = self.cluster(1)
+        node("TROUPE", "IMPORT", "BEGIN", 5)
+        self.troupe("backup", "--at", node.address, "--keep", 1, ".").require_end(1, "an import is under way")
+        self.assertEqual(list(self.folder.glob("*troupe-*")), [])
+        self.troupe("backup", "--at", node.address, "part.rdb").require_end(0, "may lack keys")
+        self.troupe("backup", "--verify", "part.rdb").require_end(0, "may lack keys")
+        self.assertEqual(node.info("last_backup_time"), "0")
+
     def test_a_backup_is_recorded_at_every_node_and_outlasts_a_restart(self):
         nodes = self.cluster(3)
         self.assertEqual(nodes[0].info("last_backup_time"), "0")
@@ -80,6 +105,8 @@ class Verifying(Case):
         for damaged in good[:-1], good[:1000], good[:1000] + bytes([good[1000] ^ 1]) + good[1001:]:
             (self.folder / "bad.rdb").write_bytes(damaged)
             self.troupe("backup", "--verify", "bad.rdb").require_end(1, "cut short or damaged")
+        (self.folder / "bad.rdb").write_bytes(b"")
+        self.troupe("backup", "--verify", "bad.rdb").require_end(1, "is empty")
         self.troupe("backup", "--verify", "none.rdb").require_end(2, "no such file")
         self.troupe("backup", "--verify", "--keep", 1, "good.rdb").require_end(2, "verify: stands beside keep")
         self.troupe("backup", "other.rdb").require_end(2, "at: not set")

@@ -1,12 +1,13 @@
 """`troupe import` against a real source."""
 import os
+import re
 import signal
 import threading
 import unittest
 
 import redis
 
-from servers import Case, addresses, wait_for
+from servers import Case, Relay, addresses, wait_for
 from writes import LIBRARY, Writer
 
 SEED = int(os.environ.get("TROUPE_SEED", "1"))
@@ -122,8 +123,6 @@ class Clients(Case):
             self.assertRaisesRegex(redis.ResponseError, "an import is under way", node, *write)
         self.assertEqual(node("LRANGE", "jobs", 0, -1), [b"a"])
         self.troupe("status", "--at", node.address).require_end(0, "no key expires: an import is under way")
-        self.troupe("backup", "--at", node.address, "--keep", 1, ".").require_end(1, "no older one is deleted")
-        self.assertEqual(node.info("last_backup_time"), "0")
         source.kill()
         self.troupe("import", "--at", node.address, "--abort").require_end(0, "up to offset")
         self.assertEqual(node("LPOP", "jobs"), b"a")
@@ -177,6 +176,48 @@ class Steps(Case):
         node("TROUPE", "IMPORT", "END", 6)
         self.assertFalse(load(5, 2))
         self.assertEqual(node("FUNCTION", "DUMP"), before)
+
+
+class Backlog(Case):
+    def test_commands_that_together_scan_more_than_one_step_may_are_imported(self):
+        source, [node] = self.source(), self.cluster(1)
+        source("RPUSH", "queue", *["v" * 100_000] * 200)
+        follow(self, source, [node]).kill()
+        source.ask_all(0, [("RPUSH", "queue", "x"), ("LREM", "queue", 0, "x")] * 1000)
+        start_import(self, source, [node], "--finish").require_end(0)
+        self.require_equal(source, node)
+
+    def test_each_change_of_functions_has_a_step_of_its_own(self):
+        source, [node] = self.source(), self.cluster(1)
+        follow(self, source, [node]).kill()
+        loads = [("FUNCTION", "LOAD", "REPLACE", LIBRARY.format(1, version)) for version in range(4)]
+        source.ask_all(0, [*loads[:2], ("MULTI",), *loads[2:], ("EXEC",)])
+        relay, steps = Relay(self, node), set()
+        relay.drops = lambda sent: steps.update(re.findall(rb"IMPORT\s+\S+\s+FUNCTION((?:\s+\S+){4})\r", sent))
+        start_import(self, source, [relay], "--finish").require_end(0)
+        self.assertEqual(len(steps), 4)
+        self.require_equal(source, node)
+
+
+class LostReplies(Case):
+    def test_switching_is_not_safe_while_the_stream_stalls(self):
+        source, [node] = self.source(), self.cluster(1)
+        relay = Relay(self, source)
+        importer = follow(self, relay, [node])
+        importer.wait_for_line("switching is safe")
+        relay.drops = lambda sent: b"PSYNC" in sent
+        source("SET", "k", "v")
+        importer.wait_for_line("no longer safe")
+        self.assertIn("no longer safe: the source is ahead", importer.output())
+
+    def test_a_flush_without_a_reply_may_have_run(self):
+        source, [node] = self.source(), self.cluster(1)
+        node("SET", "ours", 1)
+        relay = Relay(self, node)
+        relay.drops = lambda sent: b"FLUSH" in sent
+        importer = self.troupe("import", "--from", source.address, "--at", relay.address, "--flush", "--timeout", "10s")
+        importer.require_end(4, "may be empty and read-only")
+        self.assertEqual(node("DBSIZE"), 0)
 
 
 class Refusals(Case):
@@ -273,6 +314,16 @@ class PromotedReplica(Case):
         importer.kill()
         start_import(self, replica, [node], "--finish").require_end(0)
         self.require_equal(replica, node)
+
+    def test_writes_that_the_promoted_replica_lacks_end_the_import(self):
+        master, [node] = self.source(), self.cluster(1)
+        replica = self.source("--replicaof", "127.0.0.1", master.port)
+        wait_for(lambda: replica.info("master_link_status") == "up", "the replica")
+        follow(self, master, [node])
+        replica("REPLICAOF", "NO", "ONE")
+        master("SET", "late", 1)
+        wait_for(lambda: node("EXISTS", "late"), "the write")
+        start_import(self, replica, [node]).require_end(1, "lacks writes that the cluster has", "must begin again")
 
 
 class Secured(Case):

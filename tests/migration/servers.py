@@ -1,11 +1,14 @@
 """Real processes for the tests of this folder."""
+import contextlib
 import fcntl
 import os
 import pathlib
 import random
+import select
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
 
@@ -143,6 +146,32 @@ class Server(Process):
 
 READS = {b"string": ("GET",), b"list": ("LRANGE", 0, -1), b"set": ("SMEMBERS",), b"hash": ("HGETALL",),
          b"zset": ("ZRANGE", 0, -1, "WITHSCORES"), b"stream": ("XRANGE", "-", "+"), b"none": ("EXISTS",)}
+
+
+class Relay:
+    """Passes connections on to a server. While `drops(all that a client has sent)` holds, its replies are lost."""
+
+    def __init__(self, case, server):
+        self.drops = lambda sent: False
+        listener = socket.create_server(("127.0.0.1", free_port()))
+        self.address = f"127.0.0.1:{listener.getsockname()[1]}"
+        case.addCleanup(listener.shutdown, socket.SHUT_RDWR)
+        threading.Thread(target=self.accept, args=(listener, server.port), daemon=True).start()
+
+    def accept(self, listener, port):
+        with listener, contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.serve, args=(listener.accept()[0], port), daemon=True).start()
+
+    def serve(self, client, port):
+        sent = b""
+        with contextlib.suppress(OSError), client, socket.create_connection(("127.0.0.1", port)) as server:
+            while data := (ready := select.select([client, server], [], [])[0][0]).recv(65536):
+                if ready is client:
+                    sent += data
+                    server.sendall(data)
+                elif not self.drops(sent):
+                    client.sendall(data)
 
 
 class Case(unittest.TestCase):

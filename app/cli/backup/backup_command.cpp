@@ -3,10 +3,11 @@
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/backup/joined_rdb.hpp"
 #include "app/cli/backup/patient_client.hpp"
+#include "app/cli/backup/rdb_checksum.hpp"
 #include "app/cli/backup/retention.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
-#include "app/commands/rdb/dump_bytes.hpp"
+#include "app/commands/rdb/rdb_writer.hpp"
 #include "app/protocol/slots.hpp"
 
 #include <chrono>
@@ -50,14 +51,14 @@ public:
       return refuse(exit_code::failed,
                     in_plain(settings_.file)
                         + ": the folder cannot be synced, so no older backup is deleted; check its disk");
+    if (is_importing_)
+      return refuse(exit_code::ok,
+                    "an import is under way, so this backup may lack keys of its source. It does not count as the last "
+                    "backup");
     // The backup is good without this record, which older releases do not keep. Full disks refuse it for long.
     patient_client hasty{settings_.at, settings_.access,
                          std::min<duration>(settings_.timeout, std::chrono::seconds{3})};
     const auto recorded = hasty.ask({"TROUPE", "BACKUP", "DONE"});
-    if (recorded.is_error("READONLY"))
-      return refuse(settings_.keep > 0 ? exit_code::failed : exit_code::ok,
-                    "an import is under way, so this backup may lack keys of its source. It does not count as the last "
-                    "backup, and no older one is deleted");
     if (!recorded.is_ok() && settings_.keep > 0)
       std::cerr << "troupe backup: the cluster has not recorded this backup for its metrics: "
                 << server_error(recorded.text) << '\n';
@@ -66,7 +67,11 @@ public:
 
 private:
   exit_code delete_surplus() try {
-    for (const auto& each : surplus_backups(path_, settings_.keep))
+    const auto older = review_backups(path_, settings_.keep);
+    for (const auto& each : older.damaged)
+      std::cerr << "troupe backup: " << in_plain(each.string(), 400)
+                << " is damaged, and does not count for --keep; check its disk\n";
+    for (const auto& each : older.surplus)
       if (std::filesystem::remove(each))
         std::cout << "deleted " << in_plain(each.string(), 400) << '\n';
     return exit_code::ok;
@@ -148,8 +153,7 @@ private:
     index_ = begun.elements[2].number;
     bytes_ = earlier_bytes_;
     shard_bytes_.clear();
-    std::uint64_t checksum = 0;
-    std::string held; // The last bytes say what the checksum of all others is.
+    rdb_checksum checksum;
     for (std::uint64_t number = 1;; ++number) {
       const auto piece = client_.ask({"TROUPE", "BACKUP", "READ", name, std::to_string(number)});
       if (piece.is_error("NOBACKUP"))
@@ -158,10 +162,11 @@ private:
         return refuse(piece);
       if (piece.text.empty())
         break;
-      held += piece.text;
-      const auto summed = held.size() - std::min(held.size(), checksum_bytes);
-      checksum = commands::dump::checksum(std::string_view{held}.substr(0, summed), checksum);
-      held.erase(0, summed);
+      if (number == 1)
+        is_importing_ = commands::is_taken_during_import(piece.text);
+      if (is_importing_ && settings_.keep > 0)
+        break;
+      checksum.add(piece.text);
       if (is_sharded_)
         shard_bytes_ += piece.text;
       else if (!file_.write(piece.text))
@@ -171,15 +176,17 @@ private:
                      "backup of " + std::to_string(keys_) + " keys: " + size_in_words(bytes_));
     }
     static_cast<void>(client_.ask({"TROUPE", "BACKUP", "END", name}));
-    if (held.size() != checksum_bytes || commands::dump::number_at(held, 0, checksum_bytes) != checksum)
+    if (is_importing_ && settings_.keep > 0)
+      return refuse(exit_code::failed,
+                    "an import is under way, so a backup may lack keys of its source. None was made, and no older one "
+                    "is deleted; run it again after the import");
+    if (!checksum.matches())
       return refuse(exit_code::failed,
                     "what came is not what the node has sent: its checksum is wrong. No backup was "
                     "made; run it again");
     is_whole_ = true;
     return exit_code::ok;
   }
-
-  static constexpr std::size_t checksum_bytes = 8;
 
   const backup_settings& settings_;
   std::string path_;
@@ -190,6 +197,7 @@ private:
   std::int64_t index_ = 0;
   std::uint64_t bytes_ = 0;
   bool is_whole_ = false;
+  bool is_importing_ = false; ///< As of the copied state.
   bool is_sharded_ = false;
   int shard_ = -1; ///< The one that is being copied. Group 0 comes first, as -1.
   std::string shard_bytes_;

@@ -2,7 +2,9 @@
 #include "app/cli/backup/backup_command.hpp"
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/backup/store_loader.hpp"
+#include "app/commands/rdb/rdb_writer.hpp"
 
+#include <filesystem>
 #include <iostream>
 
 namespace troupe {
@@ -15,13 +17,16 @@ exit_code verify_backup(const std::string& path) {
     return code;
   };
   const backup::mapped_file file{path};
-  if (!file.trouble().empty())
-    return refuse(exit_code::usage, file.trouble());
+  if (std::error_code failure; !file.trouble().empty())
+    return refuse(std::filesystem::file_size(path, failure) == 0 ? exit_code::failed : exit_code::usage,
+                  file.trouble());
   try {
     loaded.load(file.bytes(), false);
   } catch (const backup::unreadable& wrong) {
     return refuse(exit_code::failed, wrong.what());
   }
+  if (commands::is_taken_during_import(file.bytes()))
+    std::cerr << "troupe backup: this backup was taken during an import, so it may lack keys of the source\n";
   for (const auto& each : loaded.left_out)
     std::cerr << "troupe backup: " << each << '\n';
   std::cout << in_plain(path, 400) << " restores; keys: " << loaded.keys << ", expired by now: " << loaded.expired

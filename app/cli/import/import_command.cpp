@@ -122,6 +122,9 @@ private:
     if (state.position->history != source.history && state.position->history != source.former_history)
       throw must_begin_again{to_string(settings_.from)
                              + " is another source than the cluster has followed, or it has restarted; check --from"};
+    if (state.position->history != source.history && state.position->offset >= source.former_end)
+      throw must_begin_again{to_string(settings_.from)
+                             + " was promoted or restarted, and lacks writes that the cluster has imported"};
     return *state.position;
   }
 
@@ -133,7 +136,7 @@ private:
     link_->resume(before);
     note_begun(how_to_resume);
     target_->resume();
-    auto position = resumable_position(source);
+    auto position = resumable_position(link_->require_status());
     if (position.offset < before.offset)
       throw must_begin_again{"another run has begun anew meanwhile"};
     applied_bytes_ = static_cast<std::size_t>(position.offset - before.offset);
@@ -160,6 +163,10 @@ private:
     if (!file.trouble().empty())
       throw backup::unreadable{file.trouble()};
     check_file(file.bytes());
+    if (settings_.flushes)
+      remedy_ = "The cluster may be empty and read-only. Run troupe import again, with --flush";
+    else
+      remedy_ = "The cluster may be read-only. Run troupe import again, or with --abort";
     target_->begin();
     note_begun(how_to_begin_again);
 
@@ -270,10 +277,11 @@ private:
       print("switching is safe while the source's clients stay stopped: no write for 2 s, and both offsets are "
             + std::to_string(offset) + (settings_.finishes ? "" : ". To switch, run troupe import with --finish"));
     // A PING of the source makes the offsets differ for a moment, and changes nothing.
-    const bool stays_safe = is_safe || (is_reported_safe_ && source && is_quiet);
+    const bool keeps_up = source && offset >= std::exchange(source_offset_, source->offset);
+    const bool stays_safe = is_safe || (is_reported_safe_ && keeps_up && is_quiet);
     if (is_reported_safe_ && !stays_safe)
       print(std::string{"switching is no longer safe: the source "}
-            + (source                ? "takes writes"
+            + (source                ? (is_quiet ? "is ahead, and its stream does not arrive" : "takes writes")
                    : has_lost_master ? "has lost its master"
                                      : "does not reply"));
     is_reported_safe_ = stays_safe;
@@ -297,6 +305,7 @@ private:
   std::string_view remedy_ = "Nothing was written"; ///< What a failure at this point leaves to do.
   bool has_begun_ = false;
   bool is_reported_safe_ = false;
+  std::int64_t source_offset_ = 0; ///< At the last comparison.
   std::uint64_t writes_ = 0;
   std::size_t applied_bytes_ = 0; ///< Of the stream's front: an earlier run applied them while this one took over.
 };

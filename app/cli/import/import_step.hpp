@@ -40,6 +40,7 @@ struct import_step {
   std::vector<std::vector<std::string>> functions = {};
   std::size_t bytes = 0;
   std::uint64_t writes = 0;
+  std::uint64_t scans = 0; ///< Commands that may walk whole values. They share the step's limit on work.
 
   void add(unsigned database, std::vector<std::string> command) {
     words.push_back(std::to_string(database));
@@ -57,11 +58,14 @@ struct import_step {
     functions.insert(functions.end(), other.functions.begin(), other.functions.end());
     bytes += other.bytes;
     writes += other.writes;
+    scans += other.scans;
   }
 
   /// Returns whether this step and `other` together are small enough for one entry.
+  /// Two FUNCTION commands are too many: a late copy of the first could undo the second.
   [[nodiscard]] bool has_room_for(const import_step& other) const {
-    return bytes + other.bytes <= std::size_t{256} << 10 && words.size() + other.words.size() <= 8000;
+    return bytes + other.bytes <= std::size_t{256} << 10 && words.size() + other.words.size() <= 8000
+        && scans + other.scans <= 16 && functions.size() + other.functions.size() <= 1;
   }
 };
 

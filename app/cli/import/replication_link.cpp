@@ -30,6 +30,7 @@ std::optional<source_status> status_in_info(const std::string& info) {
   if (!offset)
     return std::nullopt;
   return source_status{field_of_info(info, "master_replid"), field_of_info(info, "master_replid2"), *offset,
+                       strict_integer(field_of_info(info, "second_repl_offset")).value_or(0),
                        field_of_info(info, "master_link_status") == "down"};
 }
 

@@ -15,6 +15,7 @@ struct source_status {
   std::string history;
   std::string former_history; ///< Its replication id before its last restart or promotion.
   std::int64_t offset = 0;
+  std::int64_t former_end = 0;  ///< The first offset that it does not share with `former_history`.
   bool has_lost_master = false; ///< It is a replica whose link is down, so it may lack writes.
 };
 

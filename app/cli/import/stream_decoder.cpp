@@ -21,6 +21,12 @@ bool is_without_data(std::string_view name) {
   return name == "ping" || name == "replconf" || name == "publish" || name == "spublish" || name == "script";
 }
 
+/// These count the values that they walk as work: see `call::spend`.
+bool is_scan(std::string_view name) {
+  return name == "lrem" || name == "linsert" || name == "copy" || name == "sort" || name == "bitop"
+      || name.starts_with("georadius") || (name.ends_with("store") && name != "restore");
+}
+
 /// A master makes an approximate trim exact, and leaves its LIMIT standing. Only replicas accept that.
 void drop_trim_limit(source_command& command) {
   for (std::size_t i = 2; i + 1 < command.size();) {
@@ -84,7 +90,8 @@ std::optional<import_step> stream_decoder::take() {
   const auto before = taken_.offset;
   import_step step;
   do {
-    if (is_in_transaction_ && open_.bytes < std::size_t{8} << 20 && open_.words.size() < 500'000)
+    if (is_in_transaction_ && open_.bytes < std::size_t{8} << 20 && open_.words.size() < 500'000
+        && open_.functions.empty())
       continue;
     if (step.writes > 0 && !step.has_room_for(open_))
       break;
@@ -127,6 +134,7 @@ void stream_decoder::add(source_command command) {
     open_.add_function(std::move(command));
   } else if (!is_without_data(name)) {
     adapt_to_troupe(name, command);
+    open_.scans += is_scan(name) ? 1 : 0;
     const std::vector<std::string_view> views{command.begin(), command.end()};
     const auto* row = commands::store_commands().find(views);
     const auto what = "the source has executed " + in_plain(upper_case(name), 32)

@@ -7,7 +7,7 @@
 
 namespace troupe::importing {
 
-/// A step ends between the source's transactions. Only a transaction of over 8 MiB or 500,000 words is split.
+/// A step ends between the source's transactions. One is split only behind 8 MiB, 500,000 words or a FUNCTION command.
 class stream_decoder {
 public:
   /// The first byte that is fed follows `offset`. The cluster takes arguments of up to `most_argument_bytes`.

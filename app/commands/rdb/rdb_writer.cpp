@@ -56,13 +56,25 @@ void append_remark(std::string& out, std::string_view name, std::string_view tex
   append_string(out, text);
 }
 
+std::string first_bytes(bool is_importing) {
+  auto bytes = std::string{rdb_magic} + "0010";
+  if (is_importing)
+    append_remark(bytes, "troupe-importing", "1");
+  return bytes;
+}
+
 } // namespace
+
+bool is_taken_during_import(std::string_view file) {
+  return file.starts_with(first_bytes(true));
+}
 
 rdb_writer::rdb_writer(kv::databases& all, const users::user_table& users) : index_{all.clock().index} {
   for (unsigned number = 0; number < kv::databases::count; ++number) {
     views_.push_back(all.at(number).view());
     keys_ += views_.back().count;
   }
+  out() = first_bytes(all.shared().notes.is_importing());
   write_head(all.clock());
   if (users.version() > 0)
     append_remark(out(), users_remark, users.encoded());
@@ -79,8 +91,6 @@ rdb_writer rdb_writer::of_shard(kv::databases& all) {
 }
 
 void rdb_writer::write_head(const kv::machine_clock& clock) {
-  out() = rdb_magic;
-  out() += "0010";
   append_remark(out(), "redis-ver", "7.0.15");
   append_remark(out(), "redis-bits", "64");
   append_remark(out(), "ctime", std::to_string(clock.now / 1000));

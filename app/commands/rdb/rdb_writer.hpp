@@ -15,6 +15,9 @@
 
 namespace troupe::commands {
 
+/// Returns whether an import was under way when the view was taken. The file's first piece suffices.
+[[nodiscard]] bool is_taken_during_import(std::string_view file);
+
 /// All databases as they were at one moment, written as an RDB file of version 10, a piece at a time. Redis 7.0 and all
 /// later ones load it.
 ///
