@@ -30,8 +30,10 @@ std::string leader::why_not_now(const change_request& request) const {
     if (one.is_invited())
       return node_name(id) + " is invited, and has not joined yet";
     if (id != peer_.self && (!is_caught_up(id) || followers_.at(id).match < request.index))
-      return node_name(id) + " is not connected, has no room, or has not caught up: it has "
-          + text(followers_.at(id).match) + " of " + text(peer_.commit) + " entries";
+      return node_name(id) + " is not connected, has no room, or has not caught up"
+          + (followers_.at(id).match < peer_.commit
+                 ? ": it has " + text(followers_.at(id).match) + " of " + text(peer_.commit) + " entries"
+                 : "");
     if (!one.votes && !one.stays_learner)
       return node_name(id) + " is about to become a voter";
   }

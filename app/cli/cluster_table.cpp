@@ -38,15 +38,16 @@ std::string clock_cell(std::int64_t ms) {
   return (ms > 0 ? "+" : "") + (std::abs(ms) < 10'000 ? std::to_string(ms) + " ms" : std::to_string(ms / 1000) + " s");
 }
 
-cluster_row row_of_member(const nlohmann::json& member, peer_id asked) {
+cluster_row row_of_member(const nlohmann::json& member, const node_status& asked) {
   const auto text = [&](const char* key) { return cluster_cell<std::string>(member, key, without_controls); };
   const auto id = member.at("id").get<std::uint64_t>();
   const bool is_full = member.at("disk_full") == true;
+  const bool is_founding = !asked.waits_for.empty(); // Then even running nodes have no links.
   return {std::to_string(id),
-          member.at("reachable").get<bool>() ? text("role") : "unreachable",
+          member.at("reachable").get<bool>() || is_founding ? text("role") : "unreachable",
           text("release"),
           cluster_cell<std::uint64_t>(member, "lag", [](std::uint64_t lag) { return std::to_string(lag); }),
-          id == asked.value() ? "this node" : cluster_cell<std::uint64_t>(member, "last_contact_ms", contact_cell),
+          id == asked.id.value() ? "this node" : cluster_cell<std::uint64_t>(member, "last_contact_ms", contact_cell),
           is_full ? "full" : cluster_cell<std::uint64_t>(member, "disk_free_bytes", size_in_words),
           cluster_cell<std::uint64_t>(member, "sync_us", sync_cell),
           cluster_cell<std::int64_t>(member, "clock_offset_ms", clock_cell),
@@ -91,7 +92,7 @@ std::string cluster_table_text(const node_status& status) try {
     return {};
   std::vector<cluster_row> rows{{"node", "role", "release", "lag", "contact", "disk_free", "sync", "clock", "address"}};
   for (const auto& each : json.at("cluster"))
-    rows.push_back(row_of_member(each, status.id));
+    rows.push_back(row_of_member(each, status));
   return '\n' + aligned_rows(rows) + shard_table_text(status) + problems_text(status);
 } catch (const nlohmann::json::exception&) {
   return "\nthis program cannot read the node's list of members: see --output json\n";

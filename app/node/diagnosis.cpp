@@ -64,6 +64,7 @@ diagnosis::diagnosis(const peer_state& peer, const health_records& records) : se
     check_contact(each);
     check_disk(each);
     check_log(each);
+    check_clients(each);
   }
   check_clocks();
 }
@@ -111,8 +112,10 @@ void diagnosis::list_members(const peer_state& peer, const health_records& recor
       one.is_disk_full = (one.report && one.report->has_full_disk(id)) || (is_led && leader->has_full_disk(id));
     if (one.report && &*one.report == leader)
       one.lag = 0;
-    else if (is_led || (led != nullptr && led->match > log_index{}))
-      one.lag = led->match < leader->last ? leader->last - led->match : 0;
+    else if (led != nullptr && led->match > log_index{})
+      one.lag = leader->last - std::min(led->match, leader->last);
+    else if (is_led) // The leader has not found its match yet.
+      one.lag = leader->last - std::min(one.report ? one.report->commit : log_index{}, leader->last);
   }
 }
 
@@ -184,12 +187,15 @@ void diagnosis::check_leader() {
   const auto quorum = voters / 2 + 1;
   const auto linked = voters - missing.size();
   const auto needed = "a leader needs " + std::to_string(quorum) + " of " + std::to_string(voters) + " voters";
+  const auto running =
+      linked + static_cast<std::size_t>(std::ranges::count_if(missing, [this](peer_id id) { return is_running(id); }));
   if (linked < quorum && !missing.empty())
     problems_.push_back(
         {"no_quorum", nobody,
          "no quorum: " + needed + ", and " + node_name(self_) + " is cut off from " + node_names(missing),
-         "bring back " + std::to_string(quorum - linked)
-             + " of them; if their disks are lost for good, see troupe recover --help"});
+         running >= quorum ? "enough voters are running: repair the links, and ask troupe status at another node"
+                           : "bring back " + std::to_string(quorum - linked)
+                 + " of them; if their disks are lost for good, see troupe recover --help"});
   else if (linked - unable.size() < quorum && !unable.empty())
     problems_.push_back({"no_quorum", nobody, "no quorum: " + needed + ", and " + node_names(unable) + " cannot vote",
                          "repair what is listed for " + node_names(unable) + ", or bring back another voter"});
@@ -268,7 +274,8 @@ void diagnosis::check_links(const member_health& observer) {
       add_partition({"one_way", to.id,
                      "one-way partition: " + node_name(from.id) + " cannot reach " + node_name(to.id) + why + ", but "
                          + node_name(to.id) + " reaches " + node_name(from.id),
-                     "check firewalls, routes and names from " + node_name(from.id) + " to " + to.address},
+                     "check firewalls, routes and names from " + node_name(from.id) + " to " + to.address
+                         + ", and the --listen of " + node_name(to.id)},
                     from.id, to.id);
     else if (is_running(to.id))
       add_partition({"partition", to.id,
@@ -303,7 +310,7 @@ void diagnosis::check_contact(const member_health& one) {
          node_name(id) + " is unreachable: no contact "
              + (one.silent_for ? "for " + rounded_time(*one.silent_for) : "since " + node_name(self_) + " started")
              + trouble_text(link),
-         "start it, or check its machine and the network to " + one.member.address
+         "start it; if it runs, check its log, its machine and the network to " + one.member.address
              + "; if its disk is lost, see troupe member --help"});
 }
 
@@ -335,6 +342,13 @@ void diagnosis::check_log(const member_health& one) {
                          node_name(id) + " lags: it has been behind for " + rounded_time(led->behind_for)
                              + ", and lacks " + std::to_string(one.lag.value_or(0)) + " entries",
                          "wait while that number falls; otherwise check its processor, disk and network"});
+}
+
+void diagnosis::check_clients(const member_health& one) {
+  if (one.report && one.report->is_at_client_limit)
+    problems_.push_back({"clients_full", one.member.id,
+                         node_name(one.member.id) + " refuses new clients: it has as many as it takes",
+                         "look for leaked connections, or raise its --max-clients and its limit of open files"});
 }
 
 } // namespace troupe::resp

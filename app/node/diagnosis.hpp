@@ -56,6 +56,7 @@ private:
   void check_contact(const member_health& one);
   void check_disk(const member_health& one);
   void check_log(const member_health& one);
+  void check_clients(const member_health& one);
   void check_clocks();
 
   [[nodiscard]] const member_health* find(peer_id id) const;

@@ -32,6 +32,7 @@ public:
   /// Ignores a malformed report.
   void note(const health_frame& frame, instant now);
   void note_disk_room(std::optional<std::uint64_t> free_bytes) { own_.disk_free_bytes = free_bytes; }
+  void note_client_limit(bool is_reached) { own_.is_at_client_limit = is_reached; }
 
   /// Composes the next report. `wall_time` is in microseconds since 1970.
   [[nodiscard]] output step(const peer_state& peer, std::int64_t wall_time, instant now);

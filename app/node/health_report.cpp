@@ -27,7 +27,8 @@ void visit_members(Visitor& visit, Part& of) {
   if constexpr (std::is_same_v<plain, health_report>)
     all(of.release, of.role, of.term, of.leader, of.log_start, of.last, of.durable, of.commit, of.applied, of.can_vote,
         of.disk_free_bytes, of.full_disks, of.lacks_room, of.recent_sync, of.is_disk_slow, of.sync_pending_for,
-        of.commit_count, of.commit_sum, of.stamp, of.wall_time, of.time_ahead, of.clock_errors, of.links, of.followers);
+        of.commit_count, of.commit_sum, of.stamp, of.wall_time, of.time_ahead, of.clock_errors, of.links, of.followers,
+        of.is_at_client_limit);
   else if constexpr (std::is_same_v<plain, link_report>)
     all(of.peer, of.is_outbound_up, of.is_inbound_up, of.unchanged_for, of.messages, of.bytes, of.trouble, of.echo);
   else if constexpr (std::is_same_v<plain, follower_report>)

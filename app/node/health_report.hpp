@@ -65,6 +65,7 @@ struct health_report {
   std::vector<std::pair<peer_id, std::int64_t>> clock_errors;
   std::vector<link_report> links;
   std::vector<follower_report> followers;
+  bool is_at_client_limit = false;
 
   /// Replaces all that the peer knows. The rest stays.
   void update(const peer_state& peer);

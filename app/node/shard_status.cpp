@@ -57,7 +57,8 @@ nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id,
 }
 
 // The diagnosis of all members names full disks and broken links.
-void add_replica_problems(std::vector<cluster_problem>& problems, const sharding::shard_view& view, group_id id) {
+void add_replica_problems(std::vector<cluster_problem>& problems, const sharding::shard_view& view,
+                          const peer_state& root, group_id id) {
   const auto name = "group " + troupe::text(id);
   for (const auto& each : view.map->groups.at(id).members) {
     const auto health = view.health.at({id, each.id});
@@ -68,6 +69,10 @@ void add_replica_problems(std::vector<cluster_problem>& problems, const sharding
     else if (health == sharding::replica_health::lagging)
       problems.push_back({"lagging", each.id, "node " + troupe::text(each.id) + " lags in " + name,
                           "if that lasts, check its disk, processor and network"});
+    else if (health == sharding::replica_health::not_open && !has_left(*view.map, root, each))
+      problems.push_back({"lagging", each.id,
+                          "node " + troupe::text(each.id) + " has not opened its replica of " + name,
+                          "if that lasts, check its log, and the room on its disk"});
   }
   if (view.ahead.contains(id))
     problems.push_back({"time_ahead", nobody,
@@ -124,7 +129,7 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
       problems.push_back({"group_degraded", nobody,
                           std::string{name}.append(" lacks a replaced disk, until ").append(shards) + " have moved",
                           "start the new node, and stop none of the nodes " + members + " meanwhile"});
-    add_replica_problems(problems, view, id);
+    add_replica_problems(problems, view, root, id);
   }
   for (const auto id : view.full)
     problems.push_back(

@@ -91,8 +91,9 @@ private:
     send(caf::actor_cast<governed_peer>(peer_), watch_leader{caf::actor_cast<leader_listener>(this)});
     if (const auto links = std::exchange(options_.links, nullptr)) {
       send(links, announce{own_announcement(), caf::actor_cast<announcements_listener>(this)});
-      spawn_health_actor(system(), described_peer(), links, std::string{server_.node().settings.value_of("dir")},
-                         caf::actor_cast<health_subscriber>(this));
+      health_actor_ =
+          spawn_health_actor(system(), described_peer(), links, std::string{server_.node().settings.value_of("dir")},
+                             caf::actor_cast<health_subscriber>(this));
     }
     if (options_.shards)
       send(options_.shards, sharding::serve_client{caf::actor_cast<sharding::shard_client>(this)});
@@ -132,6 +133,7 @@ private:
       ::unlink(options_.unix_socket.c_str());
     peer_ = nullptr;
     options_.shards = nullptr;
+    health_actor_ = nullptr;
   }
 
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> shown_settings() const {
@@ -487,6 +489,8 @@ private:
 
   void note_health(const health_updated& update) {
     health_ = update.records;
+    if (const bool is_reached = server_.size() >= most_clients(); is_reached != std::exchange(is_at_limit_, is_reached))
+      send(health_actor_, client_limit{is_reached});
     server_.node().why_writes_are_busy = update.why_writes_are_busy;
     server_.node().why_reads_are_busy = update.why_reads_are_busy;
   }
@@ -552,6 +556,8 @@ private:
   endpoint cluster_address_ = options_.cluster_listen; ///< As announced.
   server server_;
   std::shared_ptr<const health_records> health_; ///< Null until the first report.
+  client_limit_listener health_actor_;
+  bool is_at_limit_ = false; ///< As last sent to it.
   instant started_;
   std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
   instant parts_until_;

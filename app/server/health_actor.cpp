@@ -43,7 +43,7 @@ disk_gauge::behavior_type measure_disk(const std::string& directory) {
   }};
 }
 
-using health_handle = health_listener::extend<caf::reacts_to<health_due>>;
+using health_handle = health_listener::extend<caf::reacts_to<health_due>, caf::reacts_to<client_limit>>;
 
 /// One round: it polls the links, then asks the peer, and then reports. At most one round is under way.
 class health_actor : public on_loop<health_handle::base> {
@@ -70,6 +70,7 @@ private:
           monitor_.note(m, clock().now());
           publish();
         },
+        [this](client_limit m) { monitor_.note_client_limit(m.is_reached); },
         [this](health_changed) { begin_round(); },
         [this](health_due m) {
           if (m.epoch == epoch_)
@@ -139,9 +140,10 @@ private:
 
 } // namespace
 
-void spawn_health_actor(caf::actor_system& system, const peer_actor& peer, const acceptor_actor& links,
-                        const std::string& directory, const health_subscriber& subscriber) {
-  spawn_on_loop<health_actor>(system, peer, links, system.spawn<caf::detached>(measure_disk, directory), subscriber);
+client_limit_listener spawn_health_actor(caf::actor_system& system, const peer_actor& peer, const acceptor_actor& links,
+                                         const std::string& directory, const health_subscriber& subscriber) {
+  return spawn_on_loop<health_actor>(system, peer, links, system.spawn<caf::detached>(measure_disk, directory),
+                                     subscriber);
 }
 
 } // namespace troupe::resp

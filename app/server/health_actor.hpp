@@ -20,12 +20,19 @@ struct health_updated {
   std::string why_reads_are_busy;
 };
 
+/// Whether the node has as many clients as it takes.
+struct client_limit {
+  bool is_reached = false;
+};
+
+using client_limit_listener = caf::typed_actor<caf::reacts_to<client_limit>>;
 using health_subscriber = caf::typed_actor<caf::reacts_to<health_updated>>;
 
 /// Starts the actor on the event loop. It ends when `subscriber` does. It measures the room in `directory`.
-void spawn_health_actor(caf::actor_system& system, const peer_actor& peer, const acceptor_actor& links,
-                        const std::string& directory, const health_subscriber& subscriber);
+client_limit_listener spawn_health_actor(caf::actor_system& system, const peer_actor& peer, const acceptor_actor& links,
+                                         const std::string& directory, const health_subscriber& subscriber);
 
 } // namespace troupe::resp
 
+TROUPE_LOCAL_MESSAGE(resp::client_limit)
 TROUPE_LOCAL_MESSAGE(resp::health_updated)

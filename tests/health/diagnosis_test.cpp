@@ -2,6 +2,7 @@
 #include "actors/peer/latency_meter.hpp"
 #include "app/node/diagnosis.hpp"
 #include "app/node/health_monitor.hpp"
+#include "app/node/shard_status.hpp"
 
 #include <doctest/doctest.h>
 
@@ -177,6 +178,48 @@ TEST_CASE("The diagnosis names why there is no leader") {
   }
   three.run(5s);
   CHECK(three.problems(1).substr(0, expected.size()) == expected);
+}
+
+TEST_CASE("A node that nobody can dial does not advise a recovery") {
+  virtual_cluster three;
+  three.at(3).leader = nobody;
+  three.cuts = {{1, 3}, {2, 3}};
+  three.run(6s);
+  const auto first = three.seen_by(3).problems().at(0);
+  CHECK(first.text.starts_with("no quorum"));
+  CHECK(first.remedy.starts_with("enough voters are running"));
+}
+
+TEST_CASE("A follower whose match the leader has not found yet does not lack the whole log") {
+  virtual_cluster three;
+  three.at(1).followers[1].match = {};
+  three.at(3).commit = log_index{98};
+  three.run(2s);
+  CHECK(three.seen_by(3).members()[2].lag == 2U);
+}
+
+TEST_CASE("Each trouble of a data group's replica is a problem") {
+  using enum sharding::replica_health;
+  const group_id group{1};
+  const auto map = std::make_shared<shard_map>();
+  map->owners = {group};
+  map->configuration.joined = {group};
+  sharding::shard_view view;
+  view.map = map;
+  view.leaders[group] = {peer_id{1}, term_number{1}};
+  view.ahead = {group};
+  for (const auto& [id, health] : {std::pair{peer_id{1}, damaged}, {peer_id{2}, lagging}, {peer_id{3}, not_open}}) {
+    map->groups[group].members.push_back({id, {}});
+    view.connected.insert(id);
+    view.health[{group, id}] = health;
+  }
+  lines texts;
+  for (const auto& each : resp::shard_problems(view, virtual_cluster{}.at(1)))
+    texts.push_back(each.text);
+  CHECK(texts
+        == lines{"node 1 cannot vote in group 1: its log was damaged", "node 2 lags in group 1",
+                 "node 3 has not opened its replica of group 1",
+                 "the time of group 1 is ahead of the clocks, so keys expire too early"});
 }
 
 TEST_CASE("All nodes name a one-way partition alike, but not a link that is just reconnecting") {

@@ -106,7 +106,7 @@ TEST_CASE("Status names a stopped follower, and so does --wait") {
     const auto shown = three.shows(at, "\nproblem   " + words);
     CHECK(shown.end.code == 0);
     CHECK(has(shown.out,
-              "\nremedy    start it, or check its machine and the network to "
+              "\nremedy    start it; if it runs, check its log, its machine and the network to "
                   + to_string(three.cluster.at(three.follower).peer)));
   }
   const auto waited =
@@ -118,6 +118,17 @@ TEST_CASE("Status names a stopped follower, and so does --wait") {
     three.cluster.kill_hard(three.follower);
   three.start(three.follower);
   three.stops_showing(three.third, "unreachable");
+}
+
+TEST_CASE("Status names another node that refuses new clients") {
+  watched_cluster three{troupe_program, {"--max-clients", "8"}};
+  const auto words = "node " + id_of(three.follower) + " refuses new clients";
+  std::vector<resp_client> clients;
+  three.shows(three.leader, words, [&] {
+    clients.push_back(resp_client::connect(three.cluster.at(three.follower).client, std::chrono::seconds{5}));
+  });
+  clients.clear();
+  three.stops_showing(three.leader, words);
 }
 
 TEST_CASE("Status names a lost quorum") {
