@@ -2,6 +2,7 @@
 
 #include "app/protocol/reply_parts.hpp"
 #include "app/store/execute.hpp"
+#include "app/store/prefetch.hpp"
 
 namespace troupe::kv {
 
