@@ -347,7 +347,7 @@ void diagnosis::check_log(const member_health& one) {
 void diagnosis::check_clients(const member_health& one) {
   if (one.report && one.report->is_at_client_limit)
     problems_.push_back({"clients_full", one.member.id,
-                         node_name(one.member.id) + " refuses new clients: it has as many as it takes",
+                         node_name(one.member.id) + " refuses new clients: it has reached its limit of connections",
                          "look for leaked connections, or raise its --max-clients and its limit of open files"});
 }
 

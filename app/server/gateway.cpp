@@ -557,7 +557,7 @@ private:
   server server_;
   std::shared_ptr<const health_records> health_; ///< Null until the first report.
   client_limit_listener health_actor_;
-  bool is_at_limit_ = false; ///< As last sent to it.
+  bool is_at_limit_ = false; ///< The last `client_limit` that was sent.
   instant started_;
   std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
   instant parts_until_;

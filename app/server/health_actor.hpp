@@ -20,7 +20,7 @@ struct health_updated {
   std::string why_reads_are_busy;
 };
 
-/// Whether the node has as many clients as it takes.
+/// Whether the node has reached its limit of client connections.
 struct client_limit {
   bool is_reached = false;
 };

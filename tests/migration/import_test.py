@@ -179,7 +179,7 @@ class Steps(Case):
 
 
 class Backlog(Case):
-    def test_commands_that_together_scan_more_than_one_step_may_are_imported(self):
+    def test_a_backlog_that_scans_over_4_gib_is_imported(self):
         source, [node] = self.source(), self.cluster(1)
         source("RPUSH", "queue", *["v" * 100_000] * 200)
         follow(self, source, [node]).kill()

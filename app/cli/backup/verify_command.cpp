@@ -17,6 +17,7 @@ exit_code verify_backup(const std::string& path) {
     return code;
   };
   const backup::mapped_file file{path};
+  // An empty file is a damaged backup, and not a wrong argument.
   if (std::error_code failure; !file.trouble().empty())
     return refuse(std::filesystem::file_size(path, failure) == 0 ? exit_code::failed : exit_code::usage,
                   file.trouble());

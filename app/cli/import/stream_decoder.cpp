@@ -21,7 +21,7 @@ bool is_without_data(std::string_view name) {
   return name == "ping" || name == "replconf" || name == "publish" || name == "spublish" || name == "script";
 }
 
-/// These count the values that they walk as work: see `call::spend`.
+/// Returns whether the command may walk whole values, which counts as work in `call::spend`.
 bool is_scan(std::string_view name) {
   return name == "lrem" || name == "linsert" || name == "copy" || name == "sort" || name == "bitop"
       || name.starts_with("georadius") || (name.ends_with("store") && name != "restore");

@@ -7,7 +7,8 @@
 
 namespace troupe::importing {
 
-/// A step ends between the source's transactions. One is split only behind 8 MiB, 500,000 words or a FUNCTION command.
+/// A step ends between the source's transactions.
+/// A transaction is split only after 8 MiB, 500,000 words or a FUNCTION command.
 class stream_decoder {
 public:
   /// The first byte that is fed follows `offset`. The cluster takes arguments of up to `most_argument_bytes`.
