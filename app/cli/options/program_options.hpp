@@ -139,6 +139,7 @@ struct sim_settings {
   std::uint64_t seeds = 100;
   std::uint64_t milliseconds = 60'000; ///< Virtual, of the first phase.
   std::uint64_t peers = 0;             ///< 0: by the seed.
+  bool sharded = false;                ///< The nodes run as with `troupe node --sharded`.
   std::string faults = "all";
   double rate = 1.5; ///< Faults per second.
   bool plain_knobs = false;

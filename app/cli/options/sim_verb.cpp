@@ -27,6 +27,7 @@ what to play
   --seeds N         so many seeds, counted up (default 100)
   --hours H         virtual time of the first phase, per seed, such as 0.5 or 10s or 5m (default 60s)
   --peers N         nodes, 1 to 9 (default: 3 or 5, by the seed)
+  --sharded         the nodes spread the keys over shards, as with `troupe node --sharded`
   --faults KINDS    what may go wrong, separated by commas (default all): all, none, network, processes, disks, or
                     crash, kill, pause, cut, isolate, split, reset, network, way, stall, slow-disk, fail-sync, lie,
                     fill, rot, wipe, back-up, put-back, slow-apply, clock; members: remove, replace, transfer, restore;
@@ -111,6 +112,7 @@ std::variant<program_options, early_end> parse_sim(const std::vector<std::string
   auto* seeds = app.add_option("--seeds", settings.seeds)->check(counts_up);
   app.add_option("--hours", hours);
   app.add_option("--peers", settings.peers)->check(counts_up);
+  app.add_flag("--sharded", settings.sharded);
   app.add_option("--faults", settings.faults);
   app.add_option("--rate", settings.rate);
   app.add_option("--knobs", knobs);
