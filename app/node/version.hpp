@@ -6,6 +6,6 @@
 
 namespace troupe {
 
-inline constexpr std::string_view release_version = "0.3.0";
+inline constexpr std::string_view release_version = "0.4.0";
 
 } // namespace troupe
