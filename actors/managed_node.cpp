@@ -135,7 +135,7 @@ node_options options_of(const node_config& config, const sharding::setup* shards
     options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
   options.max_feature_level = config.max_feature_level;
-  options.wants_max_feature_level = true;
+  options.wanted_feature_level = config.max_feature_level;
   if (shards != nullptr) {
     options.shards = *shards;
     options.shards->gather = config.gather;

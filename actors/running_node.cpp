@@ -180,10 +180,12 @@ void take_ticket(data_directory& directory, const join_ticket& ticket) {
 level_options levels_at_start(const data_directory& directory, const node_options& options) {
   const bool may_have_first_release =
       directory.cluster_id() == 0 && directory.changed_members().version == 0 && options.peers.size() != 1;
-  const bool wants_max = options.wants_max_feature_level || !directory.is_founded();
+  // A founding that an earlier start began may have been that of an older release.
+  const feature_level least = options.wants_max_feature_level || !directory.is_founded() ? highest_unasked_level : 1;
   return {{options.max_feature_level, directory.promised_level()},
           may_have_first_release ? 0u : 1u,
-          wants_max ? options.max_feature_level : 1};
+          std::clamp(least, options.wanted_feature_level, options.max_feature_level),
+          directory.standing().step == founding_step::fresh};
 }
 
 void log_damage(peer_id self, const recovery_report& report) {

@@ -11,6 +11,9 @@
 
 namespace troupe {
 
+/// A client's command may raise a cluster up to this level. Only its operator raises it further.
+inline constexpr feature_level highest_unasked_level = 2;
+
 /// The levels that a node reports on its links.
 struct node_levels {
   feature_level supported = 1;
@@ -24,6 +27,9 @@ struct level_options {
   node_levels own = {};
   feature_level detected = 1; ///< 0 if a member may still run the first release.
   feature_level wanted = 1;   ///< The peer pursues this level without a request.
+  /// The peer founds its cluster, and pursues `own.supported`. A member that supports less makes the cluster one that
+  /// is being upgraded: the wish then falls to `highest_unasked_level`.
+  bool is_founder = false;
 };
 
 /// From the links to the peer: the levels of another node, whose hello was accepted.

@@ -79,6 +79,7 @@ struct state_built {
   feature_level level = 1; ///< Of the snapshot, if its head was read.
   session_table sessions = {};
   std::string agenda = {}; ///< Encoded. Empty if the snapshot has none.
+  bool is_part = false;    ///< It is no snapshot, but a part that the state machine has ordered itself.
 };
 
 /// The view. `index` is the last entry in it. None, if a snapshot took the state's place before its turn came.

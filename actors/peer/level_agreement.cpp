@@ -30,7 +30,8 @@ level_outcome prevented_by(peer_id id, const std::string& cause) {
 } // namespace
 
 level_agreement::level_agreement(peer_id self, const level_options& options)
-    : self_{self}, state_{options.detected, options.own}, wanted_{options.wanted}, promising_{options.own.promised} {}
+    : self_{self}, state_{options.detected, options.own}, wanted_{options.wanted},
+      founding_{options.is_founder ? options.own.supported : 1}, promising_{options.own.promised} {}
 
 // Reports come over two links, so an older one may arrive last.
 void level_agreement::handle(const level_report& report, const context&) {
@@ -40,6 +41,8 @@ void level_agreement::handle(const level_report& report, const context&) {
   known.levels.promised = promised;
   if (promised <= state_.own.supported)
     to_copy_ = std::max(to_copy_, promised);
+  if (report.levels.supported < founding_)
+    founding_ = std::min(founding_, highest_unasked_level);
 }
 
 void level_agreement::handle(level_promised durable, const context&) {
@@ -101,7 +104,7 @@ feature_level level_agreement::lowest(const membership& members, feature_level (
 
 // A request that has ended leaves no wish behind: it must not close the way back later.
 feature_level level_agreement::next_promise(const membership& members) const {
-  auto wanted = wanted_;
+  auto wanted = std::max(wanted_, founding_);
   for (const auto& each : requests_)
     wanted = std::max(wanted, each.level);
   return std::max(to_copy_, std::min(wanted, lowest(members, supported_now_in)));
@@ -154,7 +157,7 @@ bool level_agreement::admits(feature_level promised) const {
 }
 
 bool level_agreement::is_settled() const {
-  return requests_.empty() && state_.in_force >= std::max(wanted_, promising_) && to_copy_ <= promising_;
+  return requests_.empty() && state_.in_force >= std::max({wanted_, founding_, promising_}) && to_copy_ <= promising_;
 }
 
 instant level_agreement::deadline() const {

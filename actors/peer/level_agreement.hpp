@@ -96,6 +96,7 @@ private:
   peer_id self_;
   level_state state_;
   feature_level wanted_;
+  feature_level founding_;    ///< Wanted as a founder.
   feature_level promising_;   ///< The highest promise that is durable or on its way to the disk.
   feature_level to_copy_ = 1; ///< The highest supported level that is applied, or that another node has promised.
   std::pair<term_number, feature_level> appended_;

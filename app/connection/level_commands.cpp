@@ -25,15 +25,27 @@ private:
   feature_level level_;
 };
 
-/// `dispatch` has raised the level to the row's `since` before this runs.
-void finish_upgrade(node_call& c) {
-  c.reply.integer(std::int64_t{c.node.level});
+dispatch_result await_level(const connection_call& c, feature_level level) {
+  auto& connection = c.connection;
+  if (const auto& why = connection.prepared.level_refused)
+    return c.abort("ERR not done: " + *why);
+  if (!connection.node.has_peer)
+    return c.abort(refusal_text(refusal::stopped, true));
+  connection.actions.emplace_back(client_action::raise_level{level});
+  return dispatch_result::preparing(std::make_unique<level_request>(level));
+}
+
+/// A node that is held at level 1 asks for level 2, so that the refusal names the reason.
+dispatch_result finish_upgrade(connection_call& c) {
+  const auto& node = c.connection.node;
+  if (const auto level = std::max<feature_level>(node.supported, 2); node.level < level)
+    return await_level(c, level);
+  return c.reply(':' + std::to_string(node.level) + "\r\n");
 }
 
 // clang-format off
 constexpr commands::command level_rows[] = {
-    {.name = "troupe|finish-upgrade", .arity = 2, .flags = admin | audited | alone, .run = finish_upgrade,
-     .since = highest_feature_level},
+    {.name = "troupe|finish-upgrade", .arity = 2, .flags = admin | audited | alone, .run = finish_upgrade},
 };
 // clang-format on
 
@@ -41,16 +53,14 @@ constexpr commands::command level_rows[] = {
 
 const command_group level_commands{"server", level_rows};
 
+// Behind the node's promise, the way back is closed already. The level then only lags.
 dispatch_result require_level(const connection_call& c, feature_level level) {
-  auto& connection = c.connection;
   if (level <= 1)
     return c.abort(level_error(c.row));
-  if (const auto& why = connection.prepared.level_refused)
-    return c.abort("ERR not done: " + *why);
-  if (!connection.node.has_peer)
-    return c.abort(refusal_text(refusal::stopped, true));
-  connection.actions.emplace_back(client_action::raise_level{level});
-  return dispatch_result::preparing(std::make_unique<level_request>(level));
+  if (level > std::max(highest_unasked_level, c.connection.node.promised))
+    return c.abort("ERR not done: this command needs feature level " + std::to_string(level)
+                   + "; upgrade every member, and run troupe upgrade finish");
+  return await_level(c, level);
 }
 
 } // namespace troupe::resp

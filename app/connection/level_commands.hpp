@@ -6,8 +6,9 @@
 
 namespace troupe::resp {
 
-/// From level 2 on, the command waits until the cluster has raised its level, and is then dispatched again.
-/// If a member prevents that, or level 1 is missing, the client gets an error. That aborts an open transaction.
+/// Handles a command that needs `level`, while the node is below it. A row's `since` leads here, too.
+/// The command waits for level 2, or for a level that the node has promised, and is then dispatched again.
+/// Otherwise the client gets an error that names the remedy. That aborts an open transaction.
 [[nodiscard]] dispatch_result require_level(const connection_call& c, feature_level level);
 [[nodiscard]] inline dispatch_result require_level(const connection_call& c) {
   return require_level(c, c.row.since);

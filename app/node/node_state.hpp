@@ -104,6 +104,7 @@ struct node_state {
   std::string_view io = "epoll"; ///< How the event loop reads and writes sockets.
   feature_level level = 1;       ///< The feature level in force.
   feature_level promised = 1;    ///< The level in force is not above this, though `level` may lag after a restart.
+  feature_level supported = highest_feature_level;
   bool has_peer = true;          ///< False once the peer has stopped.
   bool is_stopping = false;      ///< The node reads no further commands.
   std::string waits_for;         ///< Why the cluster is not founded yet; empty once it is.

@@ -102,7 +102,7 @@ struct node_config {
   /// are then optional. Later starts need either the ticket or those three.
   std::string ticket = {};
   /// From 1 to `highest_feature_level`. The cluster rises to this level as soon as all members support it, and cannot
-  /// go back then. At level 1 the node writes only what release 0.2 reads. See `command::level`.
+  /// go back then. Release 0.2 reads what level 1 writes, and release 0.3 what level 2 writes. See `command::level`.
   feature_level max_feature_level = 1;
 
   TROUPE_RELEASED_FIELDS(id, peers, data_directory, cluster, listen, insecure, segment_bytes, options, keep_seed,

@@ -16,7 +16,8 @@ public:
   virtual ~shard_factory() = default;
 
   /// Returns an empty state machine. It gets the same commands wherever it lives: `command::index` counts the shard's
-  /// own commands, `term` is 0, and `leader_time` never falls. It can have no agenda and no state on disk.
+  /// own commands, and `term` is 0. `level` is the highest at which a node has sent it a command, and at least 2.
+  /// Neither `level` nor `leader_time` ever falls. It can have no agenda and no state on disk.
   [[nodiscard]] virtual std::shared_ptr<state_machine> make(shard_id shard) = 0;
 
   /// Takes the place of `state_machine::needs_evaluation` for all shards.
@@ -50,9 +51,9 @@ struct shard_options {
 /// `change_members` refuses to remove a node that holds shards: rebalance without it first.
 class sharded_node : public node {
 public:
-  /// Starts a node as `node` does, at feature level 2 and with the system's wall clock. Each replica of a data group
-  /// adds two threads, and three segments of log. `machine` runs in group 0 and may be null. It can have no state on
-  /// disk, and its commands must not begin with the bytes `FF FE 53 48`.
+  /// Starts a node as `node` does, with the system's wall clock and a `max_feature_level` of at least 2. Each replica
+  /// of a data group adds two threads, and three segments of log. `machine` runs in group 0 and may be null. It can
+  /// have no state on disk, and its commands must not begin with the bytes `FF FE 53 48`.
   sharded_node(node_config config, const shard_options& options, std::shared_ptr<shard_factory> factory,
                std::shared_ptr<state_machine> machine = nullptr);
 

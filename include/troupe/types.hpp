@@ -65,11 +65,11 @@ using write_id = number<struct write_tag>;
 using operation_id = number<struct operation_id_tag>;
 
 /// One number for a whole cluster, which gates new formats of entries and snapshots. It never falls.
-/// Level 0 is release 0.1, level 1 is release 0.2, and each higher level begins with an entry in the log.
+/// Levels 0 to 3 are those of releases 0.1 to 0.4. From 2 on, a level begins with an entry in the log.
 using feature_level = std::uint32_t;
 
-/// The highest level that this release supports.
-inline constexpr feature_level highest_feature_level = 2;
+/// The highest level that this release supports. A later release raises it, so name a number to keep the way back.
+inline constexpr feature_level highest_feature_level = 3;
 
 /// No peer: an unknown leader, a vote not cast.
 inline constexpr peer_id nobody{};

@@ -69,6 +69,20 @@ TEST_CASE("A wanted level is promised once all members are connected and support
   CHECK(one.step(level_promised{2}).changed == level_state{1, {2, 2}});
 }
 
+TEST_CASE("A founder wants level 3 only until it meets a member that supports less") {
+  const auto promise_after = [](const level_options& options, feature_level first_supported) {
+    member one{options};
+    CHECK_FALSE(one.report(3, {first_supported, 1}).promise);
+    CHECK_FALSE(one.report(3, {3, 1}).promise);
+    return one.report(2, {3, 1}).promise;
+  };
+  const level_options founder{.own = {3, 1}, .is_founder = true};
+  CHECK(promise_after(founder, 3) == 3);
+  CHECK(promise_after(founder, 2) == 2);
+  CHECK(promise_after(founder, 1) == 2);
+  CHECK(promise_after({.own = {3, 1}, .wanted = 3, .is_founder = true}, 2) == 3); // An embedding program's maximum.
+}
+
 TEST_CASE("A leader appends the level once per term, when all members have promised it durably") {
   member one;
   one.leading_term = term_number{4};

@@ -141,8 +141,8 @@ TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes b
   three.restart_with(peer_id{2}, troupe_program);
   three.restart_with(peer_id{3}, troupe_program);
   CHECK(three.nodes.await_status(peer_id{1}).promised_level == 1);
-  REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at feature level 2\n"; }));
-  CHECK(three.nodes.await_status(peer_id{1}).promised_level == 2);
+  REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at feature level 3\n"; }));
+  CHECK(three.nodes.await_status(peer_id{1}).promised_level == 3);
   three.lead_and_write(peer_id{2});
   three.check_data();
 

@@ -62,11 +62,11 @@ TEST_CASE("I19: the level rises on request, and survives snapshots and a crash o
     three.expect_everywhere(1);
     CHECK(three.request_at(1 + seed % 3).is_in_force);
     const auto raised = three.state(1 + seed % 3).applied;
-    three.expect_everywhere(2);
+    three.expect_everywhere(highest_feature_level);
     CHECK(three.state(1).log_start > raised);
     for (const auto* id : {"1", "2", "3"})
       three.strike(std::string{"crash "} + id + " for 100ms");
-    three.expect_everywhere(2);
+    three.expect_everywhere(highest_feature_level);
   });
 }
 
@@ -89,11 +89,11 @@ TEST_CASE("I19: the entry waits for a member whose disk hangs, and follows witho
     upgraded_cluster three{seed};
     three.strike("stall 3 for good");
     CHECK(three.request_at(1).why_not.starts_with("node 3 has not promised"));
-    CHECK(three.state(2).promised_level == 2);
+    CHECK(three.state(2).promised_level == highest_feature_level);
     CHECK(three.state(2).level == 1);
     three.strike("crash 1 for 100ms");
     three.heal();
-    three.expect_everywhere(2);
+    three.expect_everywhere(highest_feature_level);
   });
 }
 
@@ -106,7 +106,7 @@ TEST_CASE("I19: a new disk joins only once it supports the level, and gets that 
     three.run_for(seconds{15});
     CHECK(three.state(1).members.back().role == member_role::invited);
     three.heal();
-    three.expect_everywhere(2);
+    three.expect_everywhere(highest_feature_level);
     CHECK(three.has_seen(sometimes::snapshot_installed));
   });
 }

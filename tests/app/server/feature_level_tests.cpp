@@ -13,8 +13,8 @@ SCENARIO("a command that needs a higher feature level waits for it") {
   REQUIRE(house.wanted_levels == std::vector{highest_feature_level});
   WHEN("the level comes into force") {
     house.step(event::level_decided{client, {true}});
-    CHECK(house.hears(client) == ":2\r\n+PONG\r\n");
-    CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n") == ":2\r\n");
+    CHECK(house.hears(client) == ":3\r\n+PONG\r\n");
+    CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n") == ":3\r\n");
     CHECK(house.wanted_levels.size() == 1);
   }
   WHEN("a member prevents that") {
@@ -25,6 +25,16 @@ SCENARIO("a command that needs a higher feature level waits for it") {
       CHECK(house.wanted_levels.size() == 2);
     }
   }
+}
+
+TEST_CASE("a node that supports only level 2 finishes an upgrade there") {
+  auto house = fake_gateway{};
+  house.core.node().supported = 2;
+  const auto client = house.client_comes();
+  CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n").empty());
+  REQUIRE(house.wanted_levels == std::vector<feature_level>{2});
+  house.step(event::level_decided{client, {true}});
+  CHECK(house.hears(client) == ":2\r\n");
 }
 
 TEST_CASE("a command that is refused anyway raises no feature level") {
