@@ -2,7 +2,9 @@
 
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
+#include "troupe/shards.hpp"
 
+#include <algorithm>
 #include <cstring>
 #include <string>
 
@@ -32,7 +34,34 @@ std::string name(operation what, operation_id id) {
   return (what == operation::command ? "command " : "query ") + text(id);
 }
 
+/// Returns how many commands of its store lie at or before a place.
+std::uint64_t count_at(std::uint64_t place) {
+  return place - operation_ledger::start_of(operation_ledger::store_of(place));
+}
+
+std::string place_text(std::uint64_t place) {
+  const auto store = operation_ledger::store_of(place);
+  return text(count_at(place)) + (store == 0 ? "" : " (shard " + text(store - 1) + ')');
+}
+
 } // namespace
+
+const operation_ledger::place* operation_ledger::place_at(std::uint64_t position) const {
+  const auto store = store_of(position);
+  return count_at(position) == 0 || position > last_place(store) ? nullptr
+                                                                 : &stores_.at(store).places[count_at(position) - 1];
+}
+
+std::uint64_t operation_ledger::last_place(store_number store) const {
+  const auto found = stores_.find(store);
+  return start_of(store) + (found == stores_.end() ? 0 : found->second.places.size());
+}
+
+operation_ledger::furthest_answer operation_ledger::floor_of(operation_id id, store_number store) const {
+  const auto& answers = stores_.at(store).answers;
+  const auto later = std::ranges::lower_bound(answers, id.value(), {}, &furthest_answer::asked);
+  return later == answers.begin() ? furthest_answer{0, start_of(store), {}} : *std::prev(later);
+}
 
 // -- clients ---------------------------------------------------------------------------------------------------------
 
@@ -41,8 +70,6 @@ std::pair<operation_id, std::string> operation_ledger::asks(operation what, std:
   asked_operation asked;
   asked.what = what;
   asked.is_logged = what == operation::command;
-  asked.floor = seen_;
-  asked.floor_by = seen_by_;
   asked.at = at;
   asked.asked_at = now;
   operations_.push_back(asked);
@@ -82,28 +109,29 @@ void operation_ledger::is_answered(operation_id id, std::uint64_t position, std:
   asked.ended_at = now;
   asked.seen = position;
   ++tally_.answered;
+  auto& answers = stores_[store_of(position)].answers;
+  const auto floor = floor_of(id, store_of(position));
   if (asked.is_logged) {
-    if (position == 0 || position > places_.size() || places_[position - 1].id != id)
+    const auto* there = place_at(position);
+    if (there == nullptr || there->id != id)
       broken(who + " is answered with the answer to another", {id});
-    else if (places_[position - 1].answer_hash != std::hash<std::string_view>{}(words))
+    else if (there->answer_hash != std::hash<std::string_view>{}(words))
       broken(who + " is answered differently than it was when it was applied first", {id});
-    if (position <= asked.floor)
-      broken(who + " takes effect at place " + text(position) + " of the history, and an answer from behind place "
-                 + text(asked.floor) + " had come before it was asked",
-             {id, asked.floor_by});
+    if (position <= floor.seen)
+      broken(who + " takes effect at place " + place_text(position) + " of the history, and an answer from behind place "
+                 + place_text(floor.seen) + " had come before it was asked",
+             {id, floor.by});
   } else {
-    if (position < asked.floor)
-      broken(who + " is stale: it sees the first " + text(position)
-                 + " commands of the history, and an answer that sees " + text(asked.floor)
+    if (position < floor.seen)
+      broken(who + " is stale: it sees the first " + place_text(position)
+                 + " commands of the history, and an answer that sees " + place_text(floor.seen)
                  + " had come before it was asked",
-             {id, asked.floor_by});
-    if (position > places_.size())
+             {id, floor.by});
+    if (position > last_place(store_of(position)))
       broken(who + " sees commands that nobody has applied", {id});
   }
-  if (position > seen_) {
-    seen_ = position;
-    seen_by_ = id;
-  }
+  if (count_at(position) > 0 && (answers.empty() || position > answers.back().seen))
+    answers.push_back({operations_.size(), position, id});
 }
 
 void operation_ledger::is_refused(operation_id id, refusal why, instant now) {
@@ -116,7 +144,7 @@ void operation_ledger::is_refused(operation_id id, refusal why, instant now) {
   asked.end = may_be_applied ? fate::uncertain : fate::refused;
   ++(may_be_applied ? tally_.uncertain : tally_.refused);
   if (asked.what == operation::command && !may_be_applied && asked.position != 0)
-    broken(who + " is refused as certainly not carried out, and is number " + text(asked.position) + " of the history",
+    broken(who + " is refused as certainly not carried out, and is number " + place_text(asked.position) + " of the history",
            {id});
 }
 
@@ -158,8 +186,8 @@ std::string operation_ledger::biography(operation_id id) const {
         + " ms";
   };
   const auto place_of = [&](std::uint64_t position) {
-    const auto& there = places_[position - 1];
-    return "place " + text(position) + " of the history, index " + text(there.index.value()) + " of term "
+    const auto& there = *place_at(position);
+    return "place " + place_text(position) + " of the history, index " + text(there.index.value()) + " of term "
         + text(there.term.value());
   };
   auto words = name(life.what, id) + ": asked";
@@ -174,10 +202,10 @@ std::string operation_ledger::biography(operation_id id) const {
   case fate::uncertain: words += ", its client does not know"; break;
   case fate::answered:
     words += ", answered at " + when(life.ended_at);
-    if (life.seen != life.position && life.seen != 0 && life.seen <= places_.size())
+    if (life.seen != life.position && place_at(life.seen) != nullptr)
       words += " from behind " + place_of(life.seen) + " ("
-          + name(at(places_[life.seen - 1].id).what, places_[life.seen - 1].id) + ')';
-    else if (life.seen == 0)
+          + name(at(place_at(life.seen)->id).what, place_at(life.seen)->id) + ')';
+    else if (count_at(life.seen) == 0)
       words += " from the empty state";
   }
   return words;
@@ -192,14 +220,15 @@ void operation_ledger::first_applied(std::uint64_t position, operation_id id, co
     return broken("a command is applied at index " + text(what.index.value()) + " that nobody has asked for");
   auto& asked = operations_[id.value() - 1];
   if (asked.position != 0)
-    return broken(name(asked.what, id) + " is applied twice: as number " + text(asked.position) + " of the history and "
-                      + text(position) + " (index " + text(what.index.value()) + ")",
+    return broken(name(asked.what, id) + " is applied twice: as number " + place_text(asked.position) + " of the history and "
+                      + place_text(position) + " (index " + text(what.index.value()) + ")",
                   {id});
   if (asked.end == fate::refused && asked.what == operation::command)
     return broken(name(asked.what, id) + " is applied, and its client was told that it certainly is not carried out",
                   {id});
   asked.position = position;
-  places_.push_back({id, what.index, what.term, std::hash<std::string_view>{}(answer), state_hash});
+  stores_[store_of(position)].places.push_back(
+      {id, what.index, what.term, std::hash<std::string_view>{}(answer), state_hash});
   if (on_applied)
     on_applied(id, content, answer);
 }
@@ -207,18 +236,21 @@ void operation_ledger::first_applied(std::uint64_t position, operation_id id, co
 void operation_ledger::applies(peer_id node, std::uint64_t position, const command& what, std::string_view answer,
                                std::optional<std::uint64_t> state_hash) {
   const operation_id id{number_of(what.content).value_or(0)};
-  if (on_each)
+  const auto store = store_of(position);
+  if (store == 0 && on_each)
     on_each(node, id, what, answer);
-  if (position == places_.size() + 1)
+  if (store != 0 && on_each_of_shard)
+    on_each_of_shard(store - 1, id, what);
+  if (position == last_place(store) + 1)
     return first_applied(position, id, what, what.content.substr(std::min(number_bytes, what.content.size())), answer,
                          state_hash);
   const auto who = "node " + text(node.value());
-  if (position > places_.size())
+  if (position > last_place(store))
     return broken(who + " has left out commands before index " + text(what.index.value()));
-  const auto& known = places_[position - 1];
+  const auto& known = *place_at(position);
   if (known.id != id || known.index != what.index || known.term != what.term)
     return broken(who + " applies command " + text(id) + " of index " + text(what.index.value()) + " as number "
-                      + text(position) + " of its history, and another applied command " + text(known.id) + " of index "
+                      + place_text(position) + " of its history, and another applied command " + text(known.id) + " of index "
                       + text(known.index.value()) + " there",
                   {known.id});
   if (known.answer_hash != std::hash<std::string_view>{}(answer))
@@ -231,13 +263,15 @@ void operation_ledger::applies(peer_id node, std::uint64_t position, const comma
 
 void operation_ledger::loads(peer_id node, std::uint64_t position, std::optional<std::uint64_t> state_hash) {
   const auto who = "node " + text(node.value());
-  if (on_loaded)
+  const auto store = store_of(position);
+  if (store == 0 && on_loaded)
     on_loaded(node, position);
-  if (position > places_.size())
-    return broken(who + " loads a state behind " + text(position) + " commands, and only " + text(places_.size())
-                  + " were ever applied");
-  if (position > 0 && places_[position - 1].state_hash != state_hash && !later_hashes_.contains({position, state_hash}))
-    broken(who + " loads a state behind command " + text(places_[position - 1].id)
+  if (position > last_place(store))
+    return broken(who + " loads a state behind " + place_text(position) + " commands, and only "
+                  + place_text(last_place(store)) + " were ever applied");
+  const auto* there = place_at(position);
+  if (there != nullptr && there->state_hash != state_hash && !later_hashes_.contains({position, state_hash}))
+    broken(who + " loads a state behind command " + text(there->id)
            + " that differs from the one there was: a snapshot lacks something, or the state machine is not "
              "deterministic");
 }
@@ -322,8 +356,8 @@ private:
 
 class watched_machine final : public state_machine {
 public:
-  watched_machine(std::shared_ptr<state_machine> inner, operation_ledger& ledger, peer_id node)
-      : inner_{std::move(inner)}, ledger_{ledger}, node_{node} {}
+  watched_machine(std::shared_ptr<state_machine> inner, operation_ledger& ledger, peer_id node, store_number store)
+      : inner_{std::move(inner)}, ledger_{ledger}, node_{node}, position_{operation_ledger::start_of(store)} {}
 
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     if (commands.front().is_timer)
@@ -417,15 +451,38 @@ private:
   std::shared_ptr<state_machine> inner_;
   operation_ledger& ledger_;
   peer_id node_;
-  std::uint64_t position_ = 0; ///< Commands applied.
+  std::uint64_t position_; ///< Of the last command applied.
   log_index last_index_;
   unsigned at_same_index_ = 0;
 };
 
+class watched_factory final : public shard_factory {
+public:
+  watched_factory(std::shared_ptr<shard_factory> inner, operation_ledger& ledger, peer_id node)
+      : inner_{std::move(inner)}, ledger_{ledger}, node_{node} {}
+
+  std::shared_ptr<state_machine> make(shard_id shard) override {
+    return watch(inner_->make(shard), ledger_, node_, shard + 1);
+  }
+  bool needs_evaluation(std::string_view content) const override {
+    return inner_->needs_evaluation(behind_its_number(content));
+  }
+
+private:
+  std::shared_ptr<shard_factory> inner_;
+  operation_ledger& ledger_;
+  peer_id node_;
+};
+
 } // namespace
 
-std::shared_ptr<state_machine> watch(std::shared_ptr<state_machine> inner, operation_ledger& ledger, peer_id node) {
-  return std::make_shared<watched_machine>(std::move(inner), ledger, node);
+std::shared_ptr<state_machine> watch(std::shared_ptr<state_machine> inner, operation_ledger& ledger, peer_id node,
+                                     store_number store) {
+  return std::make_shared<watched_machine>(std::move(inner), ledger, node, store);
+}
+
+std::shared_ptr<shard_factory> watch(std::shared_ptr<shard_factory> inner, operation_ledger& ledger, peer_id node) {
+  return std::make_shared<watched_factory>(std::move(inner), ledger, node);
 }
 
 } // namespace troupe

@@ -7,6 +7,8 @@
 /// every answer says when it belongs, and linearizability is a comparison of numbers (Herlihy and Wing 1990: each
 /// operation takes effect at one instant between its call and its answer).
 ///
+/// Group 0 and each shard are *stores*. Each store has its own history, and a place names its store.
+///
 /// Checked:
 /// - each operation has one end;
 /// - a command's answer is that of its own place, and is the same on every node that applies it;
@@ -19,9 +21,11 @@
 #include "stage/checkers/history.hpp"
 #include "stage/engine/verdict.hpp"
 #include "troupe/client_messages.hpp"
+#include "troupe/shard_map.hpp"
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -32,6 +36,8 @@
 
 namespace troupe {
 
+class shard_factory;
+
 /// How many operations have come to which end.
 struct operation_tally {
   std::uint64_t asked = 0;
@@ -40,8 +46,16 @@ struct operation_tally {
   std::uint64_t uncertain = 0; ///< Their clients were told so, or their node crashed.
 };
 
+/// 0 is group 0's state machine, and shard N is store N + 1.
+using store_number = std::uint32_t;
+
 class operation_ledger {
 public:
+  /// Returns the store whose history has that place. Only places of one store compare.
+  [[nodiscard]] static store_number store_of(std::uint64_t place) { return static_cast<store_number>(place >> 48); }
+  /// Returns the place before the store's first command.
+  [[nodiscard]] static std::uint64_t start_of(store_number store) { return std::uint64_t{store} << 48; }
+
   enum class fate : std::uint8_t { open, answered, refused, uncertain };
 
   /// Instants are told as time since `began`.
@@ -50,9 +64,11 @@ public:
   /// A command is applied for the first time anywhere; in order of their places.
   std::function<void(operation_id, std::string_view content, std::string_view answer)> on_applied;
 
-  /// A command is applied by a node, whether or not others have applied it.
+  /// A command of group 0 is applied by a node, whether or not others have applied it.
   std::function<void(peer_id node, operation_id id, const command& what, std::string_view answer)> on_each;
-  /// A node loads the state behind so many commands.
+  /// The same for any copy of a shard.
+  std::function<void(shard_id shard, operation_id id, const command& what)> on_each_of_shard;
+  /// A node loads group 0's state behind so many commands.
   std::function<void(peer_id node, std::uint64_t position)> on_loaded;
   /// A node with an agenda has applied a command or a timer, after `earlier` timers with the same index.
   std::function<void(peer_id node, const command& what, unsigned earlier, const agenda& after)> on_agenda;
@@ -97,10 +113,11 @@ public:
   [[nodiscard]] std::optional<std::string> overdue(instant now, duration patience) const;
   /// The log index of the command at a place of the history; 0 for none.
   [[nodiscard]] log_index index_at(std::uint64_t position) const {
-    return position == 0 || position > places_.size() ? log_index{} : places_[position - 1].index;
+    const auto* there = place_at(position);
+    return there == nullptr ? log_index{} : there->index;
   }
-  /// Commands applied anywhere.
-  [[nodiscard]] std::uint64_t applied() const { return places_.size(); }
+  /// Commands of group 0 that were applied anywhere.
+  [[nodiscard]] std::uint64_t applied() const { return last_place(0); }
   [[nodiscard]] const operation_tally& tally() const { return tally_; }
 
 private:
@@ -108,8 +125,6 @@ private:
     operation what = operation::command;
     bool is_logged = true; ///< It takes a place in the history.
     fate end = fate::open;
-    std::uint64_t floor = 0; ///< The longest history an answer had come from when it was asked.
-    operation_id floor_by;   ///< Whose answer that was.
     peer_id at;
     instant asked_at{};
     instant ended_at{};
@@ -125,6 +140,23 @@ private:
     std::optional<std::uint64_t> state_hash;
   };
 
+  /// An answer from a longer history than all before it.
+  struct furthest_answer {
+    std::uint64_t asked = 0; ///< How many operations had been asked when it came.
+    std::uint64_t seen = 0;
+    operation_id by;
+  };
+
+  struct store_history {
+    std::vector<place> places;
+    std::vector<furthest_answer> answers;
+  };
+
+  /// Null if no command is there.
+  [[nodiscard]] const place* place_at(std::uint64_t position) const;
+  [[nodiscard]] std::uint64_t last_place(store_number store) const;
+  /// Returns the store's furthest answer that had come when `id` was asked.
+  [[nodiscard]] furthest_answer floor_of(operation_id id, store_number store) const;
   [[nodiscard]] const asked_operation& at(operation_id id) const { return operations_[id.value() - 1]; }
   void first_applied(std::uint64_t position, operation_id id, const command& what, std::string_view content,
                      std::string_view answer, std::optional<std::uint64_t> state_hash);
@@ -134,17 +166,19 @@ private:
   verdict& judge_;
   instant began_;
   std::vector<asked_operation> operations_;
-  std::vector<place> places_;
+  std::map<store_number, store_history> stores_;
   std::set<std::pair<std::uint64_t, std::optional<std::uint64_t>>> later_hashes_;
   mutable std::size_t ended_before_ = 0; ///< All operations before this one have ended.
   std::uint64_t commands_asked_ = 0;
-  std::uint64_t seen_ = 0; ///< The longest history an answer has come from,
-  operation_id seen_by_;   ///< and whose answer that was.
   operation_tally tally_;
 };
 
 /// A node's state machine, with the ledger looking on. Both must outlive it.
 [[nodiscard]] std::shared_ptr<state_machine> watch(std::shared_ptr<state_machine> inner, operation_ledger& ledger,
+                                                   peer_id node, store_number store = 0);
+
+/// The same for each machine that `inner` makes.
+[[nodiscard]] std::shared_ptr<shard_factory> watch(std::shared_ptr<shard_factory> inner, operation_ledger& ledger,
                                                    peer_id node);
 
 } // namespace troupe

@@ -15,6 +15,15 @@
 
 namespace troupe {
 
+/// An operation that a client submits to its node itself, without a gate.
+struct direct_operation {
+  operation_id id;
+  operation what = operation::command;
+  peer_id at;
+  store_number store = 0;
+  instant asked_at{};
+};
+
 /// All of it must outlive them.
 struct client_surroundings {
   stage_runtime& runtime;
@@ -31,6 +40,12 @@ struct client_surroundings {
   std::function<std::uint64_t(peer_id)> overtaken;
   /// Milliseconds since 1970, by a node's wall clock.
   std::function<std::int64_t(peer_id)> time_at;
+  /// The sharded half of a node; null if it has none, or is not alive.
+  std::function<const sharding::shard_node*(peer_id)> shards_of = {};
+  /// Each is called, if set, for operations without a gate. One whose node crashes has no end.
+  std::function<void(const direct_operation&)> on_submitted = {};
+  std::function<void(const direct_operation&, std::uint64_t place)> on_answered = {};
+  std::function<void(const direct_operation&, refusal)> on_refused = {};
 
   /// What a client asks a node next.
   [[nodiscard]] workload::request next(unsigned client, peer_id node) const;

@@ -1,5 +1,8 @@
 #include "stage/cluster/clients.hpp"
 
+#include "actors/port/port.hpp"
+#include "messages/single_entry.hpp"
+#include "stage/cluster/node_workload.hpp"
 #include "stage/report/transcript.hpp"
 
 #include <utility>
@@ -85,11 +88,17 @@ void stage_clients::ask(unsigned client, peer_id id) {
   batch_draft draft;
   for (auto left = count; left > 0; --left) {
     const auto request = around_.next(client, id);
-    if (!draft.operations.empty() && draft.what != request.what)
+    if (!draft.operations.empty() && (draft.what != request.what || draft.store != 0 || store_of(request) != 0))
       submit(std::exchange(draft, {}), client, id); // Commands and queries do not mix.
     (void)add(draft, client, id, request);
   }
   submit(std::move(draft), client, id);
+}
+
+store_number stage_clients::store_of(const workload::request& request) const {
+  const auto* routing = around_.knobs.shards ? dynamic_cast<const node_workload*>(&around_.asked) : nullptr;
+  const auto shard = routing != nullptr ? routing->shard_of(request.content) : std::nullopt;
+  return shard ? *shard + 1 : 0;
 }
 
 operation_id stage_clients::add(batch_draft& draft, unsigned client, peer_id id, const workload::request& request) {
@@ -105,6 +114,7 @@ operation_id stage_clients::add(batch_draft& draft, unsigned client, peer_id id,
       operation);
   around_.trace.fold(operation.value());
   draft.what = request.what;
+  draft.store = store_of(request);
   draft.operations.push_back(operation);
   draft.block.add(entry_kind::command, content);
   return operation;
@@ -112,10 +122,33 @@ operation_id stage_clients::add(batch_draft& draft, unsigned client, peer_id id,
 
 void stage_clients::submit(batch_draft draft, unsigned client, peer_id id) {
   const auto number = ++batch_number_;
-  batches_[number] = {id, std::move(draft.operations), 0};
+  const auto& made = batches_[number] = {id, draft.what, draft.store, around_.runtime.now(), std::move(draft.operations)};
+  if (around_.on_submitted)
+    for (const auto each : made.operations)
+      around_.on_submitted(made.direct(each));
+  if (draft.store != 0)
+    return call_shard(number, draft.block.take());
   const read_policy reads{client % 2 == 0 ? read_policy::kind::local : read_policy::kind::leader};
   around_.runtime.tell(*around_.peer_of(id),
                        troupe::submit{clients_[client], number, draft.what, draft.block.take(), reads});
+}
+
+// A node that is being crashed ends its calls, but no client receives that.
+void stage_clients::call_shard(std::uint64_t number, const entry_block& block) {
+  const auto& call = batches_.at(number);
+  const auto end = [this, number, at = call.at](const outcome& result) {
+    if (around_.peer_of(at) == nullptr)
+      return;
+    if (result.refused)
+      return hear_refusal(number, 0, *result.refused);
+    answer_list answers;
+    answers.add(result.answer);
+    hear_answer(number, 0, answers);
+  };
+  around_.runtime.tell(around_.shards_of(call.at)->handle(),
+                       sharding::shard_call{call.store - 1, call.what,
+                                            shared_bytes{std::string{first_entry(block).content}},
+                                            std::make_shared<awaited_outcome>(end)});
 }
 
 void stage_clients::hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers) {
@@ -130,6 +163,8 @@ void stage_clients::hear_answer(std::uint64_t number, std::uint32_t offset, cons
         trace_event::kind::tells, batch.at,
         [&] { return "answers " + std::to_string(id.value()) + ": " + one_line(around_.asked.in_words(answer)); }, id);
     around_.spread_answer(id, answer);
+    if (const auto parts = operation_ledger::parts_of(answers.at(i)); parts && around_.on_answered)
+      around_.on_answered(batch.direct(id), parts->first);
     ++batch.ended;
   }
   if (batch.ended == batch.operations.size())
@@ -150,6 +185,8 @@ void stage_clients::hear_refusal(std::uint64_t number, std::uint32_t offset, ref
         trace_event::kind::tells, batch.at,
         [&] { return "refuses " + std::to_string(id.value()) + ": " + std::string{words_for(why)}; }, id);
     around_.refuse(id, why);
+    if (around_.on_refused)
+      around_.on_refused(batch.direct(id), why);
   }
 }
 

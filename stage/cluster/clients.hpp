@@ -37,24 +37,32 @@ public:
   [[nodiscard]] bool have_gates() const { return gate_checker_ != nullptr; }
 
 private:
-  /// What a client is about to submit.
+  /// What a client is about to submit. A shard takes one operation at a time.
   struct batch_draft {
     operation what = operation::command;
+    store_number store = 0;
     std::vector<operation_id> operations;
     entry_block_builder block;
   };
 
   struct batch {
     peer_id at;
+    operation what = operation::command;
+    store_number store = 0;
+    instant asked_at{};
     std::vector<operation_id> operations;
     std::size_t ended = 0;
+
+    [[nodiscard]] direct_operation direct(operation_id id) const { return {id, what, at, store, asked_at}; }
   };
 
   void take_turn(unsigned client, std::uint64_t epoch);
   [[nodiscard]] unsigned any_client() { return static_cast<unsigned>(around_.chance.below(clients_.size())); }
   void ask(unsigned client, peer_id id);
+  [[nodiscard]] store_number store_of(const workload::request& request) const;
   operation_id add(batch_draft& draft, unsigned client, peer_id id, const workload::request& request);
   void submit(batch_draft draft, unsigned client, peer_id id);
+  void call_shard(std::uint64_t number, const entry_block& block);
   void hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers);
   void hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why);
 

@@ -3,11 +3,13 @@
 /// at them.
 #pragma once
 
+#include "actors/shards/shard_actor.hpp"
 #include "stage/disk/delayed_storage.hpp"
 #include "troupe/dice.hpp"
 #include "troupe/peer_options.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,7 +17,14 @@ namespace troupe {
 
 struct stage_knobs {
   std::uint64_t nodes = 3;
+  /// The first so many nodes vote in group 0, and the others learn. 0: all vote.
+  std::uint64_t voters = 0;
   peer_options peers;
+  /// Makes the cluster sharded. The workload adds the factory (node_workload.hpp).
+  std::optional<sharding::setup> shards;
+  /// The feature level that all nodes want from their start, and the highest that they support.
+  feature_level wanted_level = 1;
+  feature_level supported_level = highest_feature_level;
   /// Of each node: how fast its clock runs, in percent. A peer reads its clock only for spans, so one that runs fast is
   /// one with shorter times.
   std::vector<unsigned> clock_percent;
