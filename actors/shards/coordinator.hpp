@@ -8,6 +8,7 @@
 #include "actors/shards/lag_watch.hpp"
 #include "actors/shards/mover.hpp"
 #include "actors/shards/placement_rules.hpp"
+#include "messages/feature_level.hpp"
 
 namespace troupe::sharding {
 
@@ -20,7 +21,8 @@ struct coordinator_options {
   move_limits moves;
 };
 
-/// The events of a coordinator, beside `shard_batch`, `shard_notice`, `room_changed`, `link_sighting` and `membership`.
+/// The events of a coordinator, beside `shard_batch`, `shard_notice`, `room_changed`, `link_sighting`, `level_state`
+/// and `membership`.
 namespace event {
 
 struct map_applied {
@@ -142,6 +144,7 @@ private:
   void handle(const membership& roster);
   void handle(const link_sighting& seen);
   void handle(room_changed change);
+  void handle(const level_state& levels) { router_.set_level(levels.in_force); }
   void handle(event::flush);
   void handle(event::tick);
   void handle(event::leave);

@@ -2,6 +2,7 @@
 
 #include "messages/mutant.hpp"
 
+#include <algorithm>
 #include <array>
 #include <stdexcept>
 #include <utility>
@@ -10,7 +11,9 @@ namespace troupe::sharding {
 
 namespace {
 
-constexpr std::uint64_t host_snapshot_format = 1;
+/// Format 2 has a level behind each shard's record. A host writes it only once a shard is above level 2.
+enum class host_format : std::uint64_t { without_levels = 1, with_levels = 2 };
+
 constexpr std::size_t most_prefetched = 32;
 
 void add_verdict(answer_list& answers, verdict what) {
@@ -87,6 +90,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   } else if (shard == nullptr) {
     reply.front() = static_cast<char>(verdict::wrong_epoch);
   } else {
+    shard->raise_level(header.level);
     shard->execute(entry.leader_time, in.rest(), scratch_, !is_fork_);
     if (scratch_.shared.empty())
       reply += scratch_.bytes;
@@ -175,6 +179,7 @@ evaluation host::evaluate(const command& request, const evaluation_limits& limit
     return {std::string{request.content}, true};
   const auto head = request.content.substr(0, request.content.size() - in.rest().size());
   const evaluation_limits left{limits.time, limits.bytes - std::min(limits.bytes, head.size()), by.is_resent};
+  shard->raise_level(header.level);
   auto result = shard->evaluate(request.leader_time, in.rest(), left);
   result.content.insert(0, head);
   return result;
@@ -188,12 +193,17 @@ public:
     section_reader sections{chunks};
     const auto bytes = read_all(sections.next_section());
     number_reader head{bytes};
-    if (head.next() != host_snapshot_format || head.next() != of.parts_.shards)
+    const auto format = head.next<host_format>();
+    if ((format != host_format::without_levels && format != host_format::with_levels)
+        || head.next() != of.parts_.shards)
       throw std::runtime_error{"the snapshot is of a newer release, or has another number of shards"};
     replies_.load(head);
-    for (shard_id shard = 0; shard < of.parts_.shards; ++shard)
+    for (shard_id shard = 0; shard < of.parts_.shards; ++shard) {
       if (auto built = shards_.emplace_back(of.parts_.around, shard).load(head, sections))
         states_.push_back(std::move(built));
+      if (format == host_format::with_levels)
+        shards_.back().raise_level(head.next<feature_level>());
+    }
     if (!head.complete())
       throw std::runtime_error{"the snapshot's records of shards are malformed"};
     static_cast<void>(read_all(chunks)); // A source checks its checksum at its end.
@@ -218,12 +228,17 @@ private:
 
 std::unique_ptr<state_view> host::save() {
   std::string head;
-  put_numbers(head, host_snapshot_format, shards_.size());
+  const bool has_levels =
+      std::ranges::any_of(shards_, [](const auto& each) { return each.level() > first_shard_level; });
+  put_numbers(head, has_levels ? host_format::with_levels : host_format::without_levels, shards_.size());
   replies_.save(head);
   std::deque<std::unique_ptr<state_view>> sections;
-  for (const auto& shard : shards_)
+  for (const auto& shard : shards_) {
     if (auto view = shard.save(head))
       sections.push_back(std::move(view));
+    if (has_levels)
+      put_numbers(head, shard.level());
+  }
   sections.push_front(view_of(std::move(head)));
   return view_of_sections(std::move(sections));
 }

@@ -1,5 +1,6 @@
 #include "actors/shards/hosted_shard.hpp"
 
+#include "messages/feature_level.hpp"
 #include "messages/mutant.hpp"
 
 #include <stdexcept>
@@ -8,10 +9,6 @@
 namespace troupe::sharding {
 
 namespace {
-
-/// Shards exist from this level on. A shard's commands must mean the same in every group, so a later level has to come
-/// with each entry.
-constexpr feature_level level_of_shards = 2;
 
 /// Keeps a state machine for as long as its view is read.
 class owning_view final : public state_view {
@@ -32,7 +29,8 @@ std::uint64_t hosted_shard::copied_move() const {
 }
 
 move_report hosted_shard::report() const {
-  return {move_, phase_, attempt_, parts_, epoch_, count_, machine_ ? machine_->state_hash().value_or(0) : 0};
+  const auto state = machine_ ? machine_->state_hash().value_or(0) : 0;
+  return {move_, phase_, attempt_, parts_, epoch_, count_, state + (level_ - first_shard_level)};
 }
 
 std::uint64_t hosted_shard::hash() const {
@@ -46,7 +44,15 @@ std::uint64_t hosted_shard::hash() const {
 
 command hosted_shard::next_command(std::int64_t time, std::string_view content) {
   time_ = TROUPE_MUTANT(H9) ? time : std::max(time_, time);
-  return {log_index{++count_}, {}, time_, 0, content, level_of_shards};
+  return {log_index{++count_}, {}, time_, 0, content, level_};
+}
+
+void hosted_shard::enter_level(feature_level level) {
+  if (level > highest_feature_level)
+    throw std::runtime_error{"shard " + std::to_string(id_) + ' ' + unsupported_level(level, highest_feature_level)};
+  level_ = level;
+  if (export_)
+    export_->record_level(level_);
 }
 
 void hosted_shard::execute(std::int64_t time, std::string_view content, answer_list& answers, bool is_awaited) {
@@ -84,8 +90,10 @@ void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, b
     move_ = asked.move;
     phase_ = move_phase::exported;
     attempt_ = asked.attempt;
-    if (is_exporter)
+    if (is_exporter) {
       export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes);
+      export_->record_level(level_);
+    }
   } else if (kind == operation_kind::freeze && is_exported) {
     phase_ = move_phase::frozen;
     ++epoch_;
@@ -164,7 +172,10 @@ void hosted_shard::replay(std::string_view bytes) {
     if (!in.sound())
       break;
     answer_list dropped;
-    execute(time, content, dropped, false);
+    if (time < 0)
+      raise_level(number_reader{content}.next<feature_level>());
+    else
+      execute(time, content, dropped, false);
   }
   unfinished_.erase(0, unfinished_.size() - rest.size());
 }
@@ -187,6 +198,7 @@ void hosted_shard::drop_state() {
   unfinished_ = {};
   count_ = parts_ = 0;
   time_ = 0;
+  level_ = first_shard_level;
 }
 
 void hosted_shard::drop_export() {
@@ -207,6 +219,7 @@ hosted_shard hosted_shard::fork(const shard_surroundings& around) const {
   forked.epoch_ = epoch_;
   forked.count_ = count_;
   forked.time_ = time_;
+  forked.level_ = level_;
   forked.move_ = move_;
   forked.phase_ = phase_;
   return forked;

@@ -34,9 +34,16 @@ public:
   [[nodiscard]] bool is_owned() const { return machine_ && copied_move() == 0; }
   /// Null unless the group holds the shard or a built copy.
   [[nodiscard]] const std::shared_ptr<state_machine>& machine() const { return machine_; }
+  /// Returns the highest level that has come with a command of the shard, in any group.
+  [[nodiscard]] feature_level level() const { return level_; }
   [[nodiscard]] move_report report() const;
   [[nodiscard]] std::uint64_t hash() const;
 
+  /// Raises the level for the next command and all later ones. Throws if this release does not know it.
+  void raise_level(feature_level level) {
+    if (level > level_) [[unlikely]]
+      enter_level(level);
+  }
   /// Applies a command of the shard's own, and adds its answer. `answers` must not be full.
   void execute(std::int64_t time, std::string_view content, answer_list& answers, bool is_awaited = true);
   [[nodiscard]] evaluation evaluate(std::int64_t time, std::string_view content, const evaluation_limits& limits);
@@ -58,6 +65,7 @@ public:
 
 private:
   [[nodiscard]] command next_command(std::int64_t time, std::string_view content);
+  void enter_level(feature_level level);
   void step_at_source(operation_kind kind, const move_step& asked, bool is_exporter);
   void step_at_target(operation_kind kind, const move_step& asked);
   void add_part(const move_step& part);
@@ -71,6 +79,7 @@ private:
   epoch_number epoch_ = 0;
   std::uint64_t count_ = 0;
   std::int64_t time_ = 0;
+  feature_level level_ = first_shard_level;
 
   std::uint64_t move_ = 0;
   move_phase phase_ = move_phase::none;

@@ -5,6 +5,7 @@
 ///     query    kind | shard | epoch | content
 ///     answer   u8 verdict | content
 ///
+/// An entry above level 2 adds `32 * (level - 2)` to its kind.
 /// The steps of a move have epoch 0. Their content is a `move_step`, and their answer's is a `move_report`.
 #pragma once
 
@@ -18,7 +19,10 @@ namespace troupe::sharding {
 /// Rises each time a shard is frozen, and moves with it. It is 1 at first, and 0 stands for none.
 using epoch_number = std::uint64_t;
 
-/// Never renumbered. docs/decisions/0032-shards.md describes the steps.
+/// Shards exist from this feature level on.
+inline constexpr feature_level first_shard_level = 2;
+
+/// Never renumbered, and below `kinds_per_level`. docs/decisions/0032-shards.md describes the steps.
 enum class operation_kind : std::uint8_t {
   client = 1,  ///< For the shard's own state machine.
   receipt = 2, ///< Does nothing but let the group forget its replies.
@@ -35,6 +39,8 @@ enum class operation_kind : std::uint8_t {
   activate = 11,
   discard = 12,
 };
+
+inline constexpr std::uint32_t kinds_per_level = 32;
 
 enum class verdict : char {
   executed = 0,
@@ -55,6 +61,7 @@ struct operation_header {
   operation_kind kind = operation_kind::client;
   shard_id shard = 0;
   epoch_number epoch = 0;
+  feature_level level = first_shard_level; ///< Of a client's command: the level in force at its sender.
 };
 
 inline constexpr std::size_t most_header_bytes = 64;
@@ -64,13 +71,15 @@ inline void put_query_header(std::string& out, const operation_header& header) {
 }
 
 inline void put_entry_header(std::string& out, const operation_header& header, const command_number& by) {
-  put_numbers(out, header.kind, header.shard, header.epoch, by.node, by.start, by.number, by.number - by.oldest,
-              by.is_resent);
+  const auto kind = static_cast<std::uint32_t>(header.kind) + kinds_per_level * (header.level - first_shard_level);
+  put_numbers(out, kind, header.shard, header.epoch, by.node, by.start, by.number, by.number - by.oldest, by.is_resent);
 }
 
 [[nodiscard]] inline operation_header take_header(number_reader& in) {
-  operation_header header;
-  in.take(header.kind, header.shard, header.epoch);
+  const auto kind = in.next<std::uint32_t>();
+  operation_header header{static_cast<operation_kind>(kind % kinds_per_level)};
+  header.level += kind / kinds_per_level;
+  in.take(header.shard, header.epoch);
   return header;
 }
 
@@ -121,7 +130,7 @@ struct move_report {
   std::uint64_t parts = 0;   ///< How many the target has.
   epoch_number epoch = 0;
   std::uint64_t count = 0; ///< The shard's commands so far.
-  std::uint64_t hash = 0;
+  std::uint64_t hash = 0;  ///< Of its state and level.
   // Of queries:
   bool is_built = false;
   part_kind kind = part_kind::missing;

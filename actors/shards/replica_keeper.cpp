@@ -18,7 +18,7 @@ struct keeper_parts {
   caf::actor shard_actor;
 };
 
-// Data groups begin at level 2, and their members never change. The router numbers their commands itself.
+// A data group's own level stays 2, and its members never change. The router numbers its commands itself.
 replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, const caf::actor& keeper,
                           group_id group, std::shared_ptr<storage> store) {
   const auto& node = parts.node;

@@ -40,6 +40,7 @@ void router::submit(group_id group, routed_operation step) {
 void router::send(route& by, routed_operation next) {
   ++by.under_way;
   next.header.epoch = by.sent_epoch;
+  next.header.level = level_;
   next.copies = 0;
   auto& to = by.sent_to->of(next.what);
   to.add(std::move(next));

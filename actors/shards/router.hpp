@@ -4,6 +4,8 @@
 
 #include "actors/shards/lane.hpp"
 
+#include <algorithm>
+
 namespace troupe::sharding {
 
 struct router_options {
@@ -39,6 +41,8 @@ public:
   void set_leader(group_id group, peer_id leader, instant now);
   /// Returns whether the epoch is news.
   bool set_epoch(shard_id shard, group_id group, epoch_number epoch);
+  /// All later commands carry this level of group 0 to their shards.
+  void set_level(feature_level level) { level_ = std::max(level_, level); }
   /// The group was deleted. Its operations end by their deadlines.
   void forget(group_id group);
 
@@ -90,6 +94,7 @@ private:
   std::vector<route> routes_;
   std::map<group_id, channel> channels_;
   std::set<shard_id> holding_; ///< The shards that have refused or held operations.
+  feature_level level_ = first_shard_level;
   std::size_t held_bytes_ = 0;
   instant held_due_ = instant::max();
   std::uint64_t last_number_ = options_.first_number;

@@ -27,6 +27,14 @@ void shard_export::record(std::int64_t time, std::string_view content, duration 
   last_part_took_ += took;
 }
 
+void shard_export::record_level(feature_level level) {
+  if (level == first_shard_level)
+    return;
+  std::string content;
+  put_numbers(content, level);
+  record(-1, content, {});
+}
+
 void shard_export::read(std::uint64_t number, move_report& out) {
   if (number == parts_)
     make_next_part();

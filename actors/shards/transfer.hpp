@@ -14,12 +14,15 @@ namespace troupe::sharding {
 /// At the source's replica whose mover exports: the view, and the commands since, cut into parts.
 ///
 /// The view's end holds the shard's count and time. A command is its time and its content (messages/numbers.hpp).
+/// A level above 2 travels like a command, with the time -1 and the level as its content.
 class shard_export {
 public:
   shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time, std::size_t part_bytes);
 
   /// A part ends once its commands `took` 20 ms here, because the target's other shards wait while it replays one.
   void record(std::int64_t time, std::string_view content, duration took);
+  /// The level holds for the commands that are recorded later.
+  void record_level(feature_level level);
   /// Fills in the part `number`, which is the last one again or the next. Any other is missing.
   void read(std::uint64_t number, move_report& out);
 

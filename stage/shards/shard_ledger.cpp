@@ -192,7 +192,7 @@ void shard_ledger::note_entry(group_id group, const command& applied, const shar
   if (known->second != crc32c(applied.content))
     judge_.fail("I5: two replicas of group " + text(group) + " apply different entries at " + text(applied.index));
   number_reader in{applied.content};
-  const auto [kind, shard, epoch] = sharding::take_header(in);
+  const auto [kind, shard, epoch, level] = sharding::take_header(in);
   if (!is_new || kind == sharding::operation_kind::receipt)
     return;
   const auto& own = host.shards()[shard];
