@@ -117,6 +117,10 @@ void applier_core::apply_commands(entries& batch) {
   std::size_t most = next.count;
   if (agenda_ != nullptr && !TROUPE_MUTANT(G5))
     most = std::min<std::size_t>(most, timed_.next() - batch.next_index());
+  if (builder_ != nullptr && runs)
+    most = builder_->count_ready(batch.next_commands(most));
+  if (waits_ = waits_for_part_ = most == 0; waits_)
+    return;
   auto portion = runs ? batch.advance(*machine_, level_, most, is_own) : batch.skip(most);
   sessions_.pass(next, portion.commands);
   if (is_own) {
@@ -369,6 +373,8 @@ void applier_core::advance(const load_snapshot& request) {
 
 // The snapshot may have gone from the disk meanwhile. Then a later one is here, and stands for it.
 void applier_core::handle(state_built built) {
+  if (built.is_part)
+    return receive_part(std::move(built.state));
   waits_ = false;
   if (built.level > supported_)
     fail("the snapshot " + unsupported_level(built.level, supported_));
@@ -376,6 +382,13 @@ void applier_core::handle(state_built built) {
     built_ = std::move(built);
   else if (!skip_to_newest_snapshot())
     fail("state machine: " + built.trouble);
+}
+
+void applier_core::receive_part(std::shared_ptr<built_state> part) {
+  part->take_place();
+  out_.old_state = std::move(part);
+  if (std::exchange(waits_for_part_, false))
+    waits_ = false;
 }
 
 bool applier_core::skip_to_newest_snapshot() {
@@ -412,6 +425,7 @@ void applier_core::handle(stop_peer) {
   out_.to_peer.clear();
   tip_.reset();
   agenda_ = nullptr;
+  builder_ = nullptr;
   machine_ = service_ = nullptr;
   built_ = {};
 }

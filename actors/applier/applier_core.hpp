@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/applier/checkpoints.hpp"
+#include "actors/applier/part_builder.hpp"
 #include "actors/applier/tip.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
@@ -65,6 +66,7 @@ private:
   void handle(take_state_view request) { work_.emplace_back(request); }
   void handle(evaluate_entries request) { work_.emplace_back(evaluation_workload{std::move(request)}); }
   void handle(state_built built);
+  void receive_part(std::shared_ptr<built_state> part);
   void handle(service_done);
   void handle(apply_due) { waits_ = false; }
   void handle(held_due);
@@ -101,8 +103,9 @@ private:
   group_id group_;
   std::shared_ptr<service_machine> service_; ///< Null without a service.
   std::shared_ptr<state_machine> machine_;
-  agenda* agenda_ = machine_->effects_and_timers(); ///< May be null.
-  log_index timed_;                                 ///< The agenda has the time of this entry.
+  agenda* agenda_ = machine_->effects_and_timers();                                 ///< May be null.
+  const part_builder* builder_ = dynamic_cast<const part_builder*>(machine_.get()); ///< May be null.
+  log_index timed_; ///< The agenda has the time of this entry.
   std::size_t max_held_;
   feature_level supported_;
   std::optional<checkpoints> on_disk_;
@@ -111,8 +114,9 @@ private:
   awaited_commands own_;
   std::optional<tip> tip_; ///< Only at a leader that has just evaluated requests.
   std::deque<work> work_;
-  bool waits_ = false; ///< For the service, the disk worker, or its next turn.
-  state_built built_;  ///< For the snapshot at the front of `work_`.
+  bool waits_ = false; ///< For the service, the disk worker, a part, or its next turn.
+  bool waits_for_part_ = false;
+  state_built built_; ///< For the snapshot at the front of `work_`.
   log_index applied_;
   term_number applied_term_;
   std::deque<hashed_place> hashes_; ///< The newest few: the leader may speak of an earlier one than the last.

@@ -92,6 +92,11 @@ public:
   /// Returns the term of the next portion's commands.
   [[nodiscard]] term_number next_term() const { return commands_[next_].term; }
 
+  /// Returns the commands that `advance` would hand over.
+  [[nodiscard]] std::span<command> next_commands(std::size_t most) {
+    return std::span{commands_}.subspan(next_, std::min({runs_[run_].end - next_, most, most_at_once}));
+  }
+
   /// Passes at most `most` commands without applying them. The portion has no answers.
   [[nodiscard]] answered_portion<Who> skip(std::size_t most) {
     auto portion = begin_portion();
@@ -103,16 +108,15 @@ public:
   [[nodiscard]] answered_portion<Who> advance(state_machine& machine, feature_level level = 1,
                                               std::size_t most = most_at_once, bool is_awaited = false) {
     auto portion = begin_portion();
-    const auto given = std::min({runs_[run_].end - next_, most, most_at_once});
-    portion.answers.ends.reserve(given);
-    const auto commands = std::span{commands_}.subspan(next_, given);
+    const auto commands = next_commands(most);
+    portion.answers.ends.reserve(commands.size());
     is_awaited = is_awaited || portion.who != nullptr;
     for (auto& each : commands) {
       each.level = level;
       each.is_awaited = is_awaited;
     }
     const auto applied = machine.apply(commands, portion.answers);
-    TROUPE_ASSERT(applied > 0 && applied <= given && applied == portion.answers.count(),
+    TROUPE_ASSERT(applied > 0 && applied <= commands.size() && applied == portion.answers.count(),
                   "a state machine answers each command it applies, once");
     end_portion(portion, applied);
     return portion;

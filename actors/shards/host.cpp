@@ -55,6 +55,21 @@ void host::prefetch_queries(std::span<const std::string_view> contents) const {
   prefetch(contents, std::identity{}, false);
 }
 
+// An earlier command may begin the build that a part needs. So each part begins a run of its own.
+std::size_t host::count_ready(std::span<const command> commands) const {
+  const auto is_part = [](const command& each) {
+    return each.content.starts_with(static_cast<char>(operation_kind::add_part));
+  };
+  if (is_part(commands.front())) {
+    number_reader in{commands.front().content};
+    const auto shard = take_header(in).shard;
+    static_cast<void>(take_number(in));
+    if (const auto part = read_step(in.rest()); part && shard < shards_.size() && shards_[shard].awaits_copy(*part))
+      return 0;
+  }
+  return static_cast<std::size_t>(std::find_if(commands.begin() + 1, commands.end(), is_part) - commands.begin());
+}
+
 std::size_t host::apply(std::span<const command> commands, answer_list& answers) {
   std::size_t applied = 0;
   do {

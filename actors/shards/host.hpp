@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/applier/fork_source.hpp"
+#include "actors/applier/part_builder.hpp"
 #include "actors/shards/hosted_shard.hpp"
 #include "actors/shards/reply_table.hpp"
 
@@ -16,7 +17,7 @@ struct holdings {
 };
 
 /// Its snapshot has a section with all records, and then one for each shard that has a state or a part of one.
-class host final : public state_machine, public fork_source {
+class host final : public state_machine, public fork_source, public part_builder {
 public:
   struct parts {
     std::uint32_t shards = 0;
@@ -34,6 +35,7 @@ public:
 
   [[nodiscard]] const std::vector<hosted_shard>& shards() const { return shards_; }
 
+  [[nodiscard]] std::size_t count_ready(std::span<const command> commands) const override;
   [[nodiscard]] std::size_t apply(std::span<const command> commands, answer_list& answers) override;
   void query(std::string_view content, answer_list& answers) override;
   void prefetch_queries(std::span<const std::string_view> contents) const override;

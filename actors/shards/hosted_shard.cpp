@@ -142,12 +142,8 @@ void hosted_shard::add_part(const move_step& part) {
     phase_ = move_phase::building;
     resume();
   } else if ((phase_ == move_phase::building || phase_ == move_phase::replaying) && part.kind == part_kind::commands) {
-    if (std::exchange(phase_, move_phase::replaying) == move_phase::building) {
-      machine_ = std::exchange(build_, nullptr)->take();
-      if (around_->let_go)
-        around_->let_go(std::make_shared<std::vector<shared_bytes>>(std::move(view_)));
-      view_.clear();
-    }
+    if (std::exchange(phase_, move_phase::replaying) == move_phase::building)
+      take_copy();
     replay(part.bytes);
   } else {
     return;
@@ -158,9 +154,24 @@ void hosted_shard::add_part(const move_step& part) {
 void hosted_shard::resume() {
   if (phase_ != move_phase::building)
     return;
-  build_ = std::make_shared<shard_build>(around_->factory, id_, view_);
+  copy_ = std::make_shared<shard_copy>();
   if (around_->build)
-    around_->build(build_);
+    around_->build(build_order());
+}
+
+bool hosted_shard::awaits_copy(const move_step& part) const {
+  return is_being_built() && part.move == move_ && part.kind == part_kind::commands;
+}
+
+// The copy takes its place at the same entry on every replica, whenever it has arrived.
+void hosted_shard::take_copy() {
+  if (!copy_->machine)
+    build_order().run()->take_place();
+  copy_->state->take_place();
+  machine_ = std::exchange(copy_, nullptr)->machine;
+  if (around_->let_go)
+    around_->let_go(std::make_shared<std::vector<shared_bytes>>(std::move(view_)));
+  view_.clear();
 }
 
 void hosted_shard::replay(std::string_view bytes) {
@@ -182,7 +193,7 @@ void hosted_shard::replay(std::string_view bytes) {
 
 move_report hosted_shard::read(operation_kind kind, const move_step& asked) {
   auto found = report();
-  found.is_built = !build_ || build_->is_built() || !around_->build;
+  found.is_built = !is_being_built();
   if (kind == operation_kind::read_part && export_ && asked.move == move_ && asked.attempt == attempt_)
     export_->read(asked.part, found);
   return found;
@@ -190,11 +201,11 @@ move_report hosted_shard::read(operation_kind kind, const move_step& asked) {
 
 void hosted_shard::drop_state() {
   if (around_->let_go && (machine_ || !view_.empty()))
-    around_->let_go(std::make_shared<std::tuple<decltype(machine_), decltype(view_), decltype(build_)>>(
-        std::move(machine_), std::move(view_), std::move(build_)));
+    around_->let_go(std::make_shared<std::tuple<decltype(machine_), decltype(view_), decltype(copy_)>>(
+        std::move(machine_), std::move(view_), std::move(copy_)));
   machine_.reset();
   view_.clear();
-  build_.reset();
+  copy_.reset();
   unfinished_ = {};
   count_ = parts_ = 0;
   time_ = 0;

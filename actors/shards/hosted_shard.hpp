@@ -13,8 +13,8 @@ namespace troupe::sharding {
 struct shard_surroundings {
   std::shared_ptr<shard_factory> factory;
   std::size_t part_bytes = std::size_t{1} << 20;
-  /// Has another thread call `run`. Without it, the applier builds.
-  std::function<void(std::shared_ptr<shard_build>)> build = {};
+  /// Has another thread call `run`, and send the result to the applier. Without it, the applier builds.
+  std::function<void(shard_build)> build = {};
   /// Has another thread free something large. Without it, the applier does.
   std::function<void(std::shared_ptr<const void>)> let_go = {};
   /// Times the commands of a shard that is being exported.
@@ -50,6 +50,8 @@ public:
 
   /// With `is_exporter`, this replica is the one that takes the view.
   void step(operation_kind kind, const move_step& asked, bool is_exporter);
+  /// Returns whether `add_part` needs a copy that another thread has not delivered yet.
+  [[nodiscard]] bool awaits_copy(const move_step& part) const;
   /// Answers `read_part` and `read_progress`. The report's bytes last until the next call.
   [[nodiscard]] move_report read(operation_kind kind, const move_step& asked);
 
@@ -69,6 +71,9 @@ private:
   void step_at_source(operation_kind kind, const move_step& asked, bool is_exporter);
   void step_at_target(operation_kind kind, const move_step& asked);
   void add_part(const move_step& part);
+  [[nodiscard]] shard_build build_order() const { return {around_->factory, id_, view_, copy_}; }
+  [[nodiscard]] bool is_being_built() const { return around_->build && copy_ && !copy_->machine; }
+  void take_copy();
   void replay(std::string_view bytes);
   void drop_state();
   void drop_export();
@@ -89,7 +94,7 @@ private:
   std::string unfinished_;         ///< The beginning of a command whose rest is in later parts.
 
   std::shared_ptr<shard_export> export_;
-  std::shared_ptr<shard_build> build_;
+  std::shared_ptr<shard_copy> copy_; ///< In the phase `building`. It is empty until its build has arrived.
 };
 
 } // namespace troupe::sharding

@@ -23,17 +23,19 @@ replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, 
                           group_id group, std::shared_ptr<storage> store) {
   const auto& node = parts.node;
   const auto& members = parts.directory->list().replicas.at(group);
-  auto machine = std::make_shared<host>(host::parts{
-      node.shards.options.shards,
-      {node.shards.factory, node.shards.part_bytes,
-       [keeper](const std::shared_ptr<shard_build>& build) { caf::anon_send(keeper, shard_build_handle{build}); },
-       [keeper](std::shared_ptr<const void> what) { caf::anon_send(keeper, let_go{std::move(what)}); },
-       [&system] { return system.clock().now(); }},
-      node.self.id,
-      start_of(node),
-      [to = parts.shard_actor, group](const holdings& held) {
-        caf::anon_send(to, event::holdings_applied{group, held});
-      }});
+  auto machine = std::make_shared<host>(
+      host::parts{node.shards.options.shards,
+                  {node.shards.factory, node.shards.part_bytes,
+                   [keeper, group](shard_build order) {
+                     caf::anon_send(keeper, build_shard{group, std::move(order)});
+                   },
+                   [keeper](std::shared_ptr<const void> what) { caf::anon_send(keeper, let_go{std::move(what)}); },
+                   [&system] { return system.clock().now(); }},
+                  node.self.id,
+                  start_of(node),
+                  [to = parts.shard_actor, group](const holdings& held) {
+                    caf::anon_send(to, event::holdings_applied{group, held});
+                  }});
   std::vector<peer_id> voters;
   for (const auto& each : members)
     voters.push_back(each.id);
@@ -49,7 +51,8 @@ replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, 
   peer.on_fatal = [on_fatal = node.on_fatal, group](const std::string& why) {
     on_fatal("group " + std::to_string(group.value()) + ": " + why);
   };
-  return {group, members, make_peer(system, std::move(peer), {}, {.options = {{2, 2}, 2, 2}}).peer};
+  const auto made = make_peer(system, std::move(peer), {}, {.options = {{2, 2}, 2, 2}});
+  return {group, members, made.peer, made.applier};
 }
 
 class replica_keeper final : public caf::event_based_actor {
@@ -69,30 +72,43 @@ public:
           match_replicas();
         },
         [this](const replica_made& m) { adopt(m); },
-        [this](const shard_build_handle& m) {
-          if (const auto build = m.build.lock())
-            guarded([&] { build->run(); });
-        },
+        [this](const build_shard& m) { return build(m); },
         [](const let_go&) {},
         [this](stop_peer) {
           is_stopping_ = true;
-          for (const auto& [group, peer] : peers_)
-            send(peer, stop_peer{});
-          if (peers_.empty())
+          for (const auto& [group, replica] : replicas_)
+            send(replica.peer, stop_peer{});
+          if (replicas_.empty())
             quit();
         },
     };
   }
 
   void on_exit() override {
-    peers_.clear();
+    replicas_.clear();
     parts_ = {};
   }
 
 private:
   void adopt(const replica_made& made) {
-    monitor(peers_[made.group] = made.peer);
+    replicas_[made.group] = made;
+    monitor(made.peer);
     send(parts_.shard_actor, made);
+  }
+
+  /// A recovered replica may load its snapshot before `replica_made` arrives. Its order then stays in the mailbox.
+  caf::result<void> build(const build_shard& m) {
+    if (is_stopping_ || m.order.into.expired())
+      return caf::unit;
+    const auto replica = replicas_.find(m.group);
+    if (replica == replicas_.end())
+      return caf::skip;
+    try {
+      send(replica->second.applier, state_built{.state = m.order.run(), .trouble = {}, .is_part = true});
+    } catch (const std::exception& failure) {
+      parts_.node.on_fatal(failure.what());
+    }
+    return caf::unit;
   }
 
   [[nodiscard]] bool is_deleted(group_id group) const {
@@ -112,7 +128,7 @@ private:
       auto& directory = *parts_.directory;
       for (const auto& [group, members] : std::map{directory.list().replicas})
         if (is_deleted(group))
-          peers_.contains(group) ? send(peers_.at(group), stop_peer{}) : remove(group);
+          replicas_.contains(group) ? send(replicas_.at(group).peer, stop_peer{}) : remove(group);
       for (const auto& [id, group] : map_->groups)
         if (is_member(group)
             && (TROUPE_MUTANT(H8) ? !directory.list().replicas.contains(id) : id > directory.list().highest)) {
@@ -129,11 +145,11 @@ private:
 
   void note_end(const caf::down_msg& m) {
     const auto ended =
-        std::ranges::find_if(peers_, [&](const auto& each) { return each.second.address() == m.source; });
-    if (ended == peers_.end())
+        std::ranges::find_if(replicas_, [&](const auto& each) { return each.second.peer.address() == m.source; });
+    if (ended == replicas_.end())
       return;
-    const auto group = peers_.extract(ended).key();
-    if (is_stopping_ && peers_.empty())
+    const auto group = replicas_.extract(ended).key();
+    if (is_stopping_ && replicas_.empty())
       quit();
     else if (!is_stopping_ && !is_deleted(group))
       parts_.node.on_fatal("the peer of group " + std::to_string(group.value()) + " has ended unasked");
@@ -160,7 +176,7 @@ private:
 
   keeper_parts parts_;
   std::shared_ptr<const shard_map> map_;
-  std::map<group_id, peer_actor> peers_;
+  std::map<group_id, replica_made> replicas_;
   log_throttle logged_;
   bool waits_for_room_ = false;
   bool is_stopping_ = false;

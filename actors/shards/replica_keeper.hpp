@@ -13,11 +13,13 @@ struct replica_made {
   group_id group;
   std::vector<group_member> members;
   peer_actor peer;
+  applier_actor applier;
 };
 
-/// From a host to the keeper. The copy may be dropped before its turn comes.
-struct shard_build_handle {
-  std::weak_ptr<shard_build> build;
+/// From a host to the keeper, which sends the copy to the group's applier.
+struct build_shard {
+  group_id group;
+  shard_build order;
 };
 
 /// Returns a `command_number::start`. A later disk has a higher `since`.
@@ -34,6 +36,6 @@ void start_replicas(caf::actor_system& system, const shard_node_parts& parts,
 } // namespace troupe::sharding
 
 TROUPE_LOCAL_MESSAGE(sharding::replica_made)
-TROUPE_LOCAL_MESSAGE(sharding::shard_build_handle)
+TROUPE_LOCAL_MESSAGE(sharding::build_shard)
 TROUPE_LOCAL_MESSAGE(sharding::event::map_applied)
 TROUPE_LOCAL_MESSAGE(sharding::event::holdings_applied)

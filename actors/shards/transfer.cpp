@@ -4,6 +4,20 @@
 
 namespace troupe::sharding {
 
+namespace {
+
+struct arriving_copy final : built_state {
+  void take_place() override {
+    if (const auto place = into.lock())
+      *place = std::move(copy);
+  }
+
+  shard_copy copy;
+  std::weak_ptr<shard_copy> into;
+};
+
+} // namespace
+
 shard_export::shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time,
                            std::size_t part_bytes)
     : machine_{std::move(machine)}, view_{machine_->save()}, part_bytes_{part_bytes} {
@@ -72,25 +86,12 @@ void shard_export::make_next_part() {
   chunk_at_ += part_.size();
 }
 
-shard_build::shard_build(std::shared_ptr<shard_factory> factory, shard_id shard, std::vector<shared_bytes> view)
-    : factory_{std::move(factory)}, shard_{shard}, view_{std::move(view)} {}
-
-void shard_build::run() {
-  const std::lock_guard lock{mutex_};
-  if (is_built_)
-    return;
-  machine_ = factory_->make(shard_);
-  built_ = machine_->build(*view_of_pieces(view_));
-  view_.clear();
-  is_built_ = true;
-}
-
-std::shared_ptr<state_machine> shard_build::take() {
-  run();
-  const std::lock_guard lock{mutex_};
-  built_->take_place();
-  built_.reset();
-  return std::move(machine_);
+std::shared_ptr<built_state> shard_build::run() const {
+  auto result = std::make_shared<arriving_copy>();
+  result->copy.machine = factory->make(shard);
+  result->copy.state = result->copy.machine->build(*view_of_pieces(view));
+  result->into = into;
+  return result;
 }
 
 } // namespace troupe::sharding

@@ -5,9 +5,7 @@
 #include "actors/shards/operations.hpp"
 #include "troupe/shards.hpp"
 
-#include <atomic>
 #include <deque>
-#include <mutex>
 
 namespace troupe::sharding {
 
@@ -42,29 +40,21 @@ private:
   std::string part_;
 };
 
-/// At each replica of the target: makes a state machine of a whole view.
-///
-/// Another thread builds, so that the group serves meanwhile. An applier that needs the result sooner must wait within
-/// `apply`, where it has no mailbox. So `mutex_` guards all members. Its holder takes no other lock of Troupe's, and
-/// waits for no actor. `is_built_` only saves a query that wait.
-class shard_build {
-public:
-  shard_build(std::shared_ptr<shard_factory> factory, shard_id shard, std::vector<shared_bytes> view);
+/// A shard's state machine at the target. `state` has not taken its place yet.
+struct shard_copy {
+  std::shared_ptr<state_machine> machine;
+  std::unique_ptr<built_state> state;
+};
 
-  /// Builds, unless that is done. Any thread may call it. Throws what the state machine throws.
-  void run();
-  [[nodiscard]] bool is_built() const { return is_built_; }
-  /// Runs, and returns the machine. The applier calls it, once.
-  [[nodiscard]] std::shared_ptr<state_machine> take();
+/// An order to make a copy of a whole view. It goes to another thread, so that the group serves meanwhile.
+struct shard_build {
+  std::shared_ptr<shard_factory> factory;
+  shard_id shard = 0;
+  std::vector<shared_bytes> view;
+  std::weak_ptr<shard_copy> into; ///< Expires when the replica drops the shard. Only the applier follows it.
 
-private:
-  std::mutex mutex_;
-  std::atomic<bool> is_built_ = false;
-  std::shared_ptr<shard_factory> factory_;
-  shard_id shard_;
-  std::vector<shared_bytes> view_;
-  std::shared_ptr<state_machine> machine_;
-  std::unique_ptr<built_state> built_;
+  /// Builds the copy. The result's `take_place` moves it to `into`. Throws what the state machine throws.
+  [[nodiscard]] std::shared_ptr<built_state> run() const;
 };
 
 } // namespace troupe::sharding
