@@ -127,6 +127,10 @@ constexpr std::array rows{
     mutant_row{mutant::H8, "H8", "a deleted replica is created again", "-"},
     mutant_row{mutant::H9, "H9", "a shard's time falls when it moves", "-"},
     mutant_row{mutant::H10, "H10", "a group serves a command of an earlier epoch", "-"},
+    mutant_row{mutant::H11, "H11", "a change of functions is acknowledged while nodes may use the old code", "-"},
+    mutant_row{mutant::H12, "H12", "a transaction takes the keys of two slots", "-"},
+    mutant_row{mutant::H13, "H13", "a shard repeats the messages of a transaction in its next answer", "-"},
+    mutant_row{mutant::H14, "H14", "a shard does not report the blocked clients that it has served", "-"},
 };
 
 } // namespace

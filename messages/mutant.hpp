@@ -137,6 +137,10 @@ enum class mutant : std::uint8_t {
   H8,
   H9,
   H10,
+  H11,
+  H12,
+  H13,
+  H14,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

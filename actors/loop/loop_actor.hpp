@@ -75,11 +75,11 @@ private:
   std::shared_ptr<event_loop> loop_;
 };
 
-/// An actor with sockets. The loop calls it as it calls its message handlers: never two at a time.
-template <class Base>
-class on_loop_with_sockets : public on_loop<Base>, private stream_owner {
+/// Gives sockets to `Actor`, which is an `on_loop`. The loop calls it as it calls its message handlers: never two at a time.
+template <class Actor>
+class with_sockets : public Actor, private stream_owner {
 public:
-  using on_loop<Base>::on_loop;
+  using Actor::Actor;
 
   /// Its sockets would be served meanwhile.
   template <class F>
@@ -88,7 +88,7 @@ public:
   bool cleanup(caf::error&& reason, caf::execution_unit* host) override {
     if (const auto keep = std::exchange(myself_, nullptr))
       this->loop().its_sockets().close_all(*this);
-    return on_loop<Base>::cleanup(std::move(reason), host);
+    return Actor::cleanup(std::move(reason), host);
   }
 
 protected:
@@ -152,6 +152,9 @@ private:
 
   caf::strong_actor_ptr myself_; ///< Sockets keep their actor alive, until it ends.
 };
+
+template <class Base>
+using on_loop_with_sockets = with_sockets<on_loop<Base>>;
 
 /// Spawns `Actor`, whose base is one of these, on the loop of `place`.
 template <class Actor, class... Ts>

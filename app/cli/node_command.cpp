@@ -9,11 +9,9 @@
 #include "app/cli/node/pod.hpp"
 #include "app/cli/node/reloader.hpp"
 #include "app/cli/stop_signals.hpp"
-#include "app/connection/dispatch.hpp"
 #include "app/http/service.hpp"
-#include "app/scripts/lua_engine.hpp"
-#include "app/server/gateway.hpp"
-#include "app/store/shard_store.hpp"
+#include "app/server/node_stores.hpp"
+#include "app/server/socket_gateway.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/errors.hpp"
 #include "stage/page/page.hpp"
@@ -146,16 +144,6 @@ rlimit raise_descriptor_limit(std::uint64_t clients) {
   return limit;
 }
 
-// Ends an actor that nobody else ends: a start that fails waits for all there are.
-struct ended_with_scope {
-  explicit ended_with_scope(caf::actor who) : who{std::move(who)} {}
-  ended_with_scope(const ended_with_scope&) = delete;
-  ended_with_scope& operator=(const ended_with_scope&) = delete;
-  ~ended_with_scope() { caf::anon_send_exit(who, caf::exit_reason::user_shutdown); }
-
-  const caf::actor who;
-};
-
 // Every client takes a file descriptor, and without one left the node could not even write its log. Returns how many
 // clients there is room for.
 std::uint64_t make_room_for_clients(std::uint64_t clients) {
@@ -178,17 +166,6 @@ tls::shared_credentials credentials_of(const node_settings& settings) {
 
 std::string full_cluster_name(const node_settings& settings) {
   return name_with_shards(settings.cluster, settings.is_sharded ? shard_count : 0);
-}
-
-sharding::setup shards_of(const node_settings& settings, const kv::store_listeners& root,
-                          const scripts::engine_options& lua) {
-  const auto own_engine = [lua]() -> commands::script_engine& {
-    thread_local const auto engine = scripts::make_lua_engine(resp::all_commands(true), lua);
-    return *engine;
-  };
-  return {{.shards = shard_count, .replicas = static_cast<std::uint32_t>(settings.replicas)},
-          kv::make_shard_factory({root.statistics, root.notify, own_engine}),
-          settings.gather};
 }
 
 // Chance enters the program here and nowhere below: the disk's identity, and the seed of everything random.
@@ -220,7 +197,7 @@ node_options options_of(const node_settings& settings) {
   options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
   options.max_feature_level = static_cast<feature_level>(settings.max_feature_level);
-  options.wants_max_feature_level = settings.is_sharded;
+  options.wanted_feature_level = settings.is_sharded ? 2 : 1;
   options.peer.wall_clock = [] {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
@@ -301,22 +278,17 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   caf::actor_system system{config};
   auto options = options_of(settings);
   const auto web = start_http(settings, options.credentials);
-  const auto relay = resp::spawn_replica_relay(system);
-  const ended_with_scope relay_ends{caf::actor_cast<caf::actor>(relay)};
-  const auto statistics = std::make_shared<commands::store_statistics>();
-  const scripts::engine_options lua{.replica = statistics, .log = log_for_script, .is_sharded = settings.is_sharded};
-  const kv::store_listeners listeners{statistics, resp::notifier_of(relay), true,
-                                      scripts::make_lua_engine(resp::all_commands(settings.is_sharded), lua),
-                                      settings.is_sharded ? kv::store_listeners::root : kv::store_listeners::whole};
-  const auto store = std::make_shared<kv::store>(listeners);
+  const resp::node_stores stores{system, placement::io, {.log = log_for_script, .is_sharded = settings.is_sharded}};
   if (settings.is_sharded)
-    options.shards = shards_of(settings, listeners, lua);
+    options.shards = sharding::setup{{.shards = shard_count, .replicas = static_cast<std::uint32_t>(settings.replicas)},
+                                     stores.shards(),
+                                     settings.gather};
   const auto on_end = [format = settings.logs_as](const node_end& end) { end_node(end, format); };
-  running_node node{system, *files, options, store, on_end};
+  running_node node{system, *files, options, stores.root(), on_end};
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;
   for_clients.links = node.acceptor();
-  for_clients.replica = statistics;
+  for_clients.replica = stores.statistics();
   for_clients.shards = node.shards();
   for_clients.home = {settings.id.value(), options.peer.seed};
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
@@ -324,7 +296,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
     throw listen_error{*words};
   auto& listening = std::get<resp::open_gateway>(opened);
   node.tell_founding_to(caf::actor_cast<founding_watcher>(listening.gateway));
-  caf::anon_send(relay, resp::listen_to_replica{caf::actor_cast<resp::replica_listener>(listening.gateway)});
+  stores.report_to(listening.gateway);
   if (web)
     web->attach([gateway = listening.gateway](resp::report_order order) { caf::anon_send(gateway, std::move(order)); });
   print_ready(

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link/dialer.hpp"
+#include "actors/loop/loop_actor.hpp"
 #include "actors/peer/handover.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "actors/shards/shard_actor.hpp"
@@ -12,7 +13,7 @@
 #include "app/protocol/limits.hpp"
 #include "app/server/health_actor.hpp"
 #include "app/server/replica_relay.hpp"
-#include "app/server/server_events.hpp"
+#include "app/server/server.hpp"
 #include "app/store/store_statistics.hpp"
 #include "messages/protocol.hpp"
 
@@ -21,8 +22,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
-#include <variant>
+#include <string_view>
 
 namespace troupe::resp {
 
@@ -65,13 +67,13 @@ struct gateway_options {
   endpoint cluster_listen;       ///< Where it accepts clients of Redis Cluster. Without a host: nowhere.
 };
 
-/// A connection that was told its last word has had its time to read it.
-struct linger_over {
-  std::uint64_t line = 0;
-};
-
-/// A connection has had its time for a TLS handshake.
-struct handshake_due {
+/// The connections need attention. Only a subclass of `gateway` sends and reads it.
+struct connection_due {
+  enum kind : std::uint8_t {
+    linger,    ///< The client has had its time to read its last reply.
+    handshake, ///< The client has had its time for TLS.
+    parting    ///< All clients may have left: see `part_from_clients`.
+  } what = linger;
   std::uint64_t line = 0;
 };
 
@@ -82,38 +84,92 @@ struct status_due {};
 /// when all have ended, or within a second.
 struct part_from_clients {};
 
-/// Looks whether they have.
-struct parted_due {};
-
 /// Hears what became of its submissions. An exit message stops it: it hangs up on everybody
 /// and ends.
 using gateway_actor =
-    client_actor::extend<caf::reacts_to<linger_over>, caf::reacts_to<server_due>, caf::reacts_to<replica_report>,
-                         caf::reacts_to<founding_news>, caf::reacts_to<handshake_due>,
-                         caf::reacts_to<credentials_reloaded>, caf::reacts_to<members_committed>,
-                         caf::reacts_to<level_state>, caf::reacts_to<leader_changed>, caf::reacts_to<announcements>,
-                         caf::reacts_to<parted_due>, caf::reacts_to<status_due>, caf::reacts_to<health_updated>,
+    client_actor::extend<caf::reacts_to<connection_due>, caf::reacts_to<server_due>, caf::reacts_to<replica_report>,
+                         caf::reacts_to<founding_news>, caf::reacts_to<credentials_reloaded>,
+                         caf::reacts_to<members_committed>, caf::reacts_to<level_state>, caf::reacts_to<leader_changed>,
+                         caf::reacts_to<announcements>, caf::reacts_to<status_due>, caf::reacts_to<health_updated>,
                          caf::reacts_to<report_order>, caf::reacts_to<sharding::shard_outcomes>,
                          caf::reacts_to<sharding::shard_news>, caf::replies_to<part_from_clients>::with<bool>>;
 
-/// An open gateway.
-struct open_gateway {
-  gateway_actor gateway;
-  endpoint bound;              ///< As asked for, with the port that was bound.
-  endpoint cluster_bound = {}; ///< Likewise.
-};
+/// Runs a `server`, and exchanges its messages with the peer, the replica and the shards.
+/// A subclass has the connections: sockets in a node, simulated ones in the simulator.
+class gateway : public on_loop<gateway_actor::base>, public gauges {
+public:
+  /// The addresses in `options` are those that are bound.
+  gateway(caf::actor_config& config, peer_actor peer, gateway_options options);
 
-/// Listens for Redis clients and submits what they ask to `peer`. Says in words why it cannot listen. When `peer` dies,
-/// writes on their way end as uncertain, and everything else with an error, at once.
-[[nodiscard]] std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
-                                                                    const gateway_options& options);
+protected:
+  /// Called when clients may connect, and perhaps again later.
+  virtual void accept_clients() = 0;
+  virtual void attend(connection_due due) = 0;
+  virtual void write(std::uint64_t line, std::string_view bytes) = 0;
+  virtual void execute(action::read order) = 0;
+  virtual void execute(action::last_reply to) = 0;
+  virtual void execute(action::end_output of) = 0;
+  virtual void execute(action::close order) = 0;
+  /// Answers `part_from_clients`. The server has stopped reading.
+  virtual void await_parting(caf::typed_response_promise<bool> is_over) { is_over.deliver(true); }
+  virtual void renew(const tls::shared_credentials& /*credentials*/) {}
+  /// Adds what only a real process has: its id, and TLS.
+  virtual void describe_process(node_status& /*status*/) {}
+
+  void on_exit() override;
+  void run(const auto& event) { execute_all(server_.step(event, now())); }
+  [[nodiscard]] instant now() const { return clock().now(); }
+  [[nodiscard]] std::size_t most_clients() { return server_.node().settings.now().max_clients; }
+
+  gateway_options options_;
+  server server_;
+
+private:
+  behavior_type make_behavior() override;
+  [[nodiscard]] peer_actor described_peer() const;
+  [[nodiscard]] announcement own_announcement() const;
+
+  void execute_all(server_output& out);
+  void execute(action::write part) { write(part.line, output_->bytes_of(part)); }
+  void execute(action::apply_settings);
+  static void execute(const action::log& line);
+  void execute(action::set_timer timer);
+  void execute(request_batcher::submission& batch);
+  void execute(action::ask_state);
+  void execute(action::hand_over order);
+  void execute(sharding::shard_batch& batch);
+  void execute(sharding::shard_notice& notice);
+  void execute(sharding::room_changed change);
+  void execute(const action::change_shards& order);
+  void execute(const action::change_members& order);
+  void execute(action::raise_level order);
+
+  void look_at_question();
+  void end_question(std::uint64_t question, const peer_state* state);
+  void note_levels(const level_state& levels);
+  void note_members(const membership& members);
+  void note_health(const health_updated& update);
+  void begin_reports(const report_order& order);
+  void finish_reports(const report_order& order, const std::optional<node_status>& status);
+  [[nodiscard]] node_status status_of(peer_state state);
+  void lose_peer(const caf::error& why);
+
+  peer_actor peer_;
+  endpoint cluster_address_ = options_.cluster_listen; ///< As announced.
+  std::shared_ptr<const health_records> health_;       ///< Null until the first report.
+  client_limit_listener health_actor_;
+  bool is_at_limit_ = false; ///< The last `client_limit` that was sent.
+  instant started_;
+  std::uint64_t question_ = 0;        ///< The number of the last one for the peer's state.
+  std::optional<instant> answer_due_; ///< Until it has ended.
+  bool is_question_watched_ = false;
+  const server_output* output_ = nullptr; ///< Of the present step.
+};
 
 } // namespace troupe::resp
 
-TROUPE_LOCAL_MESSAGE(resp::linger_over)
-TROUPE_LOCAL_MESSAGE(resp::handshake_due)
+TROUPE_LOCAL_MESSAGE(resp::connection_due)
 TROUPE_LOCAL_MESSAGE(resp::status_due)
 TROUPE_LOCAL_MESSAGE(resp::server_due)
 TROUPE_LOCAL_MESSAGE(resp::part_from_clients)
-TROUPE_LOCAL_MESSAGE(resp::parted_due)
 TROUPE_LOCAL_MESSAGE(resp::report_order)

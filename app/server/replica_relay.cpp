@@ -1,42 +1,48 @@
 #include "app/server/replica_relay.hpp"
 
+#include "actors/placement.hpp"
+
 namespace troupe::resp {
 
 namespace {
 
-struct relay_state {
-  replica_listener to;
-  // The last ones that came before the listener.
-  commands::users_changed users;
-  commands::entry_due due;
-  commands::settings_changed settings;
-};
+class relay_actor : public on_loop<replica_relay::base> {
+public:
+  using on_loop::on_loop;
 
-replica_relay::behavior_type relay(replica_relay::stateful_pointer<relay_state> self) {
-  return {
-      [self](const replica_report& m) {
-        if (self->state.to)
-          return self->send(self->state.to, m);
-        if (const auto* users = commands::find_event<commands::users_changed>(m.events))
-          self->state.users = *users;
-        if (const auto* due = commands::find_event<commands::entry_due>(m.events))
-          self->state.due = *due;
-        if (const auto* settings = commands::find_event<commands::settings_changed>(m.events))
-          self->state.settings = *settings;
-      },
-      [self](const listen_to_replica& m) {
-        self->state.to = m.who;
-        self->send(
-            m.who,
-            replica_report{{self->state.users, commands::state_replaced{}, self->state.due, self->state.settings}});
-      },
-  };
-}
+private:
+  behavior_type make_behavior() override {
+    return {
+        [this](const replica_report& m) {
+          if (to_)
+            return send(to_, m);
+          if (const auto* users = commands::find_event<commands::users_changed>(m.events))
+            users_ = *users;
+          if (const auto* due = commands::find_event<commands::entry_due>(m.events))
+            due_ = *due;
+          if (const auto* settings = commands::find_event<commands::settings_changed>(m.events))
+            settings_ = *settings;
+        },
+        [this](const listen_to_replica& m) {
+          to_ = m.who;
+          send(to_, replica_report{{users_, commands::state_replaced{}, due_, settings_}});
+        },
+    };
+  }
+
+  void on_exit() override { to_ = nullptr; }
+
+  replica_listener to_;
+  // The last ones that came before the listener.
+  commands::users_changed users_;
+  commands::entry_due due_;
+  commands::settings_changed settings_;
+};
 
 } // namespace
 
-replica_relay spawn_replica_relay(caf::actor_system& system) {
-  return system.spawn(relay);
+replica_relay spawn_replica_relay(caf::actor_system& system, placement where) {
+  return spawn_at<relay_actor, replica_relay>(system, where);
 }
 
 std::function<void(const commands::replica_events&)> notifier_of(const replica_relay& relay) {

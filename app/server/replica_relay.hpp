@@ -4,6 +4,7 @@
 
 #include "app/store/replica_events.hpp"
 #include "troupe/actors.hpp"
+#include "troupe/peer.hpp"
 
 #include <caf/all.hpp>
 
@@ -25,7 +26,8 @@ struct listen_to_replica {
 /// The replica works before its gateway is open. Until then the relay keeps the events that still matter.
 using replica_relay = replica_listener::extend<caf::reacts_to<listen_to_replica>>;
 
-[[nodiscard]] replica_relay spawn_replica_relay(caf::actor_system& system);
+/// `where` is the gateway's place: then an event reaches the gateway before a client's next request.
+[[nodiscard]] replica_relay spawn_replica_relay(caf::actor_system& system, placement where);
 
 /// Returns the store's `notify`. Any thread may call it.
 [[nodiscard]] std::function<void(const commands::replica_events&)> notifier_of(const replica_relay& relay);

@@ -1,5 +1,6 @@
 #include "stage/shards/sharded_cluster.hpp"
 
+#include "actors/link/dialer.hpp"
 #include "actors/peer/handover.hpp"
 #include "actors/port/port.hpp"
 #include "actors/shards/status_exchange.hpp"
