@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes man pages and completions for bash, zsh and fish below SHARE, such as /usr/share.
 
-All text comes from the program's --help, which prints its table of settings. So no flag is listed twice.
+All text comes from the program's --help-all, which prints its table of settings. So no flag is listed twice.
 """
 
 import argparse
@@ -27,7 +27,7 @@ class Flag:
 
     @property
     def takes_directory(self) -> bool:
-        return self.value in ("DIR", "NEW")
+        return self.value == "DIR"
 
 
 @dataclass
@@ -45,16 +45,11 @@ def output_of(program: str, *arguments: str) -> str:
 
 
 def read_command(program: str, name: str, summary: str) -> Command:
-    command = Command(name, summary, output_of(program, name, "--help"))
+    command = Command(name, summary, output_of(program, name, "--help-all"))
     flags = {}
-    for flag, value, remark, text in FLAG.findall(command.help):
-        words = " ".join((text if remark.startswith("(") else remark + text).split())
-        flags[flag] = Flag(flag, value, re.split(r"\.(?: |$)", words)[0])
-    # Some commands name their flags only in their usage lines.
+    for flag, value, _, text in FLAG.findall(command.help):
+        flags[flag] = Flag(flag, value, re.split(r"\.(?: |$)", " ".join(text.split()))[0])
     usage = "".join(re.findall(r"^usage: .*\n(?: +troupe .*\n)*", command.help, re.MULTILINE))
-    for flag, value in re.findall(r"(--[a-z][a-z-]*)(?: ([A-Z][A-Z:]*\b(?!\.)|\w+\|[\w|]+))?", usage):
-        flags.setdefault(flag, Flag(flag, value))
-    flags.setdefault("--help", Flag("--help", "", "Show the help"))
     command.flags = list(flags.values())
     actions = re.findall(rf"troupe {name} ([a-z]+)\b", usage) + flags.get("--action", Flag("", "")).choices
     command.actions = list(dict.fromkeys(actions))
@@ -80,9 +75,8 @@ def roff_block(block: str) -> list[str]:
     while block:
         if flag := FLAG.match(block):
             name, value, remark, text = (each or "" for each in flag.groups())
-            is_note = remark.startswith("(")
-            tag = rf"\fB{roff(name)}\fR \fI{roff(value)}\fR {roff(remark) if is_note else ''}"
-            out += [".TP", tag.rstrip(), roff(" ".join((text if is_note else remark + text).split()))]
+            tag = rf"\fB{roff(name)}\fR \fI{roff(value)}\fR {roff(remark)}"
+            out += [".TP", tag.rstrip(), roff(" ".join(text.split()))]
             block = block[flag.end():]
         elif kept := re.match(r"(?:(?: |usage: ).*\n)+", block):
             lines = re.sub(r"^usage: ", " " * 7, kept[0]).splitlines()

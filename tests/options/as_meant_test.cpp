@@ -70,7 +70,7 @@ std::string data_of(const made_up_world& world, const std::string& path) {
 } // namespace
 
 TEST_CASE("Every setting is understood from every source, whatever its way there has left on the value") {
-  for (const auto which : all_verbs)
+  for (const auto which : configurable_verbs())
     for (const auto& of : settings_of(which)) {
       if (of.is_secret)
         continue;

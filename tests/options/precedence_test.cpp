@@ -58,7 +58,7 @@ std::string what_should_count(const setting& of, source from) {
 TEST_CASE("For every setting and every pair of sources, the one nearer to the user counts") {
   std::size_t pairs = 0;
   std::size_t settings = 0;
-  for (auto which : all_verbs)
+  for (auto which : configurable_verbs())
     for (const auto& of : settings_of(which)) {
       ++settings;
       CAPTURE(name_of(which));
@@ -179,9 +179,9 @@ TEST_CASE("The help lists the words of a setting that takes one of a few, and so
       CHECK_MESSAGE(each.value_name != "WORD", each.name);
 }
 
-TEST_CASE("The help names every setting, its default and all exit codes") {
+TEST_CASE("The full help names every setting, its default and all exit codes") {
   for (auto which : all_verbs) {
-    auto help = std::get<early_end>(made_up_world{}.run({std::string{name_of(which)}, "--help"}));
+    auto help = std::get<early_end>(made_up_world{}.run({std::string{name_of(which)}, "--help-all"}));
     CHECK(help.code == exit_code::ok);
     for (const auto& each : settings_of(which)) {
       CHECK_MESSAGE(help.text.find("  " + each.flag()) != std::string::npos, each.name);
@@ -189,6 +189,29 @@ TEST_CASE("The help names every setting, its default and all exit codes") {
         CHECK_MESSAGE(help.text.find("(default: " + each.fallback + ")") != std::string::npos, each.name);
     }
     for (auto code : {"\n  0 ", "\n  1 ", "\n  2 ", "\n  3 ", "\n  4 ", "\n  5 "})
-      CHECK(help.text.find(code) != std::string::npos);
+      if (!takes_only_flags(which))
+        CHECK(help.text.find(code) != std::string::npos);
+    CHECK(help.text.find("\nexit codes\n") == help.text.rfind("\nexit codes\n"));
+    CHECK((help.text.find("\n  --config ") == std::string::npos) == takes_only_flags(which));
   }
+}
+
+TEST_CASE("The short help of a node has 25 settings, all required ones among them, and names --help-all") {
+  const auto help = [](verb which, const std::string& flag) {
+    return std::get<early_end>(made_up_world{}.run({std::string{name_of(which)}, flag})).text;
+  };
+  const auto text = help(verb::node, "--help");
+  int listed = 0;
+  for (const auto& each : settings_of(verb::node)) {
+    const auto entry = "\n  " + each.flag() + (each.value_name.empty() ? '\n' : ' ');
+    const bool is_listed = text.find(entry) != std::string::npos;
+    CHECK_MESSAGE((is_listed || !each.required), each.name);
+    listed += is_listed ? 1 : 0;
+  }
+  CHECK(listed == 25);
+  CHECK(text.find("\n  --help-all\n") != std::string::npos);
+  CHECK(text.find("\nStorage\n") == std::string::npos); // No heading stands without settings.
+  for (const auto which : all_verbs)
+    if (which != verb::node)
+      CHECK(help(which, "--help") == help(which, "--help-all"));
 }

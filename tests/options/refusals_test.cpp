@@ -142,7 +142,7 @@ std::string toml_string(const std::string& text) {
 
 TEST_CASE("Every setting refuses every kind of bad value, from every source, and says what it accepts") {
   std::size_t refused = 0;
-  for (const auto which : all_verbs)
+  for (const auto which : configurable_verbs())
     for (const auto& of : settings_of(which)) {
       const auto name = std::string{name_of(which)};
       const auto samples = bad_samples(of);
@@ -173,7 +173,7 @@ TEST_CASE("Every setting refuses every kind of bad value, from every source, and
 }
 
 TEST_CASE("A key of the file refuses what is of another kind than a value") {
-  for (const auto which : all_verbs)
+  for (const auto which : configurable_verbs())
     for (const auto& of : settings_of(which))
       for (const std::string odd : {"1.5", "[1]", "[\"a\"]", "1979-05-27", "{ a = 1 }", "nan"}) {
         made_up_world world;
@@ -184,7 +184,7 @@ TEST_CASE("A key of the file refuses what is of another kind than a value") {
 }
 
 TEST_CASE("Every flag misspelt by one letter is told with the one that was meant") {
-  for (const auto which : all_verbs)
+  for (const auto which : configurable_verbs())
     for (const auto& of : settings_of(which)) {
       const auto name = std::string{name_of(which)};
       auto doubled = of.flag();
@@ -200,7 +200,7 @@ TEST_CASE("Every flag misspelt by one letter is told with the one that was meant
 }
 
 TEST_CASE("Every flag is given once, and with its value") {
-  for (const auto which : all_verbs)
+  for (const auto which : configurable_verbs())
     for (const auto& of : settings_of(which)) {
       const auto name = std::string{name_of(which)};
       if (of.is_secret)
@@ -219,7 +219,7 @@ TEST_CASE("Every flag is given once, and with its value") {
 }
 
 TEST_CASE("A misspelt variable is an error, one that means nothing a warning, one of an orchestrator nothing") {
-  for (const auto which : all_verbs)
+  for (const auto which : configurable_verbs())
     for (const auto& of : settings_of(which)) {
       made_up_world world;
       auto misspelt = of.variable();
@@ -319,13 +319,15 @@ TEST_CASE("troupe log says what is wrong with its command line, and not that not
   };
   const std::vector<row> rows{
       {{"log"}, "say what to do: verify or dump"},
-      {{"log", "repair", "x"}, "\"repair\" is nothing that can be done to a log; accepted: verify, dump"},
+      {{"log", "repair", "x"},
+       "action: \"repair\" (flag --action) is not one of the words known here; accepted: verify or dump"},
       {{"log", "verify"}, "name the data directory of a node: troupe log verify DIR"},
       {{"log", "verify", ""}, "name the data directory of a node: troupe log verify DIR"},
-      {{"log", "verify", "a", "b"}, "two directories, \"a\" and \"b\"; name one"},
-      {{"log", "verify", "a", "--output"}, "--output: has no value; give --output table|json"},
-      {{"log", "verify", "a", "--output", "xml"}, "--output: \"xml\" is no way to print it; accepted: table or json"},
-      {{"log", "dump", "a", "--output", "json"}, "\"--output\": no such flag; accepted: --help"},
+      {{"log", "verify", "a", "b"}, "dir: \"b\" (flag --dir) and \"a\" are two directories; name one; accepted: a path"},
+      {{"log", "verify", "a", "--output"}, "--output: has no value; give --output table|json; accepted: table or json"},
+      {{"log", "verify", "a", "--output", "xml"},
+       "output: \"xml\" (flag --output) is not one of the words known here; accepted: table or json"},
+      {{"log", "dump", "a", "--output", "json"}, "--output: troupe log dump does not take it"},
   };
   for (const auto& each : rows) {
     const auto end = std::get<early_end>(made_up_world{}.run(each.arguments));

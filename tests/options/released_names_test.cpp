@@ -99,7 +99,7 @@ TEST_CASE("One source may not give a setting under both names") {
 }
 
 TEST_CASE("The help shows only new names, and messages name the source as the user wrote it") {
-  const auto help = printed_for({"node", "--help"});
+  const auto help = printed_for({"node", "--help-all"});
   CHECK(mentions(help, "--batch-size"));
   CHECK_FALSE(mentions(help, "--lot-"));
   CHECK_FALSE(mentions(printed_for({"sim", "--help"}), "--tell"));

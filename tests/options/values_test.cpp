@@ -230,7 +230,7 @@ TEST_CASE("A bad value is refused with the setting, the source, the fault and wh
 }
 
 TEST_CASE("Every setting that is not free text refuses nonsense, whatever the source, and names itself") {
-  for (auto which : all_verbs)
+  for (auto which : configurable_verbs())
     for (const auto& each : settings_of(which)) {
       if (each.is_path || each.is_secret || each.name.ends_with("user"))
         continue;

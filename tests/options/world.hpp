@@ -51,6 +51,13 @@ struct made_up_world {
   }
 };
 
+/// Returns the verbs that also read variables and a file.
+[[nodiscard]] inline std::vector<verb> configurable_verbs() {
+  std::vector<verb> verbs{all_verbs.begin(), all_verbs.end()};
+  std::erase_if(verbs, takes_only_flags);
+  return verbs;
+}
+
 /// Three different good values of a setting, none of them the default.
 [[nodiscard]] inline std::vector<std::string> samples(const setting& of) {
   static const std::map<std::string, std::vector<std::string>> special{

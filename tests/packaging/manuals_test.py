@@ -16,6 +16,7 @@ COMPLETED = {
     "troupe log ver": "verify",
     "troupe log verify a-fi": "a-file",
     "troupe node --heartb": "--heartbeat",
+    "troupe node --snapshot-ra": "--snapshot-ratio",
     "troupe node --id 1 --log-level de": "debug",
     "troupe node --data a-f": "a-folder",
     "troupe node --config a-fi": "a-file",
@@ -53,14 +54,15 @@ class Manuals(Case):
             shown = subprocess.run(["man", "--warnings", "-l", page], capture_output=True, text=True, check=True,
                                    env={**self.environment, "MANWIDTH": "200", "LC_ALL": "C.UTF-8"})
             self.assertEqual(shown.stderr, "")
-            words = set(run(PROGRAM, *command, "--help").lower().split()) - {"usage:", "--help,", "-h"}
+            text = run(PROGRAM, *command, "--help-all" if command else "--help")
+            words = set(text.lower().split()) - {"usage:", "--help,", "-h"}
             self.assertEqual(words - set(shown.stdout.lower().split()), set(), page)
 
     def test_bash_and_fish_offer_every_command_and_flag(self):
         for complete in (self.bash, self.fish):
             self.assertCountEqual(complete("troupe "), self.commands)
             for command in self.commands:
-                listed = set(re.findall(r"^  (--[a-z-]+)", run(PROGRAM, command, "--help"), re.MULTILINE))
+                listed = set(re.findall(r"^  (--[a-z-]+)", run(PROGRAM, command, "--help-all"), re.MULTILINE))
                 self.assertEqual(listed - set(complete(f"troupe {command} --")), set())
             for line, word in COMPLETED.items():
                 self.assertEqual(complete(line), [word], line)

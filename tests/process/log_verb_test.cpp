@@ -93,11 +93,11 @@ TEST_CASE("troupe log says what is wrong with its command line, and ends with 2"
     CHECK(result.err.find(words) != std::string::npos);
   };
   refused({"log"}, "verify or dump");
-  refused({"log", "repair", "x"}, "accepted: verify, dump");
+  refused({"log", "repair", "x"}, "accepted: verify or dump");
   refused({"log", "verify"}, "name the data directory");
   refused({"log", "verify", "a", "b"}, "two directories");
   refused({"log", "verify", "a", "--output", "xml"}, "accepted: table or json");
-  refused({"log", "dump", "a", "--output", "json"}, "no such flag");
+  refused({"log", "dump", "a", "--output", "json"}, "troupe log dump does not take it");
   CHECK(run_to_end({"log", "--help"}).end.code == 0);
 }
 

@@ -267,7 +267,7 @@ TEST_CASE("recover says of what it cannot read why, and what to do") {
   refused({"recover", "a"}, "give --dry-run");
   refused({"recover", "--dry-run"}, "name the data directories");
   refused({"recover", "--dry-run", "a", "--output", "xml"}, "accepted: table or json");
-  refused({"recover", "--dry-run", "a", "--into", "b"}, "\"--into\": no such flag");
+  refused({"recover", "--dry-run", "a", "--into", "b"}, "--into: no such flag");
   CHECK(has(run_to_end({"recover", "--help"}).out, "exit codes"));
 
   const scratch_directory scratch;

@@ -77,10 +77,7 @@ std::vector<setting> bench_table() {
   table.push_back(std::move(rate));
   add_count("seed", "Decides keys and values: the same seed asks the same.", 1, 0, ~std::uint64_t{0},
             &bench_settings::seed);
-  table.push_back(a_choice(named("output", section, "How to print the figures."), {"table", "json"}, "table",
-                           [](program_options& options, std::string_view word) {
-                             bench_of(options).output = word == "json" ? output_format::json : output_format::table;
-                           }));
+  table.push_back(an_output<bench_settings>(section, "How to print the figures."));
   table.push_back(a_file(named("plot", section,
                                "Where to write a drawing (SVG): throughput and latency over time, and latency by "
                                "percentile. Nothing may be there yet."),

@@ -13,6 +13,9 @@ void derive(node_settings& node, std::vector<resolved_value>& values);
 /// Fewer keys than the default, if values are so long that all of them would fill a server.
 void derive(bench_settings& bench, std::vector<resolved_value>& values);
 
+/// One seed, if `--seed` or `--scenario` stands without `--seeds`; and the scenario's own, unless `--seed` is given.
+void derive(sim_settings& sim, const std::vector<resolved_value>& values);
+
 /// What does not fit together, each in a line that names the settings and where they came from.
 [[nodiscard]] std::vector<std::string> validate(const node_settings& node, const std::vector<resolved_value>& values);
 
@@ -25,6 +28,10 @@ void derive(bench_settings& bench, std::vector<resolved_value>& values);
 [[nodiscard]] std::vector<std::string> validate(const backup_settings& backup,
                                                 const std::vector<resolved_value>& values);
 [[nodiscard]] std::vector<std::string> validate(const import_settings& import);
+[[nodiscard]] std::vector<std::string> validate(const log_settings& log, const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const recover_settings& recover,
+                                                const std::vector<resolved_value>& values);
+[[nodiscard]] std::vector<std::string> validate(const sim_settings& sim, const std::vector<resolved_value>& values);
 /// Decides between `--at` and `--data`.
 [[nodiscard]] std::vector<std::string> choose_target(restore_settings& restore,
                                                      const std::vector<resolved_value>& values);

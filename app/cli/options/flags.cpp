@@ -12,8 +12,6 @@ namespace troupe {
 
 namespace {
 
-const std::vector<std::string> flags_beside{"--config", "--print-config", "--help", "-h"};
-
 // Marks a text that CLI11 is to carry and not to interpret. No argument of a process can hold it.
 constexpr char mark = '\0';
 
@@ -41,6 +39,25 @@ std::optional<std::string> said(const std::string& result) {
   return result.empty() ? std::nullopt : std::optional{unmarked(result)};
 }
 
+// Joins each flag with its value, for a verb that takes only flags. As released, these take any next word as the value,
+// even one that looks like a flag. `sim` also reads "--flag=" as "--flag", and ignores a last "--".
+std::vector<std::string> with_values_joined(verb which, const std::vector<std::string>& arguments) {
+  const auto table = settings_of(which);
+  const bool is_sim = which == verb::sim;
+  std::vector<std::string> words;
+  for (auto next = arguments.begin(); next != arguments.end();) {
+    auto word = *next++;
+    if (is_sim && word == "--" && next == arguments.end())
+      break;
+    if (is_sim && word == flag_of(word) + '=')
+      word.pop_back();
+    const auto of = std::ranges::find(table, word, &setting::flag);
+    const bool has_value = next != arguments.end() && (is_sim || (*next != "--help" && *next != "-h"));
+    words.push_back(of != table.end() && of->form != setting::shape::toggle && has_value ? word + '=' + *next++ : word);
+  }
+  return words;
+}
+
 /// Reads the arguments of one verb.
 class flag_reader {
 public:
@@ -48,8 +65,12 @@ public:
     app_.set_help_flag(); // CLI11's own would print a help of its own.
     app_.allow_extras();
     help_ = add("--help,-h", 0);
-    print_config_ = add("--print-config", 0);
-    config_ = add("--config", 1);
+    help_all_ = add("--help-all", 0);
+    if (!takes_only_flags(which)) {
+      print_config_ = add("--print-config", 0);
+      config_ = add("--config", 1);
+      flags_beside_.insert(flags_beside_.begin(), {"--config", "--print-config"});
+    }
     for (const auto& each : accepted_settings(which))
       settings_.emplace_back(&each, add(each.flag(), each.form == setting::shape::toggle ? 0 : 1));
   }
@@ -64,8 +85,11 @@ public:
     }
     judge_leftovers(words);
     result_.help = is_on("--help", *help_);
-    result_.print_config = is_on("--print-config", *print_config_);
-    take_config();
+    result_.help_all = is_on("--help-all", *help_all_);
+    if (!takes_only_flags(which_)) {
+      result_.print_config = is_on("--print-config", *print_config_);
+      take_config();
+    }
     for (const auto& [of, option] : settings_)
       take_setting(*of, *option);
     return std::move(result_);
@@ -87,13 +111,13 @@ private:
       if (word.size() < 2 || word.front() != '-') {
         if (take_operand(word))
           continue;
-        complain(shown(word) + " is no flag; every value stands behind its flag, as in --timeout 2s");
+        complain(shown(word) + " is no flag; every value stands behind its flag, as in --NAME VALUE");
         continue;
       }
       const auto flag = flag_of(word);
       complain(in_plain(flag) + ": no such flag"
                + instead_of(
-                   flag, which_, [](const setting& each) { return each.flag(); }, flags_beside));
+                   flag, which_, [](const setting& each) { return each.flag(); }, flags_beside_));
       from = std::find(from, words.end(), left[at]);
       const bool has_next = flag == word && at + 1 < left.size() && words.end() - from > 1;
       if (has_next && from[1] == left[at + 1] && !left[at + 1].starts_with("--"))
@@ -103,9 +127,14 @@ private:
 
   /// The value that may stand without its flag.
   bool take_operand(const std::string& word) {
-    for (const auto& [of, option] : settings_)
+    for (const auto& [of, option] : settings_) {
       if (of->is_operand && result_.values.emplace(of->name, word).second)
         return true;
+      if (of->is_operand && of->is_repeatable) {
+        result_.repeats.emplace_back(of, word);
+        return true;
+      }
+    }
     return false;
   }
 
@@ -151,7 +180,9 @@ private:
 
   verb which_;
   CLI::App app_;
+  std::vector<std::string> flags_beside_{"--help", "--help-all", "-h"};
   CLI::Option* help_ = nullptr;
+  CLI::Option* help_all_ = nullptr;
   CLI::Option* print_config_ = nullptr;
   CLI::Option* config_ = nullptr;
   std::vector<std::pair<const setting*, CLI::Option*>> settings_;
@@ -161,7 +192,7 @@ private:
 } // namespace
 
 collected_flags collect_flags(verb which, const std::vector<std::string>& arguments) {
-  return flag_reader{which}.read(arguments);
+  return flag_reader{which}.read(takes_only_flags(which) ? with_values_joined(which, arguments) : arguments);
 }
 
 } // namespace troupe

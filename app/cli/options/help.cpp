@@ -2,6 +2,7 @@
 
 #include "app/cli/options/units.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <sstream>
@@ -33,6 +34,7 @@ verbs
   recover   after a disaster: tell which disk, or copy of one, has the most, and whether that is all
 
   troupe VERB --help shows the settings of a verb; troupe --version the version.
+  log, recover and sim take only flags: they read no variable and no file of settings.
 
 examples
   troupe demo
@@ -71,6 +73,8 @@ SIGTERM or SIGINT stops it cleanly (exit code 0); kill -9 costs nothing that was
 SIGHUP, which log rotation sends, stops nothing: the node opens the file that its stderr goes to anew, reads its
 configuration file and its certificates again, and logs what it has taken from there and what needs a restart.
 A new cluster serves once all its members have met; until then each says whom it waits for.
+
+--help shows the settings that most operators need. --help-all also shows those for tuning and special cases.
 
 examples
   troupe node --id 1 --peers 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \
@@ -285,6 +289,138 @@ examples
   troupe restore /backup/monday.rdb --data /new/1 --data /new/2 --data /new/3
 )";
 
+constexpr std::string_view log_about = R"(troupe log - look at a node's data directory, without touching it
+
+usage: troupe log verify DIR [--output table|json]
+       troupe log dump DIR
+
+DIR is what the node is given as --data. Nothing is written and no lock is taken: damaged directories can be looked at, and
+those of running nodes.
+
+verify
+  Reads all of it as a start of the node would, and says what that would make of it:
+    intact    all is as it was written
+    torn      not all is, and a start makes up for it: it undoes a write that a crash cut short and nobody had been told
+              of, rewrites a bad copy of votes or hint from the other, passes over a bad snapshot that it can do without
+    suspect   what is bad cannot have been left by a crash, and may have been acknowledged: a start refuses,
+              or has its leader repair it where two others or more are members
+    corrupt   something that was durable is lost or changed, or is not this node's: a start refuses; it keeps the
+              good part and has its leader repair it where two others or more are members, and only records are bad
+  Then how many records of the log are good (in front of the damage, if there is any), every snapshot, good or bad, and
+  what is wrong: file, offset and, where it is about a record, its lsn (log sequence number: 1, 2, 3 ... from the first
+  record on). A line `loss` says that a start has cut off damage, and that a leader has not repaired it yet: the node
+  cannot vote or lead, whatever the verdict on what is there now. --output json prints the same in one line: {"verdict",
+  "records", "snapshots": [{"file", "group", "index", "term", "bytes", "good"}],
+  "problems": [{"file", "offset", "lsn", "reason"}], "losses": [{"group", "loss"}]}
+
+dump
+  A line for each record of the log, for each group's vote, for the hint and for each snapshot, as far as they can be
+  read; goes on behind what is damaged. Bytes of a snapshot are those of its file; `troupe status` counts the content.
+
+exit codes
+  0  intact or torn; dump: nothing is damaged
+  1  it cannot be read, for lack of permission
+  2  usage: a word is wrong, or DIR is no data directory
+  5  suspect or corrupt; dump: something is damaged
+
+examples
+  troupe log verify /var/lib/troupe
+  troupe log verify /var/lib/troupe --output json
+  troupe log dump /var/lib/troupe | grep kind=start
+)";
+
+constexpr std::string_view recover_about =
+    R"(troupe recover - what is left of a cluster, by the disks that are left, and a new cluster of it
+
+usage: troupe recover --dry-run DIR... [--output table|json]
+       troupe recover --to NEW [--to NEW]... DIR... [--accept-loss]
+       troupe recover --to-backup FILE DIR... [--accept-loss]
+
+DIR is what a node was given as --data, or a copy of it. Name all that are left of one cluster.
+
+--dry-run
+Changes nothing: nothing is written, and no lock is taken. Damaged directories can be looked at. So can that of a node that
+runs: it is told as it was at one moment, and the command says so; stop the node before you copy its directory.
+
+It shows a line for each directory:
+  node, disk  whose it is: the id of the node, and the random name that its disk got when it was first used
+  term, index the last entry of its log, as far as that can be read
+  written     when the leader of that time wrote that entry, by that machine's clock. Copying does not change it
+  snapshot    the last entry whose effect is in the newest good snapshot
+  state       sound; damaged; changing (its node writes faster than one can read); unused (never part of a cluster)
+Then, in sentences: what is damaged and what follows from it, which members are missing, which directories are older copies,
+or the same disk twice, or another cluster's.
+
+The best copy is the one whose last entry has the highest term, and of those the highest index. An acknowledged write is on
+the disks of a majority. So if there are undamaged copies of enough members (2 of 3, 3 of 5), the best one has everything
+that was acknowledged until the first of them was taken. The command names them, and a time that is no later. With fewer,
+nobody can know what is missing.
+
+--output json prints it in one line: {"complete", "complete_until", "best", "clusters", "missing", "needed", "sound",
+"directories": [{"directory", "node", "disk", "cluster", "cluster_id", "members", "last": {"term", "index", "time"},
+"snapshot": {"term", "index"}, "state", "outdated", "used_by", "problems": [{"file", "offset", "reason"}]}], "findings"}.
+Times are in seconds since 1970; what is not known is null.
+
+--to NEW
+Makes a new cluster of the best copy. Each NEW is a directory that is empty or not there yet, and becomes the data directory
+of one member. One is enough, because others can join it (troupe member add). They keep
+the ids of the old members, lowest first, and the cluster its name, so that the old settings fit; all have the same data.
+Move each to its machine, and start all.
+
+No node starts on the given directories any more, whatever its release; `recover` can still read them. Where one cannot be
+written, such as on a backup, it says so. Members that were not named are not stopped: a majority of those, started, is the
+old cluster.
+
+--to-backup FILE
+For a sharded cluster, in place of --to. Replays the best log of each group, and writes the newest copy of each
+shard into the new file FILE. It changes no DIR. Found a new cluster, and fill it with troupe restore --at. Without
+--accept-loss it writes nothing unless enough sound copies of every group are there. --dry-run counts these copies, once
+the nodes are stopped.
+
+--accept-loss
+Does that though nobody can know what is missing, or though a new cluster was made of one of the directories before: what
+that one has done since will not be there. Without it such a command changes nothing.
+
+exit codes
+  0  the best copy has everything that was acknowledged before the time that is named; --to: the new cluster is made
+  1  a directory cannot be read, for lack of permission
+  2  usage: a word is wrong, or a path is no data directory
+  4  there is a best copy, and too few sound ones to know what is missing in it
+  5  nothing can be had back, the directories are of several clusters, a newer program wrote one, or a node uses one of
+     which a new cluster is to be made
+
+examples
+  troupe recover --dry-run /mnt/node-1 /mnt/node-3
+  troupe recover --dry-run /backup/monday/* --output json
+  troupe recover --to /new/1 --to /new/2 --to /new/3 /mnt/node-1 /mnt/node-3
+)";
+
+constexpr std::string_view sim_about =
+    R"(troupe sim - play whole clusters on a virtual clock, with everything going wrong, and judge them
+
+usage: troupe sim [--seeds N] [--seed N] [--hours H] [--peers N] [--faults KINDS] ...
+
+A run is a cluster of the very actors, logs and recovery that `troupe node` runs, with clients, over a simulated network and
+simulated disks, in one thread. One seed decides everything: bounds and timeouts, who is heard when, what goes wrong. In the
+first phase anything may go wrong and no promise may be broken; in the second a connected quorum is healed, the rest is left
+as broken as it is, and the quorum must elect, serve and agree in time.
+
+Ends with one line: seeds=N violations=N virtual_s=N trace=HASH. The hash is of everything that happened: equal for equal
+command lines and programs.
+
+exit codes
+  0  nothing was broken
+  1  a promise was broken, or (--coverage) a rare state never met
+  2  usage
+
+examples
+  troupe sim
+  troupe sim --seeds 1000 --hours 0.1 --peers 5 --faults network,crash
+  troupe sim --seed 42 --print-run | less
+  troupe sim --scenario stage/scenarios/figure-8-overwritten.scenario --out .
+  troupe sim --seed 42 --plan ./troupe-sim-42.plan
+)";
+
 // Text in lines of at most 100 columns, each behind `indent` spaces.
 void wrap(std::ostream& out, std::string_view text, std::size_t indent) {
   std::istringstream words{std::string{text}};
@@ -326,6 +462,9 @@ std::string_view about_verb(verb which) {
   case verb::upgrade: return upgrade_about;
   case verb::import: return import_about;
   case verb::shard: return shard_about;
+  case verb::log: return log_about;
+  case verb::recover: return recover_about;
+  case verb::sim: return sim_about;
   }
   return "";
 }
@@ -352,19 +491,27 @@ std::string general_help() {
   return std::string{about} + std::string{precedence} + std::string{exit_codes};
 }
 
-std::string verb_help(verb which) {
+std::string verb_help(verb which, bool shows_all) {
   std::ostringstream out;
   out << about_verb(which);
   std::string section;
-  for (const auto& each : settings_of(which)) {
+  const auto table = settings_of(which);
+  for (const auto& each : table) {
+    if (each.is_advanced && !shows_all)
+      continue;
     if (each.section != section)
       out << '\n' << (section = each.section) << '\n';
     describe(out, each);
   }
-  out << "\nAlways\n  --config FILE\n      A TOML file with settings.\n"
-         "  --print-config\n      Show every value with where it came from, and end.\n"
-         "  --help, -h\n      This text.\n";
-  out << precedence << exit_codes;
+  out << "\nAlways\n";
+  if (!takes_only_flags(which))
+    out << "  --config FILE\n      A TOML file with settings.\n"
+           "  --print-config\n      Show every value with where it came from, and end.\n";
+  out << "  --help, -h\n      Show the help.\n";
+  if (std::ranges::any_of(table, &setting::is_advanced))
+    out << "  --help-all\n      Show the help with all " << table.size() << " settings.\n";
+  if (!takes_only_flags(which)) // The others list exit codes of their own.
+    out << precedence << exit_codes;
   return out.str();
 }
 

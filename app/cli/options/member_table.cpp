@@ -52,10 +52,7 @@ std::vector<setting> member_table() {
   table.push_back(a_file(
       named("ticket", section, "add, replace: a new file for the ticket, which only you may read. By default stdout."),
       "node-4.ticket", [](program_options& options, std::string_view path) { member_of(options).ticket_file = path; }));
-  table.push_back(a_choice(named("output", section, "list: how to print it."), {"table", "json"}, "table",
-                           [](program_options& options, std::string_view word) {
-                             member_of(options).output = word == "json" ? output_format::json : output_format::table;
-                           }));
+  table.push_back(an_output<member_settings>(section, "list: how to print it."));
   table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 30s, 1ms, 600s,
                              [](program_options& options) -> duration& { return member_of(options).timeout; }));
   add_server_access(table);
@@ -100,10 +97,7 @@ std::vector<setting> shard_table() {
                              false));
   table.push_back(
       node_addresses(section, [own](program_options& options) -> endpoint_list& { return own(options).at; }));
-  table.push_back(a_choice(named("output", section, "status: how to print it."), {"table", "json"}, "table",
-                           [own](program_options& options, std::string_view word) {
-                             own(options).output = word == "json" ? output_format::json : output_format::table;
-                           }));
+  table.push_back(an_output<shard_settings>(section, "status: how to print it."));
   table.push_back(
       a_duration(named("timeout", section, "How long to wait for an answer, and for the next shard to arrive."), 120s,
                  1ms, 600s, [own](program_options& options) -> duration& { return own(options).timeout; }));

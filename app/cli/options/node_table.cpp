@@ -8,6 +8,7 @@
 #include <sys/un.h>
 
 #include <algorithm>
+#include <set>
 
 namespace troupe {
 
@@ -27,6 +28,13 @@ constexpr std::uint64_t operator""_GiB(unsigned long long n) {
 
 // A frame of a link holds 64 MiB; a proposal and what goes with it must fit in one.
 constexpr std::uint64_t largest_message = 48_MiB;
+
+/// What `troupe node --help` shows. All other settings need `--help-all`.
+const std::set<std::string_view> everyday_settings{
+    "id", "peers", "ticket", "join", "listen", "client", "http", "data", "cluster", "announce-client",
+    "insecure", "password-file", "tls", "tls-cert", "tls-key", "tls-ca",
+    "heartbeat", "election-timeout", "max-memory", "max-clients",
+    "sharded", "replicas", "cluster-client", "log-level", "log-format"};
 
 /// A value of `resp::client_limits::argument_bytes` passes, encoded; and several clients may write such values at once.
 bounds usual_bounds() {
@@ -494,6 +502,8 @@ std::vector<setting> node_table() {
                            {"text", "json"}, "text", [](program_options& options, std::string_view word) {
                              node_of(options).logs_as = word == "json" ? log_format::json : log_format::text;
                            }));
+  for (auto& each : table)
+    each.is_advanced = !everyday_settings.contains(each.name);
   return table;
 }
 

@@ -3,12 +3,9 @@
 #include "app/cli/options/as_meant.hpp"
 #include "app/cli/options/checks.hpp"
 #include "app/cli/options/help.hpp"
-#include "app/cli/options/log_verb.hpp"
 #include "app/cli/options/nearest.hpp"
-#include "app/cli/options/recover_verb.hpp"
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/shown.hpp"
-#include "app/cli/options/sim_verb.hpp"
 #include "app/cli/options/status_file.hpp"
 #include "app/node/version.hpp"
 
@@ -25,11 +22,12 @@ std::optional<verb> verb_named(std::string_view name) {
   return std::nullopt;
 }
 
-early_end usage_error(std::string_view program, const std::vector<std::string>& wrong) {
+early_end usage_error(std::string_view program, const std::vector<std::string>& wrong, bool starts = true) {
   std::string text;
   for (const auto& each : wrong)
     text += std::string{program} + ": " + each + '\n';
-  return {exit_code::usage, text + "Nothing was started. See " + std::string{program} + " --help\n", wrong};
+  text += starts ? "Nothing was started. " : "";
+  return {exit_code::usage, text + "See " + std::string{program} + " --help\n", wrong};
 }
 
 // Has every value say what is meant, and puts it into `options`. Tells `doubts` that keep nothing from running.
@@ -91,6 +89,14 @@ std::vector<std::string> fit_together(program_options& options, std::vector<reso
   }
   if (auto cert = std::get_if<cert_settings>(&options))
     return validate(*cert, values);
+  if (auto log = std::get_if<log_settings>(&options))
+    return validate(*log, values);
+  if (auto recover = std::get_if<recover_settings>(&options))
+    return validate(*recover, values);
+  if (auto sim = std::get_if<sim_settings>(&options)) {
+    derive(*sim, values);
+    return validate(*sim, values);
+  }
   if (auto status = std::get_if<status_settings>(&options); status && status->waits)
     for (auto& each : values)
       if (each.of->name == "timeout" && each.from == source::fallback)
@@ -106,12 +112,13 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
                                                     const surroundings& world) {
   auto program = "troupe " + std::string{name_of(which)};
   auto flags = collect_flags(which, arguments);
-  if (flags.help)
-    return early_end{exit_code::ok, verb_help(which)};
+  if (flags.help || flags.help_all)
+    return early_end{exit_code::ok, verb_help(which, flags.help_all)};
+  const bool only_flags = takes_only_flags(which);
   auto variables = collect_variables(which, world);
   for (const auto& each : variables.doubtful)
     world.warn(program + ": " + each);
-  const auto config = flags.config.empty() ? world.variable("TROUPE_CONFIG").value_or("") : flags.config;
+  const auto config = flags.config.empty() && !only_flags ? world.variable("TROUPE_CONFIG").value_or("") : flags.config;
   const auto meant = as_meant(value_kind::path, config, world);
   const auto& path = meant.text;
   if (meant.doubt)
@@ -131,7 +138,7 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   const auto doubled = given_by_both_names(which, flags.values, variables.values, file.values, path);
   unread.insert(unread.end(), doubled.begin(), doubled.end());
   if (!unread.empty())
-    return usage_error(program, unread);
+    return usage_error(program, unread, !only_flags);
 
   auto values = resolve(which, flags.values, variables.values, file.values, path);
   for (const auto& [of, text] : flags.repeats)
@@ -174,7 +181,7 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   if (auto* import = std::get_if<import_settings>(&options); import != nullptr && wrong.empty())
     wrong = validate(*import);
   if (!wrong.empty())
-    return usage_error(program, wrong);
+    return usage_error(program, wrong, !only_flags);
   if (auto* node = std::get_if<node_settings>(&options))
     for (const auto& each : values)
       // A reload names what the user has changed, and not the idle heartbeat that follows from it.
@@ -196,21 +203,16 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
     return early_end{exit_code::ok, "troupe " + std::string{release_version} + "\n"};
   if (auto which = verb_named(first))
     return parse_verb(*which, {arguments.begin() + 1, arguments.end()}, world);
-  if (first == "log")
-    return parse_log({arguments.begin() + 1, arguments.end()}, world);
-  if (first == "recover")
-    return parse_recover({arguments.begin() + 1, arguments.end()}, world);
-  if (first == "sim")
-    return parse_sim({arguments.begin() + 1, arguments.end()}, world);
-  const std::vector<std::string> known{"node",    "demo",    "status",   "log",     "sim",      "bench",
-                                       "backup",  "restore", "transfer", "recover", "cert",     "member",
-                                       "upgrade", "import",  "shard",    "--help",  "--version"};
+  std::vector<std::string> known;
+  std::string accepted;
+  for (const auto each : all_verbs)
+    accepted += known.emplace_back(name_of(each)) + ", ";
+  known.insert(known.end(), {"--help", "--version"});
   const auto near = nearest(first, known);
   return usage_error("troupe",
                      {shown(first) + " is neither a verb nor a flag known here"
-                      + (near->is_close ? "; did you mean " + near->name + "?" : "")
-                      + "; accepted: node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, "
-                        "member, upgrade, import, shard, --help, --version"});
+                      + (near->is_close ? "; did you mean " + near->name + "?" : "") + "; accepted: " + accepted
+                      + "--help, --version"});
 }
 
 } // namespace troupe

@@ -6,22 +6,39 @@
 
 namespace troupe {
 
+namespace {
+
+struct verb_entry {
+  std::string_view name;
+  program_options blank;
+  std::vector<setting> settings;
+};
+
+const verb_entry& entry_of(verb which) {
+  static const std::map<verb, verb_entry> entries{
+      {verb::node, {"node", node_settings{}, node_table()}},
+      {verb::demo, {"demo", demo_settings{}, demo_table()}},
+      {verb::status, {"status", status_settings{}, status_table()}},
+      {verb::log, {"log", log_settings{}, log_table()}},
+      {verb::sim, {"sim", sim_settings{}, sim_table()}},
+      {verb::bench, {"bench", bench_settings{}, bench_table()}},
+      {verb::backup, {"backup", backup_settings{}, backup_table()}},
+      {verb::restore, {"restore", restore_settings{}, restore_table()}},
+      {verb::transfer, {"transfer", transfer_settings{}, transfer_table()}},
+      {verb::recover, {"recover", recover_settings{}, recover_table()}},
+      {verb::cert, {"cert", cert_settings{}, cert_table()}},
+      {verb::member, {"member", member_settings{}, member_table()}},
+      {verb::upgrade, {"upgrade", upgrade_settings{}, upgrade_table()}},
+      {verb::import, {"import", import_settings{}, import_table()}},
+      {verb::shard, {"shard", shard_settings{}, shard_table()}},
+  };
+  return entries.at(which);
+}
+
+} // namespace
+
 std::string_view name_of(verb which) {
-  switch (which) {
-  case verb::node: return "node";
-  case verb::demo: return "demo";
-  case verb::status: return "status";
-  case verb::bench: return "bench";
-  case verb::backup: return "backup";
-  case verb::restore: return "restore";
-  case verb::transfer: return "transfer";
-  case verb::cert: return "cert";
-  case verb::member: return "member";
-  case verb::upgrade: return "upgrade";
-  case verb::import: return "import";
-  case verb::shard: return "shard";
-  }
-  return "";
+  return entry_of(which).name;
 }
 
 std::string setting::variable() const {
@@ -32,33 +49,7 @@ std::string setting::variable() const {
 }
 
 std::span<const setting> settings_of(verb which) {
-  static const auto node = node_table();
-  static const auto demo = demo_table();
-  static const auto status = status_table();
-  static const auto bench = bench_table();
-  static const auto backup = backup_table();
-  static const auto restore = restore_table();
-  static const auto transfer = transfer_table();
-  static const auto cert = cert_table();
-  static const auto member = member_table();
-  static const auto upgrade = upgrade_table();
-  static const auto importing = import_table();
-  static const auto shard = shard_table();
-  switch (which) {
-  case verb::node: return node;
-  case verb::demo: return demo;
-  case verb::status: return status;
-  case verb::bench: return bench;
-  case verb::backup: return backup;
-  case verb::restore: return restore;
-  case verb::transfer: return transfer;
-  case verb::cert: return cert;
-  case verb::member: return member;
-  case verb::upgrade: return upgrade;
-  case verb::import: return importing;
-  case verb::shard: return shard;
-  }
-  return {};
+  return entry_of(which).settings;
 }
 
 std::span<const setting> accepted_settings(verb which) {
@@ -87,21 +78,7 @@ const setting* former_setting(verb which, const setting& renamed) {
 }
 
 program_options blank_options(verb which) {
-  switch (which) {
-  case verb::node: return node_settings{};
-  case verb::demo: return demo_settings{};
-  case verb::status: return status_settings{};
-  case verb::bench: return bench_settings{};
-  case verb::backup: return backup_settings{};
-  case verb::restore: return restore_settings{};
-  case verb::transfer: return transfer_settings{};
-  case verb::cert: return cert_settings{};
-  case verb::member: return member_settings{};
-  case verb::upgrade: return upgrade_settings{};
-  case verb::import: return import_settings{};
-  case verb::shard: return shard_settings{};
-  }
-  return node_settings{};
+  return entry_of(which).blank;
 }
 
 } // namespace troupe

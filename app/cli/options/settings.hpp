@@ -18,13 +18,21 @@ namespace troupe {
 /// What is wrong, in words; nothing if all is well.
 using problem = std::optional<std::string>;
 
-enum class verb { node, demo, status, bench, backup, restore, transfer, cert, member, upgrade, import, shard };
+enum class verb {
+  node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, upgrade, import, shard
+};
 
-inline constexpr std::array all_verbs{verb::node,   verb::demo,    verb::status,  verb::bench,
-                                      verb::backup, verb::restore, verb::transfer, verb::cert, verb::member,
-                                      verb::upgrade, verb::import, verb::shard};
+inline constexpr std::array all_verbs{verb::node,  verb::demo,   verb::status,  verb::log,      verb::sim,
+                                      verb::bench, verb::backup, verb::restore, verb::transfer, verb::recover,
+                                      verb::cert,  verb::member, verb::upgrade, verb::import,   verb::shard};
 
 [[nodiscard]] std::string_view name_of(verb which);
+
+/// Whether a verb ignores variables and has no `--config`. A node's `TROUPE_PEERS` must not change a simulation, and no
+/// variable may make `recover` write.
+[[nodiscard]] constexpr bool takes_only_flags(verb which) {
+  return which == verb::log || which == verb::recover || which == verb::sim;
+}
 
 /// One thing a user can set: as flag `--name`, as variable `TROUPE_NAME` (upper case, `_` for `-`), as key `name` of
 /// the TOML file.
@@ -52,6 +60,7 @@ struct setting {
   bool is_operand = false;    ///< Its value may stand without the flag.
   bool is_repeatable = false; ///< Its flag may be given several times, and `take` receives each value.
   bool is_reloadable = false; ///< SIGHUP has a node take it from a file that has changed.
+  bool is_advanced = false;   ///< Only `--help-all` shows it.
   /// Puts a value, as written, into the options of its verb, or says what is wrong with it.
   std::function<problem(program_options&, std::string_view)> take;
 
@@ -84,5 +93,8 @@ struct setting {
 [[nodiscard]] std::vector<setting> shard_table();
 [[nodiscard]] std::vector<setting> upgrade_table();
 [[nodiscard]] std::vector<setting> import_table();
+[[nodiscard]] std::vector<setting> log_table();
+[[nodiscard]] std::vector<setting> recover_table();
+[[nodiscard]] std::vector<setting> sim_table();
 
 } // namespace troupe

@@ -80,7 +80,8 @@ bool is_of_an_orchestrator(const std::string& name, const surroundings& world) {
 bool is_known_to_any_verb(std::string_view name) {
   for (const auto which : all_verbs) {
     const auto known = accepted_settings(which);
-    if (std::any_of(known.begin(), known.end(), [&](const setting& each) { return each.variable() == name; }))
+    if (!takes_only_flags(which)
+        && std::any_of(known.begin(), known.end(), [&](const setting& each) { return each.variable() == name; }))
       return true;
   }
   return name == "TROUPE_CONFIG";
@@ -91,7 +92,8 @@ bool is_known_to_any_verb(std::string_view name) {
 void judge_unknown(verb asked, std::string_view name, collected_variables& into) {
   std::vector<std::string> known{"CONFIG"};
   for (const auto which : all_verbs)
-    if ((which != verb::bench && which != verb::cert && which != verb::member) || asked == which)
+    if ((which != verb::bench && which != verb::cert && which != verb::member && !takes_only_flags(which))
+        || asked == which)
       for (const auto& each : accepted_settings(which))
         known.push_back(each.variable().substr(prefix.size()));
   const auto near = nearest(name.substr(prefix.size()), known);
@@ -121,6 +123,8 @@ surroundings real_surroundings() {
 
 collected_variables collect_variables(verb which, const surroundings& world) {
   collected_variables result;
+  if (takes_only_flags(which))
+    return result;
   for (const auto& known : accepted_settings(which))
     if (auto value = world.variable(known.variable());
         value && !as_meant(value_kind::words, *value, world).text.empty())
@@ -153,7 +157,7 @@ std::vector<std::string> given_by_both_names(verb which, const written_values& f
   std::vector<std::string> wrong;
   for (const auto& known : settings_of(which)) {
     const auto* former = former_setting(which, known);
-    if (former == nullptr)
+    if (former == nullptr || known.is_repeatable)
       continue;
     const auto check = [&](const written_values& in, const std::string& where, const std::string& name,
                            const std::string& former_name) {

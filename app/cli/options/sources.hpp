@@ -46,10 +46,11 @@ struct surroundings {
 /// What stood on the command line after the verb.
 struct collected_flags {
   written_values values;
-  std::vector<std::pair<const setting*, std::string>> repeats; ///< The further values of repeatable flags.
+  std::vector<std::pair<const setting*, std::string>> repeats; ///< The further values of repeatable settings.
   std::string config; ///< Path given with --config; empty if none.
   bool print_config = false;
   bool help = false;
+  bool help_all = false;
   std::vector<std::string> wrong;
 };
 
@@ -67,7 +68,7 @@ struct collected_variables {
 };
 
 /// An empty variable counts as not set, and so does one with nothing but quotes or blanks. Settings of other verbs are
-/// left alone: a demo's nodes inherit theirs.
+/// left alone: a demo's nodes inherit theirs. Returns nothing for a verb that takes only flags.
 [[nodiscard]] collected_variables collect_variables(verb which, const surroundings& world);
 
 /// What a file says.

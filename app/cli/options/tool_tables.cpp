@@ -56,10 +56,7 @@ std::vector<setting> status_table() {
   std::vector<setting> table;
   table.push_back(
       node_addresses(section, [](program_options& options) -> endpoint_list& { return status_of(options).at; }));
-  table.push_back(a_choice(named("output", section, "How to print the answer."), {"table", "json"}, "table",
-                           [](program_options& options, std::string_view word) {
-                             status_of(options).output = word == "json" ? output_format::json : output_format::table;
-                           }));
+  table.push_back(an_output<status_settings>(section, "How to print the answer."));
   table.push_back(a_duration(named("timeout", section, "How long to wait for the answer."), 2s, 1ms, 600s,
                              [](program_options& options) -> duration& { return status_of(options).timeout; }));
   table.push_back(a_toggle(

@@ -34,6 +34,15 @@ using place = std::function<T&(program_options&)>;
 [[nodiscard]] setting a_choice(setting base, std::vector<std::string> words, std::string fallback,
                                std::function<void(program_options&, std::string_view)> put);
 
+/// The `--output` of the verb whose options are `Settings`.
+template <class Settings>
+[[nodiscard]] setting an_output(const std::string& section, const std::string& help) {
+  const auto put = [](program_options& options, std::string_view word) {
+    std::get<Settings>(options).output = word == "json" ? output_format::json : output_format::table;
+  };
+  return a_choice(named("output", section, help), {"table", "json"}, "table", put);
+}
+
 /// The path of a directory.
 [[nodiscard]] setting a_directory(setting base, std::function<void(program_options&, std::string_view)> put);
 
