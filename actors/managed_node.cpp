@@ -1,6 +1,6 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
 #include "actors/members/tickets.hpp"
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "actors/peer/validate.hpp"
 #include "actors/port/courier.hpp"
 #include "actors/port/port.hpp"
@@ -164,6 +164,7 @@ struct node::inside {
   bool has_agenda;
   running_node running;
   peer_actor peer;
+  node_actor whole;
   node_port_actor port;
   port_actor public_port;
   caf::actor courier; ///< Null without an agenda.
@@ -179,12 +180,13 @@ struct node::inside {
       : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
         running{system, *files, options_of(config, sharded), std::move(machine),
                 config.on_end ? config.on_end : end_process},
-        peer{running.peer()}, port{spawn_port(system, placement::io, peer, {config.gather}, typed)},
+        peer{running.peer()}, whole{running.whole()},
+        port{spawn_port(system, placement::io, peer, {config.gather}, typed)},
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
         shard_count{shards_in_name(config.cluster)}, started_with{config} {
-    caf::anon_send(governed(), keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
+    caf::anon_send(peer, keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
     if (has_agenda)
-      courier = spawn_courier(system, governed(), config.options.client_deadline);
+      courier = spawn_courier(system, peer, config.options.client_deadline);
   }
 
   ~inside() { stop(); }
@@ -205,17 +207,17 @@ struct node::inside {
     });
   }
 
-  [[nodiscard]] governed_peer governed() const { return caf::actor_cast<governed_peer>(peer); }
-
   /// Returns the first known leader that is not `other_than`. Returns `nobody` after `timeout`, or if the node stops.
   [[nodiscard]] peer_id await_leader(peer_id other_than, duration timeout) const {
     const auto began = std::chrono::steady_clock::now();
     caf::scoped_actor self{system};
     self->monitor(peer);
-    self->send(governed(), add_leadership_listener{caf::actor_cast<leadership_actor>(self)});
+    self->send(peer, watch_peer{caf::actor_cast<peer_subscriber>(self)});
     peer_id leader;
     bool is_over = false;
-    const auto take = [&](const leadership_change& m) { leader = m.leader != other_than ? m.leader : nobody; };
+    const auto take = [&](const peer_news& m) {
+      leader = m.leadership.leader != other_than ? m.leadership.leader : nobody;
+    };
     const auto end = [&](const caf::down_msg&) { is_over = true; };
     self->receive(take, end); // The present leadership counts, however short the timeout is.
     const auto left = [&] { return timeout - (std::chrono::steady_clock::now() - began); };
@@ -310,7 +312,7 @@ change_result node::transfer(peer_id to) {
   const auto& config = inside_->started_with;
   caf::scoped_actor self{inside_->system};
   std::string why_not = "the node has stopped";
-  self->request(inside_->governed(), caf::infinite, hand_over{to})
+  self->request(inside_->peer, caf::infinite, hand_over{to})
       .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
   if (!why_not.empty())
     return {change_result::kind::not_done, why_not};
@@ -327,11 +329,9 @@ change_result node::change_members(const member_change& change) {
   const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
   if (!prepared.wrong.empty())
     return {change_result::kind::not_done, prepared.wrong};
-  const auto changer = inside_->shards ? caf::actor_cast<member_changer>(inside_->shards)
-                                       : caf::actor_cast<member_changer>(inside_->peer);
   caf::scoped_actor self{inside_->system};
   change_result result{change_result::kind::unknown, "the node has stopped"};
-  self->request(changer, caf::infinite, prepared.request)
+  self->request(inside_->whole, caf::infinite, prepared.request)
       .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },
                [](const caf::error&) {});
   return result;
@@ -389,7 +389,8 @@ const port_actor& port_of(const node& node) {
 void watch_leadership(const node& node, leadership_actor listener) {
   if (!listener)
     throw std::invalid_argument{"watch_leadership: there is no listener"};
-  caf::anon_send(node.internals().governed(), add_leadership_listener{std::move(listener)});
+  const auto pass_on = [listener](const leadership_change& now) { caf::anon_send(listener, now); };
+  caf::anon_send(node.internals().port, leadership_callback{pass_on, std::move(listener)});
 }
 
 void deliver_effects(const node& node, const effect_actor& receiver) {

@@ -2,6 +2,7 @@
 /// Puts the actors of a peer together. The one place that decides where each of them runs.
 #pragma once
 
+#include "actors/peer/handles.hpp"
 #include "messages/membership.hpp"
 #include "messages/protocol.hpp"
 #include "troupe/peer.hpp"

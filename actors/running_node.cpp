@@ -369,13 +369,13 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   std::map<peer_id, acquaintance> known;
   for (const auto& [id, disk] : directory_->known_peers())
     known[id] = {disk.uuid, disk.boot, disk.start_id, disk.refused};
-  auto opened = spawn_acceptor(system_, link, known, dialers_, shards_ ? shards_->inbox() : raft_actor{troupe_.peer}, keeper_);
+  auto opened = spawn_acceptor(system_, link, known, dialers_, shards_ ? shards_->inbox() : link_receiver{troupe_.peer}, keeper_);
   if (const auto* words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
   auto& listening = std::get<open_acceptor>(opened);
   acceptor_ = std::move(listening.acceptor);
   bound_ = listening.bound;
-  caf::anon_send(levels(), watch_level{acceptor_});
+  caf::anon_send(troupe_.peer, watch_peer{acceptor_});
   if (link.is_founded)
     caf::anon_send(troupe_.peer, begin{});
   else
@@ -397,7 +397,7 @@ void running_node::found(const link_identity& me, const std::map<peer_id, endpoi
   // Before anybody can ask it.
   caf::anon_send(troupe_.peer, founding_news{"the members have not met yet"});
   founder_ = spawn_founder(system_, std::move(parts));
-  tell_founding_to(caf::actor_cast<founding_watcher>(troupe_.peer));
+  tell_founding_to(troupe_.peer);
 }
 
 void running_node::tell_founding_to(const founding_watcher& watcher) const {

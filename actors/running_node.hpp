@@ -73,8 +73,8 @@ public:
   running_node& operator=(const running_node&) = delete;
 
   [[nodiscard]] const peer_actor& peer() const { return troupe_.peer; }
-  /// The same peer, for `want_level` and `watch_level`.
-  [[nodiscard]] level_actor levels() const { return caf::actor_cast<level_actor>(troupe_.peer); }
+  /// Describes the whole node and changes its members, sharded or not.
+  [[nodiscard]] node_actor whole() const { return shards_ ? node_actor{shards_->handle()} : node_actor{troupe_.peer}; }
   /// Where peers' links are accepted.
   [[nodiscard]] const endpoint& bound() const { return bound_; }
 

@@ -1,14 +1,15 @@
 /// \file
-/// Every typed handle, every message that crosses a mailbox within a peer: who may say what to whom. Those that users
-/// of the library speak with, too, are in troupe/actors.hpp. These two are the only places that name CAF's 0.17
-/// signature syntax.
+/// The typed handles of a peer's actors, and the messages between them. The peer's own are in actors/peer/handles.hpp.
+/// Those that users of the library need, too, are in troupe/actors.hpp.
 #pragma once
 
 #include "messages/application.hpp"
 #include "messages/background_work.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/founding.hpp"
+#include "messages/machine_visit.hpp"
 #include "messages/persistence.hpp"
+#include "messages/program.hpp"
 #include "messages/replication.hpp"
 #include "messages/snapshots.hpp"
 #include "troupe/actors.hpp"
@@ -164,21 +165,21 @@ using disk_worker_actor =
 using applier_actor =
     caf::typed_actor<caf::reacts_to<apply_entries>, caf::reacts_to<answer_queries>, caf::reacts_to<load_snapshot>,
                      caf::reacts_to<take_state_view>, caf::reacts_to<state_built>, caf::reacts_to<apply_due>,
-                     caf::reacts_to<held_due>, caf::reacts_to<evaluate_entries>>;
+                     caf::reacts_to<held_due>, caf::reacts_to<evaluate_entries>,
+                     caf::replies_to<visit_machines>::with<visit_machines>>;
 
 using founding_watcher = caf::typed_actor<caf::reacts_to<founding_news>>;
 
-/// Receives a node's feature levels.
-using level_listener = caf::typed_actor<caf::reacts_to<level_state>>;
+using peer_subscriber = caf::typed_actor<caf::reacts_to<peer_news>>;
 
-/// The listener receives the present `level_state`, and then each change.
-struct watch_level {
-  level_listener listener;
+/// The subscriber receives the present `peer_news`, and then each change, until it or the peer ends.
+/// News come before the replies of the same step.
+struct watch_peer {
+  peer_subscriber subscriber;
 };
 
-/// A peer, as those see it who deal with the feature level: the node's program, its links and its data directory.
-using level_actor = caf::typed_actor<caf::replies_to<want_level>::with<level_outcome>, caf::reacts_to<watch_level>,
-                                     caf::reacts_to<level_report>, caf::reacts_to<level_promised>>;
+/// A peer, as those see it who raise the feature level: the node's program and its data directory.
+using level_actor = caf::typed_actor<caf::replies_to<want_level>::with<level_outcome>, caf::reacts_to<level_promised>>;
 
 /// The receiver makes the promise durable, and then sends `level_promised` to the peer.
 struct store_promise {
@@ -191,16 +192,6 @@ using promise_keeper = caf::typed_actor<caf::reacts_to<store_promise>>;
 
 /// A peer sends itself this, so that it flushes behind all that has arrived.
 struct flush_due {};
-
-/// A peer, as its own actors see it.
-using peer_actor =
-    peer_handle::extend<caf::reacts_to<persisted>, caf::reacts_to<disk_room>, caf::reacts_to<log_read>,
-                        caf::reacts_to<applied>, caf::reacts_to<state_view_taken>, caf::reacts_to<snapshot_written>,
-                        caf::reacts_to<snapshot_checked>, caf::reacts_to<piece_read>, caf::reacts_to<piece_stored>,
-                        caf::reacts_to<reception_failed>, caf::reacts_to<follower_heard>, caf::reacts_to<fetch_entries>,
-                        caf::reacts_to<fetch_piece>, caf::reacts_to<deadline_due>, caf::reacts_to<session_answers>,
-                        caf::reacts_to<flush_due>, caf::reacts_to<founding_news>, caf::reacts_to<lost_request>,
-                        caf::reacts_to<evaluation_begun>, caf::reacts_to<entries_evaluated>>;
 
 } // namespace troupe
 
@@ -261,7 +252,9 @@ TROUPE_LOCAL_MESSAGE(flush_due)
 TROUPE_LOCAL_MESSAGE(founding_news)
 TROUPE_LOCAL_MESSAGE(lost_request)
 TROUPE_LOCAL_MESSAGE(level_state)
-TROUPE_LOCAL_MESSAGE(watch_level)
+TROUPE_LOCAL_MESSAGE(watch_peer)
+TROUPE_LOCAL_MESSAGE(peer_news)
+TROUPE_LOCAL_MESSAGE(visit_machines)
 TROUPE_LOCAL_MESSAGE(want_level)
 TROUPE_LOCAL_MESSAGE(level_outcome)
 TROUPE_LOCAL_MESSAGE(level_report)

@@ -2,6 +2,7 @@
 
 #include "actors/answering.hpp"
 #include "actors/applier/applier_core.hpp"
+#include "actors/peer/handles.hpp"
 
 namespace troupe {
 
@@ -40,7 +41,8 @@ public:
             from_peer<evaluate_entries>(),
             [this](state_built& m) { step(std::move(m)); },
             [this](apply_due m) { step(m); },
-            [this](held_due m) { step(m); }};
+            [this](held_due m) { step(m); },
+            [](visit_machines& m) { return std::move(m); }};
   }
 
   void on_exit() override {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link/acceptor.hpp"
+#include "actors/peer/handles.hpp"
 #include "messages/protocol.hpp"
 #include "persistence/data_directory.hpp"
 #include "troupe/node.hpp"

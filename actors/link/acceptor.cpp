@@ -8,6 +8,7 @@
 #include "actors/loop/loop_actor.hpp"
 #include "actors/tls/secrets.hpp"
 #include "messages/envelope_codec.hpp"
+#include "messages/forwards.hpp"
 
 #include <algorithm>
 #include <ctime>
@@ -54,10 +55,9 @@ struct inward {
 class acceptor : public on_loop_with_sockets<acceptor_actor::base> {
 public:
   acceptor(caf::actor_config& config, link_options options, acquaintances known,
-           std::map<peer_id, dialer_actor> dialers, raft_actor local, link_listener listener, std::vector<int> sockets)
+           std::map<peer_id, dialer_actor> dialers, link_receiver local, link_listener listener, std::vector<int> sockets)
       : on_loop_with_sockets<acceptor_actor::base>{config}, options_{std::move(options)}, checks_{options_.me, std::move(known)},
-        dialers_{std::move(dialers)}, local_{std::move(local)}, witness_{caf::actor_cast<link_witness>(local_)},
-        listener_{std::move(listener)},
+        dialers_{std::move(dialers)}, local_{std::move(local)}, listener_{std::move(listener)},
         sockets_{std::move(sockets)} {}
 
 private:
@@ -75,7 +75,7 @@ private:
         [this](link_due) { timer_fired(); },
         [this](const credentials_reloaded& m) { reload(m); },
         [this](const members_committed& m) { carry_out(checks_.step(m.members)); },
-        [this](const level_state& m) { follow_levels(m); },
+        [this](const peer_news& m) { follow_levels(m.levels); },
         [this](const announce& m) { begin_announcing(m); },
         [this](const watch_health& m) { report_links(m); },
         [this](const health_frame& m) {
@@ -89,7 +89,6 @@ private:
   void on_exit() override {
     dialers_.clear();
     local_ = nullptr;
-    witness_ = nullptr;
     listener_ = nullptr;
     program_ = nullptr;
     health_ = nullptr;
@@ -99,7 +98,7 @@ private:
   void begin_dialing_all() {
     tell_peer();
     for (const auto& [id, dialer] : dialers_)
-      send(dialer, begin_dialing{caf::actor_cast<acceptor_actor>(this), options_.me.cluster_id, witness_});
+      send(dialer, begin_dialing{caf::actor_cast<acceptor_actor>(this), options_.me.cluster_id, local_});
   }
 
   void open(const open_to_peers& m) {
@@ -131,7 +130,7 @@ private:
     for (const auto& [id, met] : checks_.known())
       if (const auto where = parse_endpoint(members.find(id)->address); where && !dialers_.contains(id)) {
         dialers_.merge(spawn_dialers(system(), options_, {{id, *where}}, listener_));
-        send(dialers_.at(id), begin_dialing{caf::actor_cast<acceptor_actor>(this), options_.me.cluster_id, witness_});
+        send(dialers_.at(id), begin_dialing{caf::actor_cast<acceptor_actor>(this), options_.me.cluster_id, local_});
       }
     tell_peer();
   }
@@ -162,13 +161,14 @@ private:
           news.linked.too_old.insert(id);
       }
     }
-    send(caf::actor_cast<member_changer>(local_), std::move(news));
+    send(local_, std::move(news));
   }
 
   // --- Feature levels ------------------------------------------------------------------------------------------------
 
   void follow_levels(const level_state& m) {
-    options_.me.levels = m.own;
+    if (std::exchange(options_.me.levels, m.own) == m.own)
+      return;
     for (const auto& [id, dialer] : dialers_)
       send(dialer, m);
   }
@@ -178,7 +178,7 @@ private:
     const auto open = std::ranges::find_if(connections_, [&](const auto& each) {
       return each.second.peer == peer && !each.second.leaving && !each.second.removed_at;
     });
-    send(caf::actor_cast<level_actor>(local_),
+    send(local_,
          open == connections_.end() ? level_report{peer, disk, levels, false}
                                     : level_report{peer, open->second.disk, open->second.levels, true});
   }
@@ -349,13 +349,9 @@ private:
       heartbeat.about = *about;
       send(local_, std::move(heartbeat));
     } else if (type == message_type::forward) {
-      forward nothing_yet;
-      nothing_yet.about = *about;
-      send(local_, std::move(nothing_yet));
+      send(local_, make_forward(*about, forwarded::keep_alive{}));
     } else if (type == message_type::forward_reply) {
-      forward_reply nothing_yet;
-      nothing_yet.about = *about;
-      send(local_, std::move(nothing_yet));
+      send(local_, keep_alive_reply(*about));
     }
     link.quiet_since = link.heard;
   }
@@ -369,7 +365,7 @@ private:
     } else if (at->second.peer != nobody) {
       logs().debug("event=inward_closed peer={}", at->second.peer.value());
       if (!at->second.leaving)
-        send(witness_, link_sighting{at->second.peer, link_sight::inward_closed});
+        send(local_, link_sighting{at->second.peer, link_sight::inward_closed});
     }
     leave(at->second);
     connections_.erase(at);
@@ -493,7 +489,7 @@ private:
   void answer_hello(inward& link, const hello& words, const std::optional<refusal_notice>& notice) {
     if (notice) {
       if (notice->reason == link_refusal::joining)
-        send(caf::actor_cast<member_changer>(local_),
+        send(local_,
              ticket_shown{{change_request::kind::join, words.from, {}, false, tls::hash_of(words.ticket), words.disk},
                           words.levels.promised});
       // Whoever is to end for this must know who says so. Whoever joins learns whom else to dial.
@@ -520,7 +516,7 @@ private:
     link.parser.limit(frame_limit_bytes);
     put(link, link_frame::hello_ack, encode(introduce(options_.me, words.from, words.version)));
     logs().debug("event=inward_up peer={} boot={}", words.from.value(), words.boot);
-    send(witness_, link_sighting{words.from, link_sight::inward_open, words.boot});
+    send(local_, link_sighting{words.from, link_sight::inward_open, words.boot});
     if (const auto dialer = dialers_.find(words.from); dialer != dialers_.end())
       send(dialer->second, dialed_by_peer{words.boot});
   }
@@ -669,8 +665,7 @@ private:
   link_options options_;
   identity_checks checks_;
   std::map<peer_id, dialer_actor> dialers_;
-  raft_actor local_;
-  link_witness witness_;
+  link_receiver local_;
   link_listener listener_;
   announcements_listener program_; ///< Null until it sends `announce`.
   announcements announced_;
@@ -690,7 +685,7 @@ private:
 std::variant<open_acceptor, std::string> spawn_acceptor(caf::actor_system& system, const link_options& options,
                                                     const std::map<peer_id, acquaintance>& known,
                                                     const std::map<peer_id, dialer_actor>& dialers,
-                                                    const raft_actor& local, const link_listener& listener) {
+                                                    const link_receiver& local, const link_listener& listener) {
   if (auto words = check_exposure(options.listen, options.insecure || options.tls == tls_mode::require))
     return std::move(*words);
   auto listening = listen_on(options.listen);

@@ -17,12 +17,13 @@ struct open_acceptor {
 };
 
 /// Listens, and starts the dialers. `local` gets every inbound message, complete and decoded. Its sender is the node
-/// that sent the hello on that connection. As a `link_witness`, `local` also gets link events; those of an inbound link
+/// that sent the hello on that connection. `local` also gets link events; those of an inbound link
 /// come in order with its messages. `known` holds the uuids of earlier runs. Members are the nodes in `known` and those
 /// with a dialer. Returns an error text if the address is taken, foreign, or exposed without TLS or `options.insecure`.
 [[nodiscard]] std::variant<open_acceptor, std::string>
 spawn_acceptor(caf::actor_system& system, const link_options& options, const std::map<peer_id, acquaintance>& known,
-               const std::map<peer_id, dialer_actor>& dialers, const raft_actor& local, const link_listener& listener);
+               const std::map<peer_id, dialer_actor>& dialers, const link_receiver& local,
+               const link_listener& listener);
 
 /// Closes all sockets and ends all link actors, soon after it returns. Queued messages are lost. `acceptor` may be
 /// empty.

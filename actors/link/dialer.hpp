@@ -8,10 +8,9 @@
 
 #include "actors/founding/founding.hpp"
 #include "actors/link/options.hpp"
-#include "actors/link/sighting.hpp"
 #include "actors/link/socket.hpp"
 #include "actors/link/traffic.hpp"
-#include "actors/members/messages.hpp"
+#include "actors/peer/handles.hpp"
 #include "messages/protocol.hpp"
 
 #include <caf/all.hpp>
@@ -44,13 +43,11 @@ struct announce {
 using health_listener = caf::typed_actor<caf::reacts_to<link_traffic>, caf::reacts_to<inbound_links>,
                                          caf::reacts_to<health_frame>, caf::reacts_to<health_changed>>;
 
-/// From the node's program to the acceptor or the peer: `listener` receives `health_changed` from now on.
+/// From the node's program to the acceptor: `listener` receives `health_changed` from now on.
 /// The acceptor also passes on other members' reports. It replies with `inbound_links`, and each dialer with `link_traffic`.
 struct watch_health {
   health_listener listener;
 };
-
-using watched_peer = caf::typed_actor<caf::reacts_to<watch_health>>;
 
 struct vouch_for;
 struct peer_noted;
@@ -62,7 +59,7 @@ using acceptor_actor =
     caf::typed_actor<caf::reacts_to<vouch_for>, caf::reacts_to<peer_noted>, caf::reacts_to<founding_progress>,
                      caf::reacts_to<open_to_peers>, caf::reacts_to<link_due>,
                      caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
-                     caf::reacts_to<level_state>, caf::reacts_to<announce>, caf::reacts_to<watch_health>,
+                     caf::reacts_to<peer_news>, caf::reacts_to<announce>, caf::reacts_to<watch_health>,
                      caf::reacts_to<health_frame>, caf::reacts_to<stop_link>>;
 
 /// The record of `peer` has changed: it is new, it has restarted, or an older copy of it was refused. The receiver
@@ -86,9 +83,6 @@ using link_listener = caf::typed_actor<caf::reacts_to<link_up>, caf::reacts_to<l
 
 /// Hears, while the cluster is not founded, what others say of it.
 using founding_listener = caf::typed_actor<caf::reacts_to<founding_answer>, caf::reacts_to<founding_call>>;
-
-/// Gets what links observe of other nodes' processes. The peer uses it to decide whether its leader is dead.
-using link_witness = caf::typed_actor<caf::reacts_to<link_sighting>>;
 
 /// Sent to the acceptor before the cluster is founded: what to answer callers, and who gets their hellos.
 struct founding_progress {
@@ -170,7 +164,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::inbound_links)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_up)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_down)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_refused)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_sighting)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer_identified)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer_noted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::vouch_for)

@@ -34,7 +34,7 @@ struct inbound_links {
   std::map<peer_id, inbound_link> members;
 };
 
-/// A link has come up or gone down, the leader has changed, or a disk's room has.
+/// A link has come up or gone down.
 struct health_changed {};
 
 /// A health report, to all other members or from one. Links do not interpret it, and may drop it.

@@ -16,11 +16,6 @@ struct members_committed {
 
 using members_listener = caf::typed_actor<caf::reacts_to<members_committed>>;
 
-/// From the node's program: it wants to hear the members, now and at each change.
-struct watch_members {
-  members_listener listener;
-};
-
 /// From the links to the peer.
 struct links_changed {
   linked_members linked;
@@ -28,15 +23,9 @@ struct links_changed {
   members_listener links; ///< Hears what the peer learns from its log.
 };
 
-/// A `change_request` is answered within `peer_options::client_deadline` or so.
-using member_changer =
-    caf::typed_actor<caf::replies_to<change_request>::with<change_outcome>, caf::reacts_to<links_changed>,
-                     caf::reacts_to<watch_members>, caf::reacts_to<ticket_shown>>;
-
 } // namespace troupe
 
 TROUPE_LOCAL_MESSAGE(members_committed)
-TROUPE_LOCAL_MESSAGE(watch_members)
 TROUPE_LOCAL_MESSAGE(links_changed)
 TROUPE_LOCAL_MESSAGE(ticket_shown)
 TROUPE_LOCAL_MESSAGE(change_request)

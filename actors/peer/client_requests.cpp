@@ -32,12 +32,6 @@ bool holds_requests(const state_machine& machine, const entry_block& block) {
   return false;
 }
 
-/// A follower asks for the read index with a query of one empty entry.
-bool asks_for_index(const client_batch& batch) {
-  return batch.who.is_forwarded() && batch.what == operation::query
-      && first_entry(batch.block).kind == entry_kind::no_op;
-}
-
 } // namespace
 
 // Replies to an earlier start of this peer, whose seed may be the same, must not fit these numbers.
@@ -76,9 +70,9 @@ void client_requests::handle(client_batch batch) {
   kept_.empty() && !awaits_earlier() ? offer(std::move(batch)) : keep(std::move(batch));
 }
 
-void client_requests::handle(const forward& request, const awaiting& who) {
-  client_batch batch{who, request.what, request.block};
-  if (!peer_.core.is_stopped() && (asks_for_index(batch) || is_of_clients(batch)))
+void client_requests::handle_forwarded(client_batch batch) {
+  const auto who = batch.who;
+  if (!peer_.core.is_stopped() && (batch.asks_for_index || is_of_clients(batch)))
     if (const auto why = take_as_leader(std::move(batch)))
       refuse(who, *why);
 }
@@ -116,7 +110,7 @@ std::optional<refusal> client_requests::take_as_leader(client_batch batch) {
     return refusal::too_large;
   if (!reads_.empty() && read_bytes_ + batch.bytes() > options_.limits.waiting_read_bytes)
     return refusal::busy;
-  const raft_event::read read{++ticket_, asks_for_index(batch) ? who.about.to : nobody};
+  const raft_event::read read{++ticket_, batch.asks_for_index ? who.about.to : nobody};
   const auto why = peer_.core.step(read, peer_.now).refused;
   if (!why)
     read_bytes_ += reads_.emplace(ticket_, std::move(batch)).first->second.bytes();
@@ -155,7 +149,7 @@ void client_requests::handle(const raft_output& out) {
     unapplied_.forget_behind(*out.leadership_ended);
   }
   for (const auto& read : out.confirmed_reads) {
-    if (auto batch = take_read(read.ticket); !asks_for_index(batch)) {
+    if (auto batch = take_read(read.ticket); !batch.asks_for_index) {
       peer_.emit(answer_queries{read.at, std::move(batch.who), std::move(batch.block), peer_.log_time()});
     } else {
       answer_list position;

@@ -6,16 +6,10 @@
 #include "actors/peer/peer_context.hpp"
 #include "actors/peer/unapplied.hpp"
 #include "actors/peer/waiting_line.hpp"
+#include "messages/forwards.hpp"
+#include "messages/program.hpp"
 
 namespace troupe {
-
-/// Operations that come while nobody leads are to wait for the next leader, up to `client_deadline`. Without this
-/// message they are refused at once, as the library promises.
-struct keep_operations {
-  /// Each operation waits for this peer's first leader up to its own deadline, also before the peer begins.
-  bool for_first_leader = false;
-  bool for_later_leaders = true;
-};
 
 /// Each batch ends exactly once, and batches take effect in their order. What a leader may have taken is never sent
 /// again: from feature level 2 on, `node_session` takes this node's commands instead. The follower's half is in
@@ -29,8 +23,8 @@ public:
   [[nodiscard]] start_reply handle(const start& request);
   /// Of a client of this node.
   void handle(client_batch batch);
-  /// Of a follower, which `who` names. It is not forwarded again.
-  void handle(const forward& request, const awaiting& who);
+  /// Of a follower, which `batch.who` names. It is not forwarded again.
+  void handle_forwarded(client_batch batch);
   /// Returns the entry that the reply names as committed, if any.
   std::optional<raft_event::committed> handle(forward_reply reply);
   void handle(const link_sighting& seen);
@@ -61,8 +55,8 @@ public:
   void note_applied(log_index index);
 
   [[nodiscard]] instant deadline() const { return forwarded_.empty() && kept_.empty() ? instant::max() : looks_at_; }
-  /// Others may number their forwards from here on: these never get so far.
-  [[nodiscard]] std::uint64_t numbers_for_others() const { return last_number_ ^ std::uint64_t{1} << 63; }
+  /// Returns the number from which the forwards of `range` count. Call it before the first batch.
+  [[nodiscard]] std::uint64_t start_of(number_range range) const { return mirrored(last_number_, range); }
   [[nodiscard]] std::uint64_t stale_replies() const { return stale_replies_; }
 
 private:

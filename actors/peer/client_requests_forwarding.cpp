@@ -1,13 +1,9 @@
 // What a follower does with its clients' requests. Commands go to the leader. For reads it asks only for the index
 // (thesis 6.4), and answers them itself.
 #include "actors/peer/client_requests.hpp"
-#include "messages/single_entry.hpp"
 #include "messages/wire.hpp"
 
 namespace troupe {
-
-/// This bit of a number tells the question for the index from the queries themselves.
-constexpr std::uint64_t index_question = std::uint64_t{1} << 62;
 
 void client_requests::forward_to_leader(client_batch batch) {
   if (batch.bytes() > options_.limits.proposal_bytes)
@@ -27,14 +23,16 @@ void client_requests::forward_to_leader(client_batch batch) {
 
 void client_requests::send(const forwarded_batch& batch) {
   const envelope about{peer_.state.group, peer_.state.self, batch.to.first, {}};
-  peer_.emit(batch.index_asked_at
-                 ? forward{about, batch.number ^ index_question, batch.what, single_entry(entry_kind::no_op)}
-                 : forward{about, batch.number, batch.what, batch.block});
+  if (batch.index_asked_at)
+    peer_.emit(make_forward(about, mirrored(batch.number, number_range::index_requests), forwarded::index_request{}));
+  else
+    peer_.emit(forward{about, batch.number, batch.what, batch.block});
 }
 
 std::optional<raft_event::committed> client_requests::handle(forward_reply reply) {
   std::optional<raft_event::committed> committed;
-  if (auto* asked = forwarded_.find(reply.number ^ index_question, 0); asked != nullptr && asked->index_asked_at) {
+  if (auto* asked = forwarded_.find(mirrored(reply.number, number_range::index_requests), 0);
+      asked != nullptr && asked->index_asked_at) {
     reply.number = asked->number;
     if (wire_reader in{reply.answers}; reply.refused == 0) {
       const log_position entry{term_number{in.take<std::uint64_t>()}, log_index{in.take<std::uint64_t>()}};

@@ -15,6 +15,7 @@ struct client_batch {
   operation what = operation::command;
   entry_block block = {};
   read_policy reads = {};
+  bool asks_for_index = false; ///< A follower wants only the read index.
 
   [[nodiscard]] std::size_t bytes() const { return block.payload.size(); }
   [[nodiscard]] bool reads_locally() const {

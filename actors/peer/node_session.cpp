@@ -9,8 +9,6 @@ namespace troupe {
 namespace {
 
 constexpr auto pause_after_refusal = std::chrono::milliseconds{10};
-/// The session's forwards get a range of numbers that neither reads nor changes of members reach.
-constexpr std::uint64_t session_forwards = std::uint64_t{1} << 62;
 
 /// Returns the encoded entries without the first `count`.
 shared_bytes without_first_entries(const shared_bytes& entries, std::uint32_t count) {
@@ -32,7 +30,7 @@ answer_list without_first_answers(const answer_list& answers, std::size_t count)
 } // namespace
 
 node_session::node_session(peer_context& peer, client_requests& requests, const session_id& id)
-    : peer_{peer}, requests_{requests}, id_{id}, forward_base_{requests.numbers_for_others() ^ session_forwards} {}
+    : peer_{peer}, requests_{requests}, id_{id}, forward_base_{requests.start_of(number_range::node_session)} {}
 
 void node_session::submit(client_batch batch) {
   const auto refuse = [&](refusal why) { peer_.emit(client_reply{std::move(batch.who), why}); };

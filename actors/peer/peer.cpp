@@ -1,8 +1,6 @@
 #include "actors/peer/peer.hpp"
 
 #include "actors/answering.hpp"
-#include "actors/link/dialer.hpp"
-#include "actors/peer/handover.hpp"
 #include "actors/replicator/replicator.hpp"
 
 #include <ctime>
@@ -11,9 +9,7 @@ namespace troupe {
 
 namespace {
 
-using whole_peer = peer_actor::extend_with<link_witness, governed_peer, member_changer, level_actor, watched_peer>;
-
-class peer_impl : public on_loop<whole_peer::base> {
+class peer_impl : public on_loop<peer_actor::base> {
   template <class Message>
   auto on() {
     return [this](Message& m) { step(m); };
@@ -75,18 +71,15 @@ public:
             on<ticket_shown>(),
             on<level_report>(),
             on<level_promised>(),
-            [this](const watch_level& m) { send(level_listeners_.emplace_back(m.listener), core_->levels()); },
-            [this](const watch_leader& m) { send(leader_listener_ = m.listener, leader_changed{core_->leader()}); },
-            [this](const watch_health& m) { health_listener_ = m.listener; },
-            [this](const add_leadership_listener& m) { add_listener(m.listener); },
+            [this](const watch_peer& m) { add_subscriber(m.subscriber); },
+            [this](visit_machines& m) { return delegate(parts_.applier, std::move(m)); },
             [this](const set_courier& m) { courier_ = m.courier, step(courier_ready{}); },
             [this](want_level m) {
               auto asker = level_askers_[++last_asker_] = make_response_promise<level_outcome>();
               step(level_asked{last_asker_, m.level});
               return asker;
             },
-            [this](links_changed& m) { watchers_[0] = m.links, introduce(m.handles).step(m.linked); },
-            [this](const watch_members& m) { watchers_[1] = m.listener, carry_out(core_->members()); },
+            [this](links_changed& m) { links_ = m.links, introduce(m.handles).step(m.linked); },
             [this](const change_request& m) {
               auto asker = askers_[++last_asker_] = make_response_promise<change_outcome>();
               step(change_asked{last_asker_, m});
@@ -107,12 +100,9 @@ public:
     core_.reset();
     askers_.clear();
     level_askers_.clear();
-    level_listeners_.clear();
-    leader_listener_ = nullptr;
-    health_listener_ = nullptr;
-    leadership_listeners_.clear();
+    subscribers_.clear();
     courier_ = nullptr;
-    watchers_ = {};
+    links_ = nullptr;
     parts_ = {};
   }
 
@@ -123,17 +113,10 @@ private:
     const auto wall = parts_.options.wall_clock ? parts_.options.wall_clock() : 0;
     const auto now = clock().now();
     core_->set_wall_time(wall, before, now);
-    const auto leader = core_->leader();
     auto out = core_->step(event, now);
-    if (core_->leader() != leader && leader_listener_)
-      send(leader_listener_, leader_changed{core_->leader()});
-    if (health_listener_)
-      if (const std::pair health{core_->leader(), core_->lacks_room(now)}; std::exchange(health_, health) != health)
-        send(health_listener_, health_changed{});
+    if (!subscribers_.empty())
+      notify_subscribers(now);
     carry_out_all(out.actions);
-    if (!leadership_listeners_.empty() && std::exchange(notified_, core_->standing()) != core_->standing())
-      for (const auto& each : leadership_listeners_)
-        send(each, core_->leadership());
     return out;
   }
 
@@ -148,10 +131,17 @@ private:
     return instant{std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec}};
   }
 
-  void add_listener(const leadership_actor& listener) {
-    monitor(leadership_listeners_.emplace_back(listener));
-    notified_ = core_->standing();
-    send(listener, core_->leadership());
+  void notify_subscribers(instant now) {
+    if (const auto key = core_->key_of_news(now); std::exchange(notified_, key) != key)
+      for (const auto& each : subscribers_)
+        send(each, core_->news(now));
+  }
+
+  void add_subscriber(const peer_subscriber& subscriber) {
+    const auto now = clock().now();
+    notify_subscribers(now);
+    monitor(subscribers_.emplace_back(subscriber));
+    send(subscriber, core_->news(now));
   }
 
   peer_impl& introduce(const std::map<peer_id, raft_actor>& handles) {
@@ -186,17 +176,12 @@ private:
   void carry_out(const change_ended& end) { askers_.extract(end.asker).mapped().deliver(end.outcome); }
   void carry_out(make_promise m) { send(parts_.promises, store_promise{m.level, level_actor{this}}); }
   void carry_out(const level_reply& reply) { level_askers_.extract(reply.asker).mapped().deliver(reply.outcome); }
-  void carry_out(const level_state& levels) {
-    for (const auto& each : level_listeners_)
-      send(each, levels);
-  }
   void carry_out(effects_due& m) { send(courier_, std::move(m)); }
   void carry_out(const fact& line) { log_fact(parts_.self, parts_.group, line); }
   void carry_out(const fatal_error& error) { parts_.on_fatal(error.words); }
   void carry_out(const membership& members) {
-    for (const auto& each : watchers_)
-      if (each)
-        send(each, members_committed{members});
+    if (links_)
+      send(links_, members_committed{members});
   }
   void carry_out(const start_replicator& m) {
     replicator_parts made{
@@ -214,12 +199,12 @@ private:
   /// A replicator is started again. Without applier or disk the peer ends.
   void note_end(const caf::down_msg& m) {
     const auto is_it = [&](const auto& part) { return part.address() == m.source; };
-    std::erase_if(leadership_listeners_, is_it);
+    std::erase_if(subscribers_, is_it);
     for (const auto& [id, replicator] : replicators_)
       if (is_it(replicator))
         return static_cast<void>(step(raft_event::restart_replicator{id}));
     if (std::ranges::none_of(needed_, is_it))
-      return; // A listener, or a replicator that was stopped.
+      return; // A subscriber, or a replicator that was stopped.
     std::erase_if(owned_, is_it);
     if (!core_->is_stopped() && (m.reason != caf::exit_reason::user_shutdown || !parts_.may_be_closed)) {
       parts_.on_fatal("an actor that a peer cannot live without has ended");
@@ -246,23 +231,19 @@ private:
   std::vector<caf::actor> needed_{untyped(parts_.applier), untyped(parts_.persister), untyped(parts_.disk_worker)};
   std::vector<caf::actor> owned_{needed_.begin(), parts_.is_disk_shared ? needed_.begin() + 1 : needed_.end()};
   std::map<peer_id, replicator_actor> replicators_;
-  std::array<members_listener, 2> watchers_; ///< The node's links, and its program.
+  members_listener links_;
   std::map<std::uint64_t, caf::typed_response_promise<change_outcome>> askers_;
-  std::vector<level_listener> level_listeners_;
   std::map<std::uint64_t, caf::typed_response_promise<level_outcome>> level_askers_;
-  leader_listener leader_listener_;
-  health_listener health_listener_;
-  std::pair<peer_id, bool> health_; ///< The leader, and whether it lacks room, as last notified.
   effects_listener courier_;
-  std::vector<leadership_actor> leadership_listeners_;
-  peer_core::leadership_key notified_; ///< What they have received last.
+  std::vector<peer_subscriber> subscribers_;
+  peer_core::news_key notified_; ///< Of what they have received last.
   std::uint64_t last_asker_ = 0;
 };
 
 } // namespace
 
 peer_actor spawn_peer(caf::actor_system& system, placement where, peer_actor_parts parts) {
-  return spawn_at<peer_impl, whole_peer>(system, where, std::move(parts));
+  return spawn_at<peer_impl, peer_actor>(system, where, std::move(parts));
 }
 
 } // namespace troupe

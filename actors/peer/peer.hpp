@@ -2,6 +2,7 @@
 /// The peer's actor. It gives each message to `peer_core`, and carries out what that returns.
 #pragma once
 
+#include "actors/peer/handles.hpp"
 #include "actors/peer/peer_core.hpp"
 #include "actors/placement.hpp"
 #include "messages/protocol.hpp"

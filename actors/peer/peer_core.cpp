@@ -1,6 +1,7 @@
 #include "actors/peer/peer_core.hpp"
 
 #include "actors/peer/quorum.hpp"
+#include "messages/forwards.hpp"
 #include "messages/single_entry.hpp"
 
 namespace troupe {
@@ -43,8 +44,10 @@ void peer_core::pass_on(raft_output& out) {
   if (out.commit_advanced)
     feed_.feed();
   if (const auto& members = state_.history.committed();
-      std::exchange(told_version_, members.version) != members.version)
+      std::exchange(told_version_, members.version) != members.version) {
     peer_.emit(members);
+    ++members_reported_;
+  }
 }
 
 // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
@@ -185,15 +188,22 @@ void peer_core::note_contact(peer_id follower) {
 
 void peer_core::handle(const forward& request) {
   const auto from = request.about.from;
-  if (request.block.count == 0)
+  const auto meaning = meaning_of(request);
+  if (std::holds_alternative<forwarded::keep_alive>(meaning))
     return note_contact(from);
   const awaiting who{others_.at(from), request.number, request.block.count, {state_.group, state_.self, from, {}}};
-  const auto first = first_entry(request.block);
-  if (first.kind == entry_kind::session && levels().own.promised < 2)
+  if (const auto* change = std::get_if<forwarded::change_of_members>(&meaning))
+    return answer_change(who, change->request);
+  if (const auto* batch = std::get_if<forwarded::batch>(&meaning);
+      batch != nullptr && batch->is_numbered && levels().own.promised < 2)
     return; // Level 2 cannot be in force, so the entry would stop every applier.
-  if (first.kind != entry_kind::configuration)
-    return requests_.handle(request, who);
-  if (const auto change = decode_change_request(first.content)) {
+  // A bare peer may have any group id. To it, a `shard_status` is a batch of one command.
+  requests_.handle_forwarded(
+      {who, request.what, request.block, {}, std::holds_alternative<forwarded::index_request>(meaning)});
+}
+
+void peer_core::answer_change(const awaiting& who, std::string_view request) {
+  if (const auto change = decode_change_request(request)) {
     answer_list answer;
     answer.add(encode(*run_raft(*change).change));
     peer_.emit(client_reply{who, std::move(answer)});
@@ -201,7 +211,7 @@ void peer_core::handle(const forward& request) {
 }
 
 void peer_core::handle(forward_reply&& reply) {
-  if (reply.count == 0 && reply.refused == 0) {
+  if (is_keep_alive(reply)) {
     append_entries heartbeat; // It claims nothing. The real ones wait behind the large answer.
     heartbeat.about = {state_.group, state_.leader, state_.self, state_.term()};
     if (reply.about.from == state_.leader)
@@ -245,7 +255,6 @@ void peer_core::ask_for_changes() {
   pass_on(changes_.step(state_.leader, state_.history.committed(), raft_.is_stopped() ? instant::max() : peer_.now));
 }
 
-// A request travels to the leader as the one entry of a `forward`, of the kind `configuration`.
 void peer_core::pass_on(const pending_changes::output& out) {
   for (const auto& [asker, outcome] : out.ended)
     peer_.emit(change_ended{asker, outcome});
@@ -254,8 +263,7 @@ void peer_core::pass_on(const pending_changes::output& out) {
     if (raft_.is_leader())
       pass_on(changes_.step(asker, *run_raft(request).change));
     else
-      peer_.emit(forward{to_leader, change_numbers_ + asker, operation::command,
-                         single_entry(entry_kind::configuration, encode(request))});
+      peer_.emit(make_forward(to_leader, change_numbers_ + asker, forwarded::change_of_members{encode(request)}));
 }
 
 // -- the feature level -----------------------------------------------------------------------------------------------
@@ -280,13 +288,11 @@ level_agreement::context peer_core::level_context() const {
           is_ready ? state_.term() : term_number{}, state_.history.committed().version > 0};
 }
 
-// Listeners receive the new level before any request for it gets its reply.
 void peer_core::pass_on(const level_agreement::output& out) {
   if (out.changed) {
     raft_.set_levels(*out.changed);
     peer_.log(fact::weight::info, "event=feature_level level=", out.changed->in_force,
               " promised=", out.changed->own.promised, " supported=", out.changed->own.supported);
-    peer_.emit(*out.changed);
   }
   for (const auto& reply : out.replies)
     peer_.emit(reply);
@@ -348,13 +354,15 @@ std::string_view peer_core::role_name() const {
   return raft_.is_leader() ? "leader" : raft_.is_candidate() ? "candidate" : "follower";
 }
 
-peer_core::leadership_key peer_core::standing() const {
-  return {leader(), leader() != nobody ? state_.term() : term_number{}, role_name(), members().version};
+peer_core::news_key peer_core::key_of_news(instant now) const {
+  const auto term = state_.leader != nobody ? state_.term() : term_number{};
+  return {state_.leader, term, role_name(), members_reported_, levels(), lacks_room(now)};
 }
 
-leadership_change peer_core::leadership() const {
-  const auto [leading, term, role, version] = standing();
-  return {leading, term, std::string{role}, raft_.is_leader(), members().listed()};
+peer_news peer_core::news(instant now) const {
+  const auto [leader, term, role, reported, own_levels, is_full] = key_of_news(now);
+  const auto& members = state_.history.committed();
+  return {{leader, term, std::string{role}, raft_.is_leader(), members.listed()}, members, own_levels, is_full};
 }
 
 bool peer_core::lacks_room(instant now) const {

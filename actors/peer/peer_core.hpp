@@ -9,6 +9,7 @@
 #include "actors/peer/latency_meter.hpp"
 #include "actors/peer/snapshot_schedule.hpp"
 #include "messages/founding.hpp"
+#include "messages/program.hpp"
 
 namespace troupe {
 
@@ -61,18 +62,12 @@ public:
   void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
   [[nodiscard]] peer_state describe(instant now) const;
-  [[nodiscard]] const membership& members() const { return state_.history.committed(); }
-  [[nodiscard]] const level_state& levels() const { return levels_.state(); }
-  [[nodiscard]] peer_id leader() const { return state_.leader; }
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
-  /// See `peer_state::lacks_room`.
-  [[nodiscard]] bool lacks_room(instant now) const;
 
-  /// The leader, its term, this peer's role and the members' version.
-  using leadership_key = std::tuple<peer_id, term_number, std::string_view, std::uint64_t>;
-  /// Returns a value that changes when `leadership` does, and is cheaper.
-  [[nodiscard]] leadership_key standing() const;
-  [[nodiscard]] leadership_change leadership() const;
+  [[nodiscard]] peer_news news(instant now) const;
+  using news_key = std::tuple<peer_id, term_number, std::string_view, std::uint64_t, level_state, bool>;
+  /// Returns a value that changes when `news` does, and is cheap enough for each step.
+  [[nodiscard]] news_key key_of_news(instant now) const;
 
 private:
   /// Links carry the messages of every group.
@@ -106,6 +101,7 @@ private:
   void handle(const start& request) { peer_.out.started = requests_.handle(request); }
   void handle(keep_operations event) { requests_.handle(event); }
   void handle(const forward& request);
+  void answer_change(const awaiting& who, std::string_view request);
   void handle(forward_reply&& reply);
 
   void handle(const append_reply& reply);
@@ -138,7 +134,9 @@ private:
   void pass_on(const level_agreement::output& out);
   void pass_on(raft_output& out);
   void pass_on(const pending_changes::output& out);
+  [[nodiscard]] const level_state& levels() const { return levels_.state(); }
   [[nodiscard]] std::string_view role_name() const;
+  [[nodiscard]] bool lacks_room(instant now) const;
   [[nodiscard]] peer_output finish_step();
   [[nodiscard]] timer_slack slack_of_timer(duration after) const;
   void match_replicators();
@@ -163,9 +161,11 @@ private:
   log_index hash_due_;  ///< and when the leader asks for the next.
 
   pending_changes changes_;
-  std::uint64_t change_numbers_ = requests_.numbers_for_others(); ///< An asker's forwards have this plus its count.
+  /// An asker's forwards have this number plus its count.
+  std::uint64_t change_numbers_ = requests_.start_of(number_range::changes_of_members);
   instant changes_due_{};
   std::optional<std::uint64_t> told_version_; ///< Of the committed configuration.
+  std::uint64_t members_reported_ = 0;        ///< How often that configuration was emitted.
 
   level_agreement levels_;
   clock_warnings clock_warnings_;

@@ -2,7 +2,7 @@
 /// The courier hands a leader's effects to the program's receiver, one at a time, until each is acknowledged.
 #pragma once
 
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "troupe/node_port.hpp"
 
 namespace troupe {

@@ -2,7 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "actors/placement.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "troupe/replicated.hpp"
@@ -36,6 +36,7 @@ public:
     set_down_handler([this](const caf::down_msg& m) {
       if (m.source == peer_.address())
         lose_peer();
+      std::erase_if(watchers_, [&](const auto& each) { return each.owner.address() == m.source; });
     });
     if (typed_ == nullptr)
       return;
@@ -102,11 +103,7 @@ private:
           submit_gathered();
         },
         [this](leadership_callback& m) { add_watcher(std::move(m)); },
-        [this](leadership_change& m) {
-          leadership_ = std::move(m);
-          for (const auto& each : watchers_)
-            call_back(each.then, *leadership_);
-        },
+        [this](peer_news& m) { notify_watchers(std::move(m)); },
     };
   }
 
@@ -235,11 +232,21 @@ private:
   }
 
   void add_watcher(leadership_callback watcher) {
-    if (leadership_)
-      call_back(watcher.then, *leadership_);
-    if (watchers_.empty())
-      send(caf::actor_cast<governed_peer>(peer_), add_leadership_listener{node_port_actor{this}});
+    if (news_)
+      call_back(watcher.then, std::as_const(news_->leadership));
+    if (!std::exchange(is_subscribed_, true))
+      send(caf::actor_cast<peer_actor>(peer_), watch_peer{peer_subscriber{this}});
+    if (watcher.owner)
+      monitor(watcher.owner);
     watchers_.push_back(std::move(watcher));
+  }
+
+  void notify_watchers(peer_news news) {
+    if (news_ && !news.changes_leadership(*news_))
+      return;
+    news_ = std::move(news);
+    for (const auto& each : watchers_)
+      call_back(each.then, std::as_const(news_->leadership));
   }
 
   void lose_peer() {
@@ -266,7 +273,8 @@ private:
   bool is_submit_armed_ = false;
   bool is_lost_ = false;
   std::vector<leadership_callback> watchers_;
-  std::optional<leadership_change> leadership_; ///< The last one that they have received.
+  bool is_subscribed_ = false;
+  std::optional<peer_news> news_; ///< Has the last leadership that they have received.
 };
 
 } // namespace

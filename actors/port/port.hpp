@@ -39,6 +39,7 @@ struct call {
 /// The port calls it with the present leadership, and then at each change.
 struct leadership_callback {
   std::function<void(const leadership_change&)> then;
+  leadership_actor owner = {}; ///< If not null, the calls end when this actor does.
 };
 
 /// Behind what has already arrived for a port: submits it together.
@@ -48,7 +49,7 @@ struct submit_due {};
 using node_port_actor =
     port_actor::extend<caf::reacts_to<call>, caf::reacts_to<submit_due>, caf::reacts_to<submission_accepted>,
                        caf::reacts_to<submission_answered>, caf::reacts_to<submission_refused>,
-                       caf::reacts_to<leadership_callback>, caf::reacts_to<leadership_change>>;
+                       caf::reacts_to<leadership_callback>, caf::reacts_to<peer_news>>;
 
 /// `open_port`, for those who call without being actors. With `typed`, it is also a replicated actor.
 [[nodiscard]] node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,

@@ -2,6 +2,7 @@
 /// The replicator: one actor per follower and term, around the core in progress.hpp.
 #pragma once
 
+#include "actors/peer/handles.hpp"
 #include "actors/placement.hpp"
 #include "messages/protocol.hpp"
 #include "troupe/peer_options.hpp"

@@ -1,6 +1,7 @@
 #include "actors/shards/coordinator.hpp"
 
 #include "actors/shards/shared_disk.hpp"
+#include "messages/forwards.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"
 
@@ -10,9 +11,6 @@
 namespace troupe::sharding {
 
 namespace {
-
-/// The controller's requests and the movers' get a range of numbers that the router's batches never reach.
-constexpr std::uint64_t own_request_numbers = std::uint64_t{1} << 62;
 
 constexpr auto pause_for_room = std::chrono::seconds{3};
 
@@ -42,7 +40,7 @@ router_options router_options_of(const coordinator_options& options) {
 coordinator::coordinator(const coordinator_options& options)
     : options_{options}, router_{router_options_of(options)}, map_{std::make_shared<shard_map>(
                                                                   controller{options.shards.shards}.map())},
-      last_request_{router_options_of(options).first_number ^ own_request_numbers} {}
+      last_request_{mirrored(router_options_of(options).first_number, number_range::shard_control)} {}
 
 // The answer to one step makes a mover submit the next.
 coordinator::output coordinator::finish_step() {

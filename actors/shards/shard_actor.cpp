@@ -1,14 +1,13 @@
 #include "actors/shards/shard_actor.hpp"
 
-#include "actors/link/dialer.hpp"
+#include "actors/answering.hpp"
 #include "actors/logging.hpp"
-#include "actors/peer/handover.hpp"
 #include "actors/placement.hpp"
 #include "actors/port/port.hpp"
 #include "actors/shards/replica_keeper.hpp"
 #include "actors/shards/root_machine.hpp"
+#include "messages/forwards.hpp"
 #include "messages/mutant.hpp"
-#include "messages/single_entry.hpp"
 
 #include <unordered_map>
 
@@ -28,7 +27,7 @@ namespace troupe::sharding {
 
 namespace {
 
-class shard_actor final : public on_loop<caf::event_based_actor> {
+class shard_actor final : public on_loop<whole_shard_actor::base> {
   template <class Message>
   auto from_link() {
     return [this](Message& m) { deliver(std::move(m)); };
@@ -43,7 +42,7 @@ public:
   shard_actor(caf::actor_config& config, const coordinator_options& options)
       : on_loop{config}, self_{options.self}, core_{options} {}
 
-  caf::behavior make_behavior() override {
+  behavior_type make_behavior() override {
     set_down_handler([this](const caf::down_msg& m) { note_end(m); });
     // CAF tries the handlers in this order, so those of every write and read stand first.
     return {
@@ -75,18 +74,18 @@ public:
         to_core<event::holdings_applied>(),
         to_core<room_changed>(),
         [this](const event::map_applied& m) {
-          send(keeper_, m);
+          caf::anon_send(keeper_, m);
           step(m);
         },
-        [this](const leadership_change& m) { note_role(m); },
+        [this](const peer_news& m) { note_news(m); },
         [this](const link_sighting& m) { note_sighting(m); },
         [this](const links_changed& m) { note_links(m); },
-        [this](const level_report& m) { send(caf::actor_cast<level_actor>(root_), m); },
-        [this](const ticket_shown& m) { send(caf::actor_cast<member_changer>(root_), m); },
+        [this](const level_report& m) { send(root_, m); },
+        [this](const ticket_shown& m) { send(root_, m); },
         [this](const replica_made& m) { add_replica(m); },
         [this](const root_attached& m) {
           keeper_ = m.keeper;
-          watch(root_ = m.root);
+          root_ = m.root;
         },
         [this](const serve_client& m) {
           client_ = m.client;
@@ -99,9 +98,14 @@ public:
           step(event::controller_asked{m, last_asker_});
           return asker;
         },
-        [this](const watch_health& m) { send(caf::actor_cast<watched_peer>(root_), m); },
+        [this](const watch_peer& m) { send(root_, m); },
         [this](ask_state) { return describe_node(); },
         [this](const change_request& m) { return check_change(m); },
+        [this](const visit_machines& m) {
+          auto asker = make_response_promise<visit_machines>();
+          visit_from(no_group, m, asker);
+          return asker;
+        },
         [this](hand_over_groups) {
           step(event::leave{});
           return core_.leads_data_groups();
@@ -152,8 +156,8 @@ private:
       about.group = group;
       if (group == large)
         return;
-      deliver(forward{about, 0, operation::command, {}});
-      deliver(forward_reply{about, 0, 0, 0, 0, {}, {}});
+      deliver(make_forward(about, forwarded::keep_alive{}));
+      deliver(keep_alive_reply(about));
     };
     notify(no_group);
     for (const auto& [group, replica] : replicas_)
@@ -163,11 +167,12 @@ private:
   /// Any member of the cluster may forward to a data group.
   void receive(forward request) {
     const auto about = request.about;
-    if (request.block.count == 0) {
+    const auto meaning = meaning_of(request);
+    if (std::holds_alternative<forwarded::keep_alive>(meaning)) {
       keep_alive(about);
       deliver(std::move(request));
-    } else if (about.group == status_group) {
-      step(event::frame_received{about.from, first_entry(request.block).content});
+    } else if (const auto* status = std::get_if<forwarded::shard_status>(&meaning)) {
+      step(event::frame_received{about.from, status->frame});
     } else if (about.group == no_group) {
       send(root_, std::move(request));
     } else if (const auto found = replicas_.find(about.group); found != replicas_.end()) {
@@ -177,7 +182,7 @@ private:
 
   /// A deposed local leader forwards the router's batch by itself, so a reply may be for a peer.
   void receive(forward_reply reply) {
-    if (reply.count == 0 && reply.refused == 0)
+    if (is_keep_alive(reply))
       keep_alive(reply.about);
     else if (reply.about.group != no_group && is_for_router(reply))
       return;
@@ -202,16 +207,16 @@ private:
   }
 
   void note_sighting(const link_sighting& seen) {
-    send(caf::actor_cast<link_witness>(root_), seen);
+    send(root_, seen);
     for (const auto& [group, replica] : replicas_)
       if (is_member(replica, seen.peer))
-        send(caf::actor_cast<link_witness>(replica.peer), seen);
+        send(replica.peer, seen);
     step(seen);
   }
 
   /// Data groups begin with the first of these: the cluster is founded then.
   void note_links(const links_changed& m) {
-    send(caf::actor_cast<member_changer>(root_), m);
+    send(root_, m);
     if (!std::exchange(is_linked_, true) || links_ != m.handles)
       for (const auto& [group, replica] : replicas_)
         send(replica.peer, begin{m.handles});
@@ -233,14 +238,14 @@ private:
     auto asker = make_response_promise<change_outcome>();
     const bool replaces = change.what == change_request::kind::replace;
     if (!replaces && change.what != change_request::kind::remove) {
-      asker.delegate(caf::actor_cast<member_changer>(root_), std::move(change));
+      asker.delegate(root_, std::move(change));
       return asker;
     }
     askers_[++last_asker_] = [this, asker, change, replaces](const shard_result& risk) mutable {
       if (replaces)
         change.checked_with = core_.roster().version;
       if (risk.what == change_result::kind::done)
-        asker.delegate(caf::actor_cast<member_changer>(root_), std::move(change));
+        asker.delegate(root_, std::move(change));
       else
         asker.deliver(change_outcome{{change_result::kind::not_done, risk.why}});
     };
@@ -249,18 +254,26 @@ private:
     return asker;
   }
 
+  /// Visits `group`, and then the replicas with higher ids. One that has ended is skipped.
+  void visit_from(group_id group, const visit_machines& visit, caf::typed_response_promise<visit_machines> asker) {
+    auto go_on = [this, group, visit, asker]() mutable {
+      if (const auto next = replicas_.upper_bound(group); next != replicas_.end())
+        visit_from(next->first, visit, asker);
+      else
+        asker.deliver(visit);
+    };
+    request(group == no_group ? root_ : replicas_.at(group).peer, caf::infinite, visit)
+        .then([go_on](const visit_machines&) mutable { go_on(); }, [go_on](const caf::error&) mutable { go_on(); });
+  }
+
   // -- from the peers ------------------------------------------------------------------------------------------------
 
   void add_replica(const replica_made& made) {
     replicas_[made.group] = made;
     monitor(made.peer);
-    watch(made.peer);
+    send(made.peer, watch_peer{peer_subscriber{this}});
     if (is_linked_)
       send(made.peer, begin{links_});
-  }
-
-  void watch(const peer_actor& peer) {
-    send(caf::actor_cast<governed_peer>(peer), add_leadership_listener{caf::actor_cast<leadership_actor>(this)});
   }
 
   [[nodiscard]] std::optional<group_id> group_of(const caf::actor_addr& peer) const {
@@ -270,9 +283,12 @@ private:
     return root_.address() == peer ? std::optional{no_group} : std::nullopt;
   }
 
-  void note_role(const leadership_change& m) {
-    if (const auto group = group_of(caf::actor_cast<caf::actor_addr>(current_sender())))
-      step(event::role_changed{*group, m.is_leader ? m.term : term_number{}});
+  void note_news(const peer_news& news) {
+    const auto group = group_of(caf::actor_cast<caf::actor_addr>(current_sender()));
+    if (group == no_group)
+      step(news.levels);
+    if (group)
+      step(event::role_changed{*group, news.leadership.is_leader ? news.leadership.term : term_number{}});
   }
 
   void note_end(const caf::down_msg& m) {
@@ -288,11 +304,7 @@ private:
     auto out = core_.step(std::forward<decltype(event)>(event), now);
     for (const auto& each : out.frames)
       if (const auto link = links_.find(each.to); link != links_.end())
-        send(link->second,
-             forward{{status_group, self_, each.to, {}},
-                     0,
-                     operation::command,
-                     single_entry(entry_kind::command, each.bytes)});
+        send(link->second, make_forward(self_, each.to, forwarded::shard_status{each.bytes}));
     for (auto& each : out.sends)
       transmit(std::move(each));
     deliver_news(std::move(out.news));
@@ -302,7 +314,7 @@ private:
     for (const auto& line : out.log)
       logs().info("{}", line);
     for (const auto& [group, to] : out.hand_overs)
-      request(caf::actor_cast<governed_peer>(replicas_.at(group).peer), caf::infinite, hand_over{to})
+      request(replicas_.at(group).peer, caf::infinite, hand_over{to})
           .then([](const std::string&) {}, [](const caf::error&) {});
     if (out.wants_descriptions)
       describe_replicas();
@@ -317,7 +329,7 @@ private:
     const auto link = links_.find(batch.to);
     if (batch.to == self_ && (batch.group == no_group || local != replicas_.end()))
       send(batch.group == no_group ? root_ : local->second.peer,
-           submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block)});
+           submit{client_actor{this}, batch.number, batch.what, std::move(batch.block)});
     else if (link != links_.end())
       send(link->second, forward{{batch.group, self_, batch.to, {}}, batch.number, batch.what, std::move(batch.block)});
     else
@@ -385,7 +397,7 @@ private:
 } // namespace
 
 shard_node::shard_node(caf::actor_system& system, shard_node_parts parts)
-    : system_{system}, parts_{std::move(parts)}, actor_{spawn_at<shard_actor, caf::actor>(
+    : system_{system}, parts_{std::move(parts)}, actor_{spawn_at<shard_actor, whole_shard_actor>(
                                                      system, parts_.where.peer,
                                                      coordinator_options{parts_.self.id, start_of(parts_),
                                                                          parts_.shards.options, parts_.options,
@@ -399,17 +411,19 @@ std::shared_ptr<state_machine> shard_node::root_machine(std::shared_ptr<state_ma
 }
 
 void shard_node::attach(const peer_actor& root, const std::shared_ptr<replica_directory>& directory) {
-  start_replicas(system_, parts_, directory, actor_, keeper_);
-  caf::anon_send(caf::actor_cast<governed_peer>(root), keep_operations{});
+  start_replicas(system_, parts_, directory, untyped(actor_), keeper_);
+  caf::anon_send(root, keep_operations{});
   caf::anon_send(actor_, root_attached{root, keeper_});
+  // The router subscribes first. So it knows a level before anybody can submit a command that needs it.
+  caf::anon_send(root, watch_peer{actor_});
 }
 
 std::vector<caf::actor> shard_node::stop() const {
   caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
   if (!keeper_)
-    return {actor_};
+    return {untyped(actor_)};
   caf::anon_send(keeper_, stop_peer{});
-  return {actor_, keeper_};
+  return {untyped(actor_), keeper_};
 }
 
 } // namespace troupe::sharding

@@ -16,6 +16,12 @@ class replica_directory;
 namespace troupe::sharding {
 
 class host;
+struct replica_made;
+struct root_attached;
+namespace event {
+struct holdings_applied;
+struct map_applied;
+} // namespace event
 
 /// What makes a node sharded.
 struct setup {
@@ -44,11 +50,20 @@ struct shard_call {
 /// Hands over each data group that the node leads. The reply says whether it leads any.
 struct hand_over_groups {};
 
-/// The actor also takes a `change_request` in place of group 0's peer, and refuses one that would put shards at risk.
-using shard_handle = caf::typed_actor<caf::reacts_to<shard_batch>, caf::reacts_to<serve_client>,
-                                      caf::reacts_to<shard_call>, caf::reacts_to<shard_notice>,
-                                      caf::reacts_to<room_changed>, caf::replies_to<ask_controller>::with<shard_result>,
-                                      caf::replies_to<hand_over_groups>::with<bool>>;
+/// The shard actor, as the node's program sees it. It adds the data groups to `ask_state`, and refuses a
+/// `change_request` that would put shards at risk. A subscriber receives the news of group 0.
+using shard_handle =
+    node_actor::extend<caf::reacts_to<shard_batch>, caf::reacts_to<serve_client>, caf::reacts_to<shard_call>,
+                       caf::reacts_to<shard_notice>, caf::reacts_to<room_changed>,
+                       caf::replies_to<ask_controller>::with<shard_result>,
+                       caf::replies_to<hand_over_groups>::with<bool>>;
+
+/// All messages of the shard actor.
+using whole_shard_actor =
+    shard_handle::extend<caf::reacts_to<root_attached>, caf::reacts_to<replica_made>,
+                         caf::reacts_to<event::map_applied>, caf::reacts_to<event::holdings_applied>,
+                         caf::reacts_to<flush_due>,
+                         caf::reacts_to<deadline_due>>::extend_with<link_receiver, client_actor, peer_subscriber>;
 
 struct shard_node_parts {
   group_member self;
@@ -71,8 +86,8 @@ public:
   void attach(const peer_actor& root, const std::shared_ptr<replica_directory>& directory);
 
   /// Takes what the links send to a peer, and passes group 0's on.
-  [[nodiscard]] raft_actor inbox() const { return caf::actor_cast<raft_actor>(actor_); }
-  [[nodiscard]] shard_handle handle() const { return caf::actor_cast<shard_handle>(actor_); }
+  [[nodiscard]] link_receiver inbox() const { return actor_; }
+  [[nodiscard]] shard_handle handle() const { return actor_; }
 
   /// Stops all data groups. Returns the actors whose ends mean that their files are closed.
   [[nodiscard]] std::vector<caf::actor> stop() const;
@@ -80,7 +95,7 @@ public:
 private:
   caf::actor_system& system_;
   shard_node_parts parts_;
-  caf::actor actor_;
+  whole_shard_actor actor_;
   caf::actor keeper_;
 };
 

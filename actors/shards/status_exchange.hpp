@@ -1,7 +1,7 @@
 /// \file
 /// What sharded nodes send each other beside Raft: who leads which shards, and notices from shards.
 ///
-/// Each frame is the one entry of a `forward` for `status_group` (varints, messages/numbers.hpp):
+/// Each frame travels as a `forwarded::shard_status` (varints, messages/numbers.hpp):
 ///
 ///     1 | start | notices so far | sequence | is full | is disk full | is behind
 ///       | count | per open replica: group | health
@@ -15,9 +15,6 @@
 #include "actors/shards/shard_view.hpp"
 
 namespace troupe::sharding {
-
-/// No Raft group has this id.
-inline constexpr group_id status_group{0xffffffff};
 
 /// Each node sends it to all others, at each change and once a second.
 struct node_report {

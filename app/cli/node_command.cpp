@@ -2,7 +2,7 @@
 
 #include "actors/logging.hpp"
 #include "actors/loop/event_loop.hpp"
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "actors/running_node.hpp"
 #include "app/cli/members/joining.hpp"
 #include "app/cli/node/node_log.hpp"
@@ -91,7 +91,7 @@ void end_node(const node_end& end, log_format format) {
 void hand_over_leadership(caf::actor_system& system, const peer_actor& peer, duration patience) {
   caf::scoped_actor self{system};
   bool is_leaving = false;
-  self->request(caf::actor_cast<governed_peer>(peer), farewell, hand_over{nobody})
+  self->request(peer, farewell, hand_over{nobody})
       .receive([&](const std::string& why_not) { is_leaving = why_not.empty(); }, [](const caf::error&) {});
   for (const auto until = std::chrono::steady_clock::now() + patience;
        is_leaving && std::chrono::steady_clock::now() < until;) {

@@ -56,30 +56,22 @@ gateway::gateway(caf::actor_config& config, peer_actor peer, gateway_options opt
   node.sentinel = {options_.sentinel_name, peer_id{options_.home.node}, own_announcement()};
 }
 
-/// Returns whom to send `ask_state`. The shard actor adds what the data groups know of the disks.
-peer_actor gateway::described_peer() const {
-  return options_.shards ? caf::actor_cast<peer_actor>(options_.shards) : peer_;
-}
-
 announcement gateway::own_announcement() const {
   return {options_.announced, options_.run_id, cluster_address_};
 }
 
 gateway::behavior_type gateway::make_behavior() {
   started_ = clock().now();
-  send(caf::actor_cast<level_actor>(peer_), watch_level{caf::actor_cast<level_listener>(this)});
   monitor(peer_);
-  send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
-  send(caf::actor_cast<member_changer>(peer_), watch_members{caf::actor_cast<members_listener>(this)});
-  send(caf::actor_cast<governed_peer>(peer_), watch_leader{caf::actor_cast<leader_listener>(this)});
+  send(peer_, keep_operations{});
+  send(whole_node_, watch_peer{peer_subscriber{this}});
   if (const auto links = std::exchange(options_.links, nullptr)) {
-    send(links, announce{own_announcement(), caf::actor_cast<announcements_listener>(this)});
-    health_actor_ =
-        spawn_health_actor(system(), described_peer(), links, std::string{server_.node().settings.value_of("dir")},
-                           caf::actor_cast<health_subscriber>(this));
+    send(links, announce{own_announcement(), announcements_listener{this}});
+    health_actor_ = spawn_health_actor(system(), whole_node_, links,
+                                       std::string{server_.node().settings.value_of("dir")}, health_subscriber{this});
   }
   if (options_.shards)
-    send(options_.shards, sharding::serve_client{caf::actor_cast<sharding::shard_client>(this)});
+    send(options_.shards, sharding::serve_client{sharding::shard_client{this}});
   set_down_handler([this](const caf::down_msg& m) { lose_peer(m.reason); });
   run(event::watch_memory{});
   run(event::poll_users{});
@@ -95,9 +87,7 @@ gateway::behavior_type gateway::make_behavior() {
       [this](const replica_report& m) { run(m.events); },
       [this](connection_due m) { attend(m); },
       [this](const credentials_reloaded& m) { renew(m.credentials); },
-      [this](const members_committed& m) { note_members(m.members); },
-      [this](const level_state& m) { note_levels(m); },
-      [this](leader_changed m) { run(event::leader_changed{m.leader}); },
+      [this](const peer_news& m) { note_news(m); },
       [this](const announcements& m) { run(m); },
       [this](const health_updated& m) { note_health(m); },
       [this](const report_order& m) { begin_reports(m); },
@@ -113,6 +103,7 @@ gateway::behavior_type gateway::make_behavior() {
 
 void gateway::on_exit() {
   peer_ = nullptr;
+  whole_node_ = nullptr;
   options_.shards = nullptr;
   health_actor_ = nullptr;
 }
@@ -148,8 +139,7 @@ void gateway::execute(action::set_timer timer) {
 }
 
 void gateway::execute(request_batcher::submission& batch) {
-  send(peer_,
-       submit{caf::actor_cast<client_actor>(this), batch.number, batch.what, std::move(batch.block), batch.reads});
+  send(peer_, submit{client_actor{this}, batch.number, batch.what, std::move(batch.block), batch.reads});
 }
 
 /// The deadline is the loop's timer: a request's own would wake CAF's clock thread twice.
@@ -158,7 +148,7 @@ void gateway::execute(action::ask_state) {
   answer_due_ = now() + status_deadline;
   if (!is_question_watched_)
     look_at_question();
-  request(described_peer(), caf::infinite, troupe::ask_state{})
+  request(whole_node_, caf::infinite, troupe::ask_state{})
       .then([this, question](const peer_state& state) { end_question(question, &state); },
             [this, question](const caf::error&) { end_question(question, nullptr); });
 }
@@ -180,7 +170,7 @@ void gateway::end_question(std::uint64_t question, const peer_state* state) {
 }
 
 void gateway::execute(action::hand_over order) {
-  request(caf::actor_cast<governed_peer>(peer_), status_deadline, troupe::hand_over{order.to})
+  request(peer_, status_deadline, troupe::hand_over{order.to})
       .then(
           [](const std::string& why) {
             if (!why.empty())
@@ -215,13 +205,11 @@ void gateway::execute(const action::change_shards& order) {
 }
 
 void gateway::execute(const action::change_members& order) {
-  const auto changer =
-      options_.shards ? caf::actor_cast<member_changer>(options_.shards) : caf::actor_cast<member_changer>(peer_);
   const auto& prepared = *order.change;
   const auto end = [this, client = order.client](const change_result& result) {
     run(event::members_changed{client, result});
   };
-  request(changer, caf::infinite, prepared.request)
+  request(whole_node_, caf::infinite, prepared.request)
       .then(
           [this, prepared, end](const change_outcome& outcome) {
             note_members(outcome.members); // The client's next MEMBER LIST shows its change.
@@ -236,18 +224,19 @@ void gateway::execute(action::raise_level order) {
   const auto end = [this, client = order.client](const level_outcome& outcome) {
     run(event::level_decided{client, outcome});
   };
-  request(caf::actor_cast<level_actor>(peer_), caf::infinite, want_level{order.level})
-      .then(end, [end](const caf::error&) {
-        end({false, nobody, "the node has stopped"});
-      });
+  request(peer_, caf::infinite, want_level{order.level}).then(end, [end](const caf::error&) {
+    end({false, nobody, "the node has stopped"});
+  });
 }
 
 /// Clients are accepted once the level is known. Before that, most of their commands would be refused.
-void gateway::note_levels(const level_state& levels) {
+void gateway::note_news(const peer_news& news) {
   auto& node = server_.node();
-  node.promised = levels.own.promised;
-  node.supported = levels.own.supported;
-  node.level = std::max(node.level, levels.in_force);
+  node.promised = news.levels.own.promised;
+  node.supported = news.levels.own.supported;
+  node.level = std::max(node.level, news.levels.in_force);
+  note_members(news.members);
+  run(event::leader_changed{news.leadership.leader});
   accept_clients();
 }
 
@@ -269,7 +258,7 @@ void gateway::begin_reports(const report_order& order) {
     run(event::probe{});
   if (peer_ == nullptr)
     return finish_reports(order, std::nullopt);
-  request(described_peer(), caf::infinite, troupe::ask_state{})
+  request(whole_node_, caf::infinite, troupe::ask_state{})
       .then([this, order](const peer_state& state) { finish_reports(order, status_of(state)); },
             [this, order](const caf::error&) { finish_reports(order, std::nullopt); });
 }

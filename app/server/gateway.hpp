@@ -4,7 +4,7 @@
 
 #include "actors/link/dialer.hpp"
 #include "actors/loop/loop_actor.hpp"
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/tls/names.hpp"
@@ -88,8 +88,7 @@ struct part_from_clients {};
 /// and ends.
 using gateway_actor =
     client_actor::extend<caf::reacts_to<connection_due>, caf::reacts_to<server_due>, caf::reacts_to<replica_report>,
-                         caf::reacts_to<founding_news>, caf::reacts_to<credentials_reloaded>,
-                         caf::reacts_to<members_committed>, caf::reacts_to<level_state>, caf::reacts_to<leader_changed>,
+                         caf::reacts_to<founding_news>, caf::reacts_to<credentials_reloaded>, caf::reacts_to<peer_news>,
                          caf::reacts_to<announcements>, caf::reacts_to<status_due>, caf::reacts_to<health_updated>,
                          caf::reacts_to<report_order>, caf::reacts_to<sharding::shard_outcomes>,
                          caf::reacts_to<sharding::shard_news>, caf::replies_to<part_from_clients>::with<bool>>;
@@ -126,7 +125,6 @@ protected:
 
 private:
   behavior_type make_behavior() override;
-  [[nodiscard]] peer_actor described_peer() const;
   [[nodiscard]] announcement own_announcement() const;
 
   void execute_all(server_output& out);
@@ -146,7 +144,7 @@ private:
 
   void look_at_question();
   void end_question(std::uint64_t question, const peer_state* state);
-  void note_levels(const level_state& levels);
+  void note_news(const peer_news& news);
   void note_members(const membership& members);
   void note_health(const health_updated& update);
   void begin_reports(const report_order& order);
@@ -154,7 +152,8 @@ private:
   [[nodiscard]] node_status status_of(peer_state state);
   void lose_peer(const caf::error& why);
 
-  peer_actor peer_;
+  peer_actor peer_; ///< Of group 0. Null once it has ended.
+  node_actor whole_node_ = options_.shards ? node_actor{options_.shards} : node_actor{peer_};
   endpoint cluster_address_ = options_.cluster_listen; ///< As announced.
   std::shared_ptr<const health_records> health_;       ///< Null until the first report.
   client_limit_listener health_actor_;

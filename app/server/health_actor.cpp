@@ -43,27 +43,28 @@ disk_gauge::behavior_type measure_disk(const std::string& directory) {
   }};
 }
 
-using health_handle = health_listener::extend<caf::reacts_to<health_due>, caf::reacts_to<client_limit>>;
+using health_handle =
+    health_listener::extend<caf::reacts_to<health_due>, caf::reacts_to<client_limit>, caf::reacts_to<peer_news>>;
 
 /// One round: it polls the links, then asks the peer, and then reports. At most one round is under way.
 class health_actor : public on_loop<health_handle::base> {
 public:
-  health_actor(caf::actor_config& config, peer_actor peer, acceptor_actor links, disk_gauge gauge,
+  health_actor(caf::actor_config& config, node_actor node, acceptor_actor links, disk_gauge gauge,
                health_subscriber subscriber)
-      : on_loop{config}, peer_{std::move(peer)}, links_{std::move(links)}, gauge_{std::move(gauge)},
+      : on_loop{config}, node_{std::move(node)}, links_{std::move(links)}, gauge_{std::move(gauge)},
         subscriber_{std::move(subscriber)} {}
 
 private:
   behavior_type make_behavior() override {
     monitor(subscriber_);
     set_down_handler([this](const caf::down_msg&) { quit(); });
-    send(caf::actor_cast<watched_peer>(peer_), watch_health{caf::actor_cast<health_listener>(this)});
+    send(node_, watch_peer{peer_subscriber{this}});
     begin_round();
     return {
         [this](const link_traffic& m) { monitor_.note(m); },
         [this](const inbound_links& m) {
           monitor_.note(m);
-          request(peer_, caf::infinite, ask_state{})
+          request(node_, caf::infinite, ask_state{})
               .then([this](const peer_state& state) { finish_round(state); }, [this](const caf::error&) { quit(); });
         },
         [this](const health_frame& m) {
@@ -72,6 +73,7 @@ private:
         },
         [this](client_limit m) { monitor_.note_client_limit(m.is_reached); },
         [this](health_changed) { begin_round(); },
+        [this](const peer_news&) { begin_round(); },
         [this](health_due m) {
           if (m.epoch == epoch_)
             begin_round();
@@ -81,7 +83,7 @@ private:
 
   // The gauge ends with its last handle.
   void on_exit() override {
-    peer_ = nullptr;
+    node_ = nullptr;
     links_ = nullptr;
     gauge_ = nullptr;
     subscriber_ = nullptr;
@@ -91,7 +93,7 @@ private:
     is_round_wanted_ = std::exchange(is_in_round_, true);
     if (is_round_wanted_)
       return;
-    send(links_, watch_health{caf::actor_cast<health_listener>(this)});
+    send(links_, watch_health{health_listener{this}});
     if (clock().now() < measures_at_)
       return;
     measures_at_ = instant::max();
@@ -126,7 +128,7 @@ private:
     send(subscriber_, health_updated{std::move(records), found.why_busy(true), found.why_busy(false)});
   }
 
-  peer_actor peer_;
+  node_actor node_;
   acceptor_actor links_;
   disk_gauge gauge_;
   health_subscriber subscriber_;
@@ -140,9 +142,9 @@ private:
 
 } // namespace
 
-client_limit_listener spawn_health_actor(caf::actor_system& system, const peer_actor& peer, const acceptor_actor& links,
+client_limit_listener spawn_health_actor(caf::actor_system& system, const node_actor& node, const acceptor_actor& links,
                                          const std::string& directory, const health_subscriber& subscriber) {
-  return spawn_on_loop<health_actor>(system, peer, links, system.spawn<caf::detached>(measure_disk, directory),
+  return spawn_on_loop<health_actor>(system, node, links, system.spawn<caf::detached>(measure_disk, directory),
                                      subscriber);
 }
 

@@ -29,7 +29,7 @@ using client_limit_listener = caf::typed_actor<caf::reacts_to<client_limit>>;
 using health_subscriber = caf::typed_actor<caf::reacts_to<health_updated>>;
 
 /// Starts the actor on the event loop. It ends when `subscriber` does. It measures the room in `directory`.
-client_limit_listener spawn_health_actor(caf::actor_system& system, const peer_actor& peer, const acceptor_actor& links,
+client_limit_listener spawn_health_actor(caf::actor_system& system, const node_actor& node, const acceptor_actor& links,
                                          const std::string& directory, const health_subscriber& subscriber);
 
 } // namespace troupe::resp

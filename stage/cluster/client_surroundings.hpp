@@ -2,6 +2,7 @@
 /// What clients of the simulator live among, and how their operations end: told to the ledger, the workload and the story.
 #pragma once
 
+#include "actors/peer/handles.hpp"
 #include "stage/checkers/coverage.hpp"
 #include "stage/cluster/knobs.hpp"
 #include "stage/checkers/operation_ledger.hpp"

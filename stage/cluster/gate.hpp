@@ -3,6 +3,7 @@
 /// in the simulator like the actors of the node, lives and dies with it, and is watched on both of its sides.
 #pragma once
 
+#include "actors/peer/handles.hpp"
 #include "messages/protocol.hpp"
 #include "stage/cluster/knobs.hpp"
 #include "stage/engine/runtime.hpp"

@@ -1,5 +1,5 @@
 // The operator who changes members, and what the links of each node know of them. See world.hpp.
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "actors/tls/secrets.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"

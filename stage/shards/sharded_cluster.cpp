@@ -1,9 +1,10 @@
 #include "stage/shards/sharded_cluster.hpp"
 
 #include "actors/link/dialer.hpp"
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "actors/port/port.hpp"
 #include "actors/shards/status_exchange.hpp"
+#include "messages/forwards.hpp"
 #include "messages/text.hpp"
 #include "persistence/replica_directory.hpp"
 
@@ -292,7 +293,7 @@ std::shared_ptr<std::optional<shard_result>> sharded_cluster::ask(peer_id at,
 
 void sharded_cluster::check_message(const peer_message& message) {
   const auto [group, from, to, term] = about(message);
-  if (group == sharding::status_group || std::holds_alternative<forward>(message))
+  if (group == status_group || std::holds_alternative<forward>(message))
     return;
   nodes_.at(from).replicas.insert(group);
   const auto* vote = std::get_if<vote_reply>(&message);

@@ -68,7 +68,7 @@ struct served_pair : machines {
 
   level_outcome request_at(std::size_t i, feature_level level) {
     level_outcome reply;
-    self->request(nodes.at(i)->levels(), caf::infinite, want_level{level})
+    self->request(nodes.at(i)->peer(), caf::infinite, want_level{level})
         .receive([&](const level_outcome& outcome) { reply = outcome; }, [](const caf::error&) {});
     return reply;
   }
@@ -76,10 +76,10 @@ struct served_pair : machines {
   /// Subscribes at a node, and returns all notifications up to the one of that level.
   std::vector<level_state> notifications_until(std::size_t i, feature_level level) {
     const caf::scoped_actor listener{system};
-    caf::anon_send(nodes.at(i)->levels(), watch_level{caf::actor_cast<level_listener>(listener)});
+    caf::anon_send(nodes.at(i)->peer(), watch_peer{caf::actor_cast<peer_subscriber>(listener)});
     std::vector<level_state> all;
     while (all.empty() || all.back().in_force < level)
-      listener->receive([&](const level_state& state) { all.push_back(state); },
+      listener->receive([&](const peer_news& news) { all.push_back(news.levels); },
                         caf::after(patience) >> [] { FAIL("the level has not come into force"); });
     return all;
   }

@@ -1,6 +1,6 @@
 #include "tests/labs/kv_service.hpp"
 
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "app/cli/sim/resp_gateway.hpp"
 #include "app/server/server.hpp"
 #include "app/store/store.hpp"

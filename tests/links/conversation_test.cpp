@@ -162,7 +162,7 @@ TEST_CASE("a node cannot listen where another does, and says so in words") {
   auto options = options_of(2);
   options.listen = one.door.bound;
   host two{options};
-  const auto opened = spawn_acceptor(two.system, options, {}, {}, caf::actor_cast<raft_actor>(two.local),
+  const auto opened = spawn_acceptor(two.system, options, {}, {}, caf::actor_cast<link_receiver>(two.local),
                                      caf::actor_cast<link_listener>(two.listener));
   REQUIRE(std::holds_alternative<std::string>(opened));
   const auto& words = std::get<std::string>(opened);
@@ -175,7 +175,7 @@ TEST_CASE("a node does not listen where strangers could reach it, unless told th
   options.listen = {"0.0.0.0", 0};
   host one{options};
   const auto open = [&] {
-    return spawn_acceptor(one.system, options, {}, {}, caf::actor_cast<raft_actor>(one.local),
+    return spawn_acceptor(one.system, options, {}, {}, caf::actor_cast<link_receiver>(one.local),
                           caf::actor_cast<link_listener>(one.listener));
   };
   const auto refused = open();

@@ -110,7 +110,7 @@ public:
   /// Opens the door and dials `remotes`.
   void open(const std::map<peer_id, endpoint>& remotes, const std::map<peer_id, acquaintance>& known = {}) {
     dialers = spawn_dialers(system, options, remotes, ears);
-    auto opened = spawn_acceptor(system, options, known, dialers, caf::actor_cast<raft_actor>(local), ears);
+    auto opened = spawn_acceptor(system, options, known, dialers, caf::actor_cast<link_receiver>(local), ears);
     if (const auto* words = std::get_if<std::string>(&opened))
       FAIL(*words);
     door = std::get<open_acceptor>(opened);

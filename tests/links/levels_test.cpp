@@ -58,7 +58,7 @@ TEST_CASE("a promise goes out on an open link, and in the hello of the next one"
     auto end = door.welcome(second_node({2, 1}));
     one.await_up(2);
     expect_report(one, {2, 1}, false); // The member has not dialled.
-    caf::anon_send(one.door.acceptor, level_state{1, {2, 2}});
+    caf::anon_send(one.door.acceptor, peer_news{.levels = {1, {2, 2}}});
     CHECK(end.hear_past_pings() == std::pair{link_frame::promise, encode_level(2)});
   }
   CHECK(decode_hello(door.accept().hear().value().second).value().levels == node_levels{2, 2});

@@ -1,6 +1,6 @@
 #include "app/cli/sim/resp_gateway.hpp"
 
-#include "actors/peer/handover.hpp"
+#include "actors/peer/handles.hpp"
 #include "app/store/execute.hpp"
 #include "app/server/server.hpp"
 #include "app/cli/sim/resp_words.hpp"

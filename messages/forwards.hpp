@@ -1,0 +1,90 @@
+/// \file
+/// The five meanings of a `forward`, and the ranges of its numbers. Both are part of the wire format.
+#pragma once
+
+#include "messages/single_entry.hpp"
+#include "troupe/raft_messages.hpp"
+
+#include <cstdint>
+#include <string_view>
+#include <variant>
+
+namespace troupe {
+
+/// No group of a sharded node has this id.
+inline constexpr group_id status_group{0xffffffff};
+
+/// Views point into the block of the `forward`.
+namespace forwarded {
+
+/// No entry. A link makes it up while a large message comes in, so it never travels.
+struct keep_alive {};
+/// One entry for `status_group`: a frame of actors/shards/status_exchange.hpp.
+struct shard_status {
+  std::string_view frame;
+};
+/// One entry of kind `configuration`: an encoded `change_request`.
+struct change_of_members {
+  std::string_view request;
+};
+/// A query of one empty entry. The leader replies with its term and the read index.
+struct index_request {};
+/// Anything else: clients' commands or queries.
+struct batch {
+  bool is_numbered = false; ///< It begins with the header of a node session.
+};
+
+using meaning = std::variant<keep_alive, shard_status, change_of_members, index_request, batch>;
+
+} // namespace forwarded
+
+[[nodiscard]] inline forwarded::meaning meaning_of(const forward& message) {
+  if (message.block.count == 0)
+    return forwarded::keep_alive{};
+  const auto first = first_entry(message.block);
+  if (first.kind == entry_kind::configuration)
+    return forwarded::change_of_members{first.content};
+  if (first.kind == entry_kind::no_op && message.what == operation::query)
+    return forwarded::index_request{};
+  if (first.kind == entry_kind::command && message.about.group == status_group)
+    return forwarded::shard_status{first.content};
+  return forwarded::batch{first.kind == entry_kind::session};
+}
+
+[[nodiscard]] inline forward make_forward(const envelope& about, forwarded::keep_alive) {
+  return {about, 0, operation::command, {}};
+}
+[[nodiscard]] inline forward make_forward(peer_id from, peer_id to, forwarded::shard_status status) {
+  return {{status_group, from, to, {}}, 0, operation::command, single_entry(entry_kind::command, status.frame)};
+}
+[[nodiscard]] inline forward make_forward(const envelope& about, std::uint64_t number,
+                                          forwarded::change_of_members change) {
+  return {about, number, operation::command, single_entry(entry_kind::configuration, change.request)};
+}
+[[nodiscard]] inline forward make_forward(const envelope& about, std::uint64_t number, forwarded::index_request) {
+  return {about, number, operation::query, single_entry(entry_kind::no_op)};
+}
+
+/// Returns the reply that a link makes up while a large one comes in.
+[[nodiscard]] inline forward_reply keep_alive_reply(const envelope& about) {
+  return {about, 0, 0, 0, 0, {}, {}};
+}
+[[nodiscard]] inline bool is_keep_alive(const forward_reply& reply) {
+  return reply.count == 0 && reply.refused == 0;
+}
+
+/// A reply has only its number to find who awaits it. So each kind of request has a range, far from the others.
+/// A peer and a shard actor each count their batches from a random number, and derive their other ranges from that.
+enum class number_range : std::uint64_t {
+  index_requests = std::uint64_t{1} << 62,     ///< A peer's. Each mirrors the number of the batch that it is for.
+  changes_of_members = std::uint64_t{2} << 62, ///< A peer's.
+  node_session = std::uint64_t{3} << 62,       ///< A peer's.
+  shard_control = std::uint64_t{1} << 62,      ///< A shard actor's: the controller's and the movers' requests.
+};
+
+/// Returns the counterpart of a batch's number in `range`, and the reverse.
+[[nodiscard]] constexpr std::uint64_t mirrored(std::uint64_t number, number_range range) {
+  return number ^ static_cast<std::uint64_t>(range);
+}
+
+} // namespace troupe
