@@ -64,7 +64,7 @@ bool agenda_driver::wants_entry() const {
 
 void agenda_driver::note_proposed(bool is_accepted) {
   if (is_accepted)
-    proposed_ = peer_.core.leadership()->last_accepted();
+    proposed_ = peer_.core.leadership()->log().last_accepted();
   else
     retries_at_ = peer_.now + peer_.state.options.times.heartbeat / 4;
 }

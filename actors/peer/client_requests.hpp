@@ -37,7 +37,7 @@ public:
   /// Appends a block to the log of this peer, or returns why it does not.
   [[nodiscard]] std::optional<refusal> propose(const entry_block& block);
   /// Returns where the block ends that `propose` has just accepted.
-  [[nodiscard]] log_index last_accepted() const { return peer_.core.leadership()->last_accepted(); }
+  [[nodiscard]] log_index last_accepted() const { return peer_.core.leadership()->log().last_accepted(); }
   /// Returns whether commands of this node's clients wait for a leader or for its answer.
   [[nodiscard]] bool holds_commands() const;
   /// Returns when a batch that comes now is given up. That has passed if there was no leader for a whole deadline.

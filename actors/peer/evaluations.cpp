@@ -4,7 +4,7 @@ namespace troupe {
 
 std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
   const auto& state = peer_.state;
-  const auto* leading = peer_.core.leadership();
+  const auto* leading = peer_.core.is_leader() ? &peer_.core.leadership()->log() : nullptr;
   if (leading == nullptr || state.term() != term_)
     result_.reset();
   if (leading == nullptr || leading->held().empty())

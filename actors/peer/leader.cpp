@@ -1,20 +1,10 @@
 #include "actors/peer/leader.hpp"
 
-#include "messages/application.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
 
 namespace troupe::role {
-
-namespace {
-
-/// Such a block leaves log time where it is. Otherwise it would fire timers, which may emit more than it acknowledges.
-bool only_acknowledges_effects(const entry_block& block) {
-  return block.count == 1 && first_entry(block).kind == entry_kind::no_op && !first_entry(block).content.empty();
-}
-
-} // namespace
 
 leader::leader(raft_state& peer) : peer_{peer} {
   for (const auto id : peer_.members().members())
@@ -22,10 +12,9 @@ leader::leader(raft_state& peer) : peer_{peer} {
       followers_[id] = {1, peer_.log.last_position(), peer_.now};
   peer_.out.followers_changed = true;
   peer_.set_leader(peer_.self);
-  peer_.clock.begin_term(peer_.log.last_time(), peer_.now);
   static_cast<void>(keep_time());
   if (peer_.options.term_start_no_op)
-    append(single_entry(entry_kind::no_op));
+    log_.append(single_entry(entry_kind::no_op));
 }
 
 void leader::end(refusal why) {
@@ -42,27 +31,19 @@ void leader::end(refusal why) {
 // -- commands and reads ----------------------------------------------------------------------------------------------
 
 std::optional<refusal> leader::propose(entry_block block, bool has_requests) {
-  const auto& limits = peer_.options.limits;
-  if (proposed_bytes(block) > limits.proposal_bytes)
+  if (proposed_bytes(block) > peer_.options.limits.proposal_bytes)
     return refusal::too_large;
-  const auto open_bytes = uncommitted_bytes_ + held_.bytes();
-  const bool is_over_bound = open_bytes > 0 && open_bytes + block.payload.size() > limits.uncommitted_bytes;
-  if ((is_over_bound && !TROUPE_MUTANT(R8)) || !has_room_at_quorum())
+  if ((!log_.can_accept(block) && !TROUPE_MUTANT(R8)) || !has_room_at_quorum())
     return refusal::busy;
   if (!keep_time())
     return refusal::no_leader;
-  append(std::move(block), has_requests);
+  log_.append(std::move(block), has_requests);
   return std::nullopt;
 }
 
 void leader::handle(const raft_event::evaluated& event) {
-  const auto present = [this] { return peer_.clock.stamp(peer_.log.last_time(), peer_.now); };
-  held_.drop(event.block.count);
-  append_at(event.block, TROUPE_MUTANT(V6) ? present() : std::max(event.leader_time, peer_.log.last_time()));
-  while (!held_.empty() && !held_.has_requests_first() && has_room_for(held_.front())) {
-    append_at(held_.front(), present());
-    held_.drop(held_.front().count);
-  }
+  if (log_.append_evaluated(event))
+    adopt_configuration();
 }
 
 // Otherwise clients would wait for as long as disks are full. With no full disk, `tick` notices a lost quorum.
@@ -74,45 +55,6 @@ bool leader::has_room_at_quorum() const {
   return !peer_.is_disk_full && (!is_any_full || is_quorum(peer_.members(), has_room));
 }
 
-// Commands wait while the time is set back: a deadline by the right time would have passed at once.
-bool leader::keep_time() {
-  if (peer_.applied < sets_time_back_at_)
-    return false;
-  const bool knows_offset = peer_.applied > before_term_ || !peer_.options.term_start_no_op;
-  const bool may_wait = peer_.now < began_at_ + peer_.options.times.heartbeat;
-  const auto time = peer_.clock.step({peer_.members(), peer_.log.last_time(), knows_offset, may_wait}, peer_.now);
-  if (!time.offset || is_handing_over() || !has_room_at_quorum())
-    return time.is_set;
-  const bool is_repeat = std::exchange(offset_at_request_, peer_.clock.offset()) == peer_.clock.offset();
-  if (!is_repeat)
-    peer_.counters.time_set_back += *time.offset - peer_.clock.offset();
-  offset_entries_ = is_repeat ? std::min(4 * offset_entries_, 64U) : 1; // Each removes some of the keys that are due.
-  for (unsigned i = 0; i < offset_entries_; ++i)
-    append(single_entry(entry_kind::time_offset, encode_time_offset(*time.offset)));
-  sets_time_back_at_ = last_accepted();
-  return false;
-}
-
-// A request is evaluated for one place in the log, so nothing may pass it.
-void leader::append(entry_block block, bool has_requests) {
-  if (has_requests || (!held_.empty() && !TROUPE_MUTANT(V7)))
-    held_.push(std::move(block), has_requests, peer_.now);
-  else if (only_acknowledges_effects(block))
-    append_at(std::move(block), peer_.log.last_time());
-  else
-    append_at(std::move(block), peer_.clock.stamp(peer_.log.last_time(), peer_.now));
-}
-
-void leader::append_at(entry_block block, std::int64_t time) {
-  const bool changes_members = holds_configuration_ && first_entry(block).kind == entry_kind::configuration;
-  const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time);
-  uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), batch.size_bytes()).second;
-  peer_.append(batch);
-  asked_at_ = peer_.now;
-  if (changes_members)
-    adopt_configuration();
-}
-
 std::optional<refusal> leader::read(const raft_event::read& request) {
   if (reads_.size() >= peer_.options.limits.waiting_reads)
     return refusal::busy;
@@ -121,7 +63,7 @@ std::optional<refusal> leader::read(const raft_event::read& request) {
     found->second.spare.writes = false;
   }
   reads_.add(request.ticket, peer_.now);
-  asked_at_ = peer_.now;
+  read_at_ = peer_.now;
   return std::nullopt;
 }
 
@@ -219,12 +161,7 @@ next_role leader::handle(const follower_heard& report) {
       one.lease_round = std::max(one.lease_round, report.read_round);
     if (TROUPE_MUTANT(K9))
       read_lease_.grant(one.lease_round);
-    if (report.times->stamp != 0 || one.stamp == 0) { // The reply to a snapshot's piece has no times.
-      one.stamp = report.times->stamp;
-      one.stamp_read_at = peer_.now;
-      if (peer_.clock.has_wall())
-        peer_.clock.clocks.note(report.follower, report.times->wall, report.sent_at, peer_.now);
-    }
+    time_.note_reply(report.follower, *report.times, report.sent_at, one.clock);
   }
   return advance();
 }
@@ -238,8 +175,7 @@ next_role leader::advance() {
                           [&](auto id) { return id == peer_.self ? own : followers_[id].match; });
   if (held > peer_.commit && (peer_.log.term_at(held) == peer_.term() || TROUPE_MUTANT(R1)))
     peer_.set_commit(held);
-  for (; !uncommitted_.empty() && uncommitted_.front().first <= peer_.commit; uncommitted_.pop_front())
-    uncommitted_bytes_ -= uncommitted_.front().second;
+  log_.forget_committed();
   confirm_reads();
   advance_transfer();
   return advance_change();
@@ -274,15 +210,6 @@ std::optional<instant> leader::confirmed_at(instant now) const {
   return own_term_commit() ? std::optional{at_quorum(&follower_progress::confirmed_at, now)} : std::nullopt;
 }
 
-// The follower made its stamp before the leader read it. So the result is never later than the confirmation was.
-leader_times leader::times_for(const follower_progress& one, std::optional<instant> confirmed_at) {
-  leader_times times{.clock_error = one.clock_error};
-  if (confirmed_at && one.stamp != 0)
-    times.confirmed =
-        one.stamp + static_cast<std::uint64_t>((*confirmed_at - one.stamp_read_at) / std::chrono::nanoseconds{1});
-  return times;
-}
-
 bool leader::is_connected(const follower_progress& one) const {
   return one.sent_at > peer_.now - peer_.options.times.election_timeout_max;
 }
@@ -290,7 +217,8 @@ bool leader::is_connected(const follower_progress& one) const {
 // Waking up is nearly all that an idle node does. A member that is late or behind gets heartbeats as usual.
 bool leader::is_idle() const {
   const auto& times = peer_.options.times;
-  if (times.idle_heartbeat <= times.heartbeat || peer_.now - asked_at_ < times.election_timeout_max || transfer_)
+  const auto asked_at = std::max(read_at_, log_.appended_at());
+  if (times.idle_heartbeat <= times.heartbeat || peer_.now - asked_at < times.election_timeout_max || transfer_)
     return false;
   return std::ranges::all_of(followers_, [&](const auto& each) {
     return each.second.match == peer_.log.last_index() && each.second.sent_at > peer_.now - times.election_timeout_min;
@@ -319,7 +247,7 @@ next_role leader::tick(bool was_paused) {
   }
   static_cast<void>(keep_time());
   for (auto& [id, one] : followers_)
-    one.clock_error = peer_.clock.error_of(id, now);
+    one.clock.error = peer_.clock.error_of(id, now);
   has_news_ = true;
   advance_transfer();
   return {};

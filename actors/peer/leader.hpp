@@ -2,9 +2,10 @@
 /// The leader takes commands and reads, and commits what a quorum has (paper §5.3, §5.4).
 #pragma once
 
-#include "actors/peer/held_blocks.hpp"
+#include "actors/peer/leader_log.hpp"
 #include "actors/peer/quorum.hpp"
 #include "actors/peer/raft_state.hpp"
+#include "actors/peer/time_keeper.hpp"
 
 namespace troupe::role {
 
@@ -22,13 +23,12 @@ struct follower_progress {
   spare_for spare = {};
   instant reads_until = {}; ///< It has reads that wait for its own log, so it is not spare until then.
   instant confirmed_at{};   ///< Like `sent_at`, and never raised by a mere sign of life.
-  std::uint64_t stamp = 0;  ///< Of its newest reply (`follower_times`),
-  instant stamp_read_at{};  ///< and when the leader read that.
-  std::int64_t clock_error = 0;
+  follower_clock clock = {};
   std::uint64_t lease_round = 0; ///< The newest read round with which it has promised a lease.
 };
 
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
+/// `leader_log` holds scripts back, and `time_keeper` sets clocks.
 class leader {
 public:
   explicit leader(raft_state& peer);
@@ -40,7 +40,7 @@ public:
   [[nodiscard]] std::optional<refusal> read(const raft_event::read& request);
   void flush(instant lease_time);
   /// Sets or corrects log time. Returns false while commands must wait for that.
-  [[nodiscard]] bool keep_time();
+  [[nodiscard]] bool keep_time() { return time_.keep(!is_handing_over() && has_room_at_quorum()); }
   /// Ends each step: makes the replicators' news, and says whether the new entries are written now.
   [[nodiscard]] bool finish_step();
 
@@ -60,15 +60,7 @@ public:
 
   [[nodiscard]] const std::map<peer_id, follower_progress>& followers() const { return followers_; }
   [[nodiscard]] bool is_current(peer_id id, term_number term, std::uint32_t incarnation) const;
-  [[nodiscard]] const held_blocks& held() const { return held_; }
-  /// Returns whether a change of members is among the held blocks. It counts only once it is in the log.
-  [[nodiscard]] bool holds_configuration() const { return holds_configuration_; }
-  /// Returns whether a held block may enter the log now. Effects can be larger than the requests that were accepted.
-  [[nodiscard]] bool has_room_for(const entry_block& block) const {
-    return uncommitted_.empty() || uncommitted_bytes_ + block.payload.size() <= peer_.options.limits.uncommitted_bytes;
-  }
-  /// Returns the index of the last entry that it has accepted, in the log or held back.
-  [[nodiscard]] log_index last_accepted() const { return peer_.log.last_index() + held_.count(); }
+  [[nodiscard]] const leader_log& log() const { return log_; }
   [[nodiscard]] bool wants_flush() const { return !peer_.disk.unwritten().empty() || reads_.has_fresh(); }
   /// It takes nothing new then.
   [[nodiscard]] bool is_handing_over() const { return transfer_ || !peer_.members().is_voter(peer_.self); }
@@ -76,8 +68,6 @@ public:
   [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const;
   /// Returns when a quorum last confirmed it, once it has committed in its term.
   [[nodiscard]] std::optional<instant> confirmed_at(instant now) const;
-  /// Returns what the next requests to a follower carry, but for the log time.
-  [[nodiscard]] static leader_times times_for(const follower_progress& one, std::optional<instant> confirmed_at);
   [[nodiscard]] instant deadline() const { return looks_at_; }
 
 private:
@@ -93,8 +83,6 @@ private:
   [[nodiscard]] T at_quorum(T follower_progress::*field, T own) const {
     return quorum_value(peer_.members(), [&](peer_id id) { return id == peer_.self ? own : followers_.at(id).*field; });
   }
-  void append(entry_block block, bool has_requests = false);
-  void append_at(entry_block block, std::int64_t time);
   void confirm_reads();
   [[nodiscard]] bool may_lease() const;
   [[nodiscard]] bool is_connected(const follower_progress& one) const;
@@ -115,20 +103,14 @@ private:
 
   raft_state& peer_;
   std::map<peer_id, follower_progress> followers_;
-  log_index before_term_ = peer_.log.last_index();            ///< Entries behind it are of the leader's own term.
-  std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each such batch.
-  std::size_t uncommitted_bytes_ = 0;
-  held_blocks held_;
-  bool holds_configuration_ = false;
+  log_index before_term_ = peer_.log.last_index(); ///< Entries behind it are of the leader's own term.
+  leader_log log_{peer_};
+  time_keeper time_{peer_, log_};
   read_index reads_;
   std::uint64_t acknowledged_round_ = 0; ///< The newest read round that a quorum has echoed.
   read_lease read_lease_{peer_.options.times.read_lease};
-  instant began_at_ = peer_.now;
-  log_index sets_time_back_at_;                   ///< Its last entry of kind `time_offset`,
-  std::optional<std::int64_t> offset_at_request_; ///< and the offset that this was to raise.
-  unsigned offset_entries_ = 1;                   ///< How many such entries it appends at once.
   instant looks_at_ = peer_.now + peer_.options.times.heartbeat;
-  instant asked_at_ = peer_.now;           ///< When the last entry or read came.
+  instant read_at_ = peer_.now;            ///< When the last read came.
   log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.
   instant recent_commit_at_ = peer_.now;
   std::optional<transfer> transfer_;

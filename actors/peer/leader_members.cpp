@@ -1,12 +1,11 @@
 // How a leader changes the members (paper §6).
 #include "actors/peer/leader.hpp"
-#include "messages/single_entry.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::role {
 
 bool leader::are_members_changing() const {
-  return holds_configuration_ || peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty();
+  return log_.holds_configuration() || peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty();
 }
 
 /// It answers, has room and a sound log, and holds durably all that was committed an election timeout ago.
@@ -76,12 +75,11 @@ change_step leader::change_members(const change_request& request) {
 void leader::append_configuration(const membership& next) {
   if (!TROUPE_MUTANT(K10))
     read_lease_.release();
-  holds_configuration_ = true;
-  append(single_entry(entry_kind::configuration, encode(next)));
+  if (log_.append_configuration(next))
+    adopt_configuration();
 }
 
 void leader::adopt_configuration() {
-  holds_configuration_ = false;
   const auto& next = peer_.history.newest();
   std::erase_if(followers_, [this](const auto& each) { return !peer_.members().is_member(each.first); });
   // Replies to an earlier member of the same id name other incarnations.
@@ -96,7 +94,7 @@ void leader::adopt_configuration() {
 next_role leader::advance_change() {
   const auto& present = peer_.history.newest();
   if (present.version == 0 || peer_.commit < peer_.history.newest_index() || peer_.commit <= before_term_
-      || holds_configuration_)
+      || log_.holds_configuration())
     return {};
   const auto& learners = peer_.members().learners;
   const auto ready =
@@ -105,7 +103,7 @@ next_role leader::advance_change() {
     append_configuration(leave_joint(present));
   } else if (!peer_.members().is_voter(peer_.self)) {
     // It has taken no command since it wrote that entry, but some may have been held behind it.
-    if (peer_.commit < last_accepted())
+    if (peer_.commit < log_.last_accepted())
       return {};
     if (const auto next = successor(nobody); next != nobody)
       peer_.disk.send(timeout_now{peer_.to(next)});

@@ -48,7 +48,7 @@ void leader::advance_transfer() {
                lost_leases ? " remedy=\"read leases are off until another node leads; run troupe transfer\"" : "");
     transfer_.reset();
   }
-  if (!transfer_ || peer_.commit != last_accepted() || reads_.size() > 0)
+  if (!transfer_ || peer_.commit != log_.last_accepted() || reads_.size() > 0)
     return;
   auto& [wanted, until, asked, asked_at] = *transfer_;
   const auto next = std::max(successor(wanted, true, asked), successor(wanted)); // Another one than the last time.

@@ -32,7 +32,7 @@ void peer_core::pass_on(raft_output& out) {
     const auto confirmed_at = raft_.leadership()->confirmed_at(peer_.now);
     for (const auto& [id, one] : raft_.leadership()->followers()) {
       out.news->spare = one.spare;
-      out.news->times = role::leader::times_for(one, confirmed_at);
+      out.news->times = one.clock.times(confirmed_at);
       peer_.emit(to_replicator{id, *out.news});
     }
   }
@@ -281,7 +281,7 @@ void peer_core::tick_levels() {
 // a term it cannot wait for that. A second `level` entry does no harm.
 level_agreement::context peer_core::level_context() const {
   using phase = level_agreement::context::phase;
-  const bool is_ready = raft_.is_leader() && !raft_.leadership()->holds_configuration()
+  const bool is_ready = raft_.is_leader() && !raft_.leadership()->log().holds_configuration()
       && (!state_.options.term_start_no_op || state_.log.has({state_.term(), feed_.applied_index()}));
   const auto running = raft_.has_begun() ? phase::running : phase::waiting;
   return {state_.history.latest(), raft_.is_stopped() ? phase::stopped : running, state_.leader,

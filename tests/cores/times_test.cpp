@@ -36,12 +36,12 @@ TEST_CASE("A follower dates its state by what the leader has confirmed, not by w
   peer.hears(request);
   peer.disk_catches_up();
   const auto replied_at = peer.now();
-  role::follower_progress at_leader;
+  follower_clock at_leader;
   at_leader.stamp = peer.says<append_reply>().times.stamp;
   at_leader.stamp_read_at = instant{1000h}; // The leader's clock has another origin.
   CHECK_FALSE(peer.core().confirmed_at(peer.now()));
 
-  request.times = role::leader::times_for(at_leader, at_leader.stamp_read_at + 100ms);
+  request.times = at_leader.times(at_leader.stamp_read_at + 100ms);
   peer.wait(200ms);
   peer.hears(request);
   CHECK(peer.core().confirmed_at(peer.now()) == replied_at + 100ms);

@@ -1,0 +1,64 @@
+#include "actors/peer/leader_log.hpp"
+
+#include "messages/mutant.hpp"
+#include "messages/single_entry.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+namespace {
+
+/// Such a block leaves log time where it is. Otherwise it would fire timers, which may emit more than it acknowledges.
+bool only_acknowledges_effects(const entry_block& block) {
+  return block.count == 1 && first_entry(block).kind == entry_kind::no_op && !first_entry(block).content.empty();
+}
+
+} // namespace
+
+void leader_log::append(entry_block block, bool has_requests) {
+  if (has_requests || (!held_.empty() && !TROUPE_MUTANT(V7)))
+    held_.push(std::move(block), has_requests, peer_.now);
+  else if (only_acknowledges_effects(block))
+    append_at(std::move(block), peer_.log.last_time());
+  else
+    append_at(std::move(block), present());
+}
+
+bool leader_log::append_configuration(const membership& next) {
+  holds_configuration_ = true;
+  append(single_entry(entry_kind::configuration, encode(next)));
+  return !holds_configuration_;
+}
+
+bool leader_log::append_evaluated(const raft_event::evaluated& event) {
+  const bool held_configuration = holds_configuration_;
+  held_.drop(event.block.count);
+  append_at(event.block, TROUPE_MUTANT(V6) ? present() : std::max(event.leader_time, peer_.log.last_time()));
+  while (!held_.empty() && !held_.has_requests_first() && has_room_for(held_.front())) {
+    append_at(held_.front(), present());
+    held_.drop(held_.front().count);
+  }
+  return held_configuration && !holds_configuration_;
+}
+
+void leader_log::append_at(entry_block block, std::int64_t time) {
+  holds_configuration_ = holds_configuration_ && first_entry(block).kind != entry_kind::configuration;
+  const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time);
+  uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), batch.size_bytes()).second;
+  peer_.append(batch);
+  appended_at_ = peer_.now;
+}
+
+void leader_log::forget_committed() {
+  for (; !uncommitted_.empty() && uncommitted_.front().first <= peer_.commit; uncommitted_.pop_front())
+    uncommitted_bytes_ -= uncommitted_.front().second;
+}
+
+// A block that is alone always fits.
+bool leader_log::fits(std::size_t held_bytes, const entry_block& block) const {
+  const auto open_bytes = uncommitted_bytes_ + held_bytes;
+  return open_bytes == 0 || open_bytes + block.payload.size() <= peer_.options.limits.uncommitted_bytes;
+}
+
+} // namespace troupe
