@@ -2,7 +2,7 @@
 /// Hands committed entries to the applier, and any entries to replicators. It reads back what is no longer in memory.
 #pragma once
 
-#include "actors/peer/node_session.hpp"
+#include "actors/requests/node_session.hpp"
 
 namespace troupe {
 

@@ -32,6 +32,8 @@ struct follower_progress {
 class leader {
 public:
   explicit leader(raft_state& peer);
+  leader(const leader&) = delete; ///< Its parts refer to each other.
+  leader& operator=(const leader&) = delete;
   /// Fails the reads that wait. It is the last call.
   void end(refusal why);
 

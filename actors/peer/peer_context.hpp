@@ -45,10 +45,9 @@ struct fatal_error {
 };
 
 /// A `membership` says that this configuration is committed. A `flush` is to come back behind what is in the mailbox.
-using peer_action =
-    std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply, start_replicator,
-                 stop_replicator, to_replicator, set_timer, raft_event::flush, membership, change_ended, make_promise,
-                 level_reply, effects_due, fact, fatal_error>;
+using peer_action = std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply,
+                                 start_replicator, stop_replicator, to_replicator, set_timer, raft_event::flush,
+                                 membership, change_ended, make_promise, level_reply, effects_due, fact, fatal_error>;
 
 struct peer_output {
   std::vector<peer_action> actions; ///< To be carried out in this order.

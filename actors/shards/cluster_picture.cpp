@@ -11,7 +11,7 @@ void cluster_picture::receive(peer_id from, const node_report& report, instant n
   connected_[from] = {report, now};
   for (auto& [group, known] : leaders_)
     if (known.leader == from && !report.leads.contains(group)) {
-      router_.set_leader(group, known.leader = nobody, now);
+      router_.set_leader(group, known.leader = nobody);
       has_changed_ = true;
     }
   for (const auto& [group, led] : report.leads) {
@@ -19,7 +19,7 @@ void cluster_picture::receive(peer_id from, const node_report& report, instant n
     const bool is_new = led.term > known.term;
     if (is_new) {
       known = {from, led.term};
-      router_.set_leader(group, from, now);
+      router_.set_leader(group, from);
     }
     for (const auto& [shard, epoch] : led.served)
       if (router_.set_epoch(shard, group, epoch))
@@ -42,10 +42,10 @@ void cluster_picture::disconnect(peer_id node) {
   has_changed_ = connected_.erase(node) > 0 || has_changed_;
 }
 
-void cluster_picture::reconnect(peer_id node, instant now) {
+void cluster_picture::reconnect(peer_id node) {
   for (const auto& [group, known] : leaders_)
     if (known.leader == node)
-      router_.set_leader(group, node, now);
+      router_.set_leader(group, node);
 }
 
 void cluster_picture::follow(const shard_map& map) {

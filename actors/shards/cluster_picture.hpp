@@ -18,7 +18,7 @@ public:
   /// The link from `node` has closed.
   void disconnect(peer_id node);
   /// The link to or from `node` is new, so what went over the old one may be lost.
-  void reconnect(peer_id node, instant now);
+  void reconnect(peer_id node);
   /// Forgets deleted groups.
   void follow(const shard_map& map);
   /// Counts silent nodes as disconnected.

@@ -83,7 +83,7 @@ void coordinator::handle(shard_batch&& batch) {
                     each.tag,
                     contents.part(at, each.bytes),
                     each.answer_bytes,
-                    0,
+                    {},
                     deadline});
     at += each.bytes;
   }
@@ -97,7 +97,7 @@ void coordinator::handle(event::called&& call) {
                   call.tag,
                   std::move(call.content),
                   0,
-                  0,
+                  {},
                   now_ + options_.peer.client_deadline});
   wants_flush_ = true;
 }
@@ -345,7 +345,7 @@ void coordinator::handle(const link_sighting& seen) {
   if (seen.what == link_sight::inward_closed)
     picture_.disconnect(seen.peer);
   if (seen.what == link_sight::inward_open || seen.what == link_sight::outward_open) {
-    picture_.reconnect(seen.peer, now_);
+    picture_.reconnect(seen.peer);
     is_report_due_ = true;
   }
 }
@@ -391,7 +391,7 @@ void coordinator::run_mover(shard_id shard, const auto& event) {
 void coordinator::submit_step(group_id group, operation what, operation_header header, operation_tag tag,
                               std::string content) {
   router_.submit(
-      group, {origin::own, what, header, tag, shared_bytes{std::move(content)}, 0, 0, now_ + options_.moves.patience});
+      group, {origin::own, what, header, tag, shared_bytes{std::move(content)}, 0, {}, now_ + options_.moves.patience});
   wants_flush_ = true;
 }
 

@@ -2,6 +2,7 @@
 /// What goes into a node's router, and what comes out.
 #pragma once
 
+#include "actors/requests/retry_rule.hpp"
 #include "actors/shards/operations.hpp"
 #include "troupe/client_messages.hpp"
 
@@ -54,7 +55,7 @@ struct routed_operation {
   operation_tag tag;
   shared_bytes content;
   std::uint32_t answer_bytes = 0;
-  std::uint32_t copies = 0; ///< Those that were sent, and that may have run.
+  retry_rule::copies copies;
   instant deadline;
 
   [[nodiscard]] std::size_t cost_bytes() const { return content.size() + operation_overhead_bytes; }

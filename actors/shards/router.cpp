@@ -41,7 +41,7 @@ void router::send(route& by, routed_operation next) {
   ++by.under_way;
   next.header.epoch = by.sent_epoch;
   next.header.level = level_;
-  next.copies = 0;
+  next.copies = {};
   auto& to = by.sent_to->of(next.what);
   to.add(std::move(next));
 }
@@ -74,7 +74,7 @@ void router::flush(instant now) {
       continue;
     if (to.unreceipted_bytes > most_unreceipted_bytes && to.commands.empty())
       to.commands.add(
-          {origin::own, operation::command, {operation_kind::receipt}, {}, {}, 0, 0, now + options_.lanes.patience});
+          {origin::own, operation::command, {operation_kind::receipt}, {}, {}, 0, {}, now + options_.lanes.patience});
     for (const auto what : {operation::command, operation::query})
       while (auto block = to.of(what).next_batch(last_number_ + 1, now)) {
         out_.sends.push_back({group, to.leader, ++last_number_, what, std::move(*block)});
@@ -86,11 +86,11 @@ void router::flush(instant now) {
 
 // -- news ------------------------------------------------------------------------------------------------------------
 
-void router::set_leader(group_id group, peer_id leader, instant now) {
+void router::set_leader(group_id group, peer_id leader) {
   auto& to = channel_of(group);
   to.leader = leader;
-  to.commands.go_back(now);
-  to.queries.go_back(now);
+  to.commands.go_back();
+  to.queries.go_back();
 }
 
 bool router::set_epoch(shard_id shard, group_id group, epoch_number epoch) {

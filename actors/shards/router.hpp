@@ -2,7 +2,7 @@
 /// Takes a node's operations to the groups that serve their shards.
 #pragma once
 
-#include "actors/shards/lane.hpp"
+#include "actors/requests/lane.hpp"
 
 #include <algorithm>
 
@@ -38,7 +38,7 @@ public:
   void submit(group_id group, routed_operation step);
 
   /// `leader` is `nobody` if none is known. Call it again if that leader's term or link is new.
-  void set_leader(group_id group, peer_id leader, instant now);
+  void set_leader(group_id group, peer_id leader);
   /// Returns whether the epoch is news.
   bool set_epoch(shard_id shard, group_id group, epoch_number epoch);
   /// All later commands carry this level of group 0 to their shards.

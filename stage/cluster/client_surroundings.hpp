@@ -1,11 +1,12 @@
 /// \file
-/// What clients of the simulator live among, and how their operations end: told to the ledger, the workload and the story.
+/// What clients of the simulator live among, and how their operations end: told to the ledger, the workload and the
+/// story.
 #pragma once
 
 #include "actors/peer/handles.hpp"
 #include "stage/checkers/coverage.hpp"
-#include "stage/cluster/knobs.hpp"
 #include "stage/checkers/operation_ledger.hpp"
+#include "stage/cluster/knobs.hpp"
 #include "stage/engine/runtime.hpp"
 #include "stage/engine/trace_log.hpp"
 #include "troupe/workload.hpp"

@@ -41,7 +41,8 @@ public:
   virtual void lost(operation_id id) = 0;
 
   /// For the story: what a client at a node says (`asks`) or hears (`tells`).
-  virtual void note(trace_event::kind what, peer_id node, operation_id id, const std::function<std::string()>& words) = 0;
+  virtual void note(trace_event::kind what, peer_id node, operation_id id,
+                    const std::function<std::string()>& words) = 0;
   /// A promise is broken that is none of the above.
   virtual void broken(const std::string& words) = 0;
 };

@@ -2,10 +2,10 @@
 #include "actors/peer/append.hpp"
 #include "actors/peer/ballot.hpp"
 #include "actors/peer/election_timer.hpp"
-#include "actors/peer/forwarded_batches.hpp"
 #include "actors/peer/quorum.hpp"
 #include "actors/peer/vote.hpp"
-#include "actors/peer/waiting_line.hpp"
+#include "actors/requests/forwarded_batches.hpp"
+#include "actors/requests/waiting_line.hpp"
 #include "tests/cores/lone_peer.hpp"
 
 #include <set>

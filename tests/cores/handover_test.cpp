@@ -1,5 +1,5 @@
 // A leader that hands over (thesis 3.10), and what happens to operations that come when nobody leads.
-#include "actors/peer/forwarded_batches.hpp"
+#include "actors/requests/forwarded_batches.hpp"
 #include "tests/cores/lone_peer.hpp"
 
 using namespace troupe;

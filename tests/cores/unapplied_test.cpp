@@ -1,4 +1,4 @@
-#include "actors/peer/unapplied.hpp"
+#include "actors/requests/unapplied.hpp"
 
 #include <doctest/doctest.h>
 

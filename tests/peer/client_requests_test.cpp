@@ -1,5 +1,5 @@
 // What becomes of clients' operations while leaders come and go, links break, and answers come late or never.
-#include "actors/peer/client_requests.hpp"
+#include "actors/requests/client_requests.hpp"
 #include "tests/cores/lone_peer.hpp"
 
 #include <deque>

@@ -1,5 +1,5 @@
 // What a node's session sends, and what its clients receive, while leaders change and replies are lost.
-#include "actors/peer/node_session.hpp"
+#include "actors/requests/node_session.hpp"
 #include "tests/cores/lone_peer.hpp"
 
 namespace troupe::node_session_test {

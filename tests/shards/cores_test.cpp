@@ -1,6 +1,6 @@
+#include "actors/requests/lane.hpp"
 #include "actors/shards/cluster_picture.hpp"
 #include "actors/shards/lag_watch.hpp"
-#include "actors/shards/lane.hpp"
 #include "actors/shards/placement_rules.hpp"
 #include "actors/shards/status_exchange.hpp"
 #include "persistence/replica_directory.hpp"
@@ -208,7 +208,7 @@ TEST_CASE("A slow query gets the answer of its first copy, and no other copy's a
   };
   const instant start{};
   lane queries{operation::query, {peer_id{1}, 1}, {1000, 1000, 500ms}};
-  const routed_operation query{origin::caller, operation::query, {}, {}, {}, 0, 0, start + 5s};
+  const routed_operation query{origin::caller, operation::query, {}, {}, {}, 0, {}, start + 5s};
   queries.add(query);
   REQUIRE(queries.next_batch(1, start));
   queries.add(query);

@@ -1,9 +1,9 @@
 #include "app/cli/sim/resp_gateway.hpp"
 
 #include "actors/peer/handles.hpp"
-#include "app/store/execute.hpp"
-#include "app/server/server.hpp"
 #include "app/cli/sim/resp_words.hpp"
+#include "app/server/server.hpp"
+#include "app/store/execute.hpp"
 
 #include <algorithm>
 #include <map>
@@ -15,8 +15,8 @@ namespace troupe {
 
 namespace {
 
-/// What app/server/gateway.cpp is, without sockets: production's server, of which the simulator is told what goes in and
-/// out.
+/// What app/server/gateway.cpp is, without sockets: production's server, of which the simulator is told what goes in
+/// and out.
 class socketless_gateway final : public resp::gauges {
 public:
   socketless_gateway(simulated_gateway::pointer self, peer_actor peer, const gateway_parts& parts)

@@ -1,12 +1,10 @@
-#include "actors/shards/lane.hpp"
+#include "actors/requests/lane.hpp"
 
 #include <algorithm>
 
 namespace troupe::sharding {
 
 namespace {
-
-constexpr auto lane_pause_after_refusal = std::chrono::milliseconds{10};
 
 /// From here on the operations cost more than their batch's messages and sync.
 constexpr std::size_t worthwhile_batch_bytes = std::size_t{128} << 10;
@@ -31,10 +29,10 @@ bool lane::may_send() const {
 }
 
 std::optional<entry_block> lane::next_batch(std::uint64_t number, instant now) {
-  if (now < sends_at_ || !may_send())
+  if (retry_.is_paused(now) || !may_send())
     return std::nullopt;
   if (first_unsent_ == first_)
-    silent_since_ = now;
+    retry_.begin_wait(now);
   entry_block_builder block;
   block.payload().reserve(std::min(unsent_bytes_, limits_.batch_bytes));
   std::size_t answer_bytes = 0;
@@ -48,7 +46,8 @@ std::optional<entry_block> lane::next_batch(std::uint64_t number, instant now) {
             || block.count() == most_batch_operations))
       break;
     block.begin_entry(entry_kind::command);
-    by.is_resent = next->copies++ > 0;
+    by.is_resent = next->copies.may_have_run();
+    next->copies.note_sent();
     if (what_ == operation::command)
       put_entry_header(block.payload(), next->header, by);
     else
@@ -101,12 +100,14 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list
     const auto answer = answers.at(i);
     const auto what = answer.empty() ? verdict::out_of_turn : static_cast<verdict>(answer.front());
     if (at > first_ || what == verdict::out_of_turn) {
-      if (!batch.is_withdrawn)
-        go_back(at > first_ ? now : now + lane_pause_after_refusal);
+      if (batch.is_withdrawn)
+        break;
+      go_back();
+      if (at == first_)
+        retry_.pause(now);
       break;
     }
-    silent_since_ = now;
-    patience_ = first_patience();
+    retry_.note_progress(now);
     to.answered(pop(), what, answer.substr(1));
   }
   forget_ended_batches();
@@ -114,30 +115,28 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list
 
 void lane::receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now) {
   const auto batch = batches_.extract(number).mapped();
-  if (why != refusal::uncertain)
-    for (auto at = std::max(batch.first + offset, first_); at < batch.end; ++at)
-      --open_[at - first_].copies;
+  for (auto at = std::max(batch.first + offset, first_); at < batch.end; ++at)
+    open_[at - first_].copies.note_refused(why);
   if (batch.is_withdrawn)
     return;
-  // A full disk lasts, so its refusal reaches the client at once.
-  if (why == refusal::busy || why == refusal::too_large)
-    while (first_ >= batch.first + offset && first_ < batch.end && open_.front().copies == 0)
-      give_up_front(why, to);
-  go_back(now + lane_pause_after_refusal);
+  while (first_ >= batch.first + offset && first_ < batch.end && open_.front().copies.is_final(why))
+    give_up_front(why, to);
+  go_back();
+  retry_.pause(now);
   forget_ended_batches();
 }
 
-void lane::go_back(instant at) {
+void lane::go_back() {
   for (auto& [number, batch] : batches_)
     batch.is_withdrawn = true;
   first_unsent_ = first_;
   unsent_bytes_ = bytes_;
-  sends_at_ = at;
+  retry_.resume();
 }
 
 void lane::give_up_front(refusal if_not_run, listener& to) {
-  const bool may_have_run = what_ == operation::command && open_.front().copies > 0;
-  to.refused(pop(), may_have_run ? refusal::uncertain : if_not_run);
+  const auto why = what_ == operation::command ? open_.front().copies.outcome(if_not_run) : if_not_run;
+  to.refused(pop(), why);
 }
 
 void lane::forget_ended_batches() {
@@ -148,9 +147,9 @@ void lane::tick(listener& to, bool may_lose, instant now) {
   while (!open_.empty() && open_.front().deadline <= now)
     give_up_front(refusal::no_leader, to);
   forget_ended_batches();
-  if (may_lose && first_unsent_ != first_ && now - silent_since_ >= patience_) {
-    patience_ = std::min(2 * patience_, 4 * limits_.patience);
-    go_back(now);
+  if (may_lose && first_unsent_ != first_ && now >= retry_.lost_at()) {
+    retry_.note_loss();
+    go_back();
   }
 }
 
@@ -159,8 +158,8 @@ instant lane::deadline(bool may_lose, instant now) const {
     return instant::max();
   auto due = open_.front().deadline;
   if (may_lose && first_unsent_ != first_)
-    due = std::min(due, silent_since_ + patience_);
-  return sends_at_ > now ? std::min(due, sends_at_) : due;
+    due = std::min(due, retry_.lost_at());
+  return retry_.deadline(due, now);
 }
 
 } // namespace troupe::sharding

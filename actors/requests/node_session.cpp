@@ -1,14 +1,10 @@
-#include "actors/peer/node_session.hpp"
-
-#include "messages/mutant.hpp"
+#include "actors/requests/node_session.hpp"
 
 #include <algorithm>
 
 namespace troupe {
 
 namespace {
-
-constexpr auto pause_after_refusal = std::chrono::milliseconds{10};
 
 /// Returns the encoded entries without the first `count`.
 shared_bytes without_first_entries(const shared_bytes& entries, std::uint32_t count) {
@@ -58,15 +54,15 @@ void node_session::submit(client_batch batch) {
 void node_session::send() {
   if (const leader_term present{peer_.state.leader, peer_.state.term()}; std::exchange(leader_, present) != present) {
     withdraw_copies();
-    patience_ = options_.times.election_timeout_max;
+    retry_.note_progress(peer_.now);
   }
-  if (unsent_ == 0 || leader_.first == nobody || peer_.now < retries_at_ || requests_.holds_commands())
+  if (unsent_ == 0 || leader_.first == nobody || retry_.is_paused(peer_.now) || requests_.holds_commands())
     return;
   // A copy behind a refused one meets a gap. Sending again before it has come back would chase it for ever.
   const auto first_unsent = [this] { return open_.end() - static_cast<std::ptrdiff_t>(unsent_); };
   if (std::any_of(first_unsent(), open_.end(), [](const open_batch& each) { return each.is_sent; }))
     return;
-  while (unsent_ > 0 && peer_.now >= retries_at_ && may_send(first_unsent()))
+  while (unsent_ > 0 && !retry_.is_paused(peer_.now) && may_send(first_unsent()))
     if (const auto why = send_copy(*first_unsent()))
       handle_refusal(first_unsent(), *why);
 }
@@ -79,11 +75,13 @@ bool node_session::may_send(const position& batch) const {
 std::optional<refusal> node_session::send_copy(open_batch& batch) {
   auto& who = batch.who;
   const auto rest = without_first_entries(batch.commands, who.offset - batch.omitted);
-  const session_header header{id_, batch.next(), who.count - who.offset, open_.front().next(), batch.may_have_run};
+  const session_header header{id_, batch.next(), who.count - who.offset, open_.front().next(),
+                              batch.copies.may_have_run()};
   auto block = with_header(header, rest.view());
   open_bytes_ -= batch.commands.size() - rest.size();
   batch.commands = block.payload.part(block.payload.size() - rest.size(), rest.size());
   batch.omitted = who.offset;
+  batch.copies.note_sent();
   if (leader_.first != peer_.state.self) {
     const envelope about{peer_.state.group, peer_.state.self, leader_.first, {}};
     peer_.emit(forward{about, forward_base_ + batch.next(), operation::command, std::move(block)});
@@ -93,7 +91,7 @@ std::optional<refusal> node_session::send_copy(open_batch& batch) {
     batch.last = {peer_.state.term(), requests_.last_accepted()};
   }
   if (&batch == &open_.front())
-    silence_ = {peer_.now};
+    begin_wait();
   if (!std::exchange(batch.is_accepted, true))
     peer_.emit(client_reply{who});
   batch.is_sent = true;
@@ -101,38 +99,40 @@ std::optional<refusal> node_session::send_copy(open_batch& batch) {
   return std::nullopt;
 }
 
-// A refusal describes one copy. The client receives it only if no other copy can have run.
 void node_session::handle_refusal(const position& batch, refusal why) {
-  batch->may_have_run = (batch->may_have_run && !TROUPE_MUTANT(C8)) || why == refusal::uncertain;
-  if (!batch->may_have_run && (why == refusal::busy || why == refusal::too_large))
+  batch->copies.note_refused(why);
+  if (batch->copies.is_final(why))
     give_up(batch, why);
   else
-    retries_at_ = peer_.now + pause_after_refusal;
+    retry_.pause(peer_.now);
 }
 
 void node_session::withdraw_copies() {
   for (auto& each : open_)
     if (each.is_sent && !awaits_applier(each)) {
       each.is_sent = false;
-      each.may_have_run = true;
       ++unsent_;
     }
-  retries_at_ = {};
-  silence_ = {peer_.now};
+  retry_.resume();
+  begin_wait();
+}
+
+void node_session::begin_wait() {
+  retry_.begin_wait(peer_.now);
+  log_end_at_loss_.reset();
 }
 
 // A link that breaks loses what it carries, also while the leader stays. But a slow cluster must not get more work.
 // A copy that has arrived is in the log by now, and the applier will answer it.
 void node_session::resend_if_lost() {
-  if (open_.size() == unsent_ || peer_.core.is_leader() || peer_.now - silence_.since < patience_)
+  if (open_.size() == unsent_ || peer_.core.is_leader() || peer_.now < retry_.lost_at())
     return;
   const auto last = peer_.state.log.last_index();
-  silence_.log_end = std::min(silence_.log_end.value_or(last), last);
-  if (applied_ < *silence_.log_end)
+  log_end_at_loss_ = std::min(log_end_at_loss_.value_or(last), last);
+  if (applied_ < *log_end_at_loss_)
     return;
   withdraw_copies();
-  patience_ = std::min<duration>(2 * patience_, options_.client_deadline / 2);
-  patience_ = std::max<duration>(patience_, options_.times.election_timeout_max);
+  retry_.note_loss();
 }
 
 // A committed command has no deadline at its leader, however long the state machine takes.
@@ -176,8 +176,8 @@ void node_session::handle(session_answers part) {
   if (part.first < batch->next())
     part.answers = without_first_answers(part.answers, batch->next() - part.first);
   peer_.emit(client_reply{batch->who, std::move(part.answers)});
-  silence_ = {peer_.now};
-  patience_ = options_.times.election_timeout_max;
+  retry_.note_progress(peer_.now);
+  log_end_at_loss_.reset();
   batch->who.offset = static_cast<std::uint32_t>(end - batch->first);
   if (end == batch->end())
     erase(batch);
@@ -190,15 +190,13 @@ awaited_commands node_session::awaited() const {
 void node_session::note_applied(log_index index) {
   applied_ = index;
   if (peer_.core.is_leader())
-    retries_at_ = {}; // It may have waited for log time, or for room.
+    retry_.resume(); // It may have waited for log time, or for room.
 }
 
 // -- time ------------------------------------------------------------------------------------------------------------
 
 instant node_session::deadline() const {
-  if (open_.empty())
-    return instant::max();
-  return retries_at_ > peer_.now ? std::min(looks_at_, retries_at_) : looks_at_;
+  return open_.empty() ? instant::max() : retry_.deadline(looks_at_, peer_.now);
 }
 
 void node_session::tick() {
@@ -214,7 +212,7 @@ void node_session::close() {
 }
 
 node_session::position node_session::give_up(const position& batch, refusal if_not_run) {
-  peer_.emit(client_reply{batch->who, batch->is_sent || batch->may_have_run ? refusal::uncertain : if_not_run});
+  peer_.emit(client_reply{batch->who, batch->copies.outcome(if_not_run)});
   if (!batch->is_accepted && batch->end() == next_number_)
     next_number_ = batch->first; // Nobody has seen these numbers, so they need not leave a gap.
   return erase(batch);

@@ -2,10 +2,10 @@
 /// Clients' commands and reads at a peer: it takes them as leader, forwards them as follower, or keeps them meanwhile.
 #pragma once
 
-#include "actors/peer/forwarded_batches.hpp"
 #include "actors/peer/peer_context.hpp"
-#include "actors/peer/unapplied.hpp"
-#include "actors/peer/waiting_line.hpp"
+#include "actors/requests/forwarded_batches.hpp"
+#include "actors/requests/unapplied.hpp"
+#include "actors/requests/waiting_line.hpp"
 #include "messages/forwards.hpp"
 #include "messages/program.hpp"
 

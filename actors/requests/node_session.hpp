@@ -2,7 +2,8 @@
 /// The commands of this node's clients, from feature level 2 on (docs/decisions/0021-node-sessions.md).
 #pragma once
 
-#include "actors/peer/client_requests.hpp"
+#include "actors/requests/client_requests.hpp"
+#include "actors/requests/retry_rule.hpp"
 #include "messages/node_sessions.hpp"
 
 #include <deque>
@@ -40,9 +41,9 @@ private:
     shared_bytes commands;     ///< The entries of the latest copy,
     std::uint32_t omitted = 0; ///< which leaves out so many.
     bool is_accepted = false;
-    bool is_sent = false;      ///< The latest copy is under way.
-    bool may_have_run = false; ///< An earlier copy ended without a refusal.
-    log_position last = {};    ///< Where the latest copy ends, if this node appended it as leader.
+    bool is_sent = false; ///< The latest copy is under way.
+    retry_rule::copies copies = {};
+    log_position last = {}; ///< Where the latest copy ends, if this node appended it as leader.
 
     [[nodiscard]] std::uint64_t next() const { return first + who.offset; }
     [[nodiscard]] std::uint64_t end() const { return first + who.count; }
@@ -54,6 +55,7 @@ private:
   [[nodiscard]] std::optional<refusal> send_copy(open_batch& batch);
   void handle_refusal(const position& batch, refusal why);
   void withdraw_copies();
+  void begin_wait();
   void resend_if_lost();
   [[nodiscard]] bool awaits_applier(const open_batch& batch) const;
   position give_up(const position& batch, refusal if_not_run);
@@ -70,15 +72,9 @@ private:
   std::size_t unsent_ = 0; ///< How many of them have no copy under way.
   leader_term leader_;
   log_index applied_;
-  instant retries_at_{};
   instant looks_at_{};
-
-  /// The wait for the next answer. It begins anew with each answer, and when the oldest batch is sent.
-  struct silence {
-    instant since{};
-    std::optional<log_index> log_end = {}; ///< Where the log ended when the wait had lasted for `patience_`.
-  } silence_;
-  duration patience_ = options_.times.election_timeout_max; ///< Doubles with each copy that gets no answer.
+  retry_rule retry_{options_.times.election_timeout_max, options_.client_deadline / 2};
+  std::optional<log_index> log_end_at_loss_; ///< Where the log ended when the present wait had lasted too long.
 };
 
 } // namespace troupe

@@ -1,6 +1,6 @@
 // What a follower does with its clients' requests. Commands go to the leader. For reads it asks only for the index
 // (thesis 6.4), and answers them itself.
-#include "actors/peer/client_requests.hpp"
+#include "actors/requests/client_requests.hpp"
 #include "messages/wire.hpp"
 
 namespace troupe {

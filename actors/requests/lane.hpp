@@ -2,6 +2,7 @@
 /// A node's commands, or its queries, for one data group.
 #pragma once
 
+#include "actors/requests/retry_rule.hpp"
 #include "actors/shards/routed.hpp"
 #include "troupe/peer_options.hpp"
 
@@ -29,7 +30,7 @@ public:
 
   /// `sender` has this node and its start.
   lane(operation what, const command_number& sender, const lane_limits& limits)
-      : what_{what}, sender_{sender}, limits_{limits}, patience_{first_patience()} {}
+      : what_{what}, sender_{sender}, limits_{limits}, retry_{first_patience(), 4 * limits.patience} {}
 
   void add(routed_operation next);
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -42,8 +43,8 @@ public:
   void receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now);
   void receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now);
 
-  /// What was sent may be lost, and goes again from `at` on.
-  void go_back(instant at);
+  /// What was sent may be lost, and goes again at once.
+  void go_back();
   /// Ends overdue operations. `may_lose` says that the leader is another node.
   void tick(listener& to, bool may_lose, instant now);
   /// Returns when `tick` or `next_batch` is due.
@@ -73,9 +74,7 @@ private:
   std::size_t bytes_ = 0;
   std::size_t unsent_bytes_ = 0;
   std::map<std::uint64_t, sent_batch> batches_;
-  instant sends_at_{};
-  instant silent_since_{};
-  duration patience_;
+  retry_rule retry_;
 };
 
 } // namespace troupe::sharding

@@ -1,4 +1,4 @@
-#include "actors/peer/client_requests.hpp"
+#include "actors/requests/client_requests.hpp"
 
 #include "messages/single_entry.hpp"
 #include "messages/wire.hpp"
