@@ -9,16 +9,14 @@ namespace troupe {
 namespace {
 
 using kind = trace_event::kind;
-using number = std::uint64_t;
-
-void collect(std::set<number>& into, std::string_view words, std::string_view name) {
+void collect(std::set<std::uint64_t>& into, std::string_view words, std::string_view name) {
   for (auto at = words.find(name); at != words.npos; at = words.find(name, at + name.size()))
-    if (number found = 0;
+    if (std::uint64_t found = 0;
         std::from_chars(words.data() + at + name.size(), words.data() + words.size(), found).ec == std::errc{})
       into.insert(found);
 }
 
-std::string listed(const std::set<number>& all, const std::string& one, const std::string& many) {
+std::string listed(const std::set<std::uint64_t>& all, const std::string& one, const std::string& many) {
   std::string out;
   for (const auto each : all)
     out += (out.empty() ? (all.size() == 1 ? one : many) + " " : ", ") + std::to_string(each);
@@ -100,7 +98,7 @@ private:
   }
 
   /// The first of its kind from this sender to this receiver in this term; and, if that one was lost, the first heard.
-  [[nodiscard]] bool is_news(claim what, const passage& message, number entry) {
+  [[nodiscard]] bool is_news(claim what, const passage& message, std::uint64_t entry) {
     const auto key = std::tuple{what, message.content.kind, message.from, message.to, message.term, entry};
     if (heard_.contains(key))
       return false;
@@ -113,7 +111,7 @@ private:
   const std::vector<trace_event>& trace_;
   const reading& read_;
   const std::vector<story_line>& lines_;
-  using utterance = std::tuple<claim, message_kind, peer_id, peer_id, term_number, number>;
+  using utterance = std::tuple<claim, message_kind, peer_id, peer_id, term_number, std::uint64_t>;
   std::set<utterance> heard_;
   std::set<utterance> lost_;
 };
