@@ -133,9 +133,9 @@ TEST_CASE("A router sends each command with the highest level that its node has 
   routes.set_epoch(0, group_id{1}, 1);
   for (const feature_level level : {1, 3, 2}) {
     routes.set_level(level);
-    routes.submit(routed_operation{origin::caller, operation::command, {}, {}, {}, 0, 0, instant::max()});
+    routes.submit(routed_operation{origin::caller, operation::command, {}, {}, {}, 0, {}, instant::max()});
   }
-  routes.set_leader(group_id{1}, peer_id{1}, {});
+  routes.set_leader(group_id{1}, peer_id{1});
   routes.flush({});
   std::vector<feature_level> levels;
   for (const auto entry : entry_batch::stamp(routes.take_output().sends.at(0).block, term_number{1}, log_index{1}, 0)) {
