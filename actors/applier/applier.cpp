@@ -42,7 +42,11 @@ public:
             [this](state_built& m) { step(std::move(m)); },
             [this](apply_due m) { step(m); },
             [this](held_due m) { step(m); },
-            [](visit_machines& m) { return std::move(m); }};
+            [this](visit_machines& m) {
+              auto visitor = visitors_.emplace_back(make_response_promise<visit_machines>());
+              step(std::move(m));
+              return visitor;
+            }};
   }
 
   void on_exit() override {
@@ -64,6 +68,10 @@ private:
       deliver(this, reply);
     for (auto& report : out.to_peer)
       send_any(this, peer_, report);
+    for (auto& each : out.visits) {
+      visitors_.front().deliver(std::move(each));
+      visitors_.pop_front();
+    }
     if (out.build)
       send(persister_, build_job{applier_actor{this}, std::move(*out.build)});
     if (out.old_state)
@@ -95,6 +103,7 @@ private:
   peer_actor peer_;
   service_actor service_;
   persister_actor persister_;
+  std::deque<caf::typed_response_promise<visit_machines>> visitors_;
   fatal_handler on_fatal_;
   bool has_failed_ = false;
 };

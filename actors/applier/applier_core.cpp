@@ -292,6 +292,12 @@ void applier_core::advance(queries& batch) {
     work_.pop_front();
 }
 
+void applier_core::advance(visit_machines& request) {
+  request.visitor->visit(*machine_);
+  out_.visits.push_back(std::move(request));
+  work_.pop_front();
+}
+
 // -- requests --------------------------------------------------------------------------------------------------------
 
 // Each call does one step that may take long, so that the next one knows the time.
@@ -413,6 +419,10 @@ void applier_core::abandon_front(refusal for_queries) {
     out_.to_peer.emplace_back(state_view_taken{group_, {}, nullptr});
   } else if (std::holds_alternative<evaluation_workload>(work_.front())) {
     out_.to_peer.emplace_back(entries_evaluated{});
+  } else if (const auto* visit = std::get_if<visit_machines>(&work_.front())) {
+    if (for_queries != refusal::stopped) // Then a state may be being built.
+      visit->visitor->visit(*machine_);
+    out_.visits.push_back(*visit);
   }
   work_.pop_front();
 }

@@ -7,6 +7,7 @@
 #include "actors/applier/tip.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
+#include "messages/machine_visit.hpp"
 #include "messages/snapshots.hpp"
 
 #include <deque>
@@ -25,6 +26,7 @@ struct applier_output {
   std::optional<build_state> build;       ///< The disk worker answers with `state_built`.
   std::shared_ptr<built_state> old_state; ///< To be freed elsewhere, because that takes time.
   std::vector<std::variant<applied_command, installed_snapshot>> to_service; ///< `service_done` is to follow.
+  std::vector<visit_machines> visits; ///< Those that have ended, in the order of their coming.
   bool yields = false;                ///< Others get the thread, and then `apply_due` comes.
   std::optional<instant> held_due_at; ///< `held_due` is to come then.
   std::string failure;                ///< The log cannot be applied, and the node must end.
@@ -55,7 +57,8 @@ private:
   class service_machine;
   using entries = entries_workload<awaiting>;
   using queries = query_workload<awaiting>;
-  using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload, answer_queries>;
+  using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload, answer_queries,
+                            visit_machines>;
 
   void handle(apply_entries request) {
     own_ = request.own;
@@ -65,6 +68,7 @@ private:
   void handle(load_snapshot request) { work_.emplace_back(request); }
   void handle(take_state_view request) { work_.emplace_back(request); }
   void handle(evaluate_entries request) { work_.emplace_back(evaluation_workload{std::move(request)}); }
+  void handle(visit_machines request) { work_.emplace_back(std::move(request)); }
   void handle(state_built built);
   void receive_part(std::shared_ptr<built_state> part);
   void handle(service_done);
@@ -86,6 +90,7 @@ private:
   void advance(const load_snapshot& request);
   void advance(take_state_view request);
   void advance(evaluation_workload& block);
+  void advance(visit_machines& request);
   void drop_old_tip();
   void wake_at(instant due);
   void answer(answered_portion<awaiting> portion);

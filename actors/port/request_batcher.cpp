@@ -61,12 +61,9 @@ std::optional<request_batcher::submission> request_batcher::next(kind& kind, ope
 }
 
 bool request_batcher::has_few_behind_unanswered(operation what) const {
-  // From here on the operations cost more than their batch's messages and sync.
-  constexpr std::size_t enough_operations = 512;
-  constexpr std::size_t enough_bytes = std::size_t{128} << 10;
   const auto& kind = of(what);
-  return kind.waiting.size() == 1 && kind.waiting.front().block.count() < enough_operations
-      && kind.waiting.front().block.size_bytes() < enough_bytes && submitted_.contains(kind.last_submitted);
+  return kind.waiting.size() == 1 && is_small(kind.waiting.front().block.count(), kind.waiting.front().block.size_bytes())
+      && submitted_.contains(kind.last_submitted);
 }
 
 void request_batcher::accepted(std::uint64_t number) {

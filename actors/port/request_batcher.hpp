@@ -93,6 +93,10 @@ public:
   /// Stale reads gather apart: they must not wait behind reads that wait for a leader.
   [[nodiscard]] std::optional<submission> next_stale() { return next(kinds_.back(), operation::query); }
 
+  /// Returns whether a batch's messages and sync cost more than its operations.
+  [[nodiscard]] static bool is_small(std::size_t operations, std::size_t bytes) {
+    return operations < 512 && bytes < std::size_t{128} << 10;
+  }
   /// Whether only a few operations of this kind wait, while the batch before them is unanswered.
   [[nodiscard]] bool has_few_behind_unanswered(operation what) const;
 

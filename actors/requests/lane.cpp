@@ -108,7 +108,7 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list
       break;
     }
     retry_.note_progress(now);
-    to.answered(pop(), what, answer.substr(1));
+    to.answered(pop(), what, answer.substr(1), answers.shared.empty() ? shared_parts{} : answers.shared_of(i));
   }
   forget_ended_batches();
 }

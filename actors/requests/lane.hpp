@@ -20,11 +20,14 @@ struct lane_limits {
 /// After any loss it goes back to the oldest one. The group's `reply_table` skips the commands that have run.
 class lane {
 public:
+  using shared_parts = std::span<const answer_list::shared_part>;
+
   /// Receives the end of each operation.
   class listener {
   public:
     virtual ~listener() = default;
-    virtual void answered(routed_operation&& done, verdict what, std::string_view answer) = 0;
+    /// The places of the `shared` parts count the verdict, which `answer` lacks.
+    virtual void answered(routed_operation&& done, verdict what, std::string_view answer, shared_parts shared) = 0;
     virtual void refused(routed_operation&& done, refusal why) = 0;
   };
 

@@ -162,6 +162,12 @@ void host::query(std::string_view content, answer_list& answers) {
   answers.end_answer();
 }
 
+void host::visit_parts(machine_visitor& by) {
+  for (const auto& shard : shards_)
+    if (shard.is_owned())
+      by.visit(*shard.machine());
+}
+
 // -- requests --------------------------------------------------------------------------------------------------------
 
 bool host::needs_evaluation(std::string_view content) const {

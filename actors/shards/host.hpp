@@ -6,6 +6,7 @@
 #include "actors/applier/part_builder.hpp"
 #include "actors/shards/hosted_shard.hpp"
 #include "actors/shards/reply_table.hpp"
+#include "messages/machine_visit.hpp"
 
 namespace troupe::sharding {
 
@@ -17,7 +18,7 @@ struct holdings {
 };
 
 /// Its snapshot has a section with all records, and then one for each shard that has a state or a part of one.
-class host final : public state_machine, public fork_source, public part_builder {
+class host final : public state_machine, public fork_source, public part_builder, public composite_machine {
 public:
   struct parts {
     std::uint32_t shards = 0;
@@ -43,6 +44,8 @@ public:
   void load(chunk_source& chunks) override { build(chunks)->take_place(); }
   [[nodiscard]] std::unique_ptr<built_state> build(chunk_source& chunks) override;
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override;
+  /// Visits the shards that the group owns.
+  void visit_parts(machine_visitor& by) override;
 
   [[nodiscard]] bool needs_evaluation(std::string_view content) const override;
   /// The fork gains no shards: it is outdated once this host has activated one.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/shards/controller.hpp"
+#include "messages/machine_visit.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <functional>
@@ -10,7 +11,7 @@
 namespace troupe::sharding {
 
 /// Its snapshot has two sections: the controller's, and the program's.
-class root_machine final : public state_machine {
+class root_machine final : public state_machine, public composite_machine {
 public:
   /// Called like `apply`, after each command for the controller and after each loaded snapshot.
   using listener = std::function<void(const shard_map&)>;
@@ -37,6 +38,7 @@ public:
     return program_->evaluate(request, limits);
   }
   [[nodiscard]] agenda* effects_and_timers() override { return program_->effects_and_timers(); }
+  void visit_parts(machine_visitor& by) override { by.visit(*program_); }
 
 private:
   class built_root;

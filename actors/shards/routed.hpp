@@ -5,6 +5,7 @@
 #include "actors/requests/retry_rule.hpp"
 #include "actors/shards/operations.hpp"
 #include "troupe/client_messages.hpp"
+#include "troupe/peer_options.hpp"
 
 #include <array>
 
@@ -21,6 +22,7 @@ enum class origin : std::uint8_t {
 struct operation_tag {
   std::uint64_t client = 0;
   std::uint64_t sequence = 0;
+  std::uint32_t batch = 0;
 };
 
 /// Operations for any shards. Those of one shard and one `operation` take effect in their order.
@@ -42,10 +44,11 @@ struct shard_outcomes {
     operation_tag tag;
     std::optional<refusal> refused;
     shard_id shard = 0;
-    shared_bytes content; ///< As it was submitted.
+    std::uint32_t answer_bytes = 0; ///< As it was submitted,
+    shared_bytes content;           ///< and so is this.
   };
   std::vector<item> items;
-  answer_list answers; ///< One for each item, and empty for a refusal.
+  answer_list answers; ///< One for each item, and empty for a refusal. Those to queries may have shared parts.
 };
 
 struct routed_operation {
@@ -58,8 +61,7 @@ struct routed_operation {
   retry_rule::copies copies;
   instant deadline;
 
-  [[nodiscard]] std::size_t cost_bytes() const { return content.size() + operation_overhead_bytes; }
-  static constexpr std::size_t operation_overhead_bytes = 128;
+  [[nodiscard]] std::size_t cost_bytes() const { return content.size() + operation_cost_bytes; }
 };
 
 /// A batch for a group's leader: a `submit` if that is this node, and otherwise a `forward`.

@@ -139,14 +139,14 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, in
   return receive_at_lane(number, [&](channel&, lane& each) { each.receive(number, offset, why, *this, now); });
 }
 
-void router::answered(routed_operation&& done, verdict what, std::string_view answer) {
+void router::answered(routed_operation&& done, verdict what, std::string_view answer, lane::shared_parts shared) {
   if (done.header.kind != operation_kind::client)
     return end(done, std::nullopt, answer);
   const auto shard = done.header.shard;
   auto& by = routes_[shard];
   --by.under_way;
   if (what == verdict::executed) {
-    end(done, std::nullopt, answer);
+    end(done, std::nullopt, answer, shared);
   } else if (TROUPE_MUTANT(H4) && done.header.epoch < by.sent_epoch && by.sent_to != nullptr) {
     send(by, std::move(done));
   } else {
@@ -171,9 +171,12 @@ void router::refused(routed_operation&& done, refusal why) {
   resume(shard);
 }
 
-void router::end(routed_operation& done, std::optional<refusal> why, std::string_view answer) {
+void router::end(routed_operation& done, std::optional<refusal> why, std::string_view answer,
+                 lane::shared_parts shared) {
   auto& to = out_.outcomes.at(static_cast<std::size_t>(done.from));
-  to.items.push_back({done.tag, why, done.header.shard, std::move(done.content)});
+  to.items.push_back({done.tag, why, done.header.shard, done.answer_bytes, std::move(done.content)});
+  for (const auto& each : shared)
+    to.answers.shared.push_back({to.answers.count(), each.at - sizeof(verdict), each.bytes});
   to.answers.add(answer);
 }
 

@@ -83,11 +83,12 @@ private:
   [[nodiscard]] channel& channel_of(group_id group);
   [[nodiscard]] bool may_lose(const channel& to) const { return to.leader != options_.sender.node; }
   bool receive_at_lane(std::uint64_t number, const auto& receive);
-  void answered(routed_operation&& done, verdict what, std::string_view answer) override;
+  void answered(routed_operation&& done, verdict what, std::string_view answer, lane::shared_parts shared) override;
   void refused(routed_operation&& done, refusal why) override;
   void hold(std::vector<routed_operation>& line, routed_operation next);
   void send(route& by, routed_operation next);
-  void end(routed_operation& done, std::optional<refusal> why, std::string_view answer = {});
+  void end(routed_operation& done, std::optional<refusal> why, std::string_view answer = {},
+           lane::shared_parts shared = {});
   void resume(shard_id shard);
 
   router_options options_;

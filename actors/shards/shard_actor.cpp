@@ -199,12 +199,7 @@ private:
     return is_known;
   }
 
-  void receive(const submission_answered& m) {
-    if (m.answers->shared.empty())
-      step(event::batch_answered{m.number, m.offset, *m.answers});
-    else
-      step(event::batch_answered{m.number, m.offset, m.answers->whole()});
-  }
+  void receive(const submission_answered& m) { step(event::batch_answered{m.number, m.offset, *m.answers}); }
 
   void note_sighting(const link_sighting& seen) {
     send(root_, seen);
@@ -347,8 +342,11 @@ private:
     if (auto& outcomes = all.at(static_cast<std::size_t>(origin::gateway)); !outcomes.items.empty() && client_)
       send(client_, std::move(outcomes));
     const auto& [items, answers] = all.at(static_cast<std::size_t>(origin::caller));
-    for (std::size_t i = 0; i < items.size(); ++i)
-      calls_.extract(items[i].tag.sequence).mapped()->tell({items[i].refused, std::string{answers.at(i)}});
+    for (std::size_t i = 0; i < items.size(); ++i) {
+      outcome whole{items[i].refused, {}};
+      answers.append_whole(i, whole.answer);
+      calls_.extract(items[i].tag.sequence).mapped()->tell(std::move(whole));
+    }
   }
 
   void describe_replicas() {

@@ -243,16 +243,13 @@ void client_track(node_call& c) {
     caching.reset();
   else if (node.shards)
     return c.reply.error("ERR a sharded cluster does not support CLIENT TRACKING; nothing was done");
-  else if (!node.replica)
-    return c.reply.error("ERR CLIENT TRACKING ON is not supported here: this node does not learn which keys change; "
-                         "nothing was done");
   else if (node.level < 1)
     return c.reply.error("ERR CLIENT TRACKING ON is not served yet: not every node of the cluster runs a release that "
                          "knows it; nothing was done");
   else if (caching)
-    caching->change(std::move(read.mode), node.replica);
+    caching->change(std::move(read.mode));
   else
-    caching = std::make_unique<caching_client>(node.tracked, c.client.who.id, std::move(read.mode), node.replica);
+    caching = std::make_unique<caching_client>(node.tracked, c.client.who.id, std::move(read.mode));
   c.reply.ok();
 }
 

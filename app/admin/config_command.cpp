@@ -69,8 +69,6 @@ void config_set(node_call& c) {
   const auto password = c.node.requirepass();
   if (const auto wrong = c.node.settings.set(c.arguments.subspan(2)); !wrong.empty())
     return c.reply.error(wrong);
-  if (const auto& replica = c.node.replica)
-    replica->use_limits(c.node.settings.now().encodings);
   if (c.node.requirepass() != password && c.node.members.members.size() > 1)
     c.actions.emplace_back(client_action::log_own_password{});
   replicate_settings(c);
@@ -98,7 +96,8 @@ constexpr commands::command config_rows[] = {
     {.name = "config", .arity = -2, .summary = "Show and change settings"},
     {.name = "config|get", .arity = -3, .flags = admin | noscript | loading | stale | harmless, .run = config_get},
     {.name = "config|help", .arity = 2, .flags = loading | stale, .run = config_help},
-    {.name = "config|resetstat", .arity = 2, .flags = admin | noscript | loading | stale, .run = reset_statistics},
+    {.name = "config|resetstat", .arity = 2, .flags = admin | noscript | loading | stale | needs_status,
+     .run = reset_statistics},
     {.name = "config|rewrite", .arity = 2, .flags = admin | noscript | loading | stale, .run = rewrite},
     {.name = "config|set", .arity = -4, .flags = admin | noscript | loading | stale | audited, .run = config_set},
 };

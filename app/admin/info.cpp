@@ -97,12 +97,12 @@ void memory(const info_writer& to) {
   to.line("allocator_resident", seen.resident);
   to.bytes("total_system_memory", seen.machine);
   to.none({"used_memory_lua"});
-  const auto scripts = to.node.replica ? to.node.replica->scripts() : std::array<std::uint64_t, 4>{};
-  to.line("used_memory_scripts", scripts[0]);
-  to.line("number_of_cached_scripts", scripts[1]);
-  to.line("number_of_functions", scripts[2]);
-  to.line("number_of_libraries", scripts[3]);
-  to.line("mem_client_sessions", to.node.replica ? to.node.replica->session_bytes() : 0);
+  const auto& stores = to.node.stores;
+  to.line("used_memory_scripts", stores.script_bytes);
+  to.line("number_of_cached_scripts", stores.scripts);
+  to.line("number_of_functions", stores.functions);
+  to.line("number_of_libraries", stores.libraries);
+  to.line("mem_client_sessions", stores.session_bytes);
   to.human("maxmemory", to.node.settings.now().max_memory);
   to.line("maxmemory_policy", to.node.settings.value_of("maxmemory-policy"));
   to.real("allocator_frag_ratio", fraction(seen.held, seen.used));
@@ -245,11 +245,11 @@ void cluster(const info_writer& to) {
 }
 
 void keyspace(const info_writer& to) {
-  const auto* replica = to.node.replica.get();
-  for (unsigned i = 0; replica != nullptr && i < kv::databases::count; ++i)
-    if (const auto keys = replica->keys(i); keys > 0)
+  const auto& stores = to.node.stores;
+  for (unsigned i = 0; i < kv::databases::count; ++i)
+    if (const auto keys = stores.keys.at(i); keys > 0)
       to.line("db" + std::to_string(i),
-              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(replica->expiring(i)) + ",avg_ttl=0");
+              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(stores.expiring.at(i)) + ",avg_ttl=0");
 }
 
 enum class shown : std::uint8_t { by_default, if_asked };

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numeric>
 
 namespace troupe::resp {
 
@@ -65,21 +66,12 @@ metric_value clock_errors_by_member(from s) {
   return all;
 }
 
-template <std::uint64_t (commands::store_statistics::*count)(unsigned) const>
-metric_value over_databases(from s) {
-  std::uint64_t sum = 0;
-  for (unsigned i = 0; s.node.replica && i < kv::databases::count; ++i)
-    sum += (*s.node.replica.*count)(i);
-  return sum;
-}
-
-/// In milliseconds since 1970; 0 if there was none.
-std::int64_t last_backup_of(from s) {
-  return s.node.replica ? s.node.replica->last_backup() : 0;
+std::uint64_t over_databases(const auto& counts) {
+  return std::reduce(counts.begin(), counts.end());
 }
 
 metric_value age_of_last_backup(from s) {
-  const auto at = last_backup_of(s);
+  const auto at = s.node.stores.last_backup;
   return at == 0 ? metric_value{} : std::max<std::int64_t>(s.node.unix_time() - at, 0) / 1000;
 }
 
@@ -203,14 +195,14 @@ constexpr metric metric_rows[] = {
     {"command_rejected_total", "", "Calls that were refused before execution.", by_command<&command_count::rejected>},
     {"error_replies_total", "", "Error replies, by their first word.", errors_by_code},
 
-    {"keys", "", "Keys in all databases.", over_databases<&commands::store_statistics::keys>},
-    {"expiring_keys", "", "Keys with a deadline.", over_databases<&commands::store_statistics::expiring>},
-    {"expired_keys_total", "stats:expired_keys", "Keys that have expired.", READ(s.node.expired_keys())},
+    {"keys", "", "Keys in all databases.", READ(over_databases(s.node.stores.keys))},
+    {"expiring_keys", "", "Keys with a deadline.", READ(over_databases(s.node.stores.expiring))},
+    {"expired_keys_total", "stats:expired_keys", "Keys that have expired.", READ(s.node.expired_keys)},
     {"last_backup_timestamp_seconds", "persistence:last_backup_time", "When the last backup was completed; 0: never.",
-     READ(last_backup_of(s) / 1000)},
+     READ(s.node.stores.last_backup / 1000)},
     {"last_backup_age_seconds", "", "Time since then; absent before the first backup.", age_of_last_backup},
     {"importing", "persistence:importing", "1 while troupe import keeps the cluster read-only.",
-     READ(s.node.replica && s.node.replica->is_importing())},
+     READ(s.node.stores.is_importing)},
 
     {"shards", "cluster:shards", "The shards of the cluster.",
      READ(of_shards(s, [](const auto& view) { return view.groups.size(); }))},
@@ -239,7 +231,7 @@ constexpr metric metric_rows[] = {
      READ(s.node.log_window_bytes + log_windows_of(s.status.shards.get()))},
     {"memory_max_bytes", "memory:maxmemory", "The memory limit; 0: none.", READ(s.node.settings.now().max_memory)},
     {"memory_full", "", "1 while commands that take memory are refused.", 
-     READ(s.node.shards ? s.node.shards->is_memory_full : s.node.is_memory_full())},
+     READ(s.node.is_memory_full())},
     {"cpu_system_seconds_total", "cpu:used_cpu_sys", "Processor time in the kernel.",
      [](from) -> metric_value { return std::llround(read_process_time().system * 1e6); }, metric::cpu_time},
     {"cpu_user_seconds_total", "cpu:used_cpu_user", "Processor time outside the kernel.",

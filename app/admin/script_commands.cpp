@@ -37,7 +37,7 @@ constexpr std::string_view script_help_lines[] = {
 };
 
 void kill_script(node_call& c) {
-  if (c.node.replica && c.node.replica->kill_script())
+  if (c.node.script->kill())
     c.reply.ok();
   else
     c.reply.error("NOTBUSY No scripts in execution right now.");

@@ -162,9 +162,8 @@ void memory_doctor(node_call& c) {
 void memory_stats(node_call& c) {
   const auto memory = read_process_memory();
   auto keys = std::uint64_t{0};
-  const auto* replica = c.node.replica.get();
-  for (unsigned i = 0; replica != nullptr && i < kv::databases::count; ++i)
-    keys += replica->keys(i);
+  for (const auto each : c.node.stores.keys)
+    keys += each;
   const auto share = [](std::uint64_t part, std::uint64_t whole) {
     return whole == 0 ? 0.0 : static_cast<double>(part) / static_cast<double>(whole);
   };
@@ -249,7 +248,7 @@ constexpr commands::command statistics_rows[] = {
     {.name = "memory|help", .arity = 2, .flags = loading | stale, .run = memory_help},
     {.name = "memory|malloc-stats", .arity = 2, .run = malloc_stats},
     {.name = "memory|purge", .arity = 2, .run = memory_purge},
-    {.name = "memory|stats", .arity = 2, .run = memory_stats},
+    {.name = "memory|stats", .arity = 2, .flags = needs_status, .run = memory_stats},
     {.name = "slowlog", .arity = -2, .summary = "Show which commands took long"},
     {.name = "slowlog|get", .arity = -2, .flags = admin | loading | stale, .run = get_slow},
     {.name = "slowlog|help", .arity = 2, .flags = loading | stale, .run = slowlog_help},

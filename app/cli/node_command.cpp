@@ -288,7 +288,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;
   for_clients.links = node.acceptor();
-  for_clients.replica = stores.statistics();
+  for_clients.script = stores.script();
   for_clients.shards = node.shards();
   for_clients.home = {settings.id.value(), options.peer.seed};
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);

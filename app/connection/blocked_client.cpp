@@ -66,9 +66,8 @@ dispatch_result submit_blocking(const connection_call& c) {
   const auto encode = [&](std::string& out) { out += entry; };
   return c.submit({.bytes = entry.size(), .values = 1}, encode, [&] {
     encoder.set_last_waiter(command.who());
-    if (const auto shard = c.connection.requests.shard();
-        shard != no_shard && c.connection.waited_at.insert(shard).second)
-      c.connection.node.shards->waiters[shard].insert(c.connection.client.who.id);
+    if (const auto store = c.connection.requests.store(); c.connection.waited_at.insert(store).second)
+      c.connection.node.waiters[store].insert(c.connection.client.who.id);
     return std::make_unique<blocked_client>(std::move(command));
   });
 }

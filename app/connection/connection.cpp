@@ -29,8 +29,8 @@ bool is_http(std::string_view word) {
 
 } // namespace
 
-connection::connection(client_identity who, node_state& node, const client_limits& limits, request_batcher& batcher)
-    : state_{std::move(who), node, limits, batcher}, parser_{limits} {
+connection::connection(client_identity who, node_state& node, const client_limits& limits, submissions& to)
+    : state_{std::move(who), node, limits, to}, parser_{limits} {
   node.clients.emplace(state_.client.who.id, &state_.client);
   log_in_by_default(state_);
 }
@@ -40,8 +40,8 @@ connection::~connection() {
   state_.node.monitors.erase(state_.client.who.id);
   state_.node.channels.leave(state_.client.who.id, state_.client.subscribed);
   state_.node.paused.clients.erase(state_.client.who.id);
-  for (const auto shard : state_.waited_at)
-    state_.node.shards->waiters[shard].erase(state_.client.who.id);
+  for (const auto store : state_.waited_at)
+    state_.node.waiters[store].erase(state_.client.who.id);
 }
 
 // -- commands --------------------------------------------------------------------------------------------------------
@@ -144,7 +144,7 @@ bool connection::run_command(command_words arguments) {
   }
   const auto& row = commands::resolve(*named, arguments);
   state_.client.last_command = &row;
-  state_.requests.aim_at(no_shard);
+  state_.requests.aim_at(root_store);
   connection_call call{{row, arguments, parser_.text()}, state_};
   auto result = dispatch(call);
   if (!result.pending)
@@ -170,10 +170,8 @@ void connection::finish_command(command_words arguments) {
   auto& client = state_.client;
   state_.prepared.has_asked_for_users = state_.prepared.has_fenced = false;
   state_.prepared.level_refused.reset();
-  if (state_.node.shards) {
-    state_.prepared.script_code.reset();
-    state_.encoder.detach();
-  }
+  state_.prepared.script_code.reset();
+  state_.encoder.detach();
   if (state_.prepared.large_value)
     abandon_upload(state_);
   if (client.skip_countdown > 0)
@@ -191,49 +189,25 @@ void connection::finish_command(command_words arguments) {
 // -- answers ---------------------------------------------------------------------------------------------------------
 
 /// Returns false if the operation is no query that can go through the log.
-bool connection::repeat_query(std::uint64_t sequence, const auto& find_query) {
+bool connection::repeat_query(const operation_outcome& ended) {
+  const auto sequence = ended.tag.sequence;
   if (sequence == pipeline::preparation_sequence
       || state_.requests.replies().at(sequence).what != reply_queue::awaits::query)
     return false;
-  const std::string_view query = find_query();
+  const auto query = ended.query();
   if (query.starts_with(static_cast<char>(kv::opcode::backup)))
     return false;
   state_.requests.resubmit(sequence, query);
   return true;
 }
 
-void connection::receive_answers(const request_batcher::delivery& delivered) {
-  const auto& answers = delivered.answers;
-  for (std::uint32_t i = 0; i < delivered.run.count; ++i) {
-    const auto sequence = delivered.run.first_sequence + i;
-    const auto which = delivered.first + i;
-    if (state_.requests.repeats_queries() && repeat_query(sequence, [&] { return delivered.query_of(which); }))
-        [[unlikely]]
-      continue;
-    if (answers.shared.empty()) [[likely]] {
-      receive_answer(sequence, answers.at(which));
-    } else if (sequence == state_.requests.replies().first_sequence()) {
-      receive_answer(sequence, answers.at(which), answers.shared_of(which));
-    } else { // A reply that waits for an earlier one is copied. That is rare: queries are answered in order.
-      std::string whole;
-      answers.append_whole(which, whole);
-      receive_answer(sequence, whole);
-    }
-  }
-  resume();
-}
-
-void connection::receive_outcome(const sharding::shard_outcomes::item& ended, std::string_view answer) {
+void connection::receive(const operation_outcome& ended) {
+  if (ended.refused) [[unlikely]]
+    return receive_refusal(ended);
+  if (state_.requests.repeats_queries() && repeat_query(ended)) [[unlikely]]
+    return;
   const auto sequence = ended.tag.sequence;
-  const auto shard = static_cast<std::uint16_t>(ended.shard);
-  if (ended.refused)
-    receive_refusal({ended.tag.client, sequence, 1}, *ended.refused, shard);
-  else if (!state_.requests.repeats_queries() || !repeat_query(sequence, [&] { return ended.content.view(); }))
-    receive_answer(sequence, answer, {}, shard);
-}
-
-void connection::receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared,
-                                std::uint16_t shard) {
+  auto answer = ended.answer;
   if (answer.starts_with('?')) [[unlikely]]
     if (const auto denied = commands::take_denial(answer))
       log_denial(state_.node, state_.client, {denied->reason, std::string{denied->object}, {}}, state_.client.as.user,
@@ -244,31 +218,26 @@ void connection::receive_answer(std::uint64_t sequence, std::string_view answer,
       && state_.requests.replies().at(sequence).what == reply_queue::awaits::query)
     state_.requests.resubmit(sequence, *query);
   else if (is_for_pending(sequence))
-    step_pending(pending_command::answered{answer, {}, shard});
+    step_pending(pending_command::answered{answer, {}, ended.store});
   else if (state_.client.subscribed.empty() || !hold_behind_own_message(state_, sequence, answer))
-    state_.requests.complete(sequence, answer, shared);
+    state_.requests.complete(sequence, answer, ended.shared);
 }
 
-void connection::receive_refusal(const operation_run& run, refusal why, std::uint16_t shard) {
-  for (std::uint32_t i = 0; i < run.count; ++i) {
-    const auto sequence = run.first_sequence + i;
-    const bool is_write = sequence != pipeline::preparation_sequence
-        && state_.requests.replies().at(sequence).what == reply_queue::awaits::write;
-    auto text = refusal_text(why, is_write, state_.node);
-    if (is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once)
-      text = once_uncertain;
-    else if (is_write && why == refusal::uncertain && state_.node.level < 2)
-      text += "; nodes retry by themselves from feature level 2 on: see troupe upgrade finish";
-    else if (shard != no_shard && text.starts_with("CLUSTERDOWN"))
-      text = "CLUSTERDOWN the group of shard " + std::to_string(shard)
-          + " has no leader, or does not answer; nothing was done, see troupe status";
-    const auto reply = error_reply(text);
-    if (is_for_pending(sequence))
-      step_pending(pending_command::answered{reply, why, shard});
-    else
-      state_.requests.complete(sequence, reply);
-  }
-  resume();
+void connection::receive_refusal(const operation_outcome& ended) {
+  const auto sequence = ended.tag.sequence;
+  const auto why = *ended.refused;
+  const bool is_write = sequence != pipeline::preparation_sequence
+      && state_.requests.replies().at(sequence).what == reply_queue::awaits::write;
+  auto text = refusal_text(why, is_write, state_.node, ended.store);
+  if (is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once)
+    text = once_uncertain;
+  else if (is_write && why == refusal::uncertain && state_.node.level < 2)
+    text += "; nodes retry by themselves from feature level 2 on: see troupe upgrade finish";
+  const auto reply = error_reply(text);
+  if (is_for_pending(sequence))
+    step_pending(pending_command::answered{reply, why, ended.store});
+  else
+    state_.requests.complete(sequence, reply);
 }
 
 // -- the pending command ---------------------------------------------------------------------------------------------

@@ -18,8 +18,8 @@ namespace troupe::resp {
 /// After each call the owner executes `take_actions`, calls `resume` if there were any, and writes `output`.
 class connection {
 public:
-  /// `node`, `limits` and `batcher` must outlive the connection.
-  connection(client_identity who, node_state& node, const client_limits& limits, request_batcher& batcher);
+  /// `node`, `limits` and `to` must outlive the connection.
+  connection(client_identity who, node_state& node, const client_limits& limits, submissions& to);
   ~connection();
 
   // From the client.
@@ -33,11 +33,8 @@ public:
   /// The socket has written so many bytes of `output`.
   void written(std::size_t bytes);
 
-  // From the peer.
-  void receive_answers(const request_batcher::delivery& delivered);
-  void receive_refusal(const operation_run& run, refusal why, std::uint16_t shard = no_shard);
-  /// From the router. `resume` is to follow behind the last one.
-  void receive_outcome(const sharding::shard_outcomes::item& ended, std::string_view answer);
+  /// From a store. `resume` is to follow, behind all outcomes that have come together.
+  void receive(const operation_outcome& ended);
 
   // From the server.
   /// Passes an event to the pending command, if there is one.
@@ -65,8 +62,8 @@ public:
   void drop_output() { state_.requests.replies().drop_output(); }
   /// The client is gone. Returns the entry that ends its blocking commands; empty if it had none.
   [[nodiscard]] std::string leave();
-  /// Returns the shards that need that entry.
-  [[nodiscard]] const std::set<std::uint16_t>& waited_at() const { return state_.waited_at; }
+  /// Returns the stores that need that entry.
+  [[nodiscard]] const std::set<store_id>& waited_at() const { return state_.waited_at; }
 
   // For the server.
   [[nodiscard]] bool has_actions() const { return !state_.actions.empty(); }
@@ -120,12 +117,11 @@ private:
   [[nodiscard]] bool run_command(command_words arguments);
   [[nodiscard]] const commands::command* find(std::string_view name);
   void finish_command(command_words arguments);
-  [[nodiscard]] bool repeat_query(std::uint64_t sequence, const auto& find_query);
+  [[nodiscard]] bool repeat_query(const operation_outcome& ended);
   [[nodiscard]] bool is_for_pending(std::uint64_t sequence) const {
     return pending_ && (sequence == pending_sequence_ || sequence == pipeline::preparation_sequence);
   }
-  void receive_answer(std::uint64_t sequence, std::string_view answer, reply_queue::shared_parts shared = {},
-                      std::uint16_t shard = no_shard);
+  void receive_refusal(const operation_outcome& ended);
   void step_pending(const pending_command::event& what);
   void set_pending(std::unique_ptr<pending_command> pending, std::uint64_t sequence);
   void close(std::string_view why, std::string_view last_reply);

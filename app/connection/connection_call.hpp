@@ -35,10 +35,11 @@ struct unconfirmed_reply {
 
 /// What the commands of one connection read and change.
 struct connection_state {
-  /// `node`, `limits` and `batcher` must outlive the state.
-  connection_state(client_identity who, node_state& node, const client_limits& limits, request_batcher& batcher)
-      : node{node}, limits{limits}, client{std::move(who)}, requests{node, client, actions, limits, batcher},
-        encoder{node, client} {}
+  /// `node`, `limits` and `to` must outlive the state.
+  connection_state(client_identity who, node_state& node, const client_limits& limits, submissions& to)
+      : node{node}, limits{limits}, client{std::move(who)}, requests{node, client, actions, limits, to}, encoder{
+                                                                                                             node,
+                                                                                                             client} {}
   connection_state(const connection_state&) = delete;
   connection_state& operator=(const connection_state&) = delete;
 
@@ -64,7 +65,7 @@ struct connection_state {
   prepared_state prepared;
   std::list<unconfirmed_reply> unconfirmed;
   std::size_t unconfirmed_bytes = 0;
-  std::set<std::uint16_t> waited_at; ///< The shards at which it has ever blocked.
+  std::set<store_id> waited_at; ///< The stores at which it has ever blocked.
   /// The node's status, during the step in which it has arrived. A null pointer: the peer did not answer.
   std::optional<const node_status*> status;
   std::size_t pending_bytes = 0;  ///< An estimate of the memory that the pending command holds.

@@ -31,7 +31,7 @@ bool is_paused(const connection_call& c) {
 /// Returns whether a script has run at this node for `busy-reply-threshold`, and the command is to be refused for it.
 bool is_behind_long_script(const connection_call& c) {
   const auto& node = c.connection.node;
-  const auto began = node.replica ? node.replica->script_began() : std::nullopt;
+  const auto began = node.script->began();
   if (!began || !c.connection.client.as.may)
     return false;
   const auto threshold = node.settings.now().busy_after;

@@ -41,7 +41,10 @@ public:
   }
   /// Makes the next request one for a shard, until `detach`. `codes` are arguments.
   void attach(slot_number slot, std::string_view codes);
-  void detach() { attachment_ = std::string{}; }
+  void detach() {
+    if (!attachment_.empty())
+      std::string{}.swap(attachment_);
+  }
 
   [[nodiscard]] operation_plan plan_call(const commands::command& row, command_words arguments) const;
   void append_call(std::string& out, const commands::command& row, command_words arguments);

@@ -28,7 +28,7 @@ public:
   struct answered {
     std::string_view reply;
     std::optional<refusal> refused = {};
-    std::uint16_t shard = no_shard; ///< Where it has run.
+    store_id store = root_store; ///< Where it has run.
   };
   /// Follows `client_action::fetch_status`. Null: the peer did not answer.
   struct status_received {

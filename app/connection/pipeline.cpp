@@ -25,7 +25,7 @@ void pipeline::close_if_cut_off(std::string_view error) {
 }
 
 bool pipeline::admit(std::size_t bytes) {
-  const bool has_room = shard_ != no_shard ? node_.shards->outbox.has_room(bytes) : batcher_.has_room(bytes);
+  const bool has_room = submissions_.has_room(store_, bytes);
   if (!has_room)
     reply_error(gateway_busy_text);
   return has_room;
@@ -53,8 +53,8 @@ void pipeline::track(const client_request& request, bool is_read, std::string& c
 
 void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   auto& slot = replies_.at(sequence);
-  add(slot.shard, operation::command, entry.size(), slot.values * flow_.value_bytes(), {}, {client_.who.id, sequence},
-      [&](std::string& out) { out += entry; });
+  submissions_.add(slot.store, operation::command, {client_.who.id, sequence}, entry.size(),
+                   slot.values * flow_.value_bytes(), {}, [&](std::string& out) { out += entry; });
   if (slot.what != reply_queue::awaits::query)
     return;
   slot.what = reply_queue::awaits::logged_read;
@@ -63,17 +63,12 @@ void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   repeats_queries_ = queries_ > 0 && !TROUPE_MUTANT(D7);
 }
 
-void pipeline::submit_unanswered(std::string_view entry) {
-  add(shard_, operation::command, entry.size(), 0, {}, {}, [&](std::string& out) { out += entry; });
-}
-
 void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared) {
   using awaits = reply_queue::awaits;
   const auto& slot = replies_.at(sequence);
   TROUPE_ASSERT(slot.what != awaits::nothing, "a request gets one reply");
   if (slot.what != awaits::pending_command)
     --(slot.what == awaits::query ? queries_ : entries_);
-  at_shards_ -= slot.shard != no_shard ? 1 : 0;
   if (repeats_queries_) [[unlikely]]
     repeats_queries_ = queries_ > 0;
   if (slot.values > 0) {
@@ -81,7 +76,7 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
     for (const auto& each : shared)
       bytes += each.bytes.size();
     flow_.received(slot.values, bytes / slot.values);
-    batcher_.learn_value_bytes(bytes / slot.values);
+    submissions_.learn_value_bytes(bytes / slot.values);
   }
   timer_.finish(slot.mark, reply);
   if (reply.starts_with('-')) [[unlikely]]

@@ -2,10 +2,10 @@
 /// The requests of one connection that are under way: submits their operations, and turns answers into replies.
 #pragma once
 
-#include "actors/port/request_batcher.hpp"
 #include "app/connection/flow_control.hpp"
 #include "app/connection/refusals.hpp"
 #include "app/connection/reply_queue.hpp"
+#include "app/connection/submissions.hpp"
 #include "app/node/client_actions.hpp"
 #include "app/node/command_timer.hpp"
 #include "app/node/node_state.hpp"
@@ -38,7 +38,7 @@ enum class admission : std::uint8_t {
 /// If a read by index is sent through the log after all, the reads behind it follow, and their first answers are
 /// dropped. See docs/decisions/0003-reads-behind-writes.md.
 ///
-/// Operations for different shards are under way together. Those for group 0 wait for them, and the other way round.
+/// Operations for different stores are under way together where `submissions::may_overlap` allows it.
 class pipeline {
 public:
   /// The sequence number of an operation that prepares a command. It has no slot.
@@ -46,15 +46,17 @@ public:
 
   /// All arguments must outlive the pipeline.
   pipeline(node_state& node, client_state& client, client_actions& actions, const client_limits& limits,
-           request_batcher& batcher)
-      : node_{node}, client_{client}, actions_{actions}, batcher_{batcher}, replies_{limits.output_bytes},
-        flow_{limits, batcher.value_bytes()}, timer_{node, client} {}
+           submissions& to)
+      : node_{node}, client_{client}, actions_{actions},
+        submissions_{to}, replies_{limits}, flow_{limits, to.value_bytes()}, timer_{node, client} {}
 
   /// Chooses where the next operations go.
-  void aim_at(std::uint16_t shard) { shard_ = shard; }
-  [[nodiscard]] std::uint16_t shard() const { return shard_; }
-  /// Returns whether operations for group 0 have yet to end.
-  [[nodiscard]] bool awaits_root() const { return queries_ + entries_ > at_shards_; }
+  void aim_at(store_id store) { store_ = store; }
+  [[nodiscard]] store_id store() const { return store_; }
+  /// Returns whether an operation for `store` may go beside those that are under way.
+  [[nodiscard]] bool may_overlap(store_id store) const {
+    return submissions::may_overlap(store, last_store_) || !has_operations();
+  }
 
   // Replies that are known at once.
   void reply(std::string_view text) { replies_.append(client_.gets_no_reply() ? std::string_view{} : text); }
@@ -73,14 +75,14 @@ public:
   /// Submits an operation of at most `bytes` under `preparation_sequence`.
   template <class Encode>
   void submit_preparation(operation way, std::size_t bytes, const Encode& encode) {
-    add(shard_, way, bytes, 0, {}, {client_.who.id, preparation_sequence}, encode);
+    submissions_.add(store_, way, {client_.who.id, preparation_sequence}, bytes, 0, {}, encode);
   }
   /// Submits one of several operations of a pending command that has reserved the slot `sequence`.
-  void submit_part(std::uint64_t sequence, std::uint16_t shard, operation way, std::string_view content) {
-    add(shard, way, content.size(), 0, {}, {client_.who.id, sequence}, [&](std::string& out) { out += content; });
+  void submit_part(std::uint64_t sequence, store_id store, operation way, std::string_view content) {
+    submissions_.add(store, way, {client_.who.id, sequence}, content);
   }
   /// Submits an entry whose answer nobody needs.
-  void submit_unanswered(std::string_view entry);
+  void submit_unanswered(std::string_view entry) { submissions_.add(store_, operation::command, {}, entry); }
   /// Returns whether the node has room for an operation of `bytes`. If not, the client gets the error.
   [[nodiscard]] bool admit(std::size_t bytes);
 
@@ -103,16 +105,6 @@ public:
   [[nodiscard]] const flow_control& flow() const { return flow_; }
 
 private:
-  template <class Encode>
-  void add(std::uint16_t shard, operation way, std::size_t bytes, std::size_t answer_bytes, const read_policy& reads,
-           sharding::operation_tag tag, const Encode& encode) {
-    const bool is_for_shard = shard != no_shard;
-    encode(is_for_shard ? node_.shards->outbox.begin() : batcher_.begin(way, bytes, answer_bytes, reads));
-    if (is_for_shard)
-      node_.shards->outbox.end(tag, shard, way, answer_bytes);
-    else
-      batcher_.end(tag.client, tag.sequence);
-  }
   reply_queue::slot& reserve(const client_request& request, reply_queue::awaits what);
   void close_if_cut_off(std::string_view error);
   void track(const client_request& request, bool is_read, std::string& content);
@@ -120,14 +112,14 @@ private:
   node_state& node_;
   client_state& client_;
   client_actions& actions_;
-  request_batcher& batcher_;
+  submissions& submissions_;
   reply_queue replies_;
   flow_control flow_;
   command_timer timer_;
-  std::size_t queries_ = 0;   ///< Slots that await a query.
-  std::size_t entries_ = 0;   ///< Slots that await an entry.
-  std::size_t at_shards_ = 0; ///< Those of both kinds whose operation is for a shard.
-  std::uint16_t shard_ = no_shard;
+  std::size_t queries_ = 0; ///< Slots that await a query.
+  std::size_t entries_ = 0; ///< Slots that await an entry.
+  store_id store_ = root_store;
+  store_id last_store_ = root_store; ///< That of the last slot with an operation.
   bool repeats_queries_ = false;
 };
 
@@ -137,8 +129,7 @@ private:
 template <class Encode>
 admission pipeline::submit(const client_request& request, const operation_plan& plan, const Encode& encode) {
   using awaits = reply_queue::awaits;
-  if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values)
-      || (shard_ == no_shard ? at_shards_ > 0 : awaits_root()))
+  if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values) || !may_overlap(store_))
     return admission::postponed;
   const auto bytes = plan.bytes + (client_.caching ? commands::author_bytes : 0);
   if (!admit(bytes))
@@ -146,20 +137,19 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
   const auto way = plan.is_read && entries_ == 0 ? operation::query : operation::command;
   // Release 0.1 does not know the request for a read index alone.
   const bool may_be_local = way == operation::query && !plan.needs_leader && node_.level >= 1;
-  add(shard_, way, bytes, plan.values * flow_.value_bytes(), may_be_local ? client_.reads : read_policy{},
-      {client_.who.id, replies_.next_sequence()}, [&](std::string& content) {
-        if (client_.caching) [[unlikely]]
-          track(request, plan.is_read, content);
-        encode(content);
-      });
+  submissions_.add(store_, way, {client_.who.id, replies_.next_sequence()}, bytes, plan.values * flow_.value_bytes(),
+                   may_be_local ? client_.reads : read_policy{}, [&](std::string& content) {
+                     if (client_.caching) [[unlikely]]
+                       track(request, plan.is_read, content);
+                     encode(content);
+                   });
   auto& slot = reserve(request,
                        way == operation::query ? awaits::query
                            : plan.is_read      ? awaits::logged_read
                                                : awaits::write);
   slot.needs_resp3 = plan.answers_resp2 && client_.resp3;
   slot.values = static_cast<std::uint32_t>(plan.values);
-  slot.shard = shard_;
-  at_shards_ += shard_ != no_shard ? 1 : 0;
+  slot.store = last_store_ = store_;
   flow_.requested(plan.values);
   ++(way == operation::query ? queries_ : entries_);
   return admission::submitted;

@@ -35,7 +35,10 @@ std::string error_reply(std::string_view text) {
   return whole;
 }
 
-std::string refusal_text(refusal why, bool is_write, const node_state& node) {
+std::string refusal_text(refusal why, bool is_write, const node_state& node, store_id store) {
+  if (store != root_store && refusal_text(why, is_write).starts_with("CLUSTERDOWN"))
+    return "CLUSTERDOWN the group of shard " + std::to_string(store)
+        + " has no leader, or does not answer; nothing was done, see troupe status";
   const auto& why_busy = is_write ? node.why_writes_are_busy : node.why_reads_are_busy;
   if (why == refusal::busy && !why_busy.empty())
     return "BUSY " + why_busy + "; nothing was done, try again later";

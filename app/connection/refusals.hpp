@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/commands/row.hpp"
+#include "app/protocol/slots.hpp"
 #include "troupe/raft_messages.hpp"
 
 #include <string>
@@ -21,7 +22,8 @@ inline constexpr std::string_view gateway_busy_text = "BUSY too many operations 
 [[nodiscard]] std::string_view refusal_text(refusal why, bool is_write);
 
 /// Like the overload above. It names the cause where `node` knows it: why the peer is busy, or not founded.
-[[nodiscard]] std::string refusal_text(refusal why, bool is_write, const node_state& node);
+/// It names a shard that does not answer.
+[[nodiscard]] std::string refusal_text(refusal why, bool is_write, const node_state& node, store_id store = root_store);
 
 /// Returns the error for a command that needs a higher feature level than the cluster has.
 [[nodiscard]] std::string level_error(const commands::command& row);

@@ -1,15 +1,17 @@
 #include "app/connection/reply_queue.hpp"
 
+#include <utility>
+
 namespace troupe::resp {
 
 bool reply_queue::fill(std::uint64_t sequence, std::string_view reply, shared_parts shared) {
   if (sequence != first_sequence_) {
     auto& place = at(sequence);
-    hold(place, place.is_muted ? std::string_view{} : reply);
+    place.is_muted ? hold(place, {}) : hold(place, reply, shared);
     return false;
   }
   if (!slots_.front().is_muted)
-    send(reply, shared);
+    reply.size() > large_bytes_&& shared.empty() ? send_large(std::string{reply}) : send(reply, shared);
   pop();
   return true;
 }
@@ -17,8 +19,9 @@ bool reply_queue::fill(std::uint64_t sequence, std::string_view reply, shared_pa
 bool reply_queue::send_next() {
   if (empty() || slots_.front().what != awaits::nothing)
     return false;
-  held_bytes_ -= slots_.front().text.size();
-  send(slots_.front().text);
+  auto& text = slots_.front().text;
+  held_bytes_ -= text.size();
+  text.size() > large_bytes_ ? send_large(std::move(text)) : send(text);
   pop();
   return true;
 }
@@ -36,6 +39,11 @@ void reply_queue::send(std::string_view bytes, shared_parts shared) {
   unsent_bytes_ += bytes.size();
 }
 
+void reply_queue::send_large(std::string reply) {
+  const answer_list::shared_part whole{.bytes = shared_bytes{std::move(reply)}};
+  send({}, {&whole, 1});
+}
+
 void reply_queue::written(std::size_t bytes) {
   TROUPE_ASSERT(bytes <= unsent_bytes_, "a socket writes no more than it was given");
   output_.written(bytes);
@@ -43,10 +51,15 @@ void reply_queue::written(std::size_t bytes) {
     unsent_bytes_ -= bytes;
 }
 
-void reply_queue::hold(slot& place, std::string_view reply) {
+void reply_queue::hold(slot& place, std::string_view reply, shared_parts shared) {
   place.what = awaits::nothing;
-  place.text = reply;
-  held_bytes_ += reply.size();
+  std::size_t done = 0;
+  for (const auto& each : shared) {
+    place.text.append(reply.substr(done, each.at - done)).append(each.bytes.view());
+    done = each.at;
+  }
+  place.text += reply.substr(done);
+  held_bytes_ += place.text.size();
 }
 
 void reply_queue::pop() {

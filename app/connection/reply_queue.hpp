@@ -4,6 +4,7 @@
 
 #include "app/connection/outbox.hpp"
 #include "app/node/command_timer.hpp"
+#include "app/protocol/limits.hpp"
 #include "app/protocol/slots.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/state_machine.hpp"
@@ -24,18 +25,19 @@ public:
   using shared_parts = std::span<const answer_list::shared_part>;
 
   struct slot {
-    awaits what = awaits::nothing;  ///< `nothing`: `text` is the reply.
-    bool needs_resp3 = false;       ///< The answer comes in RESP2, and the client uses RESP3.
-    bool is_muted = false;          ///< The client wants no reply.
-    bool is_once = false;           ///< The request is TROUPE.ONCE, so the client may repeat it.
-    std::uint16_t shard = no_shard; ///< Where its operation goes.
-    std::uint32_t values = 0;       ///< How many values of the store the reply may bring.
+    awaits what = awaits::nothing; ///< `nothing`: `text` is the reply.
+    bool needs_resp3 = false;      ///< The answer comes in RESP2, and the client uses RESP3.
+    bool is_muted = false;         ///< The client wants no reply.
+    bool is_once = false;          ///< The request is TROUPE.ONCE, so the client may repeat it.
+    store_id store = root_store;   ///< Where its operation goes.
+    std::uint32_t values = 0;      ///< How many values of the store the reply may bring.
     std::string text;
     command_timer::mark mark;
   };
 
-  /// With more than `most_unsent_bytes` unsent, further replies are dropped: the connection is about to be closed.
-  explicit reply_queue(std::size_t most_unsent_bytes) : most_unsent_bytes_{most_unsent_bytes} {}
+  /// With more than `limits.output_bytes` unsent, further replies are dropped: the connection is about to be closed.
+  explicit reply_queue(const client_limits& limits)
+      : most_unsent_bytes_{limits.output_bytes}, large_bytes_{limits.piece_bytes} {}
 
   [[nodiscard]] bool empty() const { return slots_.empty(); }
   [[nodiscard]] std::size_t size() const { return size_; }
@@ -55,7 +57,7 @@ public:
   /// Adds a reply that is known at once.
   void append(std::string_view reply) { empty() ? send(reply) : hold(reserve(), reply); }
   /// Fills a slot. Returns whether it was the first: its reply is sent then, and the slot is gone.
-  /// Only the first slot takes `shared` values.
+  /// A reply that has to wait copies its `shared` values.
   bool fill(std::uint64_t sequence, std::string_view reply, shared_parts shared);
   /// Sends the first slot's reply if it is there. Returns whether it was.
   bool send_next();
@@ -81,10 +83,12 @@ public:
   [[nodiscard]] bool is_overflowing() const { return unsent_bytes_ > most_unsent_bytes_; }
 
 private:
-  void hold(slot& place, std::string_view reply);
+  void hold(slot& place, std::string_view reply, shared_parts shared = {});
+  void send_large(std::string reply);
   void pop();
 
   std::size_t most_unsent_bytes_;
+  std::size_t large_bytes_; ///< An answer that is longer goes out as a shared value does, and so at its pace.
   std::deque<slot> slots_;
   std::size_t size_ = 0; ///< Of `slots_`. A deque takes several steps to count.
   std::uint64_t first_sequence_ = 0;

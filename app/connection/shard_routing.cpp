@@ -98,7 +98,7 @@ dispatch_result change_functions(const connection_call& c) {
 /// Attaches the code to the command's request, or to its transaction.
 std::optional<dispatch_result> attach_code(const connection_call& c, slot_number slot) {
   auto& connection = c.connection;
-  if (connection.requests.awaits_root()) // An earlier command may change the code.
+  if (!connection.requests.may_overlap(shard_of(slot))) // An earlier command may change the code.
     return dispatch_result::postponed();
   auto name = code_name(c);
   auto& code = connection.prepared.script_code;

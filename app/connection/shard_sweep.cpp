@@ -45,7 +45,7 @@ public:
     if (answer == nullptr)
       return {};
     if (const auto entry = commands::query_for_log(answer->reply)) {
-      connection.requests.submit_part(sequence_, answer->shard, operation::command, *entry);
+      connection.requests.submit_part(sequence_, answer->store, operation::command, *entry);
       return {};
     }
     --under_way_;
@@ -54,7 +54,7 @@ public:
     else if (answer->reply.starts_with('-'))
       fail(std::string{answer->reply});
     else if (error_.empty())
-      add(answer->shard, answer->reply);
+      add(answer->store, answer->reply);
     submit_next(connection);
     return under_way_ > 0 ? output{} : output{.is_done = true, .reply = error_.empty() ? whole() : error_};
   }

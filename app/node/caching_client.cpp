@@ -122,14 +122,13 @@ tracking_words read_tracking(std::span<const std::string_view> given, const trac
   return {true, std::move(mode), {}};
 }
 
-caching_client::caching_client(std::shared_ptr<tracking_table> table, std::uint64_t id, tracking_mode mode,
-                               const std::shared_ptr<const commands::store_statistics>& replica)
+caching_client::caching_client(std::shared_ptr<tracking_table> table, std::uint64_t id, tracking_mode mode)
     : table_{std::move(table)}, id_{id} {
-  change(std::move(mode), replica);
+  change(std::move(mode));
 }
 
-void caching_client::change(tracking_mode mode, const std::shared_ptr<const commands::store_statistics>& replica) {
-  table_->begin(id_, mode.skips_own, replica);
+void caching_client::change(tracking_mode mode) {
+  table_->begin(id_, mode.skips_own);
   for (const auto& each : mode.prefixes)
     table_->add_prefix(id_, each);
   mode.prefixes.merge(mode_.prefixes);

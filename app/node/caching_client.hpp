@@ -54,14 +54,13 @@ struct tracking_words {
 /// key itself, or its read is still under way and may return the old value.
 class caching_client {
 public:
-  caching_client(std::shared_ptr<tracking_table> table, std::uint64_t id, tracking_mode mode,
-                 const std::shared_ptr<const commands::store_statistics>& replica);
+  caching_client(std::shared_ptr<tracking_table> table, std::uint64_t id, tracking_mode mode);
   ~caching_client() { table_->end(id_); }
   caching_client(const caching_client&) = delete;
   caching_client& operator=(const caching_client&) = delete;
 
   /// Applies a repeated CLIENT TRACKING ON.
-  void change(tracking_mode mode, const std::shared_ptr<const commands::store_statistics>& replica);
+  void change(tracking_mode mode);
   [[nodiscard]] const tracking_mode& mode() const { return mode_; }
 
   /// Executes CLIENT CACHING: the next command is an exception to the mode. Returns Redis's error, or an empty string.

@@ -9,7 +9,6 @@
 #include "app/node/command_statistics.hpp"
 #include "app/node/denial_log.hpp"
 #include "app/node/latency_events.hpp"
-#include "app/node/memory_watch.hpp"
 #include "app/node/recent_requests.hpp"
 #include "app/node/release_queue.hpp"
 #include "app/node/sentinel.hpp"
@@ -19,6 +18,7 @@
 #include "app/node/store_clock.hpp"
 #include "app/node/time_slice.hpp"
 #include "app/node/tracking.hpp"
+#include "app/store/script_switch.hpp"
 #include "app/store/store_statistics.hpp"
 #include "messages/membership.hpp"
 #include "troupe/types.hpp"
@@ -56,15 +56,12 @@ struct node_state {
   [[nodiscard]] std::int64_t unix_time() const { return unix_microseconds / 1000; }
   [[nodiscard]] std::size_t voters() const { return members.ids().incoming.size(); }
   [[nodiscard]] const std::string& requirepass() const { return settings.now().password; }
-  /// Returns how many keys have expired since CONFIG RESETSTAT.
-  [[nodiscard]] std::uint64_t expired_keys() const { return replica ? replica->expired_keys() - expired_before : 0; }
-  /// Returns whether commands that may take memory would be refused.
-  [[nodiscard]] bool is_memory_full() const { return memory.is_full(replica && replica->is_full()); }
+  /// Returns whether the node counts as full: by its own memory if it is sharded, and otherwise by the log's mark.
+  [[nodiscard]] bool is_memory_full() const { return shards ? shards->is_memory_full : is_marked_full; }
   /// Returns whether large values may go in pieces. Release 0.1 cannot read those, so a cluster that could still go
   /// back to it writes none. A value waits in its client's input meanwhile, which must leave room for others.
   [[nodiscard]] bool allows_uploads() const {
-    return level >= 1 && !is_input_scarce
-        && (members.cluster_id != 0 || members.version > 0 || (replica && replica->has_new_forms()));
+    return level >= 1 && !is_input_scarce && (members.cluster_id != 0 || members.version > 0 || has_new_forms);
   }
   /// Returns the client with this id; null if it is gone.
   [[nodiscard]] client_state* find_client(std::uint64_t id) const {
@@ -73,19 +70,21 @@ struct node_state {
   }
   /// Returns how many writes to keys the replica has counted since `note_save`.
   [[nodiscard]] std::uint64_t changes_since_save() const {
-    if (!replica)
-      return 0;
-    const bool has_begun_anew = replica->has_new_forms() != saved_new_forms; // See `store::forget_old_changes`.
-    return replica->changes() - (has_begun_anew ? 0 : std::min(saved_changes, replica->changes()));
+    const bool has_begun_anew = stores.has_new_forms != saved_new_forms;
+    return stores.changes - (has_begun_anew ? 0 : std::min(saved_changes, stores.changes));
   }
   void note_save() {
-    saved_changes = replica ? replica->changes() : 0;
-    saved_new_forms = replica && replica->has_new_forms();
+    saved_changes = stores.changes;
+    saved_new_forms = stores.has_new_forms;
   }
   void reset_statistics() {
     statistics.reset();
     traffic = {};
-    expired_before += expired_keys();
+    expired_keys = 0;
+  }
+  /// Returns what the node's stores are to go by.
+  [[nodiscard]] commands::replica_options replica_options() const {
+    return {settings.now().encodings, tracked->wants_changes()};
   }
 
   const commands::command_table& table;
@@ -105,23 +104,28 @@ struct node_state {
   feature_level level = 1;       ///< The feature level in force.
   feature_level promised = 1;    ///< The level in force is not above this, though `level` may lag after a restart.
   feature_level supported = highest_feature_level;
-  bool has_peer = true;          ///< False once the peer has stopped.
-  bool is_stopping = false;      ///< The node reads no further commands.
-  std::string waits_for;         ///< Why the cluster is not founded yet; empty once it is.
-  membership members;            ///< As committed.
+  bool has_peer = true;     ///< False once the peer has stopped.
+  bool is_stopping = false; ///< The node reads no further commands.
+  std::string waits_for;    ///< Why the cluster is not founded yet; empty once it is.
+  membership members;       ///< As committed.
   resp::sentinel sentinel;
   bool may_have_remote_members = false;
-  std::vector<peer_id> listed_peers;                         ///< The ids in its `--peers`; none if it has a ticket.
-  std::shared_ptr<const commands::store_statistics> replica; ///< Of the node's own replica. May be null.
-  std::unique_ptr<shard_state> shards;                       ///< Null unless the node is sharded.
+  std::vector<peer_id> listed_peers;   ///< The ids in its `--peers`; none if it has a ticket.
+  std::unique_ptr<shard_state> shards; ///< Null unless the node is sharded.
+
+  // The node's own replicas.
+  commands::store_statistics stores; ///< As of the last status, unless an applier was too busy then.
+  bool has_new_forms = false;        ///< The log holds entries that release 0.1 cannot read.
+  std::shared_ptr<commands::script_switch> script = std::make_shared<commands::script_switch>(); ///< Never null.
 
   // The causes that `-BUSY` names if the peer refuses. Empty: none is known.
   std::string why_writes_are_busy;
   std::string why_reads_are_busy;
 
   // Clients.
-  std::map<std::uint64_t, client_state*> clients; ///< Each connection adds and removes its own.
-  std::set<std::uint64_t> monitors;               ///< The clients that sent MONITOR.
+  std::map<std::uint64_t, client_state*> clients;      ///< Each connection adds and removes its own.
+  std::set<std::uint64_t> monitors;                    ///< The clients that sent MONITOR.
+  std::map<store_id, std::set<std::uint64_t>> waiters; ///< The clients that have ever blocked at each store.
   channel_hub channels;
   std::shared_ptr<tracking_table> tracked = std::make_shared<tracking_table>();
   client_pause paused;
@@ -130,15 +134,15 @@ struct node_state {
   bool is_input_scarce = false; ///< The input of all clients takes over half of its bound.
 
   // Memory.
-  memory_watch memory;
+  bool is_marked_full = false; ///< Group 0 refuses commands that may take memory, or is about to.
   release_queue dropped;
   std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as last reported. It does not count as used memory.
 
   // Statistics.
   command_statistics statistics{table.listed().size()};
   traffic_statistics traffic;
-  std::uint64_t expired_before = 0; ///< Keys that had expired at CONFIG RESETSTAT.
-  std::uint64_t saved_changes = 0;  ///< `store_statistics::changes` at the last SAVE or BGSAVE.
+  std::uint64_t expired_keys = 0;
+  std::uint64_t saved_changes = 0; ///< `store_statistics::changes` at the last SAVE or BGSAVE.
   bool saved_new_forms = false;
   resp::slow_log slow_log;
   latency_events latency;

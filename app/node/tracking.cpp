@@ -17,12 +17,9 @@ constexpr std::size_t most_shrink_work = std::size_t{128} << 10;
 
 } // namespace
 
-void tracking_table::begin(std::uint64_t client, bool skips_own,
-                           std::shared_ptr<const commands::store_statistics> replica) {
+void tracking_table::begin(std::uint64_t client, bool skips_own) {
   clients_[client].skips_own = skips_own;
-  replica_ = std::move(replica);
-  if (replica_)
-    replica_->want_changes(true);
+  wants_changes_ = true;
 }
 
 void tracking_table::end(std::uint64_t client) {
@@ -35,8 +32,7 @@ void tracking_table::end(std::uint64_t client) {
 }
 
 void tracking_table::stop() {
-  if (replica_)
-    replica_->want_changes(false);
+  wants_changes_ = false;
   reader_map{}.swap(readers_); // The replica no longer reports changes to these keys.
   items_ = key_bytes_ = 0;
 }
@@ -68,6 +64,8 @@ void tracking_table::invalidate(const commands::key_changes& changes, const comm
                                 const notifier& notify) {
   if (clients_.empty())
     return stop();
+  if (!changes.steps.empty())
+    applied_ = changes.steps.back().entry;
   work_ = 0;
   const auto has_time = [this] { return work_ <= most_invalidation_work; };
   bool is_complete = true;

@@ -4,14 +4,12 @@
 #pragma once
 
 #include "app/store/key_changes.hpp"
-#include "app/store/store_statistics.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <limits>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -25,7 +23,7 @@ namespace troupe::resp {
 /// A read by a caching client.
 struct tracked_read {
   std::uint64_t command = 0; ///< The client's sequence number for the command.
-  /// The last entry that the node's replica had applied when the read was submitted. The read sees that entry on any
+  /// The last entry whose changes the node knew when the read was submitted. The read sees that entry on any
   /// node, since replicas apply only committed entries.
   std::uint64_t since = 0;
 };
@@ -52,9 +50,11 @@ public:
   /// Beyond this size, keys are invalidated and forgotten as beyond `limit_keys`.
   static constexpr std::size_t most_bytes = std::size_t{256} << 20;
 
-  /// Registers a client, and asks `replica` to report changes while any client caches. With `skips_own` (NOLOOP) the
-  /// client is not notified of its own changes. A repeated call only updates `skips_own`.
-  void begin(std::uint64_t client, bool skips_own, std::shared_ptr<const commands::store_statistics> replica);
+  /// Registers a client. With `skips_own` (NOLOOP) it is not notified of its own changes.
+  /// A repeated call only updates `skips_own`.
+  void begin(std::uint64_t client, bool skips_own);
+  /// Returns whether the replica has to report changes.
+  [[nodiscard]] bool wants_changes() const { return wants_changes_; }
   /// Removes a client. After the last client, tracking stops only when the next changes arrive. So that client may
   /// begin again at once and keep its cache.
   void end(std::uint64_t client);
@@ -62,7 +62,7 @@ public:
   void add_prefix(std::uint64_t client, std::string_view prefix);
 
   /// Returns the last entry that the replica is known to have applied.
-  [[nodiscard]] std::uint64_t applied() const { return replica_ ? replica_->applied() : 0; }
+  [[nodiscard]] std::uint64_t applied() const { return applied_; }
   /// Records that the client reads `key` and may cache the reply.
   void remember(std::string_view key, std::uint64_t client, const tracked_read& read);
 
@@ -120,7 +120,8 @@ private:
   void gather(std::string_view key, const change& what, changes_by_prefix& changed);
   void broadcast(const changes_by_prefix& changed, const notifier& notify) const;
 
-  std::shared_ptr<const commands::store_statistics> replica_;
+  bool wants_changes_ = false;
+  std::uint64_t applied_ = 0;
   std::map<std::uint64_t, subscriber> clients_;
   reader_map readers_; ///< By key; sorted by client id.
   prefix_map prefixes_;

@@ -234,8 +234,8 @@ public:
     request.deadline = request.deadline.value_or(now + request.limits.time);
     auto& user = user_of(request);
     script_commands host{table_, options_, *user.may, c, request};
-    if (options_.replica)
-      options_.replica->begin_script(now);
+    if (options_.running)
+      options_.running->begin(now);
     std::string reply;
     std::string stopped = now < *request.deadline ? "" : host.why_to_stop(); // Earlier scripts may have used the time.
     try {
@@ -248,7 +248,7 @@ public:
     } catch (const script_stopped& why) {
       stopped = why.error;
     }
-    if (options_.replica && options_.replica->end_script())
+    if (options_.running && options_.running->end())
       stopped = script_killed;
     if (user.lua && !user.lua->is_reusable())
       user.lua.reset();

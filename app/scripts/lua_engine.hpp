@@ -4,7 +4,7 @@
 
 #include "app/commands/table.hpp"
 #include "app/store/effects.hpp"
-#include "app/store/store_statistics.hpp"
+#include "app/store/script_switch.hpp"
 
 #include <functional>
 #include <memory>
@@ -13,7 +13,7 @@ namespace troupe::scripts {
 
 /// What an engine has of its node. All of it may be left out.
 struct engine_options {
-  std::shared_ptr<const commands::store_statistics> replica = {}; ///< SCRIPT KILL comes through it.
+  std::shared_ptr<commands::script_switch> running = {};          ///< SCRIPT KILL comes through it.
   std::function<void(int level, std::string_view text)> log = {}; ///< Receives `redis.log`.
   std::function<instant()> clock = [] { return std::chrono::steady_clock::now(); };
   bool is_sharded = false; ///< A script may then use only the keys of its attachment's slot.

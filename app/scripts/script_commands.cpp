@@ -131,7 +131,7 @@ void script_commands::log(int level, std::string_view text) {
 }
 
 std::string script_commands::why_to_stop() {
-  if (options_.replica && options_.replica->is_script_killed())
+  if (options_.running && options_.running->is_killed())
     return std::string{script_killed};
   if (is_too_large_ || request_.effects.steps().size() > request_.limits.bytes)
     return "ERR the script's writes exceed " + std::to_string(request_.limits.bytes)

@@ -7,9 +7,9 @@
 
 namespace troupe::resp {
 
-void client_registry::add(const event::connected& client, request_batcher& batcher) {
+void client_registry::add(const event::connected& client, submissions& to) {
   ++node_.traffic.connections;
-  const auto [at, is_new] = connections_.try_emplace(client.who.id, client, node_, limits_.each, batcher);
+  const auto [at, is_new] = connections_.try_emplace(client.who.id, client, node_, limits_.each, to);
   TROUPE_ASSERT(is_new, "no two clients have the same id");
   if (at->second.core.is_stranger())
     flush(at->second);

@@ -25,9 +25,8 @@ inline constexpr auto patience_with_readers = std::chrono::milliseconds{100};
 
 /// A connection, and the state of its socket.
 struct client_connection {
-  client_connection(const event::connected& client, node_state& node, const client_limits& limits,
-                    request_batcher& batcher)
-      : socket{client.line}, core{client.who, node, limits, batcher} {}
+  client_connection(const event::connected& client, node_state& node, const client_limits& limits, submissions& to)
+      : socket{client.line}, core{client.who, node, limits, to} {}
 
   [[nodiscard]] std::uint64_t id() const { return core.client().who.id; }
 
@@ -56,9 +55,9 @@ struct client_connection {
 /// What is left to do for a client that is gone.
 struct departure {
   client_identity who;
-  client_actions actions;         ///< Of commands that ran in the step in which it was closed.
-  std::string entry;              ///< Ends its blocking commands. Empty if it had none.
-  std::set<std::uint16_t> shards; ///< Those that need the entry, in a sharded cluster.
+  client_actions actions;    ///< Of commands that ran in the step in which it was closed.
+  std::string entry;         ///< Ends its blocking commands. Empty if it had none.
+  std::set<store_id> stores; ///< Those that need the entry.
 };
 
 /// Whoever calls a connection touches it, and flushes all touched ones at the end of the step.
@@ -70,7 +69,7 @@ public:
                   client_log& log, server_output& out)
       : limits_{limits}, gauges_{measures}, node_{node}, timers_{alarms}, log_{log}, out_{out} {}
 
-  void add(const event::connected& client, request_batcher& batcher);
+  void add(const event::connected& client, submissions& to);
   /// Returns null if the client is gone.
   [[nodiscard]] client_connection* find(std::uint64_t id);
   /// The same, and marks the client to be flushed.

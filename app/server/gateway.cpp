@@ -2,12 +2,37 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "app/store/store.hpp"
+#include "messages/machine_visit.hpp"
 
 #include <algorithm>
 
 namespace troupe::resp {
 
 namespace {
+
+/// A status waits so long for the stores' statistics. An applier may be running a script, or loading a snapshot.
+constexpr auto patience_with_stores = std::chrono::milliseconds{100};
+
+/// Sets the options of a node's stores, and sums up their statistics.
+class store_visitor final : public machine_visitor {
+public:
+  explicit store_visitor(const commands::replica_options& options) : options_{options} {}
+
+  void visit(state_machine& machine) override {
+    if (auto* store = dynamic_cast<kv::store*>(&machine)) {
+      store->set_options(options_);
+      store->add_statistics(found);
+    } else if (auto* composite = dynamic_cast<composite_machine*>(&machine)) {
+      composite->visit_parts(*this);
+    }
+  }
+
+  commands::store_statistics found;
+
+private:
+  commands::replica_options options_;
+};
 
 /// Redis's word for a level of our own.
 std::string log_level_of(spdlog::level::level_enum level) {
@@ -43,7 +68,7 @@ gateway::gateway(caf::actor_config& config, peer_actor peer, gateway_options opt
   auto& node = server_.node();
   node.settings = server_settings{shown_settings(options_), options_.most_clients};
   node.access.start(!options_.insecure);
-  node.replica = options_.replica;
+  node.script = options_.script;
   node.home = options_.home;
   node.level = 0;
   node.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
@@ -92,6 +117,7 @@ gateway::behavior_type gateway::make_behavior() {
       [this](const health_updated& m) { note_health(m); },
       [this](const report_order& m) { begin_reports(m); },
       [this](status_due) { look_at_question(); },
+      [this](visit_due m) { end_wait(m.visit); },
       [this](part_from_clients) {
         auto is_over = make_response_promise<bool>();
         run(event::stop{});
@@ -104,6 +130,7 @@ gateway::behavior_type gateway::make_behavior() {
 void gateway::on_exit() {
   peer_ = nullptr;
   whole_node_ = nullptr;
+  visits_.clear();
   options_.shards = nullptr;
   health_actor_ = nullptr;
 }
@@ -148,9 +175,42 @@ void gateway::execute(action::ask_state) {
   answer_due_ = now() + status_deadline;
   if (!is_question_watched_)
     look_at_question();
-  request(whole_node_, caf::infinite, troupe::ask_state{})
-      .then([this, question](const peer_state& state) { end_question(question, &state); },
-            [this, question](const caf::error&) { end_question(question, nullptr); });
+  request_status([this, question](const peer_state* state) { end_question(question, state); });
+}
+
+/// Fetches the stores' statistics, and then the peer's state. `then` gets null if the peer has stopped.
+void gateway::request_status(std::function<void(const peer_state*)> then) {
+  const auto ask_peer = [this, then = std::move(then)] {
+    request(whole_node_, caf::infinite, troupe::ask_state{})
+        .then([then](const peer_state& state) { then(&state); }, [then](const caf::error&) { then(nullptr); });
+  };
+  const bool is_applier_busy = !visits_.empty() && !visits_.begin()->second;
+  if (is_applier_busy)
+    return ask_peer();
+  visit_stores(ask_peer);
+}
+
+void gateway::visit_stores(std::function<void()> then) {
+  const auto visit = ++last_visit_;
+  const auto visitor = std::make_shared<store_visitor>(server_.node().replica_options());
+  const auto end = [this, visit] {
+    end_wait(visit);
+    visits_.erase(visit);
+  };
+  visits_[visit] = std::move(then);
+  delayed_send(this, patience_with_stores, visit_due{visit}, {.late = patience_with_stores});
+  request(whole_node_, caf::infinite, visit_machines{visitor})
+      .then(
+          [this, visitor, end](const visit_machines&) {
+            run(visitor->found);
+            end();
+          },
+          [end](const caf::error&) { end(); });
+}
+
+void gateway::end_wait(std::uint64_t visit) {
+  if (const auto found = visits_.find(visit); found != visits_.end() && found->second)
+    std::exchange(found->second, nullptr)();
 }
 
 /// One timer serves all questions.
@@ -258,9 +318,9 @@ void gateway::begin_reports(const report_order& order) {
     run(event::probe{});
   if (peer_ == nullptr)
     return finish_reports(order, std::nullopt);
-  request(whole_node_, caf::infinite, troupe::ask_state{})
-      .then([this, order](const peer_state& state) { finish_reports(order, status_of(state)); },
-            [this, order](const caf::error&) { finish_reports(order, std::nullopt); });
+  request_status([this, order](const peer_state* state) {
+    finish_reports(order, state != nullptr ? std::optional{status_of(*state)} : std::nullopt);
+  });
 }
 
 void gateway::finish_reports(const report_order& order, const std::optional<node_status>& status) {
@@ -273,8 +333,8 @@ node_status gateway::status_of(peer_state state) {
   const auto uptime = std::chrono::duration_cast<std::chrono::seconds>(now() - started_);
   node_status status{state, server_.size(), most_clients(), options_.listen.port, uptime, 0, server_.blocked()};
   describe_process(status);
-  status.is_importing = options_.replica && options_.replica->is_importing();
-  status.is_memory_full = server_.node().is_memory_full();
+  status.is_importing = server_.node().stores.is_importing;
+  status.is_memory_full = server_.node().is_marked_full;
   status.set_health(health_);
   status.shards = server_.node().shards ? server_.node().shards->view : nullptr;
   return status;

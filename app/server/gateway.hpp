@@ -14,13 +14,14 @@
 #include "app/server/health_actor.hpp"
 #include "app/server/replica_relay.hpp"
 #include "app/server/server.hpp"
-#include "app/store/store_statistics.hpp"
+#include "app/store/script_switch.hpp"
 #include "messages/protocol.hpp"
 
 #include <caf/all.hpp>
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -61,8 +62,8 @@ struct gateway_options {
   duration vanished_after = std::chrono::seconds{120};
   /// What clients that wait are called by in the log: this node, and a number drawn at its start.
   commands::node_start home;
-  /// What the node's replica holds, for INFO.
-  std::shared_ptr<const commands::store_statistics> replica;
+  /// The one that the node's script engines have. Never null.
+  std::shared_ptr<commands::script_switch> script = std::make_shared<commands::script_switch>();
   sharding::shard_handle shards; ///< Null unless the node is sharded.
   endpoint cluster_listen;       ///< Where it accepts clients of Redis Cluster. Without a host: nowhere.
 };
@@ -80,6 +81,11 @@ struct connection_due {
 /// Looks whether the peer has had its time to tell its state.
 struct status_due {};
 
+/// The stores have had their time for this visit.
+struct visit_due {
+  std::uint64_t visit = 0;
+};
+
 /// The node ends: nobody new is let in, and each connection ends behind the replies to what was read from it. Answered
 /// when all have ended, or within a second.
 struct part_from_clients {};
@@ -89,7 +95,7 @@ struct part_from_clients {};
 using gateway_actor =
     client_actor::extend<caf::reacts_to<connection_due>, caf::reacts_to<server_due>, caf::reacts_to<replica_report>,
                          caf::reacts_to<founding_news>, caf::reacts_to<credentials_reloaded>, caf::reacts_to<peer_news>,
-                         caf::reacts_to<announcements>, caf::reacts_to<status_due>, caf::reacts_to<health_updated>,
+                         caf::reacts_to<announcements>, caf::reacts_to<status_due>, caf::reacts_to<visit_due>, caf::reacts_to<health_updated>,
                          caf::reacts_to<report_order>, caf::reacts_to<sharding::shard_outcomes>,
                          caf::reacts_to<sharding::shard_news>, caf::replies_to<part_from_clients>::with<bool>>;
 
@@ -134,6 +140,7 @@ private:
   void execute(action::set_timer timer);
   void execute(request_batcher::submission& batch);
   void execute(action::ask_state);
+  void execute(action::configure_stores) { visit_stores([] {}); }
   void execute(action::hand_over order);
   void execute(sharding::shard_batch& batch);
   void execute(sharding::shard_notice& notice);
@@ -142,6 +149,9 @@ private:
   void execute(const action::change_members& order);
   void execute(action::raise_level order);
 
+  void request_status(std::function<void(const peer_state*)> then);
+  void visit_stores(std::function<void()> then);
+  void end_wait(std::uint64_t visit);
   void look_at_question();
   void end_question(std::uint64_t question, const peer_state* state);
   void note_news(const peer_news& news);
@@ -162,6 +172,8 @@ private:
   std::uint64_t question_ = 0;        ///< The number of the last one for the peer's state.
   std::optional<instant> answer_due_; ///< Until it has ended.
   bool is_question_watched_ = false;
+  std::map<std::uint64_t, std::function<void()>> visits_; ///< Those under way, with what still waits for each.
+  std::uint64_t last_visit_ = 0;
   const server_output* output_ = nullptr; ///< Of the present step.
 };
 
@@ -169,6 +181,7 @@ private:
 
 TROUPE_LOCAL_MESSAGE(resp::connection_due)
 TROUPE_LOCAL_MESSAGE(resp::status_due)
+TROUPE_LOCAL_MESSAGE(resp::visit_due)
 TROUPE_LOCAL_MESSAGE(resp::server_due)
 TROUPE_LOCAL_MESSAGE(resp::part_from_clients)
 TROUPE_LOCAL_MESSAGE(resp::report_order)

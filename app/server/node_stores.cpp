@@ -21,16 +21,16 @@ commands::script_engine& engine_of_thread(const std::shared_ptr<const scripts::e
 
 node_stores::node_stores(caf::actor_system& system, placement gateway_at, scripts::engine_options lua)
     : relay_{spawn_replica_relay(system, gateway_at)} {
-  lua.replica = statistics_;
+  lua.running = script_;
   const auto role = lua.is_sharded ? kv::store_listeners::root : kv::store_listeners::whole;
   root_ = std::make_shared<kv::store>(kv::store_listeners{
-      statistics_, notifier_of(relay_), true, scripts::make_lua_engine(all_commands(lua.is_sharded), lua), role});
+      notifier_of(relay_), true, scripts::make_lua_engine(all_commands(lua.is_sharded), lua), role});
   if (!lua.is_sharded)
     return;
   const auto engine = [own = std::make_shared<const scripts::engine_options>(lua)]() -> commands::script_engine& {
     return engine_of_thread(own);
   };
-  shards_ = kv::make_shard_factory({statistics_, notifier_of(relay_), engine});
+  shards_ = kv::make_shard_factory({notifier_of(relay_), engine});
 }
 
 // Nobody else ends the relay, and a start that fails waits for all actors.

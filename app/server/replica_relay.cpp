@@ -16,6 +16,10 @@ private:
         [this](const replica_report& m) {
           if (to_)
             return send(to_, m);
+          if (m.events.store != root_store) // A shard's leader finds out by itself.
+            return;
+          if (const auto* marks = commands::find_event<commands::marks_changed>(m.events))
+            marks_ = *marks;
           if (const auto* users = commands::find_event<commands::users_changed>(m.events))
             users_ = *users;
           if (const auto* due = commands::find_event<commands::entry_due>(m.events))
@@ -25,7 +29,7 @@ private:
         },
         [this](const listen_to_replica& m) {
           to_ = m.who;
-          send(to_, replica_report{{users_, commands::state_replaced{}, due_, settings_}});
+          send(to_, replica_report{{marks_, users_, commands::state_replaced{}, due_, settings_}});
         },
     };
   }
@@ -34,6 +38,7 @@ private:
 
   replica_listener to_;
   // The last ones that came before the listener.
+  commands::marks_changed marks_;
   commands::users_changed users_;
   commands::entry_due due_;
   commands::settings_changed settings_;

@@ -27,9 +27,6 @@ void server::begin_step(instant now) {
   node_.unix_microseconds = gauges_.unix_microseconds();
   node_.store_time = node_.store_clock.time(node_.unix_microseconds, now);
   node_.access.expire(now, node_.members.members.size() > 1);
-  // An applied entry of level 1 proves that level, also while a member is down and cannot report its release.
-  if (node_.level == 0 && node_.replica && node_.replica->has_new_forms())
-    node_.level = 1;
   if (now - rate_counted_at_ < std::chrono::seconds{1})
     return;
   rate_counted_at_ = now;
@@ -41,14 +38,12 @@ void server::end_step() {
     limit_input();
   while (clients_.has_evicted() || clients_.has_departures()) {
     clients_.close_evicted();
-    for (auto& [who, actions, entry, shards] : clients_.take_departures()) {
+    for (auto& [who, actions, entry, stores] : clients_.take_departures()) {
       execute_all(actions, who);
-      for (const auto shard : shards)
-        shards_.submit_departure(shard, entry);
-      if (!entry.empty() && !node_.shards)
-        group_.submit_departure(who.id, std::move(entry));
+      for (const auto store : stores)
+        upkeep_.submit_departure(store, who.id, entry);
     }
-    if (holds_operations())
+    if (submissions_.holds_any())
       submit_soon();
   }
   if (have_channels_work()) [[unlikely]] {
@@ -144,17 +139,17 @@ void server::submit() {
   if (have_channels_work() || node_.paused.has_publishers) [[unlikely]]
     serve_channels();
   flush_touched();
-  if (node_.shards && !node_.shards->outbox.empty())
-    out_.add(node_.shards->outbox.take());
-  if (node_.has_peer)
-    return group_.submit_batches();
-  // The commands behind refused ones are refused as well, until nothing is left.
-  while (group_.batcher().holds_any()) {
-    group_.batcher().abandon([this](const operation_run& run, bool was_submitted) {
-      refuse(run, was_submitted ? refusal::uncertain : refusal::stopped);
-    });
+  if (const auto options = node_.replica_options(); options != stores_options_) [[unlikely]] {
+    stores_options_ = options;
+    out_.add(action::configure_stores{});
+  }
+  // Without a peer, the commands behind refused ones are refused as well, until nothing is left.
+  while (!node_.has_peer && submissions_.abandon([this](const auto& ended) { receive(ended); })) {
+    resume_receiver();
     flush_touched();
   }
+  const auto due = submissions_.take(node_.now, [this](auto batch) { out_.add(std::move(batch)); });
+  due ? timers_.set(timer_kind::batch, *due) : timers_.cancel(timer_kind::batch);
 }
 
 /// Submits behind all input that has arrived by now, so that it goes as one batch.
@@ -171,7 +166,7 @@ void server::notify(std::uint64_t client, const pending_command::event& what) {
 // -- sockets ---------------------------------------------------------------------------------------------------------
 
 void server::handle(const event::connected& client) {
-  clients_.add(client, group_.batcher());
+  clients_.add(client, submissions_);
   if (node_.access.is_renewal_due())
     handle(event::poll_users{});
 }
@@ -183,7 +178,7 @@ void server::handle(const event::received& input, client_connection& from) {
     group_.poll_users();
   clients_.receive(from, input);
   flush(from);
-  if (holds_operations())
+  if (submissions_.holds_any())
     submit_soon();
 }
 
@@ -202,7 +197,7 @@ void server::handle(event::input_ended, client_connection& from) {
 void server::handle(const event::hung_up& end, client_connection& one) {
   one.core.hang_up();
   clients_.hung_up(one, end.trouble);
-  if (holds_operations())
+  if (submissions_.holds_any())
     submit_soon();
 }
 
@@ -214,12 +209,15 @@ void server::handle(const event::dismiss& order, client_connection& one) {
 // -- the node and its timers -----------------------------------------------------------------------------------------
 
 void server::handle(event::watch_memory) {
-  if (node_.shards) {
-    shards_.check_memory(clients_.input_bytes());
-    shards_.update_slots();
-  } else {
-    group_.check_memory(clients_.input_bytes());
-  }
+  shards_.update_slots();
+  check_memory();
+}
+
+void server::check_memory() {
+  if (!node_.has_peer)
+    return;
+  memory_.begin_check(clients_.input_bytes());
+  group_.request_status();
 }
 
 void server::handle(event::poll_users) {
@@ -257,20 +255,17 @@ void server::handle(server_due due) {
 
 void server::fire(const timers::timer& due) {
   switch (due.kind) {
-  case timer_kind::clock: return group_.check_clock();
-  case timer_kind::departure: return group_.repeat_departure(due.client);
+  case timer_kind::tick: return upkeep_.submit_ticks();
+  case timer_kind::departure: return upkeep_.repeat_departures();
   case timer_kind::users: return group_.poll_users();
-  case timer_kind::memory: return group_.check_memory(clients_.input_bytes());
-  case timer_kind::shards: return shards_.submit_due_entries();
-  case timer_kind::shard_memory: return shards_.check_memory(clients_.input_bytes());
+  case timer_kind::memory: return check_memory();
   case timer_kind::idle: return sweeps_.close_idle();
   case timer_kind::no_master:
     timers_.set(timer_kind::no_master, node_.now + sentinel::patience);
     return end_subscribers();
   case timer_kind::subscriptions: return renew_subscriptions();
   case timer_kind::pause: return resume_paused();
-  case timer_kind::queries:
-  case timer_kind::commands: return; // The step ends by submitting.
+  case timer_kind::batch: return; // The step ends by submitting.
   case timer_kind::release:
     give_back_pages(node_.dropped.step(node_.now));
     if (const auto next = node_.dropped.due())
@@ -292,39 +287,78 @@ void server::resume_paused() {
     timers_.set(timer_kind::pause, first > node_.now ? first : last);
 }
 
-// -- the peer --------------------------------------------------------------------------------------------------------
+// -- the stores ------------------------------------------------------------------------------------------------------
+
+void server::receive_outcomes(const auto& message) {
+  submissions_.receive(message, [this](const operation_outcome& ended) { receive(ended); });
+  resume_receiver();
+}
 
 void server::handle(const submission_accepted& m) {
-  group_.batcher().accepted(m.number);
+  receive_outcomes(m);
   submit();
 }
 
 void server::handle(const submission_answered& m) {
-  group_.batcher().answered(m, [this](const request_batcher::delivery& part) {
-    if (group_client::is_own(part.run))
-      group_.receive_own_answers(part);
-    else if (auto* one = clients_.touch(part.run.client))
-      one->core.receive_answers(part);
-  });
+  receive_outcomes(m);
   update_logins();
   submit();
 }
 
 void server::handle(const submission_refused& m) {
-  group_.batcher().refused(m, [this, &m](const operation_run& run) { refuse(run, m.why); });
+  receive_outcomes(m);
   submit();
 }
 
-void server::refuse(const operation_run& run, refusal why) {
-  if (group_client::is_own(run))
-    group_.receive_own_refusal(run);
-  else if (auto* one = clients_.touch(run.client))
-    one->core.receive_refusal(run, why);
+void server::handle(const sharding::shard_outcomes& m) {
+  receive_outcomes(m);
+  submit();
+}
+
+// A connection resumes once, behind a run of its outcomes.
+inline void server::receive(const operation_outcome& ended) {
+  if (ended.answer.starts_with(kv::message_mark)) [[unlikely]]
+    return receive_with_messages(ended);
+  const auto client = ended.tag.client;
+  if (receiver_ == nullptr || receiver_->id() != client) {
+    resume_receiver();
+    if (client >= own_users)
+      return client <= own_probe ? group_.receive(ended) : upkeep_.receive(ended);
+    receiver_ = clients_.touch(client);
+  }
+  if (receiver_ != nullptr)
+    receiver_->core.receive(ended);
+}
+
+void server::receive_with_messages(operation_outcome ended) {
+  for (const auto entry : kv::take_messages(ended.answer))
+    submissions_.add(root_store, operation::command, {}, entry);
+  receive(ended);
+}
+
+void server::resume_receiver() {
+  if (auto* one = std::exchange(receiver_, nullptr))
+    one->core.resume();
+}
+
+// -- the peer --------------------------------------------------------------------------------------------------------
+
+void server::handle(const commands::store_statistics& found) {
+  node_.stores = found;
+  node_.expired_keys += found.expired_keys;
 }
 
 void server::deliver_status(const node_status* status) {
+  if (status != nullptr) {
+    if (node_.store_clock.note(status->peer.machine_time, node_.now)) {
+      node_.store_time = node_.store_clock.time(node_.unix_microseconds, node_.now);
+      upkeep_.submit_ticks();
+    }
+    node_.log_window_bytes = status->peer.log_window_bytes;
+    memory_.end_check(clients_.input_bytes());
+  }
   std::shared_ptr<const node_status> kept;
-  for (const auto id : group_.receive_status(status != nullptr ? &status->peer : nullptr, clients_.input_bytes())) {
+  for (const auto id : group_.end_status_request()) {
     if (!node_.slice.is_over()) {
       notify(id, pending_command::status_received{status});
       continue;
@@ -359,27 +393,33 @@ void server::update_logins() {
   sweeps_.update_logins();
 }
 
-// -- the replica -----------------------------------------------------------------------------------------------------
+// -- the replicas ----------------------------------------------------------------------------------------------------
 
 void server::handle(const commands::replica_events& events) {
   for (const auto& each : events)
-    std::visit([this](const auto& what) { handle(what); }, each);
+    std::visit([&](const auto& what) { handle(events.store, what); }, each);
   submit();
 }
 
-void server::handle(const commands::users_changed& change) {
+void server::handle(store_id store, commands::marks_changed marks) {
+  upkeep_.note_mark(store, marks.is_full);
+  node_.has_new_forms = marks.has_new_forms;
+  // An applied entry of level 1 proves that level, also while a member is down and cannot report its release.
+  if (marks.has_new_forms)
+    node_.level = std::max<feature_level>(node_.level, 1);
+}
+
+void server::handle(store_id /*store*/, const commands::users_changed& change) {
   node_.access.update(change.table, false);
   update_logins();
 }
 
-void server::handle(commands::state_replaced) {
+void server::handle(store_id store, commands::state_replaced) {
   node_.tracked->invalidate_all([this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
-  for (const auto& [id, client] : node_.clients)
-    if (client->usage.waits_for_elements)
-      notify(id, pending_command::waiter_changed{nullptr});
+  notify_waiters(store);
 }
 
-void server::handle(const commands::keys_changed& change) {
+void server::handle(store_id /*store*/, const commands::keys_changed& change) {
   node_.tracked->invalidate(*change.changes, node_.home,
                             [this](std::uint64_t id, const invalidation& what) { invalidate(id, what); });
 }
@@ -397,54 +437,34 @@ void server::note_push(client_connection& to, std::size_t bytes) {
   clients_.recount(to);
 }
 
-void server::handle(const commands::waiters_changed& change) {
+void server::handle(store_id store, const commands::waiters_changed& change) {
+  if (shards_.pass_on(store, change))
+    return;
   for (const auto& each : change.waiters)
     if (each.home.node == node_.home.node)
       notify(each.client, pending_command::waiter_changed{&each});
 }
 
-void server::handle(const commands::strings_dropped& dropped) {
+void server::handle(store_id /*store*/, const commands::strings_dropped& dropped) {
   for (const auto& each : dropped.strings)
     node_.dropped.add(each, node_.now);
   if (const auto due = node_.dropped.due())
     timers_.set(timer_kind::release, *due);
 }
 
-// -- the shards ------------------------------------------------------------------------------------------------------
-
-// Outcomes of different groups interleave. So each connection resumes once, behind all of them.
-void server::handle(const sharding::shard_outcomes& outcomes) {
-  std::vector<std::uint64_t> answered;
-  client_connection* last = nullptr;
-  for (std::size_t i = 0; i < outcomes.items.size(); ++i) {
-    const auto& each = outcomes.items[i];
-    node_.shards->outbox.note_outcome(each.content.size());
-    if (shard_client::is_own(each.tag)) {
-      shards_.receive_own_outcome(each);
-      continue;
-    }
-    if (answered.empty() || answered.back() != each.tag.client)
-      last = clients_.touch(answered.emplace_back(each.tag.client));
-    auto answer = outcomes.answers.at(i);
-    for (const auto entry : kv::take_messages(answer))
-      group_.submit_unanswered(entry);
-    if (last != nullptr)
-      last->core.receive_outcome(each, answer);
-  }
-  for (const auto id : answered)
-    if (auto* one = clients_.find(id))
-      one->core.resume();
-  submit();
+void server::notify_waiters(store_id store) {
+  for (const auto id : node_.waiters[store])
+    if (node_.clients.at(id)->usage.waits_for_elements)
+      notify(id, pending_command::waiter_changed{nullptr});
 }
 
 void server::handle(const sharding::shard_news& news) {
   shards_.receive(news);
   for (const auto& notice : news.notices)
-    if (const auto waiter = shard_client::waiter_in(notice))
+    if (const auto waiter = shard_watch::waiter_in(notice))
       notify(waiter->client, pending_command::waiter_changed{&*waiter});
   for (const auto shard : news.unsure)
-    for (const auto id : std::set{node_.shards->waiters.at(shard)})
-      notify(id, pending_command::waiter_changed{nullptr});
+    notify_waiters(static_cast<store_id>(shard));
   submit();
 }
 
@@ -481,8 +501,8 @@ void server::execute(client_action::hand_over order, const client_identity&) {
 void server::execute(client_action::apply_settings, const client_identity&) {
   const auto& settings = node_.settings;
   out_.add(action::apply_settings{});
-  if (node_.shards || settings.now().max_memory != node_.memory.most())
-    handle(event::watch_memory{});
+  if (memory_.has_new_limit())
+    check_memory();
   node_.tracked->limit_keys(
       static_cast<std::uint64_t>(strict_integer(settings.value_of("tracking-table-max-keys")).value_or(0)));
   sweeps_.schedule_idle_check();

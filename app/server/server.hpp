@@ -1,5 +1,5 @@
 /// \file
-/// All that lies between the bytes of a node's clients and the batches for its peer. No CAF, no sockets, no clock.
+/// All that lies between the bytes of a node's clients and the batches for its stores. No CAF, no sockets, no clock.
 #pragma once
 
 #include "app/connection/dispatch.hpp"
@@ -7,8 +7,10 @@
 #include "app/server/client_registry.hpp"
 #include "app/server/client_sweeps.hpp"
 #include "app/server/group_client.hpp"
+#include "app/server/memory_watch.hpp"
 #include "app/server/server_events.hpp"
-#include "app/server/shard_client.hpp"
+#include "app/server/shard_watch.hpp"
+#include "app/server/store_upkeep.hpp"
 #include "app/server/timers.hpp"
 #include "app/store/replica_events.hpp"
 
@@ -32,7 +34,7 @@ public:
   server(const server_limits& limits, const gauges& measures) : limits_{limits}, gauges_{measures} {
     node_.slice = time_slice{[&measures] { return measures.turn_time(); }};
     if (limits.is_sharded)
-      node_.shards = std::make_unique<shard_state>(limits.gather.unanswered_bytes);
+      node_.shards = std::make_unique<shard_state>();
   }
   server(const server&) = delete;
   server& operator=(const server&) = delete;
@@ -56,7 +58,7 @@ public:
   /// Returns how many clients wait for elements.
   [[nodiscard]] std::size_t blocked() const { return clients_.blocked(); }
   /// Returns how many batches the peer has and has not wholly answered.
-  [[nodiscard]] std::size_t open_batches() const { return group_.batcher().open_batches(); }
+  [[nodiscard]] std::size_t open_batches() const { return submissions_.open_batches(); }
   /// Returns whether the read of an `event::probe` has succeeded within the second before `now`.
   [[nodiscard]] bool can_read(instant now) const { return group_.can_read(now); }
 
@@ -88,32 +90,37 @@ private:
   void handle(event::make_room order) { clients_.make_room(order.most_clients); }
   void handle(server_due due);
 
-  // From the peer and the replica.
+  // From the stores.
   void handle(const submission_accepted& m);
   void handle(const submission_answered& m);
   void handle(const submission_refused& m);
+  void handle(const sharding::shard_outcomes& m);
+  void receive_outcomes(const auto& message);
+  void receive(const operation_outcome& ended);
+  void receive_with_messages(operation_outcome ended);
+  void resume_receiver();
+
+  // From the peer and the replicas.
+  void handle(const sharding::shard_news& news);
+  void handle(const commands::store_statistics& found);
   void handle(const node_status& status) { deliver_status(&status); }
   void handle(event::no_status) { deliver_status(nullptr); }
   void handle(const event::members_changed& end, client_connection& one);
   void handle(const event::level_decided& end, client_connection& one);
   void handle(event::peer_lost);
   void handle(const commands::replica_events& events);
-  void handle(const commands::users_changed& change);
-  void handle(commands::state_replaced);
-  void handle(const commands::keys_changed& change);
-  void handle(const commands::waiters_changed& change);
-  void handle(const commands::strings_dropped& dropped);
-  void handle(commands::entry_due due) { group_.set_entry_due(due.unix_time); }
-
-  // From the shards.
-  void handle(const sharding::shard_outcomes& outcomes);
-  void handle(const sharding::shard_news& news);
-  void handle(const commands::shard_changed& change) { shards_.receive(change); }
-  void handle(commands::scripts_changed) { node_.shards->scripts.clear(); }
+  void handle(store_id store, commands::marks_changed marks);
+  void handle(store_id, const commands::users_changed& change);
+  void handle(store_id store, commands::state_replaced);
+  void handle(store_id, const commands::keys_changed& change);
+  void handle(store_id store, const commands::waiters_changed& change);
+  void handle(store_id, const commands::strings_dropped& dropped);
+  void handle(store_id store, commands::entry_due due) { upkeep_.set_due(store, due.unix_time); }
+  void handle(store_id /*store*/, commands::scripts_changed) { shards_.forget_scripts(); }
 
   // Publish and subscribe, and Sentinel: see server_channels.cpp.
-  void handle(const commands::messages_published& published);
-  void handle(const commands::settings_changed& change);
+  void handle(store_id, const commands::messages_published& published);
+  void handle(store_id, const commands::settings_changed& change);
   void handle(event::leader_changed change);
   void handle(const announcements& others);
   [[nodiscard]] bool have_channels_work() {
@@ -151,17 +158,15 @@ private:
   void take_turns();
   void limit_input();
   void note_push(client_connection& to, std::size_t bytes);
-  [[nodiscard]] bool holds_operations() const {
-    return group_.batcher().holds_any() || (node_.shards && !node_.shards->outbox.empty());
-  }
   void submit();
   void submit_soon();
-  void refuse(const operation_run& run, refusal why);
+  void notify_waiters(store_id store);
   void notify(std::uint64_t client, const pending_command::event& what);
   void deliver_status(const node_status* status);
   void invalidate(std::uint64_t client, const invalidation& what);
   void update_logins();
   void fire(const timers::timer& due);
+  void check_memory();
   void resume_paused();
 
   server_limits limits_;
@@ -170,10 +175,15 @@ private:
   node_state node_{all_commands(limits_.is_sharded)};
   timers timers_;
   client_log log_{node_, out_};
-  group_client group_{limits_, gauges_, node_, timers_, out_};
-  shard_client shards_{gauges_, node_, timers_, out_};
+  submissions submissions_{limits_.gather, limits_.batch_wait};
+  group_client group_{node_, timers_, submissions_, out_};
+  store_upkeep upkeep_{node_, timers_, submissions_};
+  memory_watch memory_{gauges_, node_, timers_, upkeep_, out_};
+  shard_watch shards_{node_, upkeep_, submissions_, out_};
   client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
   client_sweeps sweeps_{node_, clients_, timers_};
+  client_connection* receiver_ = nullptr;    ///< Of the last outcome, until it is resumed.
+  commands::replica_options stores_options_; ///< As last sent.
   instant rate_counted_at_; ///< When calls per second were last counted.
   std::deque<waiting_turn> turns_;
   kv::cluster_settings cluster_settings_; ///< As the replica has reported them.

@@ -41,11 +41,11 @@ private:
 
 // -- messages --------------------------------------------------------------------------------------------------------
 
-void server::handle(const commands::messages_published& published) {
+void server::handle(store_id /*store*/, const commands::messages_published& published) {
   node_.channels.receive(published.feed, limits_.each.output_bytes);
 }
 
-void server::handle(const commands::settings_changed& change) {
+void server::handle(store_id /*store*/, const commands::settings_changed& change) {
   cluster_settings_ = change.settings;
   node_.settings.show(cluster_settings_);
 }
@@ -68,7 +68,8 @@ void server::submit_next_changes() {
 }
 
 void server::submit_changes(std::string_view entry) {
-  group_.submit_unanswered(entry);
+  if (node_.has_peer)
+    submissions_.add(root_store, operation::command, {}, entry);
   timers_.set(timer_kind::subscriptions, node_.now + change_log::interval);
 }
 
@@ -92,6 +93,7 @@ void server::end_subscribers() {
 // -- Sentinel --------------------------------------------------------------------------------------------------------
 
 void server::handle(event::leader_changed change) {
+  upkeep_.set_leading(root_store, change.leader != nobody && change.leader.value() == node_.home.node);
   node_.sentinel.set_leader(change.leader);
   update_master();
 }
@@ -102,14 +104,13 @@ void server::handle(const announcements& others) {
 }
 
 void server::update_master() {
-  if (node_.shards)
-    shards_.update_slots();
+  shards_.update_slots();
   const bool had_master = node_.sentinel.has_master();
   auto feed = std::make_shared<kv::message_feed>();
   for (const auto& each : node_.sentinel.update(node_.members, node_.now))
     feed->publish(channel_kind::plain, each.channel, each.message);
   if (!feed->items.empty())
-    handle(commands::messages_published{std::move(feed)});
+    handle(root_store, commands::messages_published{std::move(feed)});
   if (node_.sentinel.has_master())
     timers_.cancel(timer_kind::no_master);
   else if (had_master)

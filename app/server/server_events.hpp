@@ -129,7 +129,10 @@ struct set_timer {
   duration after;
   timer_slack slack = {};
 };
-struct ask_state {}; ///< A `node_status` is to follow, or `event::no_status` after `status_deadline`.
+/// A `node_status` is to follow, or `event::no_status` after `status_deadline`.
+/// The node's `store_statistics` come before that, unless an applier is too busy.
+struct ask_state {};
+struct configure_stores {}; ///< `node_state::replica_options` has changed.
 struct hand_over {
   peer_id to;
 };
@@ -162,8 +165,8 @@ struct server_output {
   std::vector<
       std::variant<action::write, request_batcher::submission, action::set_timer, action::read, action::last_reply,
                    action::end_output, action::close, action::ask_state, action::hand_over, action::change_members,
-                   action::raise_level, action::apply_settings, action::log, action::change_shards,
-                   sharding::shard_batch, sharding::shard_notice, sharding::room_changed>>
+                   action::raise_level, action::apply_settings, action::configure_stores, action::log,
+                   action::change_shards, sharding::shard_batch, sharding::shard_notice, sharding::room_changed>>
       actions;
   std::vector<char> bytes;
 

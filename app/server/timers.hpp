@@ -14,18 +14,15 @@ namespace troupe::resp {
 
 /// Timers that are due at the same instant fire in this order.
 enum class timer_kind : std::uint8_t {
-  clock,     ///< The store may need an entry that moves its time.
-  client,    ///< A pending command, or a pause in a large value. One for each client.
-  departure, ///< The entry that a client is gone is submitted again. One for each such client.
-  release,   ///< The next pages of a dropped string are freed.
-  users,     ///< The leader is asked for the users again.
-  queries,   ///< A small batch has waited long enough.
-  commands,
+  tick,          ///< A store may need an entry that moves its time.
+  client,        ///< A pending command, or a pause in a large value. One for each client.
+  departure,     ///< The entries that clients are gone are submitted again.
+  release,       ///< The next pages of a dropped string are freed.
+  users,         ///< The leader is asked for the users again.
+  batch,         ///< A small batch has waited long enough.
   no_master,     ///< The node has had no leader for `sentinel::patience`.
   subscriptions, ///< The node's entry of subscriptions is repeated, or its lease renewed.
   memory,        ///< The memory in use is measured.
-  shards,        ///< A shard that this node leads may need an entry.
-  shard_memory,  ///< Likewise `memory`, on a sharded node.
   idle,          ///< Idle clients are closed.
   pause,         ///< CLIENT PAUSE may be over.
 };

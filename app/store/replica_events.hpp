@@ -5,6 +5,7 @@
 #include "app/kv/cluster_settings.hpp"
 #include "app/kv/dropped_strings.hpp"
 #include "app/kv/message_feed.hpp"
+#include "app/protocol/slots.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/waiting_calls.hpp"
 #include "app/users/user_table.hpp"
@@ -16,6 +17,12 @@
 
 namespace troupe::commands {
 
+struct marks_changed {
+  bool is_full = false;       ///< Commands that may take more memory are refused.
+  bool has_new_forms = false; ///< The log holds entries that release 0.1 cannot read.
+  friend bool operator==(const marks_changed&, const marks_changed&) = default;
+};
+
 struct users_changed {
   users::shared_table table;
 };
@@ -23,7 +30,7 @@ struct users_changed {
 /// A snapshot has replaced the state. Any key may differ, and any blocked client may have been served.
 struct state_replaced {};
 
-/// Entries have changed keys. Reported only while `store_statistics::want_changes` asks for it.
+/// Entries have changed keys. Reported only while `replica_options` ask for it.
 struct keys_changed {
   std::shared_ptr<const key_changes> changes;
 };
@@ -39,6 +46,7 @@ struct strings_dropped {
 };
 
 /// The store needs an entry from `unix_time` on, in milliseconds: keys expire, or elements go back. 0: it needs none.
+/// It reports this when the time has come nearer or has passed, and after each `tick`.
 struct entry_due {
   std::int64_t unix_time = 0;
 };
@@ -55,17 +63,15 @@ struct messages_published {
 /// Only group 0 of a sharded cluster reports it.
 struct scripts_changed {};
 
-/// A shard's store reports this in place of all other events but `strings_dropped`.
-struct shard_changed {
-  std::uint16_t shard = 0;
-  std::vector<waiter_id> waiters = {};
-  std::int64_t due = 0; ///< See `entry_due`. 0: no news.
-};
+using replica_event = std::variant<marks_changed, users_changed, state_replaced, keys_changed, waiters_changed,
+                                   strings_dropped, entry_due, settings_changed, messages_published, scripts_changed>;
 
-using replica_event = std::variant<users_changed, state_replaced, keys_changed, waiters_changed, strings_dropped,
-                                   entry_due, settings_changed, messages_published, scripts_changed, shard_changed>;
-/// The events of the entries that were applied together, in the order of `replica_event`.
-using replica_events = std::vector<replica_event>;
+/// The events of the entries that one store has applied together, in the order of `replica_event`.
+/// A shard reports only `waiters_changed`, `strings_dropped` and `entry_due`.
+struct replica_events : std::vector<replica_event> {
+  using vector::vector;
+  store_id store = root_store;
+};
 
 /// Returns the event of that type; null if there is none.
 template <class Event>

@@ -3,15 +3,11 @@
 #include "app/protocol/reply_parts.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/prefetch.hpp"
+#include "messages/machine_visit.hpp"
 
 namespace troupe::kv {
 
 namespace {
-
-using commands::store_statistics;
-
-/// Precedes each message in an answer. No reply begins with it.
-constexpr char message_mark = '^';
 
 std::string_view take_bulk(std::string_view& replies) {
   const auto whole = replies.substr(0, resp::first_reply_bytes(replies));
@@ -47,39 +43,30 @@ private:
   std::shared_ptr<const shard_listeners> listeners_;
 };
 
-class shard_store final : public state_machine {
+class shard_store final : public state_machine, public composite_machine {
 public:
   shard_store(shard_id id, const std::shared_ptr<const shard_listeners>& listeners)
-      : id_{static_cast<std::uint16_t>(id)},
+      : id_{static_cast<store_id>(id)},
         listeners_{listeners}, engine_{listeners->scripts ? std::make_shared<attaching_engine>(listeners) : nullptr},
         store_{
-            std::make_unique<store>(store_listeners{{},
-                                                    [this](const commands::replica_events& events) { report(events); },
-                                                    false,
-                                                    engine_,
-                                                    store_listeners::shard})} {}
+            std::make_unique<store>(store_listeners{[this](const commands::replica_events& events) { report(events); },
+                                                    true, engine_, store_listeners::shard})} {}
 
-  /// A fork, which reports and counts nothing.
+  /// A fork, which reports nothing.
   shard_store(std::unique_ptr<state_machine> forked, std::shared_ptr<attaching_engine> engine)
       : engine_{std::move(engine)}, store_{dynamic_cast<store*>(forked.release())} {}
 
   shard_store(const shard_store&) = delete;
   shard_store& operator=(const shard_store&) = delete;
 
-  ~shard_store() override {
-    for (unsigned sum = 0; sum < counted_.size(); ++sum)
-      count(sum, 0);
-  }
-
   [[nodiscard]] store& contents() const { return *store_; }
+  void visit_parts(machine_visitor& by) override { by.visit(*store_); }
 
   // A group's host hands over one command at a time, and an empty list.
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     auto next = commands.front();
     if (next.content.starts_with(commands::code_of_attached)) [[unlikely]]
       static_cast<void>(commands::take_attachment(next.content, false));
-    auto& state = store_->state();
-    const auto expired_before = state.all.shared().expired_keys;
     is_replaying_ = !next.is_awaited;
     const auto applied = store_->apply({&next, 1}, answers);
     if (!messages_.empty()) [[unlikely]] {
@@ -87,13 +74,6 @@ public:
       answers = {};
       answers.add(std::exchange(messages_, {}));
     }
-    const auto code = next.content.empty() ? opcode::call : static_cast<opcode>(next.content.front());
-    const auto expired = state.all.shared().expired_keys - expired_before;
-    if (code == opcode::tick)
-      report({commands::entry_due{state.next_due()}});
-    if (expired > 0 && listeners_ && listeners_->statistics)
-      listeners_->statistics->add_to_shards(store_statistics::shard_expired, expired);
-    recount(code < opcode::call && expired == 0 ? 1 : databases::count); // A short entry knows only database 0.
     return applied;
   }
 
@@ -116,51 +96,30 @@ public:
   }
 
 private:
-  void count(unsigned sum, std::uint64_t value) {
-    if (value != counted_[sum] && listeners_ && listeners_->statistics)
-      listeners_->statistics->add_to_shards(sum, value - std::exchange(counted_[sum], value));
-  }
-
-  void recount(unsigned first_databases) {
-    const auto& state = store_->state();
-    for (unsigned number = 0; number < first_databases; ++number) {
-      count(store_statistics::shard_keys + number, state.all.at(number).size());
-      count(store_statistics::shard_expiring + number, state.all.at(number).expiring());
-    }
-    count(store_statistics::shard_uploads, state.uploads.bytes());
-    count(store_statistics::shard_sessions, state.sessions.bytes());
-  }
-
   // A copy that replays a move's commands keeps quiet: the source has reported them.
   void report(const commands::replica_events& events) {
-    if (!listeners_)
-      return;
-    if (commands::find_event<commands::state_replaced>(events) != nullptr)
-      return recount(databases::count);
     commands::replica_events own;
-    if (const auto* dropped = commands::find_event<commands::strings_dropped>(events))
-      own.emplace_back(*dropped);
-    commands::shard_changed change{id_};
-    if (const auto* waiters = commands::find_event<commands::waiters_changed>(events))
-      change.waiters = waiters->waiters;
-    if (const auto* due = commands::find_event<commands::entry_due>(events))
-      change.due = due->unix_time;
-    if (const auto* published = commands::find_event<commands::messages_published>(events))
-      for (const auto& each : published->feed->items)
-        if (const auto* message = std::get_if<message_feed::message>(&each))
-          append_message(messages_, *message);
-    if (!is_replaying_ && (!change.waiters.empty() || change.due != 0))
-      own.emplace_back(std::move(change));
+    own.store = id_;
+    for (const auto& each : events) {
+      if (std::holds_alternative<commands::state_replaced>(each))
+        return;
+      const bool is_news =
+          std::holds_alternative<commands::waiters_changed>(each) || std::holds_alternative<commands::entry_due>(each);
+      if (std::holds_alternative<commands::strings_dropped>(each) || (is_news && !is_replaying_))
+        own.push_back(each);
+      if (const auto* published = std::get_if<commands::messages_published>(&each))
+        for (const auto& item : published->feed->items)
+          if (const auto* message = std::get_if<message_feed::message>(&item))
+            append_message(messages_, *message);
+    }
     if (!own.empty() && listeners_->notify)
       listeners_->notify(own);
   }
 
-  std::uint16_t id_ = 0;
+  store_id id_ = 0;
   std::shared_ptr<const shard_listeners> listeners_;
   std::shared_ptr<attaching_engine> engine_;
   std::unique_ptr<store> store_;
-  std::array<std::uint64_t, store_statistics::shard_sums>
-      counted_{};        ///< What the node's statistics have of this shard.
   std::string messages_; ///< Of the present command.
   bool is_replaying_ = false;
 };

@@ -9,7 +9,6 @@ namespace troupe::kv {
 
 /// What all shards of a node share. All of it may be left out.
 struct shard_listeners {
-  std::shared_ptr<commands::store_statistics> statistics = {};
   std::function<void(const commands::replica_events&)> notify = {};
   /// Returns an engine that only the calling thread uses. Several groups may evaluate at a time.
   std::function<commands::script_engine&()> scripts = {};
@@ -21,7 +20,10 @@ struct shard_listeners {
 [[nodiscard]] store& store_of(state_machine& shard);
 
 /// A shard has no subscribers. So the answer to a transaction or script begins with the messages that it has published.
-/// Removes them from `answer`, and returns the entries that publish them in group 0.
+/// This precedes each of them. No reply begins with it.
+inline constexpr char message_mark = '^';
+
+/// Removes the messages from `answer`, and returns the entries that publish them in group 0.
 [[nodiscard]] std::vector<std::string_view> take_messages(std::string_view& answer);
 
 } // namespace troupe::kv

@@ -542,11 +542,10 @@ void read_new(parts_of& parts, store_state& state, std::string_view magic) {
     refuse("holds other entries than it says");
 }
 
-store_state read_all_of(chunk_source& chunks, const commands::store_statistics* statistics) {
+store_state read_all_of(chunk_source& chunks, const encoding_limits& limits) {
   parts_of parts{chunks};
   store_state made;
-  if (statistics != nullptr)
-    made.all.context().limits = statistics->limits();
+  made.all.context().limits = limits;
   const std::string begins{parts.bytes(snapshot_magic.size())};
   if (begins == old_magic)
     read_old(parts, made.all);
@@ -581,13 +580,12 @@ std::unique_ptr<state_view> store::save() {
 }
 
 void store::load(chunk_source& chunks) {
-  state_ = read_all_of(chunks, listeners_.statistics.get());
+  state_ = read_all_of(chunks, options_.encodings);
   report_new_state();
 }
 
 std::unique_ptr<built_state> store::build(chunk_source& chunks) {
-  return std::make_unique<state_aside>(state_, read_all_of(chunks, listeners_.statistics.get()),
-                                       [this] { report_new_state(); });
+  return std::make_unique<state_aside>(state_, read_all_of(chunks, options_.encodings), [this] { report_new_state(); });
 }
 
 } // namespace troupe::kv

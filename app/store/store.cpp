@@ -30,9 +30,8 @@ bool is_new_form(opcode code) {
 } // namespace
 
 bool store::begin_entries() {
-  if (listeners_.statistics)
-    all_.context().limits = listeners_.statistics->limits();
-  const auto notes_changes = listeners_.notify && listeners_.statistics && listeners_.statistics->are_changes_wanted();
+  all_.context().limits = options_.encodings;
+  const auto notes_changes = options_.reports_changes && listeners_.notify;
   all_.shared().notes_changes = notes_changes;
   all_.shared().has_changed_whole = false;
   all_.context().dropped = listeners_.notify ? &dropped_ : nullptr;
@@ -107,7 +106,7 @@ store_state store_state::fork() {
 }
 
 std::unique_ptr<state_machine> store::fork() {
-  auto made = std::make_unique<store>(store_listeners{{}, {}, false, listeners_.scripts});
+  auto made = std::make_unique<store>(store_listeners{{}, false, listeners_.scripts});
   made->state_ = state_.fork();
   made->is_fork_ = true;
   return made;
@@ -144,8 +143,6 @@ commands::effect_target store::as_effect_target() {
 void store::end_entries() {
   all_.context().dropped = nullptr;
   all_.context().feed = nullptr;
-  if (listeners_.statistics)
-    listeners_.statistics->note(all_, state_.uploads.bytes(), state_.sessions.bytes());
   if (!backups_.is_empty())
     backups_.drop_idle(all_.clock().now);
   report_events(false);
@@ -175,9 +172,30 @@ void store::note_changes(const std::optional<commands::author>& by) {
   shared.changed_keys.clear();
 }
 
+void store::add_statistics(commands::store_statistics& to) {
+  const auto& shared = all_.shared();
+  const auto& catalog = all_.scripts();
+  for (unsigned number = 0; number < databases::count; ++number) {
+    to.keys.at(number) += all_.at(number).size();
+    to.expiring.at(number) += all_.at(number).expiring();
+  }
+  to.expired_keys += shared.expired_keys - std::min(shared.expired_keys, reported_expired_);
+  reported_expired_ = shared.expired_keys;
+  to.changes += shared.changes;
+  to.has_new_forms = to.has_new_forms || all_.has_new_forms();
+  to.last_backup = std::max(to.last_backup, shared.notes.last_backup());
+  to.is_importing = to.is_importing || shared.notes.is_importing();
+  to.upload_bytes += state_.uploads.bytes();
+  to.session_bytes += state_.sessions.bytes();
+  to.script_bytes += catalog.source_bytes() + catalog.library_bytes();
+  to.scripts += catalog.source_count();
+  to.functions += catalog.function_count();
+  to.libraries += catalog.library_count();
+}
+
 void store::report_new_state() {
-  if (listeners_.statistics)
-    listeners_.statistics->note(all_, state_.uploads.bytes(), state_.sessions.bytes());
+  if (listeners_.role == store_listeners::shard) // Its keys have expired at another node, or before this start.
+    reported_expired_ = all_.shared().expired_keys;
   if (listeners_.notify && !is_reloading_)
     feed_.items.emplace_back(message_feed::gap{});
   report_events(true);
@@ -187,6 +205,8 @@ void store::report_events(bool is_new_state) {
   if (!listeners_.notify)
     return;
   commands::replica_events events;
+  if (const commands::marks_changed marks{all_.shared().is_full, all_.has_new_forms()}; marks != reported_marks_)
+    events.emplace_back(reported_marks_ = marks);
   if (std::exchange(reported_users_, state_.users->version()) != state_.users->version())
     events.emplace_back(commands::users_changed{state_.users});
   if (is_new_state)
@@ -316,6 +336,7 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
       return false;
     all_.expire(most_expired_by_tick);
     state_.sessions.expire(all_.clock().now, most_expired_by_tick);
+    reported_due_ = -1; // Whoever has sent the tick waits for the next deadline.
     out += reply::ok;
     return true;
   case opcode::memory: {

@@ -44,7 +44,6 @@ struct store_state {
 
 /// What a store reports to its own node, beside its answers. All of it may be left out.
 struct store_listeners {
-  std::shared_ptr<commands::store_statistics> statistics;
   /// Called by whoever applies entries, at most once for those that came together.
   std::function<void(const commands::replica_events&)> notify;
   /// Answers to GET and MGET may share large strings with the store (`answer_list::shared`).
@@ -95,7 +94,9 @@ public:
   [[nodiscard]] std::unique_ptr<state_machine> fork() override;
   [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override;
 
-  /// For the same thread as `apply`.
+  /// All three are for the same thread as `apply`. No `build` may be under way when options change.
+  void set_options(const commands::replica_options& options) { options_ = options; }
+  void add_statistics(commands::store_statistics& to);
   [[nodiscard]] store_state& state() { return state_; }
 
   /// The last entry that was applied; 0: none.
@@ -130,6 +131,9 @@ private:
   store_state state_;
   databases& all_ = state_.all;
   store_listeners listeners_;
+  commands::replica_options options_;
+  commands::marks_changed reported_marks_;
+  std::uint64_t reported_expired_ = 0;
   std::int64_t reported_due_ = 0;
   std::uint64_t reported_users_ = 0;   ///< Their version.
   std::uint64_t reported_scripts_ = 0; ///< Their hash.

@@ -3,17 +3,37 @@
 #pragma once
 
 #include "app/server/server.hpp"
+#include "app/store/shard_store.hpp"
 #include "tests/app/fake_node.hpp"
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+/// Defines two test cases with one body. In the second, each `fake_gateway` is sharded.
+#define TEST_IN_BOTH_MODES(name) TROUPE_TEST_IN_BOTH_MODES(name, DOCTEST_ANONYMOUS(in_both_modes))
+#define TROUPE_TEST_IN_BOTH_MODES(name, body)                                                                          \
+  static void body();                                                                                                  \
+  TEST_CASE(name) { body(); }                                                                                          \
+  TEST_CASE(name ", with shards") {                                                                                    \
+    const troupe::resp::sharded_mode mode;                                                                             \
+    body();                                                                                                            \
+  }                                                                                                                    \
+  static void body()
+
 namespace troupe::resp {
+
+struct sharded_mode {
+  sharded_mode() { is_on = true; }
+  ~sharded_mode() { is_on = false; }
+  static inline bool is_on = false;
+};
 
 class fake_gateway : public gauges {
 public:
@@ -27,7 +47,10 @@ public:
     std::optional<std::string> ended; ///< Why; empty if nothing is wrong.
   };
 
-  explicit fake_gateway(const server_limits& limits = {}) : core{limits, *this} { core.node().replica = figures; }
+  explicit fake_gateway(server_limits limits = {}) : core{(limits.is_sharded |= sharded_mode::is_on, limits), *this} {
+    if (limits.is_sharded)
+      core.node().level = 2;
+  }
 
   // -- clients -------------------------------------------------------------------------------------------------------
 
@@ -70,11 +93,64 @@ public:
       step(server_due{server_due::slow_readers});
   }
 
-  void accepts(std::uint64_t batch) { step(submission_accepted{batch}); }
-  void answers(std::uint64_t batch, std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
-    step(submission_answered{batch, from, carried_out(batches.at(batch), store, from, count, std::max(core.node().level, 1U))});
+  void accepts(std::uint64_t batch) {
+    if (!lists.contains(batch))
+      step(submission_accepted{root_numbers.at(batch)});
   }
-  void refuses(std::uint64_t batch, refusal why) { step(submission_refused{batch, 0, why}); }
+  /// Executes operations of a batch at their stores. The server gets no answer yet.
+  std::shared_ptr<const answer_list> executes(std::uint64_t batch, std::uint32_t from = 0,
+                                              std::uint32_t count = 0xffffffff) {
+    const auto store_at = [&](std::uint32_t i) -> state_machine& {
+      return lists.contains(batch) ? shard(lists.at(batch).at(i).shard) : store;
+    };
+    return carried_out(batches.at(batch), store_at, from, count, std::max(core.node().level, 1U));
+  }
+  void delivers(std::uint64_t batch, const std::shared_ptr<const answer_list>& answers, std::uint32_t from = 0) {
+    if (!lists.contains(batch))
+      return step(submission_answered{root_numbers.at(batch), from, answers});
+    const auto items = std::span{lists.at(batch)}.subspan(from, answers->count());
+    step(sharding::shard_outcomes{{items.begin(), items.end()}, *answers});
+  }
+  void answers(std::uint64_t batch, std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
+    delivers(batch, executes(batch, from, count), from);
+  }
+  void refuses(std::uint64_t batch, refusal why) {
+    if (!lists.contains(batch))
+      return step(submission_refused{root_numbers.at(batch), 0, why});
+    sharding::shard_outcomes all{lists.at(batch), {}};
+    for (auto& each : all.items) {
+      each.refused = why;
+      all.answers.add({});
+    }
+    step(all);
+  }
+
+  /// This node leads group 0 from now on, or another does.
+  void leads(bool is_leader = true) {
+    core.node().home.node = std::max<std::uint64_t>(core.node().home.node, 1);
+    step(event::leader_changed{peer_id{core.node().home.node + (is_leader ? 0 : 1)}});
+  }
+
+  state_machine& shard(shard_id id) {
+    auto& machine = shards[id];
+    return *(machine ? machine : machine = factory->make(id));
+  }
+  commands::store_statistics figures() {
+    commands::store_statistics sums;
+    store.add_statistics(sums);
+    for (const auto& [id, each] : shards)
+      kv::store_of(*each).add_statistics(sums);
+    return sums;
+  }
+  /// Marks reach the server at once. A test says when the other events do.
+  void note_events(commands::replica_events events) {
+    if (const auto* marks = commands::find_event<commands::marks_changed>(events)) {
+      step(commands::replica_events{*marks});
+      events.erase(events.begin());
+    }
+    if (!events.empty())
+      news.push_back(std::move(events));
+  }
 
   /// Says something, has the peer answer all there is, and hears the replies.
   std::string asks(std::uint64_t id, std::string_view bytes) {
@@ -112,6 +188,8 @@ public:
 
   template <class Event>
   void step(const Event& what) {
+    if constexpr (std::is_same_v<Event, node_status>)
+      step(figures());
     const auto& out = core.step(what, now());
     for (const auto& each : out.actions)
       if (const auto* part = std::get_if<action::write>(&each)) {
@@ -128,7 +206,24 @@ public:
   void note(action::last_reply to) { connections.at(to.line).is_told_all = true; }
   void note(action::end_output of) { connections.at(of.line).is_shut = true; }
   void note(action::close order) { connections.at(order.line).ended = order.why; }
-  void note(const request_batcher::submission& batch) { batches.emplace(batch.number, batch); }
+  void note(request_batcher::submission batch) {
+    root_numbers[++last_batch] = batch.number;
+    batch.number = last_batch;
+    batches.emplace(last_batch, std::move(batch));
+  }
+  void note(const sharding::shard_batch& list) {
+    entry_block_builder block;
+    std::size_t at = 0;
+    for (const auto& each : list.items) {
+      auto& kept = lists[last_batch + 1].emplace_back(
+          sharding::shard_outcomes::item{each.tag, {}, each.shard, each.answer_bytes, {}});
+      kept.content = shared_bytes{list.contents.substr(std::exchange(at, at + each.bytes), each.bytes)};
+      block.add(entry_kind::command, kept.content.view());
+    }
+    ++last_batch;
+    batches.emplace(last_batch, request_batcher::submission{last_batch, list.items.front().what, block.take()});
+  }
+  void note(action::configure_stores) { store.set_options(options = core.node().replica_options()); }
   void note(action::raise_level order) { wanted_levels.push_back(order.level); }
   void note(action::ask_state) { ++questions; }
   virtual void note(const action::log&) {}
@@ -142,11 +237,16 @@ public:
   server core;
   duration passed{};               ///< Since the beginning.
   std::multiset<instant> wake_ups; ///< All that were asked for.
-  std::shared_ptr<commands::store_statistics> figures = std::make_shared<commands::store_statistics>();
+  commands::replica_options options; ///< As the store has them.
   std::vector<commands::replica_events> news; ///< Of the store, and not heard yet.
-  kv::store store{kv::store_listeners{figures, [this](const auto& each) { news.push_back(each); }, true}};
+  kv::store store{kv::store_listeners{[this](const auto& each) { note_events(each); }, true}};
+  std::shared_ptr<shard_factory> factory = kv::make_shard_factory({[this](const auto& each) { note_events(each); }});
+  std::map<shard_id, std::shared_ptr<state_machine>> shards;
   std::map<std::uint64_t, connection> connections; ///< Those that have ended included.
-  std::map<std::uint64_t, request_batcher::submission> batches;
+  std::map<std::uint64_t, request_batcher::submission> batches; ///< For all stores, in one sequence.
+  std::map<std::uint64_t, std::uint64_t> root_numbers;          ///< What the server calls those for group 0.
+  std::map<std::uint64_t, std::vector<sharding::shard_outcomes::item>> lists; ///< Those for shards.
+  std::uint64_t last_batch = 0;
   std::uint64_t answered = 0; ///< By `asks`, the last batch.
   std::vector<feature_level> wanted_levels;
   std::uint64_t last_client = 0;

@@ -7,6 +7,7 @@
 #include "app/connection/dispatch.hpp"
 #include "troupe/entry.hpp"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -14,25 +15,31 @@
 
 namespace troupe::resp {
 
-/// Carries out operations `from` .. `from + count - 1` of a batch.
-inline std::shared_ptr<const answer_list> carried_out(const request_batcher::submission& batch, kv::store& store,
-                                                      std::uint32_t from = 0, std::uint32_t count = 0xffffffff,
-                                                      feature_level level = 1) {
+/// Carries out operations `from` .. `from + count - 1` of a batch. `store_at(i)` returns the store of operation `i`.
+inline std::shared_ptr<const answer_list> carried_out(const request_batcher::submission& batch,
+                                                      const std::function<state_machine&(std::uint32_t)>& store_at,
+                                                      std::uint32_t from, std::uint32_t count, feature_level level) {
   auto answers = std::make_shared<answer_list>();
   std::uint32_t at = 0;
   for (auto entry = entry_iterator{batch.block.payload.view(), log_index{1}}; at < batch.block.count; ++entry, ++at) {
     if (at < from || at - from >= count)
       continue;
     if (batch.what == operation::query) {
-      store.query((*entry).content, *answers);
+      store_at(at).query((*entry).content, *answers);
     } else {
       const auto one = command{log_index{batch.number * 1'000'000 + at}, term_number{1}, 0, 0, (*entry).content, level};
       answer_list own; // A store applies nothing while its list is full.
-      (void)store.apply({&one, 1}, own);
+      (void)store_at(at).apply({&one, 1}, own);
       answers->add(own.bytes);
     }
   }
   return answers;
+}
+
+inline std::shared_ptr<const answer_list> carried_out(const request_batcher::submission& batch, kv::store& store,
+                                                      std::uint32_t from = 0, std::uint32_t count = 0xffffffff,
+                                                      feature_level level = 1) {
+  return carried_out(batch, [&](std::uint32_t) -> state_machine& { return store; }, from, count, level);
 }
 
 class fake_node {
@@ -83,29 +90,32 @@ public:
 
   /// Submits what may be submitted; the peer has it, but has not said so.
   void submit() {
-    for (const auto what : {operation::command, operation::query})
-      if (auto next = book.next(what))
-        batches.emplace(next->number, std::move(*next));
+    book.take(known.now, [this](auto next) {
+      if constexpr (requires { next.number; })
+        batches.emplace(next.number, std::move(next));
+    });
   }
 
+  /// Passes the outcomes that a message of the peer brings to their clients.
+  void receive(const auto& message) {
+    std::vector<client*> receivers;
+    book.receive(message, [&](const operation_outcome& ended) {
+      if (const auto found = clients.find(ended.tag.client); found != clients.end())
+        receivers.emplace_back(found->second.get())->core.receive(ended);
+    });
+    for (auto* each : receivers) {
+      each->core.resume();
+      each->take_actions();
+    }
+  }
+
+  void accept(std::uint64_t number) { receive(submission_accepted{number}); }
   /// Carries out operations `from` .. `from + count - 1` of a batch and answers them.
   void answer(std::uint64_t number, std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
-    const auto answers = carried_out(batches.at(number), store, from, count);
-    book.answered({number, from, answers}, [&](const request_batcher::delivery& part) {
-      if (const auto found = clients.find(part.run.client); found != clients.end()) {
-        found->second->core.receive_answers(part);
-        found->second->take_actions();
-      }
-    });
+    receive(submission_answered{number, from, carried_out(batches.at(number), store, from, count)});
   }
-
   void refuse(std::uint64_t number, refusal why, std::uint32_t from = 0) {
-    book.refused({number, from, why}, [&](const operation_run& run) {
-      if (const auto found = clients.find(run.client); found != clients.end()) {
-        found->second->core.receive_refusal(run, why);
-        found->second->take_actions();
-      }
-    });
+    receive(submission_refused{number, from, why});
   }
 
   /// Tells the node's status to whoever asked for it.
@@ -142,7 +152,7 @@ public:
   node_state known{all_commands()};
   client_limits limits;
   gather_limits gather;
-  request_batcher book{gather};
+  submissions book{gather};
   kv::store store;
   node_status status;
   std::map<std::uint64_t, request_batcher::submission> batches;

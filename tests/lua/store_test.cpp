@@ -66,7 +66,7 @@ struct replicas {
   evaluation_limits limits{std::chrono::milliseconds{500}, std::size_t{8} << 20};
   int events = 0;
   std::vector<std::string> logged;
-  kv::store leader{{std::make_shared<commands::store_statistics>(), [this](const auto&) { ++events; }, false,
+  kv::store leader{{[this](const auto&) { ++events; }, false,
                     scripts::make_lua_engine(
                         resp::all_commands(),
                         {.log = [this](int, std::string_view text) { logged.emplace_back(text); },

@@ -82,6 +82,22 @@ TEST_CASE("A level holds for the commands behind its entry, also within one batc
   CHECK(one.failure.empty());
 }
 
+TEST_CASE("A visit waits for earlier entries, and for a snapshot that is being built") {
+  struct final : machine_visitor {
+    void visit(state_machine& machine) override { dynamic_cast<recorder&>(machine).seen += '!'; }
+  } visitor;
+  const visit_machines visit{{std::shared_ptr<void>{}, &visitor}};
+  rig one;
+  one.step(load_snapshot{{{term_number{1}, one.next}, 0, 1}});
+  one.next = one.next.next();
+  one.apply({{cmd, "a"}});
+  one.step(visit);
+  one.apply({{cmd, "b"}});
+  CHECK(one.machine->seen.empty());
+  one.step(state_built{std::make_shared<empty_state>(), {}, 2});
+  CHECK(one.machine->seen == "a2!b2");
+}
+
 TEST_CASE("A state view and a loaded snapshot carry the level") {
   rig one;
   one.step(take_state_view{});

@@ -2,6 +2,7 @@
 #include "actors/shards/cluster_picture.hpp"
 #include "actors/shards/lag_watch.hpp"
 #include "actors/shards/placement_rules.hpp"
+#include "actors/shards/router.hpp"
 #include "actors/shards/status_exchange.hpp"
 #include "persistence/replica_directory.hpp"
 #include "tests/shards/lab_cluster.hpp"
@@ -194,10 +195,35 @@ TEST_CASE("A repeated command gets its reply after its shard has left, and after
   CHECK_FALSE(one.judge.failed());
 }
 
+TEST_CASE("The router passes on the shared parts of an answer, in their places") {
+  using namespace std::chrono_literals;
+  router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 500ms}, 1000, 1000}};
+  routes.set_leader(group_id{1}, peer_id{1});
+  routes.set_epoch(0, group_id{1}, 1);
+  for (int i = 0; i < 2; ++i)
+    routes.submit({origin::gateway, operation::query, {}, {}, {}, 0, {}, instant{5s}});
+  routes.flush({});
+  const auto batch = routes.take_output().sends.at(0).number;
+  const shared_bytes value{"value"};
+  answer_list answers;
+  for (const std::string head : {"a<", "bb<"}) {
+    answers.bytes += static_cast<char>(verdict::executed) + head;
+    answers.share(value);
+    answers.add(">");
+  }
+  REQUIRE(routes.receive(batch, 0, answers, {}));
+  const auto passed = routes.take_output().outcomes.at(static_cast<std::size_t>(origin::gateway)).answers;
+  CHECK(passed.whole().bytes == "a<value>bb<value>");
+  CHECK(passed.shared_of(1).front().bytes.data() == value.data());
+}
+
 TEST_CASE("A slow query gets the answer of its first copy, and no other copy's answers follow") {
   using namespace std::chrono_literals;
   struct final : lane::listener {
-    void answered(routed_operation&& /*done*/, verdict /*what*/, std::string_view answer) override { all += answer; }
+    void answered(routed_operation&& /*done*/, verdict /*what*/, std::string_view answer,
+                  lane::shared_parts /*shared*/) override {
+      all += answer;
+    }
     void refused(routed_operation&& /*done*/, refusal /*why*/) override { all += '-'; }
     std::string all;
   } ends;

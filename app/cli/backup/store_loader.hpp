@@ -45,7 +45,7 @@ public:
 
   [[nodiscard]] feature_level level() const { return library_count > 0 ? 2 : 1; }
 
-  kv::store store{{{}, {}, false, scripts::make_lua_engine(resp::all_commands())}};
+  kv::store store{{{}, false, scripts::make_lua_engine(resp::all_commands())}};
   snapshot_mark mark{
       {term_number{1}, {}}, std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1}, 0};
   progress_line progress;

@@ -434,7 +434,7 @@ void add_client_bounds(std::vector<setting>& table) {
                          usual.upload_rate, 1_MiB, 1024_GiB, limit(&limits::upload_rate)));
   table.push_back(a_size(named("transfer-rate", section,
                                "Bytes a second for each value over 1 MiB, while other clients use this node. It holds "
-                               "for values that clients send, and for replies to GET and MGET. At least 1MiB."),
+                               "for values that clients send, and for replies. At least 1MiB."),
                          usual.transfer_rate, 1_MiB, 1024_GiB, limit(&limits::transfer_rate)));
   size("output-pause", "Answers a client has not fetched; with more its next commands wait until it reads.",
        &limits::output_pause_bytes);

@@ -42,7 +42,7 @@ public:
 
   std::shared_ptr<state_machine> machine() override {
     const auto made = std::make_shared<kv::store>(
-        kv::store_listeners{{}, [this](const commands::replica_events& events) { hear(events); }});
+        kv::store_listeners{[this](const commands::replica_events& events) { hear(events); }});
     machines_.push_back(made);
     return made;
   }

@@ -20,7 +20,7 @@ using words = std::vector<std::string>;
 /// Its clock advances by a millisecond at each look, so an endless script ends after the same steps in every run.
 kv::store_listeners with_engine() {
   const auto clock = [now = instant{}]() mutable { return now += std::chrono::milliseconds{1}; };
-  return {{}, {}, false, scripts::make_lua_engine(resp::all_commands(), {.clock = clock})};
+  return {{}, false, scripts::make_lua_engine(resp::all_commands(), {.clock = clock})};
 }
 
 // The log holds each request beside its effects, for the twins: a mark, the request as an argument, the effects.

@@ -74,12 +74,11 @@ TEST_CASE("DEBUG RELOAD is refused while old nodes could not read it in the log"
 TEST_CASE("a node learns from a snapshot what it holds, and that all members know all commands") {
   auto before = debugged{};
   before.asks("RPUSH list a b");
-  const auto figures = std::make_shared<troupe::commands::store_statistics>();
-  auto loaded = troupe::kv::store{{figures, {}}};
-  CHECK_FALSE(figures->has_new_forms());
-  loaded.load(*before.house.store.save());
-  CHECK(figures->has_new_forms());
-  CHECK(figures->keys(0) == 1);
+  fake_gateway loaded;
+  CHECK_FALSE(loaded.core.node().has_new_forms);
+  loaded.store.load(*before.house.store.save());
+  CHECK(loaded.core.node().has_new_forms);
+  CHECK(loaded.figures().keys[0] == 1);
 }
 
 SCENARIO("that a client is gone is said until the log has it, whatever else it left behind is answered") {

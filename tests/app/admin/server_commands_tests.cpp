@@ -216,8 +216,9 @@ TEST_CASE("what is saved, what scripts there are, and what only Redis has is ans
   auto house = fake_gateway{};
   const auto ann = house.client_comes();
   const auto asks = [&](const string& words) { return house.asks(ann, words + "\r\n"); };
-  CHECK(asks("SAVE") == "+OK\r\n");
-  CHECK(asks("BGSAVE") == "+Background saving started\r\n");
+  house.says(ann, "SAVE\r\nBGSAVE\r\n");
+  tell_status(house, 0, {});
+  CHECK(house.hears(ann) == "+OK\r\n+Background saving started\r\n");
   CHECK(asks("LASTSAVE") == ":7\r\n");
   CHECK(asks("FUNCTION FLUSH") == "+OK\r\n");
   CHECK(asks("FUNCTION LIST") == "*0\r\n");
@@ -253,5 +254,6 @@ TEST_CASE("INFO counts commands, subcommands and errors, and CONFIG RESETSTAT be
   CHECK(seen.errors().at("WRONGTYPE") == 1);
   CHECK(seen.errors().at("ERR") == 2);
   house.asks(ann, "CONFIG RESETSTAT\r\n");
+  tell_status(house, 0, {});
   CHECK(seen.total_errors() == 0);
 }

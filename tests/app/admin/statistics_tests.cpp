@@ -54,13 +54,12 @@ TEST_CASE("INFO tells the sections that were asked for, the usual ones, or all")
   auto records = node_state{all_commands()};
   const auto status = node_status{};
   const auto has = [](const std::string& text, std::string_view part) { return text.find(part) != text.npos; };
-  const auto figures = std::make_shared<troupe::commands::store_statistics>();
-  auto all = troupe::kv::databases{};
+  auto store = troupe::kv::store{};
+  auto& all = store.state().all;
   all.begin_entry(1, 1000);
   all.at(0).put("a", "1");
   all.at(2).put("b", "1");
-  figures->note(all, 0, 0);
-  records.replica = figures;
+  store.add_statistics(records.stores);
   CHECK(info_text(status, records, "keyspace ", 0)
         == "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\ndb2:keys=1,expires=0,avg_ttl=0\r\n");
   CHECK(info_text(status, records, "nothing ", 0) == "");

@@ -9,7 +9,7 @@ using namespace std::string_literals;
 TEST_CASE("lots are bounded: one is closed when it is full, a larger operation is a lot by itself") {
   auto node = fake_node{};
   node.gather.lot_bytes = 300;
-  node.book = request_batcher{node.gather};
+  node.book = submissions{node.gather};
   const auto client = node.connect();
   for (int i = 0; i < 5; ++i)
     node.tell(client, "SET k " + std::string(100, 'v') + "\r\n");
@@ -30,7 +30,7 @@ TEST_CASE("lots are bounded: one is closed when it is full, a larger operation i
 TEST_CASE("when too much waits to be submitted, clients are told at once that the node is busy") {
   auto node = fake_node{};
   node.gather.waiting_bytes = 1000;
-  node.book = request_batcher{node.gather};
+  node.book = submissions{node.gather};
   const auto client = node.connect();
   for (int i = 0; i < 3; ++i)
     node.tell(client, "SET k " + std::string(400, 'v') + "\r\n");
@@ -143,7 +143,7 @@ SCENARIO("replies that wait behind an earlier one take room, too") {
 TEST_CASE("operations that a peer has and does not answer are bounded in bytes, and none of the room is lost") {
   auto node = fake_node{};
   node.gather.unanswered_bytes = 4000;
-  node.book = request_batcher{node.gather};
+  node.book = submissions{node.gather};
   auto heard_at_first = std::string{};
   for (int round = 0; round < 3; ++round) {
     const auto client = node.connect();
@@ -152,7 +152,7 @@ TEST_CASE("operations that a peer has and does not answer are bounded in bytes, 
                 i % 2 == 0 ? "SET k " + std::string(100, 'v') + "\r\n" : "EXISTS " + std::string(99, 'k') + "\r\n");
       node.submit(); // The peer takes each of them, and is silent.
       for (const auto& [number, batch] : node.batches)
-        node.book.accepted(number);
+        node.accept(number);
     }
     node.settle();
     const auto heard = node.hears(client);
@@ -221,7 +221,7 @@ TEST_CASE("many clients that ask for large values are given them some at a time,
   auto node = fake_node{};
   node.gather.lot_answer_bytes = 200000;
   node.gather.answer_bytes = 500000;
-  node.book = request_batcher{node.gather};
+  node.book = submissions{node.gather};
   const auto big = std::string(60000, 'x');
   const auto teacher = node.connect();
   node.ask(teacher, "SET k " + big + "\r\n");
@@ -235,7 +235,7 @@ TEST_CASE("many clients that ask for large values are given them some at a time,
     for (int i = 0; i < 20; ++i) {
       node.submit();
       for (const auto& [number, batch] : node.batches)
-        node.book.accepted(number);
+        node.accept(number);
     }
   };
   submit_all();

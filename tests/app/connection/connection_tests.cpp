@@ -101,7 +101,7 @@ SCENARIO("commands gather across clients while a lot is unaccepted") {
       node.submit();
       THEN("nothing more is submitted until the lot is accepted; then all of it goes as one") {
         CHECK_EQ(under_way(node), words{"command 1"});
-        node.book.accepted(1);
+        node.accept(1);
         node.submit();
         CHECK_EQ(under_way(node), words{"command 1", "command 5"});
         AND_THEN("answers that come in parts find their clients") {
@@ -143,7 +143,7 @@ SCENARIO("refusals tell what is known and keep their place") {
   GIVEN("a write that is refused for want of a leader while an earlier one is under way") {
     node.tell(client, "SET a 1\r\n");
     node.submit();
-    node.book.accepted(1);
+    node.accept(1);
     node.tell(client, "SET b 1\r\n");
     node.submit();
     node.refuse(2, refusal::no_leader);
@@ -195,10 +195,7 @@ TEST_CASE("a peer that is gone leaves submitted writes uncertain, and the ones b
   node.tell(client, "SET a 1\r\n");
   node.submit();
   node.tell(client, "SET b 1\r\n");
-  node.book.abandon([&](const operation_run& run, bool submitted) {
-    auto& one = *node.clients.at(run.client);
-    one.core.receive_refusal(run, submitted ? refusal::uncertain : refusal::stopped);
-  });
+  node.book.abandon([&](const operation_outcome& ended) { node.clients.at(ended.tag.client)->core.receive(ended); });
   const auto text = node.hears(client);
   CHECK_EQ(text.substr(0, 11), "-UNCERTAIN ");
   CHECK_EQ(text.substr(text.find("\r\n") + 2, 13), "-CLUSTERDOWN ");

@@ -118,22 +118,17 @@ TEST_CASE("Without a leader a command that would wait is refused, and one that w
 TEST_CASE("The node that leads writes an entry when keys are due and nobody writes") {
   waiting_room house;
   const auto worker = house.client_comes();
-  auto leads = node_status{};
-  leads.peer.role = "leader";
   house.does(worker, "SET k v PX 50\r\n");
-  const auto before = house.batches.size();
-  house.passes(200ms);
-  REQUIRE_EQ(house.questions, 1);
+  auto expected = house.batches.size();
   SUBCASE("it leads") {
-    house.step(leads);
-    house.settles();
-    CHECK_EQ(house.batches.size(), before + 1);
+    house.leads();
+    ++expected;
   }
   SUBCASE("it does not") {
-    house.step(resp::node_status{});
-    house.settles();
-    CHECK_EQ(house.batches.size(), before);
+    house.leads(false);
   }
+  house.passes(200ms);
+  CHECK_EQ(house.batches.size(), expected);
 }
 
 } // namespace troupe::resp

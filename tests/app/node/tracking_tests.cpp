@@ -47,7 +47,7 @@ std::string wrong_with(std::vector<std::string_view> given, const tracking_mode*
 
 TEST_CASE("The first change that a read does not see is told, and then the key is forgotten") {
   listener node;
-  node.table.begin(1, false, {});
+  node.table.begin(1, false);
   node.table.remember("k", 1, {0, 10});
   CHECK_EQ(node.hears(10, {"k"}), words{});
   CHECK_EQ(node.hears(11, {"other"}), words{});
@@ -58,7 +58,7 @@ TEST_CASE("The first change that a read does not see is told, and then the key i
 
 TEST_CASE("A later read of the same key stands for itself") {
   listener node;
-  node.table.begin(1, false, {});
+  node.table.begin(1, false);
   node.table.remember("k", 1, {0, 10});
   node.table.remember("k", 1, {1, 15});
   CHECK_EQ(node.table.items(), 1);
@@ -72,14 +72,14 @@ TEST_CASE("A client's reads see its own writes before them") {
   listener node;
   const auto self = [](std::uint64_t command) { return commands::author{home, 1, command}; };
   SUBCASE("and it hears of its writes to what it has read") {
-    node.table.begin(1, false, {});
+    node.table.begin(1, false);
     node.table.remember("k", 1, {3, 10});
     CHECK_EQ(node.hears(11, {"k"}, self(2)), words{});
     CHECK_EQ(node.hears(12, {"k"}, self(4)), words{"1:k own 4"});
     CHECK_EQ(node.hears(13, {"k"}), words{});
   }
   SUBCASE("but not with NOLOOP") {
-    node.table.begin(1, true, {});
+    node.table.begin(1, true);
     node.table.remember("k", 1, {3, 10});
     CHECK_EQ(node.hears(11, {"k"}, self(2)), words{});
     CHECK_EQ(node.hears(12, {"k"}, self(4)), words{});
@@ -87,7 +87,7 @@ TEST_CASE("A client's reads see its own writes before them") {
     CHECK_EQ(node.hears(13, {"k"}, commands::author{{2, 77}, 1, 9}), words{"1:k"}); // Another node's client 1.
   }
   SUBCASE("and a transaction may have read the key behind its own change") {
-    node.table.begin(1, true, {});
+    node.table.begin(1, true);
     node.table.remember("k", 1, {4, 10});
     CHECK_EQ(node.hears(11, {"k"}, self(4)), words{});
     CHECK_EQ(node.hears(12, {"k"}), words{"1:k"});
@@ -96,8 +96,8 @@ TEST_CASE("A client's reads see its own writes before them") {
 
 TEST_CASE("Emptied databases, a new state and too many keys end what was read before") {
   listener node;
-  node.table.begin(1, false, {});
-  node.table.begin(2, false, {});
+  node.table.begin(1, false);
+  node.table.begin(2, false);
   node.table.remember("a", 1, {0, 10});
   node.table.remember("b", 2, {0, 20});
   CHECK_EQ(node.hears(15, {}, {}, true), words{"1:*", "2:*"});
@@ -117,9 +117,9 @@ TEST_CASE("Emptied databases, a new state and too many keys end what was read be
 
 TEST_CASE("Clients of a prefix hear all of its keys at once, read or not") {
   listener node;
-  node.table.begin(1, false, {});
+  node.table.begin(1, false);
   node.table.add_prefix(1, "u:");
-  node.table.begin(2, true, {});
+  node.table.begin(2, true);
   node.table.add_prefix(2, "");
   CHECK_EQ(node.hears(1, {"u:2", "x", "u:1", "u:2"}), words{"2:u:1,u:2,x", "1:u:1,u:2"});
   CHECK_EQ(node.hears(2, {"u:2"}, commands::author{home, 2, 8}), words{"1:u:2"});
@@ -133,28 +133,27 @@ TEST_CASE("Clients of a prefix hear all of its keys at once, read or not") {
 }
 
 TEST_CASE("Changes are wanted from the replica as long as a client caches") {
-  const auto figures = std::make_shared<commands::store_statistics>();
   const auto table = std::make_shared<tracking_table>();
   {
-    const caching_client one{table, 1, {}, figures};
+    const caching_client one{table, 1, {}};
     {
-      const caching_client other{table, 2, {}, figures};
+      const caching_client other{table, 2, {}};
       CHECK_EQ(table->clients(), 2);
     }
-    CHECK(figures->are_changes_wanted());
+    CHECK(table->wants_changes());
   }
   table->remember("k", 1, {0, 10});
-  const caching_client again{table, 1, {}, figures};
+  const caching_client again{table, 1, {}};
   CHECK_EQ(table->keys(), 1); // Nothing was missed meanwhile.
   table->end(1);
   table->invalidate({}, home, {});
-  CHECK_FALSE(figures->are_changes_wanted());
+  CHECK_FALSE(table->wants_changes());
   CHECK_EQ(table->keys(), 0);
 }
 
 TEST_CASE("A client is told at once, or behind the reply that may still bring the old value") {
   const auto table = std::make_shared<tracking_table>();
-  auto one = caching_client{table, 1, {}, {}};
+  auto one = caching_client{table, 1, {}};
   const auto keys = words{"k"};
   const auto message = words{">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n"};
   one.read(4, {"k"});
@@ -186,9 +185,8 @@ TEST_CASE("A client is told at once, or behind the reply that may still bring th
 }
 
 TEST_CASE("An entry that says who wrote it is carried out as without that, and a damaged one is not") {
-  const auto figures = std::make_shared<commands::store_statistics>();
   auto news = std::vector<commands::replica_events>{};
-  kv::store store{{figures, [&](const auto& each) { news.push_back(each); }}};
+  kv::store store{{[&](const auto& each) { news.push_back(each); }}};
   const auto applied = [&store](std::uint64_t index, std::string_view content) {
     auto answers = answer_list{};
     const auto one = command{log_index{index}, term_number{1}, 0, 0, content};
@@ -204,8 +202,9 @@ TEST_CASE("An entry that says who wrote it is carried out as without that, and a
   kv::append_argument(entry, "k");
   kv::append_argument(entry, "v");
   CHECK_EQ(applied(3, entry), "+OK\r\n");
-  CHECK(news.empty()); // Nobody wants to know.
-  figures->want_changes(true);
+  for (const auto& each : std::exchange(news, {})) // Nobody wants to know.
+    CHECK(commands::find_event<commands::keys_changed>(each) == nullptr);
+  store.set_options({.encodings = {}, .reports_changes = true});
   CHECK_EQ(applied(4, entry), "+OK\r\n");
   REQUIRE_EQ(news.size(), 1);
   const auto* changed = commands::find_event<commands::keys_changed>(news[0]);
@@ -213,14 +212,17 @@ TEST_CASE("An entry that says who wrote it is carried out as without that, and a
   CHECK_EQ(changed->changes->keys, words{"k"});
   CHECK_EQ(changed->changes->steps.at(0).entry, 4);
   CHECK(changed->changes->steps.at(0).by == who);
-  CHECK_EQ(figures->applied(), 4);
+  tracking_table table;
+  table.begin(1, false);
+  table.invalidate(*changed->changes, home, {});
+  CHECK_EQ(table.applied(), 4);
 }
 
 TEST_CASE("CLIENT CACHING makes the next command an exception") {
   const auto table = std::make_shared<tracking_table>();
   auto mode = tracking_mode{};
   mode.is_opt_in = true;
-  auto one = caching_client{table, 1, mode, {}};
+  auto one = caching_client{table, 1, mode};
   one.read(0, {"a"});
   CHECK_EQ(table->keys(), 0);
   CHECK_EQ(one.mark_next("no"), "ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.");
@@ -237,7 +239,7 @@ TEST_CASE("CLIENT CACHING makes the next command an exception") {
   CHECK_EQ(table->keys(), 2);
   mode.is_opt_in = false;
   mode.is_opt_out = true;
-  auto other = caching_client{table, 2, mode, {}};
+  auto other = caching_client{table, 2, mode};
   other.read(0, {"d"});
   CHECK_EQ(other.mark_next("no"), "");
   other.read(1, {"e"});

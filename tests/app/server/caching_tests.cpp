@@ -1,5 +1,4 @@
 // CLIENT TRACKING as several clients of a node have it.
-#include "app/store/store_statistics.hpp"
 #include "tests/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>
@@ -64,7 +63,7 @@ TEST_CASE("A client that caches hears once that what it has read was changed") {
   CHECK_EQ(house.hears_of("SWAPDB 0 1"), all_changed);
   house.does(house.reader, "GET k\r\nCLIENT TRACKING OFF\r\n");
   CHECK_EQ(house.hears_of("SET k 3"), "");
-  CHECK_FALSE(house.figures->are_changes_wanted());
+  CHECK_FALSE(house.options.reports_changes);
   CHECK_EQ(house.does(house.reader, "CLIENT TRACKING ON\r\nGET k\r\n"), "+OK\r\n$1\r\n3\r\n");
   house.does(house.reader, "CLIENT TRACKING OFF\r\nCLIENT TRACKING ON OPTOUT\r\n");
   CHECK_EQ(house.hears_of("SET k 4"), changed("k"));
@@ -168,7 +167,7 @@ TEST_CASE("Too many keys are taken for changed, and a client that is gone is no 
   house.hangs_up(house.reader);
   house.does(house.writer, "SET k 1\r\n");
   CHECK_EQ(house.core.node().tracked->keys(), 0);
-  CHECK_FALSE(house.figures->are_changes_wanted());
+  CHECK_FALSE(house.options.reports_changes);
 }
 
 TEST_CASE("A snapshot that takes the state's place may have changed anything, and RESET ends it all") {

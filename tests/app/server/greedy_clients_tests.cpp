@@ -69,7 +69,7 @@ constexpr std::string_view all_invalidated = ">2\r\n$10\r\ninvalidate\r\n_\r\n";
 
 // -- time ------------------------------------------------------------------------------------------------------------
 
-TEST_CASE("A pipeline of slow commands stops with its time slice, and takes turns with other clients") {
+TEST_IN_BOTH_MODES("A pipeline of slow commands stops with its time slice, and takes turns with other clients") {
   slow_gateway house;
   const auto greedy = house.client_comes();
   const auto modest = house.client_comes();
@@ -91,7 +91,7 @@ TEST_CASE("A pipeline of slow commands stops with its time slice, and takes turn
   CHECK(turns < 200);
 }
 
-TEST_CASE("Commands that wait for a time slice run, though their client hangs up") {
+TEST_IN_BOTH_MODES("Commands that wait for a time slice run, though their client hangs up") {
   slow_gateway house;
   const auto id = house.client_comes();
   house.says(house.client_comes(), times(100, "CLIENT ID\r\n"));
@@ -316,7 +316,7 @@ TEST_CASE("No command of the table, with large arguments and beside 5,000 connec
 
 // -- what a node builds itself ---------------------------------------------------------------------------------------
 
-TEST_CASE("Commands that the node executes have limits for arguments and replies") {
+TEST_IN_BOTH_MODES("Commands that the node executes have limits for arguments and replies") {
   fake_gateway house;
   const auto id = house.client_comes();
   CHECK(house.asks(id, request(with({"COMMAND", "INFO"}, 100'000, "client")))
@@ -376,14 +376,14 @@ TEST_CASE("A command is refused if its keys times the user's patterns are too ma
 
 // -- pushes ----------------------------------------------------------------------------------------------------------
 
-TEST_CASE("MONITOR cuts a long command, and monitors that do not read stay within the bound of all output") {
+TEST_IN_BOTH_MODES("MONITOR cuts a long command, and monitors that do not read stay within the bound of all output") {
   auto limits = with_bounds(std::size_t{256} << 20, std::size_t{8} << 20);
   limits.each.piece_bytes *= 2; // The line is not paced then.
   fake_gateway house{limits};
   for (int i = 0; i < 100; ++i)
     house.asks(house.client_comes(), "MONITOR\r\n");
   const auto writer = house.client_comes();
-  CHECK(house.asks(writer, request({"EXISTS", std::string(3'000'000, 'k'), "other"})) == ":0\r\n");
+  CHECK(house.asks(writer, request({"EXISTS", "{t}" + std::string(3'000'000, 'k'), "{t}other"})) == ":0\r\n");
   CHECK(house.connections.at(1).ended == "replies of all clients exceed their bound");
   CHECK(house.core.size() == 1 + 7);
   const auto line = house.hears(100);
@@ -428,7 +428,7 @@ TEST_CASE("A changed key reaches the clients of all its prefixes, and no others"
 
 TEST_CASE("The table of tracked keys has a limit in bytes, and shrinks in small steps") {
   tracking_table table;
-  table.begin(1, false, {});
+  table.begin(1, false);
   std::uint64_t count = 0;
   for (; !table.is_over_limit(); ++count)
     table.remember(std::to_string(count) + std::string(16'000, 'k'), 1, {});
@@ -443,7 +443,7 @@ TEST_CASE("The table of tracked keys has a limit in bytes, and shrinks in small 
 
 // -- memory ----------------------------------------------------------------------------------------------------------
 
-TEST_CASE("What a connection remembers between commands counts as its input") {
+TEST_IN_BOTH_MODES("What a connection remembers between commands counts as its input") {
   fake_gateway house{with_bounds(100'000, std::size_t{1} << 30)};
   const auto modest = house.client_comes();
   const auto greedy = house.client_comes();
@@ -465,6 +465,8 @@ TEST_CASE("What a connection remembers between commands counts as its input") {
     repeat(request(with({"PING"}, 500, "")));
   }
   SUBCASE("prefixes") {
+    if (sharded_mode::is_on)
+      return; // Shards refuse CLIENT TRACKING.
     house.asks(greedy, request({"CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", times(6, key)}));
   }
   SUBCASE("a blocked command") {
@@ -499,7 +501,7 @@ public:
   std::uint64_t user = 0;
 };
 
-TEST_CASE("Clients that have not logged in hold little, and take no room from a user") {
+TEST_IN_BOTH_MODES("Clients that have not logged in hold little, and take no room from a user") {
   guarded_gateway house;
   for (int i = 0; i < 200; ++i) {
     const auto id = house.client_comes();
@@ -516,7 +518,7 @@ TEST_CASE("Clients that have not logged in hold little, and take no room from a 
   CHECK(house.asks(house.last_client, "AUTH secret\r\nPING\r\n") == "+OK\r\n+PONG\r\n");
 }
 
-TEST_CASE("A command before the login has 20 KiB at most") {
+TEST_IN_BOTH_MODES("A command before the login has 20 KiB at most") {
   guarded_gateway house;
   const std::string word(16'384, 'w');
   CHECK(house.asks(house.client_comes(), request({"AUTH", "name", word})).starts_with("-WRONGPASS"));
@@ -529,7 +531,7 @@ TEST_CASE("A command before the login has 20 KiB at most") {
     CHECK(house.asks(house.client_comes(), bytes) == "-ERR Protocol error: " + error + "\r\n");
 }
 
-TEST_CASE("At the limit of clients, the oldest that has not logged in makes room") {
+TEST_IN_BOTH_MODES("At the limit of clients, the oldest that has not logged in makes room") {
   guarded_gateway house;
   const auto older = house.client_comes();
   const auto newer = house.client_comes();

@@ -43,10 +43,7 @@ struct sharing_node : fake_gateway {
     says(reader, request(query));
     turn_ends();
     answered = batches.rbegin()->first;
-    return carried_out(batches.at(answered), store);
-  }
-  void delivers(std::uint64_t batch, std::shared_ptr<const answer_list> answers) {
-    step(submission_answered{batch, 0, std::move(answers)});
+    return executes(answered);
   }
   /// Only the alarms that the server has asked for wake it.
   void lets_pass(duration time) {
@@ -76,7 +73,7 @@ std::size_t bytes_barred_from_huge_pages() {
 }
 
 words drawn_command(dice& chance) {
-  const auto key = [&] { return "k" + std::to_string(chance.below(3)); };
+  const auto key = [&] { return "{k}" + std::to_string(chance.below(3)); };
   const auto size = chance.chance(30) ? chance.below(50) : commands::least_shared_bytes - 2 + chance.below(5);
   switch (chance.below(12)) {
   case 0:
@@ -87,14 +84,14 @@ words drawn_command(dice& chance) {
   case 5: return {"SELECT", std::to_string(chance.below(2))};
   case 6: return {"CLIENT", "REPLY", "SKIP"};
   case 7: return {"PING"};
-  case 8: return {"MGET", key(), "none", key(), key()};
+  case 8: return {"MGET", key(), "{k}none", key(), key()};
   default: return {"GET", key()};
   }
 }
 
 } // namespace
 
-TEST_CASE("GET and MGET copy no large value, and their replies keep it whatever is written meanwhile") {
+TEST_IN_BOTH_MODES("GET and MGET copy no large value, and their replies keep it whatever is written meanwhile") {
   const auto value = value_of(commands::least_shared_bytes);
   const std::vector<words> writes{{"SET", "k", value_of(value.size(), 7)},
                                   {"SETRANGE", "k", "9", "other"},
@@ -120,7 +117,7 @@ TEST_CASE("GET and MGET copy no large value, and their replies keep it whatever 
     }
 }
 
-TEST_CASE("Clients hear the same from a store that shares values as from one that copies them") {
+TEST_IN_BOTH_MODES("Clients hear the same from a store that shares values as from one that copies them") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     dice chance{seed};
@@ -142,7 +139,7 @@ TEST_CASE("Clients hear the same from a store that shares values as from one tha
   }
 }
 
-TEST_CASE("A shared value waits behind an earlier reply that is not there yet") {
+TEST_IN_BOTH_MODES("A shared value waits behind an earlier reply that is not there yet") {
   sharing_node node;
   const auto value = value_of(commands::least_shared_bytes);
   node.sets("k", value);
@@ -157,7 +154,7 @@ TEST_CASE("A shared value waits behind an earlier reply that is not there yet") 
   CHECK((heard.substr(heard.find("\r\n") + 2) == bulk(value)));
 }
 
-TEST_CASE("Shared values count against the limit of a reply, and the error shares none") {
+TEST_IN_BOTH_MODES("Shared values count against the limit of a reply, and the error shares none") {
   sharing_node node;
   node.sets("k", value_of(mebibyte));
   words query(50, "k");
@@ -165,7 +162,7 @@ TEST_CASE("Shared values count against the limit of a reply, and the error share
   CHECK(node.asks(node.reader, request(query)) == "-ERR the reply would exceed the limit of 48 MiB; ask for less\r\n");
 }
 
-TEST_CASE("A large value that may have expired is not shared, but asked for through the log") {
+TEST_IN_BOTH_MODES("A large value that may have expired is not shared, but asked for through the log") {
   sharing_node node;
   node.sets("k", value_of(mebibyte));
   REQUIRE_EQ(node.asks(node.reader, "PEXPIRE k 5\r\n"), ":1\r\n");
@@ -174,7 +171,7 @@ TEST_CASE("A large value that may have expired is not shared, but asked for thro
   CHECK(answers->shared.empty());
 }
 
-TEST_CASE("A large reply goes at once to a client that is alone, and at the transfer rate beside others") {
+TEST_IN_BOTH_MODES("A large reply goes at once to a client that is alone, and at the transfer rate beside others") {
   sharing_node node;
   const auto value = value_of(2 * mebibyte);
   node.sets("k", value);
@@ -194,7 +191,25 @@ TEST_CASE("A large reply goes at once to a client that is alone, and at the tran
   CHECK_LE(milliseconds, 33);
 }
 
-TEST_CASE("A large argument is read at the transfer rate beside others") {
+TEST_IN_BOTH_MODES("A large reply that another node has copied goes at the transfer rate, too") {
+  sharing_node node;
+  const auto value = value_of(2 * mebibyte);
+  node.sets("k", value);
+  REQUIRE_EQ(node.asks(node.other, "GET none\r\n"), "$-1\r\n");
+  const auto answers = node.answers_to({"GET", "k"});
+  node.delivers(node.answered, std::make_shared<const answer_list>(answers->whole()));
+  auto heard = node.hears(node.reader);
+  int milliseconds = 0;
+  for (; heard.size() < bulk(value).size() && milliseconds < 100; ++milliseconds) {
+    node.lets_pass(1ms);
+    heard += node.hears(node.reader);
+  }
+  CHECK((heard == bulk(value)));
+  CHECK_GE(milliseconds, 28);
+  CHECK_LE(milliseconds, 33);
+}
+
+TEST_IN_BOTH_MODES("A large argument is read at the transfer rate beside others") {
   sharing_node node;
   const auto bytes = request({"ECHO", value_of(2 * mebibyte)});
   int least = 0;
@@ -219,7 +234,7 @@ TEST_CASE("A large argument is read at the transfer rate beside others") {
   CHECK((node.hears(node.reader) == bulk(value_of(2 * mebibyte))));
 }
 
-TEST_CASE("A large argument fills small pages beside others") {
+TEST_IN_BOTH_MODES("A large argument fills small pages beside others") {
   if (!std::filesystem::exists("/sys/kernel/mm/transparent_hugepage")) {
     std::puts("skipped: this test needs a kernel with transparent huge pages");
     return;
@@ -235,7 +250,7 @@ TEST_CASE("A large argument fills small pages beside others") {
   }
 }
 
-TEST_CASE("A value counts whole against the bound of all replies, also when most of it is out") {
+TEST_IN_BOTH_MODES("A value counts whole against the bound of all replies, also when most of it is out") {
   server_limits limits;
   limits.together.output_bytes = 7 * mebibyte / 2;
   sharing_node node{limits};
@@ -252,7 +267,7 @@ TEST_CASE("A value counts whole against the bound of all replies, also when most
   CHECK_EQ(std::ranges::count_if(stalled, [&](auto id) { return node.is_there(id); }), 3);
 }
 
-TEST_CASE("A client that reads a long reply is not idle") {
+TEST_IN_BOTH_MODES("A client that reads a long reply is not idle") {
   auto limits = piece_per_millisecond();
   limits.each.transfer_rate = mebibyte;
   sharing_node node{limits};
@@ -268,7 +283,7 @@ TEST_CASE("A client that reads a long reply is not idle") {
   CHECK((heard == bulk(value)));
 }
 
-TEST_CASE("A node that stops sends the rest of a large reply without pauses") {
+TEST_IN_BOTH_MODES("A node that stops sends the rest of a large reply without pauses") {
   sharing_node node;
   const auto value = value_of(2 * mebibyte);
   node.sets("k", value);

@@ -17,15 +17,13 @@ struct bounded_node {
   std::uint64_t client = house.client_comes();
 
   explicit bounded_node(std::string_view role) {
-    house.core.node().replica = house.figures;
     house.memory = 2000;
     house.step(troupe::resp::event::watch_memory{});
     tell(role);
   }
   void tell(std::string_view role) {
-    auto status = node_status{};
-    status.peer.role = role;
-    house.step(status);
+    house.leads(role == "leader");
+    house.step(node_status{});
   }
   string asks(const string& words) { return house.asks(client, words + "\r\n"); }
   /// Time passes, and the leader looks at its memory.
@@ -83,7 +81,6 @@ SCENARIO("only the leader's bound counts, and what it said ends with it") {
 TEST_CASE("what the log keeps in memory does not count") {
   auto at = bounded_node{"leader"};
   auto status = node_status{};
-  status.peer.role = "leader";
   status.peer.log_window_bytes = 1500;
   at.house.step(status);
   CHECK(at.asks("CONFIG SET maxmemory 1000\r\nSET a 1") == "+OK\r\n+OK\r\n");

@@ -20,7 +20,7 @@ words codes(std::string_view replies) {
 
 } // namespace
 
-SCENARIO("what several clients say in one turn goes to the peer as one lot, and each hears its own answers") {
+TEST_IN_BOTH_MODES("what several clients say in one turn goes to the peer as one lot, and each hears its own answers") {
   GIVEN("two clients, both of whom are heard before the turn ends") {
     auto house = fake_gateway{};
     const auto ann = house.client_comes();
@@ -74,7 +74,7 @@ SCENARIO("while a lot is not accepted, what comes gathers behind it") {
   }
 }
 
-SCENARIO("a client that takes its replies lets its own later reads go") {
+TEST_IN_BOTH_MODES("a client that takes its replies lets its own later reads go") {
   auto limits = server_limits{};
   limits.each.output_pause_bytes = 20;
   auto house = fake_gateway{limits};
@@ -90,7 +90,7 @@ SCENARIO("a client that takes its replies lets its own later reads go") {
   }
 }
 
-SCENARIO("a client sends all of its commands before it takes a reply") {
+TEST_IN_BOTH_MODES("a client sends all of its commands before it takes a reply") {
   auto limits = server_limits{};
   limits.each.output_pause_bytes = 1000;
   limits.each.output_bytes = 100'000;
@@ -152,7 +152,7 @@ SCENARIO("a client sends all of its commands before it takes a reply") {
   }
 }
 
-SCENARIO("a client asks for large values, and reads none") {
+TEST_IN_BOTH_MODES("a client asks for large values, and reads none") {
   auto house = fake_gateway{};
   const auto ann = house.client_comes();
   constexpr std::size_t value_bytes = std::size_t{1} << 20;
@@ -186,7 +186,7 @@ SCENARIO("a client asks for large values, and reads none") {
   }
 }
 
-SCENARIO("a client hangs up in the middle") {
+TEST_IN_BOTH_MODES("a client hangs up in the middle") {
   GIVEN("operations of two clients under way in one lot") {
     auto house = fake_gateway{};
     const auto ann = house.client_comes();
@@ -208,7 +208,7 @@ SCENARIO("a client hangs up in the middle") {
   }
 }
 
-SCENARIO("a client ends its input and listens") {
+TEST_IN_BOTH_MODES("a client ends its input and listens") {
   GIVEN("a client with a write under way that says no more") {
     auto house = fake_gateway{};
     const auto ann = house.client_comes();
@@ -229,7 +229,7 @@ SCENARIO("a client ends its input and listens") {
   }
 }
 
-SCENARIO("a client says QUIT") {
+TEST_IN_BOTH_MODES("a client says QUIT") {
   GIVEN("a client that says QUIT behind a write, and something behind that") {
     auto house = fake_gateway{};
     const auto ann = house.client_comes();
@@ -358,7 +358,7 @@ TEST_CASE("an answer that waits for the peer's state keeps its place between oth
   CHECK_EQ(codes(house.hears(ann)), words{"+OK", "-CLUSTERDOWN", "+PONG"});
 }
 
-SCENARIO("clients hold more input together than they may") {
+TEST_IN_BOTH_MODES("clients hold more input together than they may") {
   auto limits = server_limits{};
   limits.together.input_bytes = 1000;
   auto house = fake_gateway{limits};
@@ -381,7 +381,7 @@ SCENARIO("clients hold more input together than they may") {
   }
 }
 
-SCENARIO("clients do not take their replies") {
+TEST_IN_BOTH_MODES("clients do not take their replies") {
   const auto echo = "ECHO " + std::string(50, 'x') + "\r\n";
   GIVEN("a bound for each") {
     auto limits = server_limits{};
@@ -442,7 +442,7 @@ TEST_CASE("CLIENT LIST shows who is there, in the order of their coming") {
   CHECK_EQ(list.find("id=" + std::to_string(bob)), std::string::npos);
 }
 
-SCENARIO("a few commands wait a moment for the answer to the batch before them") {
+TEST_IN_BOTH_MODES("a few commands wait a moment for the answer to the batch before them") {
   auto limits = server_limits{};
   limits.batch_wait = usual_batch_wait;
   auto house = fake_gateway{limits};
@@ -480,6 +480,43 @@ SCENARIO("a few commands wait a moment for the answer to the batch before them")
     says("GET z\r\n");
     CHECK_EQ(house.handed_in(), (words{"command 1", "query 1"}));
   }
+}
+
+TEST_IN_BOTH_MODES("operations beyond the bound of those without an answer are refused") {
+  auto limits = server_limits{};
+  limits.gather.unanswered_bytes = 3 * operation_cost_bytes;
+  auto house = fake_gateway{limits};
+  const auto ann = house.client_comes();
+  CHECK_EQ(codes(house.asks(ann, "INCR a\r\nINCR b\r\nINCR c\r\n")), words{":1", ":1", "-BUSY"});
+  CHECK_EQ(codes(house.asks(ann, "INCR c\r\nINCR c\r\n")), words{":1", ":2"});
+}
+
+TEST_IN_BOTH_MODES("operations beyond the bound of those that gather are refused") {
+  auto limits = server_limits{};
+  limits.gather.waiting_bytes = 1000;
+  auto house = fake_gateway{limits};
+  const auto ann = house.client_comes();
+  const auto write = "SET k " + std::string(600, 'x') + "\r\n";
+  CHECK_EQ(codes(house.asks(ann, write + write)), words{"+OK", "-BUSY"});
+  CHECK_EQ(codes(house.asks(ann, write)), words{"+OK"});
+}
+
+TEST_IN_BOTH_MODES("reads wait while the expected answers are at their bound") {
+  auto limits = server_limits{};
+  limits.gather.answer_bytes = 20'000; // A client's first value counts as 16 KiB.
+  auto house = fake_gateway{limits};
+  const auto bob = house.client_comes();
+  house.says(house.client_comes(), "GET a\r\n");
+  house.turn_ends();
+  house.accepts(1);
+  house.says(bob, "GET b\r\n");
+  house.says(house.client_comes(), "INCR c\r\n");
+  house.turn_ends();
+  CHECK_EQ(house.handed_in(), words{"query 1", "command 1"});
+  house.answers(1);
+  REQUIRE_EQ(house.handed_in(), words{"query 1", "command 1", "query 1"});
+  house.answers(3);
+  CHECK_EQ(house.hears(bob), "$-1\r\n");
 }
 
 TEST_CASE("without a peer, a transaction with INFO behind an open read gets its error") {

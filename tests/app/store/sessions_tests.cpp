@@ -123,7 +123,7 @@ TEST_CASE("ONCE: an idle store asks for an entry at a session's end, and keeps n
       if (const auto* wanted = std::get_if<commands::entry_due>(&each))
         due = wanted->unix_time;
   };
-  replica one{.store = kv::store{kv::store_listeners{nullptr, note}}};
+  replica one{.store = kv::store{kv::store_listeners{note}}};
   one.once(1, call({"DEL", "n"}));
   CHECK(due == one.end);
   CHECK(testing::dump(one.store).find(first_id) != std::string::npos);

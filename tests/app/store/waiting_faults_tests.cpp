@@ -259,7 +259,7 @@ private:
 
   std::unique_ptr<kv::store> make_store() {
     return std::make_unique<kv::store>(
-        kv::store_listeners{{}, [this](const commands::replica_events& news) { news_.push_back(news); }});
+        kv::store_listeners{[this](const commands::replica_events& news) { news_.push_back(news); }});
   }
 
   std::mt19937_64 dice_;

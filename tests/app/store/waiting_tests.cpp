@@ -36,7 +36,7 @@ std::vector<std::string> words_in(const std::string& line) {
 /// A state machine that is given one entry after the other.
 struct replica {
   std::vector<waiter_id> changed;
-  kv::store store{kv::store_listeners{{}, [this](const commands::replica_events& events) { note(events); }}};
+  kv::store store{kv::store_listeners{[this](const commands::replica_events& events) { note(events); }}};
   void note(const commands::replica_events& events) {
     if (const auto* found = commands::find_event<commands::waiters_changed>(events))
       changed.insert(changed.end(), found->waiters.begin(), found->waiters.end());

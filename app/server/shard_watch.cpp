@@ -1,0 +1,69 @@
+#include "app/server/shard_watch.hpp"
+
+#include "messages/numbers.hpp"
+
+#include <algorithm>
+#include <bitset>
+
+namespace troupe::resp {
+
+namespace {
+
+bool has_full_member(const sharding::shard_view& view, group_id id) {
+  const auto group = view.map->groups.find(id);
+  return group != view.map->groups.end()
+      && std::ranges::any_of(group->second.members, [&](const auto& each) { return view.full.contains(each.id); });
+}
+
+} // namespace
+
+void shard_watch::receive(const sharding::shard_news& news) {
+  auto& view = node_.shards->view;
+  if (news.view) {
+    view = news.view;
+    update_slots();
+  }
+  if (!view || (!news.view && news.unsure.empty()))
+    return;
+  std::bitset<shard_count> leaderless;
+  for (store_id shard = 0; shard < shard_count; ++shard) {
+    const auto leader = view->leader_of(view->groups[shard]);
+    leaderless[shard] = leader == nobody;
+    if (!upkeep_.leads(shard) || news.unsure.contains(shard))
+      upkeep_.doubt(shard);
+    upkeep_.set_leading(shard, leader.value() == node_.home.node);
+    if (upkeep_.leads(shard))
+      upkeep_.set_full(shard, has_full_member(*view, view->groups[shard]));
+  }
+  submissions_.set_leaderless(leaderless);
+}
+
+void shard_watch::update_slots() {
+  if (!node_.shards)
+    return;
+  auto& shards = *node_.shards;
+  sharding::shard_view none;
+  none.groups.resize(shard_count);
+  shards.slots.update(peer_id{node_.home.node}, shards.view ? *shards.view : none,
+                      node_.sentinel.cluster_addresses(node_.members));
+}
+
+bool shard_watch::pass_on(store_id store, const commands::waiters_changed& change) {
+  if (store == root_store)
+    return false;
+  for (const auto& each : change.waiters) {
+    sharding::shard_notice notice{store, peer_id{each.home.node}, {}};
+    put_numbers(notice.bytes, each.home.node, each.home.start, each.client, each.number);
+    out_.add(std::move(notice));
+  }
+  return true;
+}
+
+std::optional<commands::waiter_id> shard_watch::waiter_in(std::string_view notice) {
+  number_reader in{notice};
+  commands::waiter_id waiter;
+  in.take(waiter.home.node, waiter.home.start, waiter.client, waiter.number);
+  return in.complete() ? std::optional{waiter} : std::nullopt;
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,120 @@
+#include "app/server/store_upkeep.hpp"
+
+#include "app/kv/command.hpp"
+
+#include <algorithm>
+
+namespace troupe::resp {
+
+void store_upkeep::submit(store_id store, operation_tag tag, std::string_view entry) {
+  if (node_.has_peer)
+    submissions_.add(store, operation::command, tag, entry);
+}
+
+void store_upkeep::set_leading(store_id store, bool leads) {
+  auto& own = stores_[store];
+  own.leads = leads;
+  wake_at(tick_time(own));
+}
+
+void store_upkeep::receive(const operation_outcome& ended) {
+  auto& own = stores_[ended.store];
+  if (ended.tag.client == own_tick && ended.refused) {
+    set_due(ended.store, own.ticked_due);
+  } else if (ended.tag.client == own_memory_mark) {
+    const bool mark = ended.tag.sequence != 0;
+    if (own.submitted_mark == mark)
+      own.submitted_mark.reset();
+    own.is_doubtful = own.is_doubtful || ended.refused;
+    note_mark(ended.store, ended.refused ? own.is_marked : mark);
+  } else if (ended.tag.client == own_departure && ended.refused) {
+    if (refused_.empty())
+      timers_.set(timer_kind::departure, node_.now + std::chrono::seconds{1});
+    refused_.emplace_back(ended.store, ended.tag.sequence);
+  } else if (ended.tag.client == own_departure) {
+    departures_.erase({ended.store, ended.tag.sequence});
+  }
+}
+
+// -- memory ----------------------------------------------------------------------------------------------------------
+
+void store_upkeep::set_full(store_id store, bool is_full) {
+  auto& own = stores_[store];
+  if (!own.leads || (!own.is_doubtful && own.submitted_mark.value_or(own.is_marked) == is_full))
+    return;
+  if (std::exchange(own.is_doubtful, false))
+    set_due(store, node_.store_time); // A store reports its next deadline after each tick.
+  std::string entry;
+  kv::append_opcode(entry, kv::opcode::memory);
+  kv::append_argument(entry, std::string(1, is_full ? '\1' : '\0'));
+  submit(store, {own_memory_mark, is_full ? 1U : 0U}, entry);
+  own.submitted_mark = is_full;
+  publish_mark(store);
+}
+
+void store_upkeep::note_mark(store_id store, bool is_full) {
+  stores_[store].is_marked = is_full;
+  publish_mark(store);
+}
+
+void store_upkeep::publish_mark(store_id store) {
+  if (const auto& own = stores_[store]; store == root_store)
+    node_.is_marked_full = own.submitted_mark.value_or(own.is_marked);
+}
+
+// -- ticks -----------------------------------------------------------------------------------------------------------
+
+// A leader keeps the earlier time. A shard's report may come from a lagging replica of the group that it has left.
+void store_upkeep::set_due(store_id store, std::int64_t unix_time) {
+  auto& own = stores_[store];
+  if (!own.leads || own.due == 0 || (unix_time != 0 && unix_time < own.due))
+    own.due = unix_time;
+  wake_at(tick_time(own));
+}
+
+instant store_upkeep::tick_time(const record& of) const {
+  constexpr std::int64_t longest_wait = 3'600'000; // A deadline may lie beyond the range of timers.
+  if (!of.leads || of.due == 0)
+    return instant::max();
+  const auto left = of.due < node_.store_time ? 0 : std::min(of.due - node_.store_time, longest_wait) + 1;
+  const auto at = node_.now + std::chrono::milliseconds{left};
+  const bool has_backlog = of.ticked_due < of.due && of.due < of.ticked_at;
+  return has_backlog ? at : std::max(at, next_round_);
+}
+
+void store_upkeep::wake_at(instant at) {
+  if (at < wakes_at_)
+    timers_.set(timer_kind::tick, wakes_at_ = at);
+}
+
+void store_upkeep::submit_ticks() {
+  const auto tick = static_cast<char>(kv::opcode::tick);
+  bool has_ticked = false;
+  timers_.cancel(timer_kind::tick);
+  wakes_at_ = instant::max();
+  for (auto& [store, own] : stores_) {
+    if (const auto at = tick_time(own); at > node_.now) {
+      wake_at(at);
+      continue;
+    }
+    own.ticked_due = std::exchange(own.due, 0);
+    own.ticked_at = node_.store_time;
+    submit(store, {own_tick}, {&tick, 1});
+    has_ticked = true;
+  }
+  if (has_ticked && next_round_ <= node_.now)
+    next_round_ = node_.now + between_ticks;
+}
+
+// -- departed clients ------------------------------------------------------------------------------------------------
+
+void store_upkeep::submit_departure(store_id store, std::uint64_t client, const std::string& entry) {
+  submit(store, {own_departure, client}, departures_[{store, client}] = entry);
+}
+
+void store_upkeep::repeat_departures() {
+  for (const auto& each : std::exchange(refused_, {}))
+    submit(each.first, {own_departure, each.second}, departures_.at(each));
+}
+
+} // namespace troupe::resp
