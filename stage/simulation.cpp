@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <iterator>
 #include <utility>
 
 namespace troupe {
@@ -23,8 +24,9 @@ void send_through_gates(std::uint64_t seed, const gate_maker& gate, world_option
 /// Rolled apart, too.
 void give_clocks(std::uint64_t seed, const simulation_options& options, run_options& run) {
   dice chance{seed ^ 0x636c6f636b73ull};
-  if (options.wall_clock_percent == 0 || !options.faults.contains(fault_kind::clock)
-      || (options.faults.size() == fault_kinds && !chance.chance(options.wall_clock_percent)))
+  const auto percent = options.sharded ? 100 : options.wall_clock_percent;
+  if (percent == 0 || !options.faults.contains(fault_kind::clock)
+      || (options.faults.size() == fault_kinds && !chance.chance(percent)))
     return;
   auto& knobs = run.world.knobs;
   knobs.wall_clocks = true;
@@ -33,11 +35,11 @@ void give_clocks(std::uint64_t seed, const simulation_options& options, run_opti
     add_clock_faults(run.plan, chance, knobs.nodes, options.lasts);
 }
 
-/// In one run of four, or in all if faults were chosen by name. Rolled apart, too.
+/// In one run of four, in one of two with shards, or in all if faults were chosen by name. Rolled apart, too.
 void change_members(std::uint64_t seed, const simulation_options& options, run_options& run) {
   dice chance{seed ^ 0x6d656d62657273ull};
   if (options.faults_per_second > 0 && std::any_of(options.faults.begin(), options.faults.end(), is_of_members)
-      && (options.faults.size() < fault_kinds || chance.chance(25)))
+      && (options.faults.size() < fault_kinds || chance.chance(options.sharded ? 50 : 25)))
     add_member_faults(run.plan, chance, run.world.knobs.nodes, options.lasts, options.faults);
 }
 
@@ -47,6 +49,8 @@ void raise_levels(std::uint64_t seed, const simulation_options& options, run_opt
   if (options.faults_per_second > 0 && std::any_of(options.faults.begin(), options.faults.end(), is_of_levels)
       && (options.faults.size() < fault_kinds || chance.chance(run.world.knobs.wall_clocks ? 75 : 25)))
     add_level_faults(run.plan, chance, run.world.knobs.nodes, options.lasts, options.faults);
+  if (!options.sharded)
+    run.world.knobs.supported_level = 2 + static_cast<feature_level>(chance.below(highest_feature_level - 1));
 }
 
 /// In two of three runs that raise the level. Rolled apart, too. The leaders' clocks drift as far as leases allow.
@@ -60,16 +64,67 @@ void give_leases(std::uint64_t seed, run_options& run) {
   knobs.lease_clock_percent = chance.chance(50) ? 76 : 76 + static_cast<unsigned>(chance.below(60));
 }
 
+bool has_long_faults(std::uint64_t seed, const simulation_options& options) {
+  return options.sharded ? seed % 8 < 2 : seed % 20 == 13;
+}
+
+/// Leaves few faults, which last so long that the other nodes must serve meanwhile (L10).
+void prolong_faults(fault_plan& plan) {
+  constexpr int times = 8;
+  std::erase_if(plan, [count = 0](const fault&) mutable { return count++ % times != 0; });
+  for (auto& each : plan)
+    each.lasts *= times;
+}
+
+/// Rolled apart, too. Only one node's disk is ruined, for a group of three survives no second loss.
+void shard(std::uint64_t seed, const simulation_options& options, run_options& run) {
+  dice chance{seed ^ 0x736861726473ull};
+  auto& knobs = run.world.knobs;
+  if (options.plain_knobs) {
+    knobs.shards = sharding::setup{{.shards = 6, .replicas = std::min<std::uint32_t>(3, knobs.nodes)}, nullptr};
+    knobs.wanted_level = 2;
+    knobs.wall_clocks = true;
+  } else {
+    add_shard_knobs(chance, knobs);
+  }
+  run.world.crash_image_every *= 10; // Each look reads all logs of a node.
+  run.strikes_after_steps =
+      options.faults_per_second > 0 && options.faults.contains(fault_kind::crash) && !has_long_faults(seed, options);
+  const peer_id victim{1 + chance.below(knobs.nodes)};
+  const bool may_ruin = options.faults.size() < fault_kinds || chance.chance(50);
+  const auto ruins_disk = [](const fault& f) {
+    return f.what == fault_kind::lie || (f.what >= fault_kind::rot && f.what <= fault_kind::put_back);
+  };
+  std::set more{fault_kind::lie, fault_kind::rot, fault_kind::wipe};
+  std::erase_if(more, [&](fault_kind what) { return !options.faults.contains(what); });
+  std::ranges::copy(draw_plan(chance, knobs.nodes, options.lasts, options.faults_per_second / 8, more),
+                    std::back_inserter(run.plan));
+  std::ranges::stable_sort(run.plan, {}, &fault::at);
+  std::erase_if(run.plan, [&](const fault& f) { return ruins_disk(f) && !may_ruin; });
+  for (auto& each : run.plan) {
+    if (ruins_disk(each))
+      each.node = victim;
+    if (each.what == fault_kind::fill) { // These logs grow slowly.
+      each.amount /= 10;
+      each.lasts *= 3;
+    }
+  }
+}
+
 } // namespace
 
 run_options plan_run(std::uint64_t seed, const simulation_options& options) {
   dice chance{seed};
   run_options run;
-  const auto nodes = options.nodes != 0 ? options.nodes : 3 + 2 * (seed % 2);
+  const auto nodes = options.nodes != 0 ? options.nodes : options.sharded ? 4 + seed % 2 : 3 + 2 * (seed % 2);
   run.world.knobs = options.plain_knobs ? plain_knobs(nodes) : draw_knobs(chance, nodes);
   run.world.crash_image_every = options.crash_image_every;
   run.plan = draw_plan(chance, nodes, options.lasts, options.faults_per_second, options.faults);
-  if (!options.plain_knobs && chance.chance(25))
+  if (has_long_faults(seed, options))
+    prolong_faults(run.plan);
+  if (options.sharded)
+    shard(seed, options, run);
+  else if (!options.plain_knobs && chance.chance(25))
     run.pasts = draw_pasts(chance, nodes);
   run.lasts = options.lasts;
   give_clocks(seed, options, run);

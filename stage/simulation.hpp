@@ -12,8 +12,10 @@
 namespace troupe {
 
 struct simulation_options {
-  /// 0: three or five, by the seed.
+  /// 0: three or five, by the seed; with shards four or five.
   std::uint64_t nodes = 0;
+  /// The workload must then be a `node_workload` with shards.
+  bool sharded = false;
   /// Of the first phase, virtual.
   duration lasts = std::chrono::seconds{60};
   double faults_per_second = 1.5;

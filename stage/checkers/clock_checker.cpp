@@ -16,15 +16,16 @@ std::optional<std::string> clock_checker::check(const append_entries& request, s
   constexpr std::int64_t rounding = 1000;
   if (request.times.log_time == 0)
     return std::nullopt;
+  auto& highest_offset = highest_offsets_[request.about.group];
   for (const auto& batch : request.batches)
     if (const auto first = *batch.begin(); first.kind == entry_kind::time_offset)
-      highest_offset_ = std::max(highest_offset_, decode_time_offset(first.content).value_or(0));
+      highest_offset = std::max(highest_offset, decode_time_offset(first.content).value_or(0));
   const auto ahead = request.times.log_time - now;
-  auto& highest = highest_log_times_.try_emplace(request.about.term, ahead).first->second;
+  auto& highest = highest_log_times_.try_emplace({request.about.group, request.about.term}, ahead).first->second;
   if (ahead <= highest + rounding)
     return std::nullopt;
   highest = ahead;
-  const auto has_reached = [&](const auto& each) { return each.second + highest_offset_ + rounding >= ahead; };
+  const auto has_reached = [&](const auto& each) { return each.second + highest_offset + rounding >= ahead; };
   if (std::ranges::count_if(highest_clocks_, has_reached) >= 2)
     return std::nullopt;
   return "T1: node " + text(request.about.from) + " lets log time jump to " + std::to_string(ahead / 1000)

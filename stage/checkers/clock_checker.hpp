@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace troupe {
 
@@ -21,8 +22,8 @@ public:
 
 private:
   std::map<peer_id, std::int64_t> highest_clocks_;
-  std::map<term_number, std::int64_t> highest_log_times_;
-  std::int64_t highest_offset_ = 0;
+  std::map<std::pair<group_id, term_number>, std::int64_t> highest_log_times_;
+  std::map<group_id, std::int64_t> highest_offsets_;
 };
 
 } // namespace troupe

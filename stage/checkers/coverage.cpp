@@ -57,6 +57,7 @@ std::string_view name_of(sometimes mark) {
   case sometimes::cluster_restored: return "the best disk founds a new cluster";
   case sometimes::level_raised: return "the feature level rises";
   case sometimes::lease_promised: return "a follower promises a read lease";
+  case sometimes::served_during_faults: return "a working majority must serve during a fault, and does";
   case sometimes::count_: break;
   }
   return "?";

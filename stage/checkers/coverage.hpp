@@ -62,6 +62,7 @@ enum class sometimes : std::uint8_t {
   cluster_restored,
   level_raised,
   lease_promised,
+  served_during_faults,
   count_
 };
 

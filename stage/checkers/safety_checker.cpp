@@ -36,6 +36,11 @@ safety_checker::safety_checker(verdict& judge, std::vector<peer_id> members)
   }
 }
 
+safety_checker::safety_checker(verdict& judge, const membership& founders)
+    : safety_checker{judge, founders.ids().members()} {
+  configurations_[{}] = founders;
+}
+
 void safety_checker::fail(const std::string& what) {
   judge_.fail(what);
 }
@@ -78,7 +83,8 @@ void safety_checker::fail(const std::string& what, term_number elected) {
 
 void safety_checker::leaves(const peer_message& message) {
   // The answer to a follower's read may be the first message that tells of a commit.
-  if (const auto* reply = std::get_if<forward_reply>(&message); reply && !trusts_commits_ && reply->answers.size() == sizeof(log_position))
+  if (const auto* reply = std::get_if<forward_reply>(&message);
+      reply && !trusts_commits_ && reply->answers.size() == sizeof(log_position))
     commit_up_to(committed_by_leader(reply->about.from), "peer " + text(reply->about.from));
   std::visit(
       [&](const auto& m) {
@@ -153,8 +159,7 @@ void safety_checker::check(const append_entries& message) {
 void safety_checker::check_leader(const envelope& about) {
   const auto [leader, is_new] = leaders_.emplace(about.term, about.from);
   if (leader->second != about.from)
-    return fail("peers " + text(leader->second) + " and " + text(about.from) + " both lead term "
-                    + text(about.term),
+    return fail("peers " + text(leader->second) + " and " + text(about.from) + " both lead term " + text(about.term),
                 about.term);
   if (!is_new)
     return;
@@ -164,8 +169,8 @@ void safety_checker::check_leader(const envelope& about) {
   };
   const auto votes = std::count_if(members_.begin(), members_.end(), voted);
   if (!trusts_commits_ && !is_quorum(members_of(about.from).ids(), voted))
-    return fail("peer " + text(about.from) + " leads term " + text(about.term) + " with "
-                    + std::to_string(votes) + " votes of " + std::to_string(members_.size()),
+    return fail("peer " + text(about.from) + " leads term " + text(about.term) + " with " + std::to_string(votes)
+                    + " votes of " + std::to_string(members_.size()),
                 about.term);
   // Leader completeness (§5.4.3): a leader's log holds all that was committed in earlier terms.
   for (auto i = log_index{1}; i <= committed(); i = i.next()) {
@@ -174,9 +179,8 @@ void safety_checker::check_leader(const envelope& about) {
       break;
     const auto* entry = disks_.at(about.from)->written_at(i);
     if (entry == nullptr || entry->term != ledger_[i.value() - 1].term)
-      return fail("peer " + text(about.from) + " leads term " + text(about.term)
-                      + " without committed entry " + text(i),
-                  i);
+      return fail(
+          "peer " + text(about.from) + " leads term " + text(about.term) + " without committed entry " + text(i), i);
   }
 }
 
@@ -395,8 +399,8 @@ void safety_checker::remember_entries(peer_id id, const log_write& write) {
                     view.index);
       before = batch.term();
       // A leader without followers sends nothing that would show it.
-      if (is_new && term_starts_.emplace(before, view.index).second && members_.size() > 1 && members_of(id).ids().incoming == std::vector{id}
-          && !leaders_.contains(before))
+      if (is_new && term_starts_.emplace(before, view.index).second && members_.size() > 1
+          && members_of(id).ids().incoming == std::vector{id} && !leaders_.contains(before))
         check_leader({{}, id, id, before});
       if (is_new && view.kind == entry_kind::configuration)
         check_configuration({before, view.index}, view.content);

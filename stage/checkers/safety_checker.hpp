@@ -30,6 +30,8 @@ class safety_checker {
 public:
   /// Watches a group of the given peers.
   safety_checker(verdict& judge, std::vector<peer_id> members);
+  /// The same for a group that may have learners.
+  safety_checker(verdict& judge, const membership& founders);
 
   /// The model of a node's disk, to be fed by the node's storage through all its lives.
   [[nodiscard]] std::shared_ptr<durable_model> disk_of(peer_id id) { return disks_.at(id); }
@@ -92,7 +94,8 @@ private:
   void check_leader(const envelope& about);
   // Members (safety_checker_members.cpp).
   [[nodiscard]] const logged_members& members_at(const durable_model& disk, log_index index, bool is_durable) const;
-  [[nodiscard]] bool is_quorum_for(const durable_model& disk, log_index index, const std::function<bool(peer_id)>& holds) const;
+  [[nodiscard]] bool is_quorum_for(const durable_model& disk, log_index index,
+                                   const std::function<bool(peer_id)>& holds) const;
   [[nodiscard]] bool may_be_committed(log_position entry) const;
   void check_configuration(log_position at, std::string_view content);
   void check_candidate(peer_id id);

@@ -2,6 +2,8 @@
 
 #include "stage/scenario/fault.hpp"
 
+#include <algorithm>
+
 namespace troupe {
 
 namespace {
@@ -84,6 +86,23 @@ stage_knobs draw_knobs(dice& chance, std::uint64_t nodes) {
   return knobs;
 }
 
+void add_shard_knobs(dice& chance, stage_knobs& knobs) {
+  auto& shards = knobs.shards.emplace();
+  shards.options = {.shards = 6, .deletes_after = milliseconds{chance.chance(50) ? 500 : 6000}};
+  shards.options.replicas = knobs.nodes >= 5 && chance.chance(20) ? 5 : std::min<std::uint32_t>(3, knobs.nodes);
+  shards.part_bytes = draw<std::size_t>(chance, 50, 450);
+  shards.moves.short_backlog_bytes = draw<std::size_t>(chance, 1, 200);
+  shards.moves.long_backlog_bytes = draw<std::size_t>(chance, 200, 5200);
+  knobs.wanted_level = 2;
+  knobs.wall_clocks = true;
+  knobs.peers.times = {.heartbeat = milliseconds{150}};
+  knobs.peers.times.idle_heartbeat = knobs.peers.times.election_timeout_min * 2 / 5;
+  knobs.peers.times.read_lease = milliseconds{chance.chance(30) ? 20 : 0};
+  knobs.latency.most = std::min<duration>(knobs.latency.most, milliseconds{draw(chance, 1, 10)});
+  knobs.operations_per_second = static_cast<double>(draw(chance, 15, 50));
+  knobs.most_in_a_batch = 4;
+}
+
 std::string to_string(const stage_knobs& knobs) {
   const auto& times = knobs.peers.times;
   const auto& limits = knobs.peers.limits;
@@ -100,6 +119,9 @@ std::string to_string(const stage_knobs& knobs) {
       + std::to_string(static_cast<int>(knobs.operations_per_second)) + " operations/s, up to "
       + std::to_string(knobs.most_in_a_batch) + " together, of " + std::to_string(knobs.value_bytes) + " bytes to "
       + std::to_string(knobs.keys) + " keys, " + std::to_string(knobs.read_percent) + " % reads";
+  if (const auto& shards = knobs.shards)
+    line += ", shards in groups of " + std::to_string(shards->options.replicas) + ", moving in parts of "
+        + std::to_string(shards->part_bytes) + " bytes";
   if (times.read_lease > duration::zero())
     line += ", read lease " + to_text(times.read_lease) + " at " + std::to_string(knobs.lease_clock_percent) + " %";
   line += knobs.wall_clocks ? ", wall clocks" : "";

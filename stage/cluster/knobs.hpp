@@ -56,6 +56,9 @@ struct stage_knobs {
 /// Each knob for itself; one run in two has bounds so small that all are met.
 [[nodiscard]] stage_knobs draw_knobs(dice& chance, std::uint64_t nodes);
 
+/// Makes the knobs those of a sharded cluster, with a load and times that keep a run cheap.
+void add_shard_knobs(dice& chance, stage_knobs& knobs);
+
 /// One line: what differs from production.
 [[nodiscard]] std::string to_string(const stage_knobs& knobs);
 

@@ -38,7 +38,12 @@ private:
 } // namespace
 
 stage_node::stage_node(stage_node_parts parts)
-    : parts_{std::move(parts)}, model_{parts_.checker.disk_of(parts_.self)}, valve_{std::make_shared<disk_valve>()} {}
+    : parts_{std::move(parts)}, model_{parts_.checker.disk_of(parts_.self)}, valve_{std::make_shared<disk_valve>()} {
+  if (parts_.shards)
+    parts_.shards->disk->keep_replicas([this](group_id group, std::unique_ptr<two_step_storage> log, bool is_new) {
+      return open_replica(group, std::move(log), is_new);
+    });
+}
 
 void stage_node::preload(hard_state vote, std::vector<entry_batch> log) {
   std::vector<log_write> history(1);
@@ -60,7 +65,7 @@ void stage_node::start(const std::optional<membership>& known, const level_parts
 void stage_node::make(const std::optional<membership>& known, const level_parts& levels) {
   TROUPE_ASSERT(!alive(), "a node lives one life at a time");
   auto& [runtime, network, checker, self, group, members, options, disk, latency, chance, on_command, on_snapshot,
-         machine, on_end] = parts_;
+         machine, on_end, shards] = parts_;
   network.open(self);
   checker.service_begins(self);
   auto service = runtime.system().spawn(
@@ -95,10 +100,14 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
       return hears(why);
     runtime.judge().fail("node " + std::to_string(id.value()) + " ended itself: " + why);
   };
-  life_.emplace(life{make_peer(runtime.system(), std::move(made_of), known,
-                               {levels.options, levels.promises, disk->session()}),
-                     caf::actor_cast<caf::strong_actor_ptr>(service), std::move(store)});
-  network.put(self, caf::actor_cast<raft_actor>(life_->actors.peer));
+  life made{{}, caf::actor_cast<caf::strong_actor_ptr>(service), std::move(store)};
+  const level_parts with_session{levels.options, levels.promises, disk->session()};
+  if (shards)
+    make_sharded(std::move(made_of), known.value(), with_session, made);
+  else
+    made.actors = make_peer(runtime.system(), std::move(made_of), known, with_session);
+  life_.emplace(std::move(made));
+  network.put(self, raft_actor{inbox()});
   const auto adopt = [&runtime = runtime, id = self](const auto& actor) {
     runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(actor), id);
   };
@@ -109,11 +118,75 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
   adopt(service);
 }
 
+// As `running_node` does. A start that fails leaves no actor behind.
+void stage_node::make_sharded(peer_parts root, const membership& known, const level_parts& levels, life& made) {
+  auto& system = parts_.runtime.system();
+  const auto& own = *parts_.shards;
+  since_ = known.members.at(parts_.self).since;
+  made.links_of_shards = root.others;
+  try {
+    parts_.runtime.spawn_for(parts_.self, [&] {
+      made.shards.emplace(system,
+                          sharding::shard_node_parts{{parts_.self, since_},
+                                                     own.disk->boot(),
+                                                     own.setup(),
+                                                     root.options,
+                                                     root.where,
+                                                     root.on_fatal,
+                                                     own.wrap_host});
+      root.machine = own.wrap_root(made.shards->root_machine(std::move(root.machine)));
+      made.actors = make_peer(system, std::move(root), known, levels);
+      made.shards->attach(made.actors.peer, own.disk->replicas());
+    });
+  } catch (...) {
+    parts_.network.remove(parts_.self);
+    made.storage->cut_power();
+    end_all_actors();
+    throw;
+  }
+}
+
+std::shared_ptr<storage> stage_node::open_replica(group_id group, std::unique_ptr<two_step_storage> log, bool is_new) {
+  const auto& model = replica_models_[group] = parts_.shards->model_of(group, is_new);
+  model->doubt(is_doubted_);
+  auto store = std::make_shared<delayed_storage>(parts_.runtime, parts_.chance.fork(), parts_.latency, std::move(log),
+                                                 model, valve_);
+  replica_stores_.push_back(store);
+  return store;
+}
+
+// A keeper may still create a replica, which never begins.
+void stage_node::end_all_actors() {
+  for (const auto& each : std::exchange(replica_stores_, {}))
+    if (const auto store = each.lock())
+      store->cut_power();
+  parts_.runtime.kill_all_of(parts_.self);
+}
+
+std::map<group_id, const durable_model*> stage_node::logs() const {
+  std::map<group_id, const durable_model*> all{{parts_.group, model_.get()}};
+  for (const auto& [group, model] : replica_models_)
+    if (parts_.shards->disk->has_replica(group))
+      all[group] = model.get();
+  return all;
+}
+
+void stage_node::forgive() {
+  model_->forgive();
+  for (const auto& [group, model] : replica_models_)
+    model->forgive();
+}
+
+void stage_node::doubt(bool doubts) {
+  is_doubted_ = doubts;
+  model_->doubt(doubts);
+}
+
 void stage_node::begin_playing() {
   parts_.runtime.tell(life_->actors.peer, begin{});
 }
 
-void stage_node::crash() {
+void stage_node::crash(bool loses_power) {
   TROUPE_ASSERT(alive(), "only the living crash");
   parts_.network.remove(parts_.self);
   life_->storage->cut_power();
@@ -125,7 +198,12 @@ void stage_node::crash() {
   kill(life_->actors.disk_worker);
   kill(life_->actors.applier);
   life_.reset();
-  parts_.disk->lose_power(parts_.chance);
+  if (parts_.shards)
+    end_all_actors();
+  if (loses_power)
+    parts_.disk->lose_power(parts_.chance);
+  else
+    parts_.shards.value().disk->end_process();
 }
 
 bool stage_node::is_over() const {

@@ -1,18 +1,33 @@
 /// \file
-/// A node in the simulator: the production actors of one peer, over a simulated network and a slow disk, through all its
-/// lives.
+/// A node in the simulator: the production actors of one peer or of many groups, over a simulated network and a slow
+/// disk, through all its lives.
 #pragma once
 
 #include "actors/node.hpp"
-#include "stage/disk/node_disk.hpp"
+#include "actors/shards/shard_actor.hpp"
 #include "stage/checkers/safety_checker.hpp"
+#include "stage/disk/directory_disk.hpp"
+#include "stage/disk/node_disk.hpp"
 #include "stage/network/switchboard.hpp"
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 namespace troupe {
+
+/// What a sharded node needs besides.
+struct stage_shard_parts {
+  directory_disk* disk = nullptr; ///< The node's own.
+  std::function<sharding::setup()> setup;
+  /// Returns the model of a replica's log, which is being opened or created.
+  std::function<std::shared_ptr<durable_model>(group_id, bool is_new)> model_of;
+  /// Each returns the state machine that takes the place of a group's own.
+  std::function<std::shared_ptr<state_machine>(const std::shared_ptr<state_machine>&)> wrap_root;
+  std::function<std::shared_ptr<state_machine>(group_id, const std::shared_ptr<sharding::host>&)> wrap_host;
+};
 
 /// What a node of the simulator is made of. Runtime, network and checker must outlive it.
 struct stage_node_parts {
@@ -35,6 +50,8 @@ struct stage_node_parts {
   std::function<std::shared_ptr<state_machine>(std::shared_ptr<state_machine> delivering)> machine = {};
   /// Hears that the node ended itself, and why. If empty, that is a broken promise.
   std::function<void(const std::string& why)> on_end = {};
+  /// With it, the peer is that of group 0, and each start needs `known` members.
+  std::optional<stage_shard_parts> shards = {};
 };
 
 class stage_node {
@@ -49,8 +66,8 @@ public:
   /// Makes the actors, silent: they wait for `begin`.
   void make(const std::optional<membership>& known = {}, const level_parts& levels = {});
   void begin_playing();
-  /// The power goes.
-  void crash();
+  /// The power goes. Without `loses_power`, only the process of a sharded node ends.
+  void crash(bool loses_power = true);
 
   /// Whether all actors of this life have ended and its store is nobody's any more, though the node was not crashed.
   [[nodiscard]] bool is_over() const;
@@ -58,6 +75,19 @@ public:
   [[nodiscard]] bool alive() const { return life_.has_value(); }
   [[nodiscard]] peer_id id() const { return parts_.self; }
   [[nodiscard]] const peer_actor& peer() const { return life_->actors.peer; }
+  /// What links and operators send to: the shard actor, or else the peer.
+  [[nodiscard]] link_receiver inbox() const { return shards() != nullptr ? shards()->inbox() : link_receiver{peer()}; }
+  [[nodiscard]] node_actor handle() const {
+    return shards() != nullptr ? node_actor{shards()->handle()} : node_actor{peer()};
+  }
+  /// Null unless the node is alive and sharded.
+  [[nodiscard]] const sharding::shard_node* shards() const {
+    return life_ && life_->shards ? &*life_->shards : nullptr;
+  }
+  /// The links of this life, which a shard actor gets with the members. Empty unless the node is sharded.
+  [[nodiscard]] const std::map<peer_id, raft_actor>& links_of_shards() const { return life_->links_of_shards; }
+  /// The `group_member::since` of a sharded node's last start.
+  [[nodiscard]] std::uint64_t since() const { return since_; }
   [[nodiscard]] const applier_actor& applier() const { return life_->actors.applier; }
   [[nodiscard]] const caf::strong_actor_ptr& service() const { return life_->service; }
   [[nodiscard]] const persister_actor& persister() const { return life_->actors.persister; }
@@ -68,22 +98,35 @@ public:
   void take_snapshot(log_index index, std::string state);
   [[nodiscard]] disk_valve& valve() { return *valve_; }
   [[nodiscard]] const durable_model& disk() const { return *model_; }
+  /// The models of all its logs: that one, and those of its replicas of data groups.
+  [[nodiscard]] std::map<group_id, const durable_model*> logs() const;
   /// A fault has taken the disk: what the next life lacks is no loss.
-  void forgive() { model_->forgive(); }
+  void forgive();
   /// Whether the disk lies about syncs, or did until the power went last.
-  void doubt(bool doubts) { model_->doubt(doubts); }
+  void doubt(bool doubts);
 
 private:
   struct life {
     peer_troupe actors;
     caf::strong_actor_ptr service;
     std::shared_ptr<delayed_storage> storage;
+    std::optional<sharding::shard_node> shards = {};
+    std::map<peer_id, raft_actor> links_of_shards = {};
   };
+
+  void make_sharded(peer_parts root, const membership& known, const level_parts& levels, life& made);
+  [[nodiscard]] std::shared_ptr<storage> open_replica(group_id group, std::unique_ptr<two_step_storage> log,
+                                                      bool is_new);
+  void end_all_actors();
 
   stage_node_parts parts_;
   std::shared_ptr<durable_model> model_;
   std::shared_ptr<disk_valve> valve_;
   std::optional<life> life_;
+  std::map<group_id, std::shared_ptr<durable_model>> replica_models_; ///< Deleted ones too.
+  std::vector<std::weak_ptr<delayed_storage>> replica_stores_;        ///< Of this life.
+  std::uint64_t since_ = 0;
+  bool is_doubted_ = false;
 };
 
 } // namespace troupe

@@ -20,6 +20,8 @@ public:
   [[nodiscard]] virtual sharding::setup shards_at(peer_id /*node*/, sharding::setup drawn) { return drawn; }
   /// Returns the shard to which a client without a gate sends a request; nothing for group 0.
   [[nodiscard]] virtual std::optional<shard_id> shard_of(std::string_view /*content*/) const { return std::nullopt; }
+  /// Called with each new shard map.
+  virtual void map_changed(const shard_map& /*map*/) {}
 };
 
 } // namespace troupe

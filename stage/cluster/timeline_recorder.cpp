@@ -71,7 +71,7 @@ void timeline_recorder::sample() {
 }
 
 void timeline_recorder::sample_faults(timeline::moment when) {
-  const auto& present = world_.present_faults();
+  const auto& present = world_.faults().present();
   if (std::equal(present.begin(), present.end(), faults_.begin(), faults_.end(),
                  [](const auto& each, std::uint64_t number) { return each.first == number; }))
     return;

@@ -38,12 +38,18 @@ log_options directory_disk::options_of(const data_directory& directory) const {
 }
 
 std::unique_ptr<two_step_storage> directory_disk::open() {
-  directory_.reset();
+  close();
   directory_ = std::make_unique<data_directory>(*files_, place, cluster, node_, members_, random_uuid(chance_));
   disk_ = directory_->uuid();
   boot_ = directory_->boot();
   start_ids_ = directory_->start_ids();
   auto log = std::make_unique<two_step_log>(*files_, directory_->log_path(), options_of(*directory_));
+  if (wrap_replica_)
+    replicas_ = std::make_shared<replica_directory>(
+        *files_, place, options_of(*directory_),
+        [this](group_id group, const std::string& path, const log_options& its) {
+          return wrap_replica_(group, std::make_unique<two_step_log>(*files_, path, its), !its.must_exist);
+        });
   directory_->remember_log();
   was_torn_ = log->report().cut.has_value();
   return log;
@@ -60,8 +66,20 @@ bool directory_disk::remember_promise(feature_level level) {
   return if_room([&] { directory_->remember_promise(level); });
 }
 
-void directory_disk::lose_power(dice& chance) {
+void directory_disk::close() {
+  last_list_ = list();
+  highest_replica_ = std::max(highest_replica_, last_list_.highest);
+  replicas_.reset();
   directory_.reset();
+}
+
+void directory_disk::end_process() {
+  close();
+  files_->end_processes();
+}
+
+void directory_disk::lose_power(dice& chance) {
+  close();
   // A cache that lies is written back here and there, or is lost as a whole.
   if (files_->lies() && chance.chance(50))
     files_->crash_losing_all();
@@ -69,15 +87,26 @@ void directory_disk::lose_power(dice& chance) {
     files_->crash();
 }
 
-std::size_t directory_disk::snapshots() const {
-  const auto paths = files_->paths();
-  return static_cast<std::size_t>(
-      std::count_if(paths.begin(), paths.end(), [](const std::string& path) { return path.ends_with(".snap"); }));
+std::size_t directory_disk::snapshots(group_id group) const {
+  const auto log = replica_directory::path_of(place, group) + '/';
+  return static_cast<std::size_t>(std::ranges::count_if(
+      files_->paths(), [&](const std::string& path) { return path.starts_with(log) && path.ends_with(".snap"); }));
+}
+
+std::size_t directory_disk::replica_directories() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      files_->list(place + "/groups"), [](const std::string& name) { return !name.starts_with("list"); }));
+}
+
+void directory_disk::replace_files(std::unique_ptr<simulated_disk> files) {
+  close();
+  last_list_ = {};
+  highest_replica_ = {};
+  files_ = std::move(files);
 }
 
 void directory_disk::wipe() {
-  directory_.reset();
-  files_ = std::make_unique<simulated_disk>(chance_.roll());
+  replace_files(std::make_unique<simulated_disk>(chance_.roll()));
 }
 
 void directory_disk::back_up() {
@@ -86,8 +115,7 @@ void directory_disk::back_up() {
 }
 
 void directory_disk::put_back() {
-  directory_.reset();
-  files_ = backup_->clone();
+  replace_files(backup_->clone());
   files_->reseed(chance_.roll());
 }
 
@@ -102,7 +130,10 @@ void directory_disk::fail_sync(bool fails) {
     files_->on_call(nullptr);
 }
 
-std::optional<std::string> flip_any_bit(simulated_disk& files, dice& chance, std::string_view suffix) {
+std::optional<std::string> directory_disk::rot(dice& chance) {
+  auto& files = *files_;
+  // Beside replicas, mostly a segment: that damage can be repaired.
+  const std::string_view suffix = wrap_replica_ && chance.chance(70) ? ".log" : "";
   // Each kind of file as often as any other: most are segments. Nobody reads the block set aside for the identity.
   std::map<std::string, std::vector<std::string>> kinds;
   for (const auto& path : files.paths())
@@ -142,7 +173,9 @@ recovered_group directory_disk::recover_copy(group_id group, std::uint64_t seed)
   const data_directory directory{*copy, place, cluster, node_, members_, uuid{}};
   auto options = options_of(directory);
   options.may_lose = false; // A crash loses nothing.
-  two_step_log log{*copy, directory.log_path(), options};
+  if (group != no_group && !replica_directory::read_list(*copy, place).replicas.contains(group))
+    throw storage_error{replica_directory::path_of(place, group), "is not listed", damage::corrupt};
+  two_step_log log{*copy, replica_directory::path_of(place, group), options};
   return log.recover(group, 1 << 20);
 }
 

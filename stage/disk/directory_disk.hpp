@@ -5,19 +5,18 @@
 
 #include "persistence/data_directory.hpp"
 #include "persistence/log_storage.hpp"
+#include "persistence/replica_directory.hpp"
 #include "stage/disk/node_disk.hpp"
 #include "stage/disk/simulated_disk.hpp"
 #include "troupe/dice.hpp"
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace troupe {
-
-/// Flips one bit in any file whose name ends with `suffix`. Returns its place in words; nothing if there is no file.
-std::optional<std::string> flip_any_bit(simulated_disk& files, dice& chance, std::string_view suffix = {});
 
 class directory_disk final : public node_disk {
 public:
@@ -27,6 +26,23 @@ public:
   [[nodiscard]] std::unique_ptr<two_step_storage> open() override;
   void lose_power(dice& chance) override;
   [[nodiscard]] session_id session() const override { return {disk_, boot_, start_ids_.front()}; }
+
+  /// The process ends, and all that it has written stays.
+  void end_process();
+
+  // The replicas of a sharded node.
+  using replica_wrapper =
+      std::function<std::shared_ptr<storage>(group_id, std::unique_ptr<two_step_storage> log, bool is_new)>;
+  /// From now on, `open` also opens the list of replicas. `wrap` gets the log of each.
+  void keep_replicas(replica_wrapper wrap) { wrap_replica_ = std::move(wrap); }
+  /// Null unless the disk is open.
+  [[nodiscard]] const std::shared_ptr<replica_directory>& replicas() const { return replicas_; }
+  /// Whether the list names that replica, or did when the disk was last open.
+  [[nodiscard]] bool has_replica(group_id group) const { return list().replicas.contains(group); }
+  /// Whether the list has gone back behind a replica that was once created.
+  [[nodiscard]] bool has_forgotten_replica() const { return list().highest < highest_replica_; }
+  /// How many directories of replicas lie on it, listed or not.
+  [[nodiscard]] std::size_t replica_directories() const;
 
   /// Who the directory says it is, as peers hear it. Once it was opened.
   [[nodiscard]] const uuid& disk() const { return disk_; }
@@ -41,15 +57,14 @@ public:
   /// Whether the last start found a torn write, and undid it.
   [[nodiscard]] bool was_torn() const { return was_torn_; }
 
-  /// How many whole snapshots lie on it.
-  [[nodiscard]] std::size_t snapshots() const;
+  /// How many whole snapshots of a group lie on it.
+  [[nodiscard]] std::size_t snapshots(group_id group) const;
 
   // What may happen to a disk.
   /// An empty one takes its place. The node must not be alive.
   void wipe();
   /// A copy of all that is on it is put aside.
   void back_up();
-  [[nodiscard]] bool has_backup() const { return backup_ != nullptr; }
   /// The copy comes back in its place. The node must not be alive.
   void put_back();
   /// Files may take so many bytes more than they take now; nothing: as many as they like.
@@ -60,7 +75,7 @@ public:
   /// what chance decides, or nothing. A disk that takes this one's place is honest.
   void lie(bool lies) { files_->lie(lies); }
   /// Flips one bit somewhere in its files. Says where; nothing if there is no file.
-  std::optional<std::string> rot(dice& chance) { return flip_any_bit(*files_, chance); }
+  std::optional<std::string> rot(dice& chance);
 
   /// What recovery would find if power went now in one of the ways chance can think of: production's own recovery, on a
   /// copy. Throws as `open` does.
@@ -76,6 +91,9 @@ public:
 
 private:
   [[nodiscard]] log_options options_of(const data_directory& directory) const;
+  [[nodiscard]] const replica_list& list() const { return replicas_ ? replicas_->list() : last_list_; }
+  void close();
+  void replace_files(std::unique_ptr<simulated_disk> files);
 
   dice chance_;
   peer_id node_;
@@ -84,6 +102,10 @@ private:
   std::unique_ptr<simulated_disk> files_;
   std::unique_ptr<simulated_disk> backup_;
   std::unique_ptr<data_directory> directory_;
+  replica_wrapper wrap_replica_;
+  std::shared_ptr<replica_directory> replicas_;
+  replica_list last_list_;
+  group_id highest_replica_;
   uuid disk_;
   std::uint64_t boot_ = 0;
   recent_start_ids start_ids_;

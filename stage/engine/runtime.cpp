@@ -96,6 +96,7 @@ struct stage_runtime::engine {
   peer_id playing = nobody;                          ///< The owner of whoever handles a message just now.
   peer_id played = nobody;                           ///< The same of the last message at this instant.
   std::unordered_map<caf::actor_id, peer_id> owners; ///< Looked up only: its order means nothing.
+  std::map<peer_id, std::map<caf::actor_id, caf::weak_actor_ptr>> owned;
 
   [[nodiscard]] caf::detail::test_actor_clock& clock() { return scheduler.clock(); }
 
@@ -106,14 +107,27 @@ struct stage_runtime::engine {
     return schedule.begin()->first;
   }
 
+  /// A `dynamic_cast` would take a tenth of a run's time.
+  [[nodiscard]] static caf::scheduled_actor* actor_of(caf::resumable* job) {
+    const bool is_actor = job != nullptr && job->subtype() == caf::resumable::scheduled_actor;
+    return is_actor ? static_cast<caf::scheduled_actor*>(job) : nullptr;
+  }
+
   [[nodiscard]] static caf::actor_id id_of(caf::resumable* job) {
-    const auto* actor = dynamic_cast<caf::abstract_actor*>(job);
+    const auto* actor = actor_of(job);
     return actor == nullptr ? caf::invalid_actor_id : actor->id();
   }
 
   [[nodiscard]] peer_id owner_of(caf::resumable* job) const {
     const auto found = owners.find(id_of(job));
     return found == owners.end() ? nobody : found->second;
+  }
+
+  /// Gives an actor to `owner`, unless it has one.
+  void attribute(caf::resumable* job, peer_id owner) {
+    auto* actor = actor_of(job);
+    if (actor != nullptr && owners.try_emplace(actor->id(), owner).second)
+      owned[owner].emplace(actor->id(), actor->ctrl());
   }
 
   [[nodiscard]] bool is_held(caf::resumable* job) const {
@@ -129,7 +143,7 @@ struct stage_runtime::engine {
     const bool ran = scheduler.try_run_once();
     if (owner != nobody)
       for (auto i = others; i < jobs.size(); ++i)
-        owners.try_emplace(id_of(jobs[i]), owner);
+        attribute(jobs[i], owner);
     return ran;
   }
 
@@ -293,13 +307,32 @@ void stage_runtime::tell_raw(const caf::strong_actor_ptr& whom, caf::message mes
 void stage_runtime::adopt(const caf::strong_actor_ptr& actor, peer_id owner) {
   adopted_[actor->id()] = actor;
   engine_->owners[actor->id()] = owner;
+  engine_->owned[owner].emplace(actor->id(), actor.get());
 }
 
 void stage_runtime::spawn_for(peer_id owner, const std::function<void()>& spawn) {
-  auto id = system().latest_actor_id();
-  spawn();
-  while (id < system().latest_actor_id())
-    engine_->owners[++id] = owner;
+  const auto attribute_new = [this, owner, last = system().latest_actor_id()] {
+    for (auto* job : engine_->scheduler.jobs)
+      if (engine::id_of(job) > last)
+        engine_->attribute(job, owner);
+  };
+  try {
+    spawn();
+  } catch (...) {
+    attribute_new();
+    throw;
+  }
+  attribute_new();
+}
+
+void stage_runtime::kill_all_of(peer_id owner) {
+  for (auto& owned = engine_->owned[owner]; !owned.empty();) {
+    const auto actor = owned.extract(owned.begin()).mapped().lock();
+    if (!is_gone(actor) && engine_->owner_of(as_job(actor)) == owner)
+      spawn_for(owner, [&] { kill(actor); });
+    else if (actor && is_gone(actor))
+      adopted_.erase(actor->id());
+  }
 }
 
 void stage_runtime::kill(const caf::strong_actor_ptr& actor) {
@@ -322,10 +355,10 @@ bool stage_runtime::is_gone(const caf::strong_actor_ptr& actor) {
   return actor == nullptr || actor->get()->getf(caf::abstract_actor::is_terminated_flag);
 }
 
-caf::strong_actor_ptr stage_runtime::any_waiting_actor() {
+caf::strong_actor_ptr stage_runtime::any_waiting_actor(peer_id owner) {
   const auto& jobs = engine_->scheduler.jobs;
-  const auto* actor = jobs.empty() ? nullptr : dynamic_cast<caf::abstract_actor*>(jobs[dice_.below(jobs.size())]);
-  return actor != nullptr ? actor->ctrl() : nullptr;
+  auto* job = jobs.empty() ? nullptr : jobs[dice_.below(jobs.size())];
+  return engine_->owner_of(job) == owner ? engine::actor_of(job)->ctrl() : nullptr;
 }
 
 void stage_runtime::hold(const caf::strong_actor_ptr& actor) {

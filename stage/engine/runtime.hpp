@@ -27,8 +27,8 @@ public:
 
   ~stage_runtime();
 
-  /// Strikes the simulator: ends every actor it was told of and drains what is left, so that the actor system can end too.
-  /// To be called while everything that the actors talk to is still there. Nothing plays afterwards.
+  /// Strikes the simulator: ends every actor it was told of and drains what is left, so that the actor system can end
+  /// too. To be called while everything that the actors talk to is still there. Nothing plays afterwards.
   void strike();
 
   stage_runtime(const stage_runtime&) = delete;
@@ -117,17 +117,20 @@ public:
 
   /// An actor to end at the latest when the simulator is struck. What the actors of an owner spawn is the owner's, too.
   void adopt(const caf::strong_actor_ptr& actor, peer_id owner = nobody);
-  /// Calls `spawn`. The actors that it spawns are `owner`'s.
+  /// Calls `spawn`. The actors that it spawns are `owner`'s, even if it throws.
   void spawn_for(peer_id owner, const std::function<void()>& spawn);
   /// Ends an actor at once, as a crash would, and waits until it is gone. It may handle one more message before: mute
   /// it first.
   void kill(const caf::strong_actor_ptr& actor);
 
+  /// Ends all actors of an owner in that way, and those that they spawn meanwhile.
+  void kill_all_of(peer_id owner);
+
   /// Whether an actor has ended.
   [[nodiscard]] static bool is_gone(const caf::strong_actor_ptr& actor);
 
-  /// Returns one of the actors that have a message waiting; null if none has.
-  [[nodiscard]] caf::strong_actor_ptr any_waiting_actor();
+  /// Returns one of the actors that have a message waiting, if that is `owner`'s; else null.
+  [[nodiscard]] caf::strong_actor_ptr any_waiting_actor(peer_id owner);
   /// Keeps an actor from being picked until it is released: a slow actor.
   void hold(const caf::strong_actor_ptr& actor);
   void release(const caf::strong_actor_ptr& actor);

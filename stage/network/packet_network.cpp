@@ -15,10 +15,28 @@ bool is_of_clients(const peer_message& message) {
 void packet_network::set_quality(const way_quality& quality) {
   quality_ = quality;
   qualities_.clear();
+  all_troubled_until_ = runtime().now();
+}
+
+void packet_network::set_quality(peer_id from, peer_id to, const way_quality& quality) {
+  qualities_[{from, to}] = quality;
+  note_trouble({from, to}, runtime().now());
+}
+
+void packet_network::note_trouble(const way& over, instant until) {
+  troubled_until_[over] = std::max(troubled_until_[over], until);
+}
+
+instant packet_network::calm_since(peer_id from, peer_id to) const {
+  if (is_cut(from, to) || quality_of({from, to}) != way_quality{})
+    return instant::max();
+  const auto found = troubled_until_.find({from, to});
+  return found == troubled_until_.end() ? all_troubled_until_ : std::max(all_troubled_until_, found->second);
 }
 
 void packet_network::cut(peer_id from, peer_id to, bool is_cut) {
   const way over{from, to};
+  note_trouble(over, runtime().now());
   if (!is_cut)
     cuts_.erase(over);
   else if (cuts_.emplace(over, true).second)
@@ -32,6 +50,7 @@ void packet_network::renew_if_stuck(peer_id from, peer_id to, duration patience)
   ++way_numbers_[over];
   free_at_.erase(over);
   last_after_.erase(over);
+  troubled_until_[over] = runtime().now();
 }
 
 const way_quality& packet_network::quality_of(const way& over) const {
@@ -84,6 +103,8 @@ instant packet_network::arrival(const way& over, std::size_t frame_bytes) {
     auto& last = last_after_[over];
     arrives = last = std::max(arrives, last);
   }
+  if (quality != way_quality{})
+    note_trouble(over, arrives);
   return arrives;
 }
 

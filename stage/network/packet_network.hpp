@@ -24,6 +24,8 @@ struct way_quality {
   bool in_order = true;
   /// 0: as much as anybody likes.
   std::uint64_t bytes_per_second = 0;
+
+  friend bool operator==(const way_quality&, const way_quality&) = default;
 };
 
 /// What the network has carried.
@@ -40,7 +42,7 @@ public:
   /// Of all ways from now on.
   void set_quality(const way_quality& quality);
   /// Of one way from now on, until `set_quality` of all.
-  void set_quality(peer_id from, peer_id to, const way_quality& quality) { qualities_[{from, to}] = quality; }
+  void set_quality(peer_id from, peer_id to, const way_quality& quality);
   /// Cuts a way, or opens it. What is on a way that is cut is lost.
   void cut(peer_id from, peer_id to, bool is_cut);
   /// Calls `arrives` when what a connection itself says, such as that it is closed, has come from one peer to another.
@@ -52,6 +54,8 @@ public:
   /// What is on the way is lost.
   void renew(peer_id from, peer_id to) { ++way_numbers_[{from, to}]; }
   [[nodiscard]] bool is_cut(peer_id from, peer_id to) const { return cuts_.contains({from, to}); }
+  /// Since when a way is open and of the usual quality, with nothing on it from before; `instant::max()` if it is not.
+  [[nodiscard]] instant calm_since(peer_id from, peer_id to) const;
 
   /// Decides whether `to` takes anything from `from`, as an introduction would; everybody is believed if there is none.
   std::function<bool(peer_id from, peer_id to)> believes;
@@ -80,6 +84,7 @@ private:
   /// When what is sent now arrives.
   [[nodiscard]] instant arrival(const way& over, std::size_t frame_bytes);
   void arrive(const packet& what);
+  void note_trouble(const way& over, instant until);
   void lose(const packet& what);
   [[nodiscard]] const way_quality& quality_of(const way& over) const;
 
@@ -90,6 +95,8 @@ private:
   std::map<way, std::uint64_t> way_numbers_; ///< Another each time a way begins anew.
   std::map<way, instant> free_at_;           ///< When the wire has taken all that was sent.
   std::map<way, instant> last_after_;        ///< Nothing sent from now on arrives before, where order is kept.
+  std::map<way, instant> troubled_until_;
+  instant all_troubled_until_{};
   std::uint64_t numbers_ = 0;
   packet_counts counts_;
 };

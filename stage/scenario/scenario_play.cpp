@@ -1,8 +1,8 @@
 // Plays a scenario, line by line. How it is read: scenario.cpp.
 #include "actors/peer/quorum.hpp"
+#include "messages/text.hpp"
 #include "stage/cluster/register_workload.hpp"
 #include "stage/scenario/scenario.hpp"
-#include "messages/text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -188,7 +188,7 @@ private:
   void carry_out(const scene_healing& healing) {
     const auto nodes = find(healing.nodes);
     const auto is_one = [&](peer_id id) { return std::find(nodes.begin(), nodes.end(), id) != nodes.end(); };
-    world_.end_faults([&](const fault& f) {
+    world_.faults().end([&](const fault& f) {
       return (healing.kinds.empty() || healing.kinds.contains(f.what))
           && (nodes.empty() || is_one(f.node) || is_one(f.other) || std::any_of(f.side.begin(), f.side.end(), is_one));
     });

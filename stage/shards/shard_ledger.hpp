@@ -1,91 +1,64 @@
 /// \file
-/// A small key/value store for shards, and the checker that sees all its copies. docs/testing.md names the invariants.
+/// Sees all copies of all shards, whatever their state machines are, and checks I29 to I31 (docs/testing.md).
+/// `operation_ledger` checks their answers.
 #pragma once
 
 #include "actors/shards/host.hpp"
+#include "stage/cluster/client_surroundings.hpp"
 #include "stage/engine/verdict.hpp"
 
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <tuple>
+#include <utility>
+#include <vector>
+
 namespace troupe {
-
-struct lab_operation {
-  /// The leader evaluates a `request`, which then appends.
-  enum kind : std::uint8_t { get, put, append, request, evaluated };
-  kind what = get;
-  shard_id shard = 0;
-  std::string key = {};
-  std::string value = {};
-  /// A clerk may submit a write again under its number, and the shard skips the repeat. Clerk 0 never does.
-  std::uint64_t clerk = 0;
-  std::uint64_t number = 0;
-};
-
-/// One shard's keys.
-struct lab_state {
-  std::map<std::string, std::string> values;
-  std::map<std::uint64_t, std::uint64_t> last_numbers; ///< By clerk.
-  std::uint64_t count = 0;                             ///< Of its commands.
-
-  void execute(const lab_operation& write);
-};
 
 class shard_ledger {
 public:
   /// `judge` must outlive it.
-  shard_ledger(verdict& judge, std::uint32_t shards) : judge_{judge}, shards_(shards) {}
+  explicit shard_ledger(verdict& judge) : judge_{judge} {}
 
-  /// Both results refer to the ledger.
-  [[nodiscard]] std::shared_ptr<shard_factory> factory();
-  [[nodiscard]] std::shared_ptr<state_machine> watch(group_id group, std::shared_ptr<sharding::host> host);
+  /// A client without a gate submits an operation at that life of its node.
+  void submitted(const direct_operation& one, std::uint64_t life);
+  void answered(const direct_operation& one, std::uint64_t life, std::uint64_t place);
 
-  /// Notes an operation that `sender`, one start of a node, is about to submit. Returns its id and its content.
-  [[nodiscard]] std::pair<std::uint64_t, std::string> begin(std::uint64_t sender, const lab_operation& asked);
-  /// Checks the outcome. Returns the key's value for a `get`, and nothing for a refusal.
-  [[nodiscard]] std::optional<std::string> end(std::uint64_t id, const outcome& result);
+  /// Any copy of a shard applies a command.
+  void note_command(shard_id shard, operation_id id, const command& applied);
+  /// A replica of `group` has applied an entry. Returns the step of a move that it is, if no replica has applied it
+  /// yet.
+  std::optional<sharding::operation_kind> note_entry(group_id group, const command& applied,
+                                                     const sharding::host& host);
 
-  /// Called when a step of a move is applied for the first time.
-  std::function<void(group_id, sharding::operation_kind)> on_step;
-
+  /// Returns the shard of the newest command.
+  [[nodiscard]] shard_id last_shard() const { return last_shard_; }
   /// Returns how many inactive copies of shards the committed state of `group` has.
   [[nodiscard]] std::size_t inactive_copies(group_id group) const;
+  /// Returns how many entries of that kind were applied.
   [[nodiscard]] std::uint64_t steps(sharding::operation_kind kind) const;
 
 private:
-  class machine;
-  class machine_factory;
-  class watched_host;
+  using sender = std::pair<peer_id, std::uint64_t>; ///< A life of a node.
 
-  struct submitted {
-    std::uint64_t sender = 0;
-    lab_operation asked;
-    std::uint64_t floor = 0;      ///< The highest count that any client had seen when it began.
-    std::uint64_t applied_at = 0; ///< The shard's count.
-    bool is_refused = false;      ///< Its client knows that it has not run.
-  };
-  struct shard_record {
-    std::vector<std::pair<std::uint64_t, std::int64_t>> history; ///< Each command's id and time.
-    lab_state state;
-    std::map<std::string, std::map<std::uint64_t, std::uint32_t>> versions; ///< By key and count: a value's checksum.
-    std::map<std::uint64_t, std::uint64_t> last_ids;                        ///< By sender.
-    std::map<std::uint64_t, std::uint64_t> last_read_counts;                ///< Likewise.
-    std::uint64_t floor = 0;
-  };
   struct held_copy {
     bool is_served = false;
     bool is_inactive = false;
     std::uint64_t count = 0;
   };
-  struct group_record {
-    std::map<log_index, std::uint32_t> entries; ///< Their checksums.
-    std::map<shard_id, held_copy> copies;       ///< By the replica that is furthest.
+  struct shard_record {
+    std::vector<std::tuple<std::uint32_t, std::int64_t, feature_level>> history; ///< Checksum, time and level.
+    std::map<group_id, held_copy> copies;                                        ///< By each group's furthest replica.
+    std::map<sender, operation_id> last_commands;
+    std::map<sender, std::uint64_t> last_read_places;
   };
 
-  void note_command(shard_id shard, const command& applied, std::uint64_t id, const lab_operation& write);
-  void note_entry(group_id group, const command& applied, const sharding::host& host);
-
   verdict& judge_;
-  std::vector<submitted> submitted_; ///< An operation's id is its position.
-  std::vector<shard_record> shards_;
-  std::map<group_id, group_record> groups_;
+  std::map<operation_id, sender> senders_; ///< Of commands that have not run.
+  std::map<shard_id, shard_record> shards_;
+  shard_id last_shard_ = 0;
+  std::map<group_id, log_index> furthest_;
   std::map<sharding::operation_kind, std::uint64_t> steps_;
 };
 

@@ -7,7 +7,7 @@
 #include "app/cli/sim/script_workload.hpp"
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
-#include "stage/shards/sharded_play.hpp"
+#include "stage/shards/lab_workload.hpp"
 #include "stage/simulation.hpp"
 #include "tests/library/leases.hpp"
 #include "tests/mutants/ended_session.hpp"
@@ -107,9 +107,10 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     return result;
   }
   if (meant >= mutant::H1 && meant <= mutant::H10) {
-    run_result result;
-    result.violation = play_sharded(seed).violation;
-    return result;
+    simulation_options options;
+    options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
+    options.sharded = true;
+    return play(seed, plan_run(seed, options), make_lab_workload);
   }
   if (meant >= mutant::G1 && meant <= mutant::G8)
     return library::play_leases(seed);

@@ -46,11 +46,10 @@ public:
     put_step(content, asked);
     return read_report(send({kind}, content).substr(1)).value().phase;
   }
-  std::string write() { return ledger.begin(1, {lab_operation::append, 0, "key", "x"}).second; }
+  static std::string write() { return to_request({lab_operation::append, 0, "key", "x"}).content; }
 
-  troupe::verdict judge;
-  shard_ledger ledger{judge, 1};
-  host machine{{1, {ledger.factory()}, peer_id{1}, 1}};
+  lab_workload stores{lab::lab_world::knobs_for(1, 1, {.shards = 1})};
+  host machine{{1, {stores.shards_at(peer_id{1}, {}).factory}, peer_id{1}, 1}};
 
 private:
   std::uint64_t last_number_ = 0;
@@ -173,14 +172,15 @@ TEST_CASE("A cancelled move takes no further step, and its freeze has raised the
     CHECK(one.step(late, {.move = 2}) == move_phase::cancelled);
   CHECK(one.step(operation_kind::add_part, {.move = 3, .kind = part_kind::view, .bytes = "x"})
         == move_phase::cancelled);
-  CHECK(one.send({operation_kind::client, 0, 1}, one.write()).front() == static_cast<char>(verdict::wrong_epoch));
-  CHECK(one.send({operation_kind::client, 0, 2}, one.write()).front() == static_cast<char>(verdict::executed));
+  CHECK(one.send({operation_kind::client, 0, 1}, lone_host::write()).front()
+        == static_cast<char>(verdict::wrong_epoch));
+  CHECK(one.send({operation_kind::client, 0, 2}, lone_host::write()).front() == static_cast<char>(verdict::executed));
 }
 
 TEST_CASE("A repeated command gets its reply after its shard has left, and after a snapshot") {
   lone_host one;
   one.step(operation_kind::activate, {.move = 1, .epoch = 1});
-  const auto content = one.write();
+  const auto content = lone_host::write();
   const auto reply = one.send({operation_kind::client, 0, 1}, content);
   for (const auto kind : {operation_kind::begin_export, operation_kind::freeze, operation_kind::release})
     one.step(kind, {.move = 2});
@@ -192,7 +192,7 @@ TEST_CASE("A repeated command gets its reply after its shard has left, and after
   CHECK(one.machine.state_hash() == hash);
   CHECK(one.send({operation_kind::client, 0, 1}, content, 2) == reply);
   CHECK(one.send({operation_kind::client, 0, 1}, content, 99).front() == static_cast<char>(verdict::out_of_turn));
-  CHECK_FALSE(one.judge.failed());
+  CHECK(one.machine.state_hash() == hash);
 }
 
 TEST_CASE("The router passes on the shared parts of an answer, in their places") {
@@ -251,7 +251,7 @@ TEST_CASE("A slow query gets the answer of its first copy, and no other copy's a
 TEST_CASE("Commands that took long at the source travel in parts of their own") {
   using namespace std::chrono_literals;
   lone_host one;
-  shard_export leaving{one.ledger.factory()->make(0), 0, 0, 1000};
+  shard_export leaving{one.stores.machine(), 0, 0, 1000};
   for (const auto took : {1ms, 1ms, 30ms, 30ms, 1ms})
     leaving.record(0, "x", took);
   std::vector<std::size_t> commands;

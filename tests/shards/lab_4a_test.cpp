@@ -148,7 +148,7 @@ TEST_CASE("4A-3 Multi") {
       check_minimal(before, lab.ask({.change = shard_change{what, groups({11, 12, 13, 14, 15})}}).configuration);
     }
     const auto before = lab.query().configuration;
-    lab.cluster().crash(lab.cluster().leader_of(no_group));
+    lab.cluster().crash(lab.cluster().leader());
     require(lab.query().configuration == before, "the next leader has another configuration");
   });
 }

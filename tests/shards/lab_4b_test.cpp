@@ -81,7 +81,7 @@ TEST_CASE("4B-2 Rejection") {
     lab.join({101});
     lab.put_keys(10, 20);
     await_moves(lab);
-    const auto host = lab.cluster().host_at(lab.cluster().leader_of(group_id{100}), group_id{100});
+    const auto host = lab.cluster().shards().host_at(lab.cluster().group(group_id{100}).leader(), group_id{100});
     std::set<std::string> served;
     for (const auto& [key, value] : lab.expected)
       for (sharding::epoch_number epoch = 0; epoch < 5; ++epoch) {
@@ -89,7 +89,8 @@ TEST_CASE("4B-2 Rejection") {
         std::string query;
         sharding::put_query_header(query, {sharding::operation_kind::client, shard, epoch});
         answer_list answers;
-        host->query(query + lab.cluster().ledger().begin(0, {lab_operation::get, shard, key}).second, answers);
+        const auto get = to_request({lab_operation::get, shard, key});
+        host->query(query + lab.cluster().ledger().asks(get.what, get.content, lab.runtime.now()).second, answers);
         if (answers.bytes.front() == static_cast<char>(sharding::verdict::wrong_epoch))
           continue;
         require(answers.bytes.ends_with(value), "a group answers for a shard that it lacks");
@@ -139,7 +140,7 @@ TEST_CASE("4B-4 Snapshot") {
 
 TEST_CASE("4B-5 MissChange") {
   play_4b(1000, [](lab_cluster& lab) {
-    const auto in_each_group = [&](std::size_t server, void (sharded_cluster::*act)(peer_id)) {
+    const auto in_each_group = [&](std::size_t server, void (stage_world::*act)(peer_id)) {
       for (std::uint32_t group = 100; group <= 102; ++group)
         (lab.cluster().*act)(lab_cluster::nodes_of(group)[server]);
     };
@@ -147,21 +148,21 @@ TEST_CASE("4B-5 MissChange") {
     lab.put_keys(10, 20);
     lab.check_all();
     lab.join({101});
-    in_each_group(0, &sharded_cluster::crash);
+    in_each_group(0, &stage_world::crash);
     lab.join({102});
     lab.leave({101});
     lab.leave({100});
     lab.check_and_append();
     lab.join({101});
     lab.check_and_append();
-    in_each_group(0, &sharded_cluster::start);
+    in_each_group(0, &stage_world::start);
     lab.check_and_append();
     lab.sleep(2s);
-    in_each_group(1, &sharded_cluster::crash);
+    in_each_group(1, &stage_world::crash);
     lab.join({100});
     lab.leave({102});
     lab.check_and_append();
-    in_each_group(1, &sharded_cluster::start);
+    in_each_group(1, &stage_world::start);
     lab.check_all();
   });
 }
@@ -268,7 +269,8 @@ TEST_CASE("4B-10 Unreliable2") {
 TEST_CASE("4B-11 Unreliable3") {
   play_4b(100, [](lab_cluster& lab) {
     change_groups_under_load(lab, true);
-    require(lab.cluster().ledger().steps(sharding::operation_kind::client) > 10, "the clerks have written nothing");
+    require(lab.cluster().shards().ledger().steps(sharding::operation_kind::client) > 10,
+            "the clerks have written nothing");
   });
 }
 

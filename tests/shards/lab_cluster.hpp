@@ -3,7 +3,9 @@
 /// Clerks use the controllers' nodes, which hold no replica of a data group.
 #pragma once
 
-#include "stage/shards/sharded_cluster.hpp"
+#include "stage/cluster/world.hpp"
+#include "stage/shards/lab_workload.hpp"
+#include "tests/support/logs.hpp"
 
 #include <doctest/doctest.h>
 
@@ -24,11 +26,51 @@ inline std::vector<group_id> groups(std::initializer_list<std::uint32_t> ids) {
   return std::vector<group_id>(ids.begin(), ids.end());
 }
 
+/// A sharded world whose only operations are those of `submit`.
+class lab_world : public stage_world {
+public:
+  using outcome_handler = std::function<void(std::optional<std::string>)>;
+
+  /// Starts all nodes.
+  lab_world(std::uint64_t seed, const stage_knobs& knobs)
+      : stage_world{seed, {.knobs = knobs, .crash_image_every = 20'000}, std::make_unique<clerks>(knobs)} {
+    start_all();
+    clients().let_ask(false);
+  }
+
+  static stage_knobs knobs_for(std::uint64_t nodes, std::uint64_t voters, const shard_options& options) {
+    auto knobs = plain_knobs(nodes);
+    knobs.voters = voters;
+    knobs.shards = sharding::setup{options, nullptr};
+    knobs.wanted_level = 2;
+    knobs.wall_clocks = true;
+    return knobs;
+  }
+
+  /// The node must be alive. `then` gets the answer; nothing for a refusal, or if the node crashes.
+  void submit(peer_id at, const lab_operation& operation, outcome_handler then) {
+    dynamic_cast<clerks&>(asked()).waiting[clients().ask_once(at, to_request(operation)).value()] = std::move(then);
+  }
+
+private:
+  struct clerks final : lab_workload {
+    using lab_workload::lab_workload;
+    void answered(operation_id id, std::string_view answer) override { end(id, std::string{answer}); }
+    void refused(operation_id id) override { end(id, std::nullopt); }
+    void lost(operation_id id) override { end(id, std::nullopt); }
+    void end(operation_id id, std::optional<std::string> answer) { waiting.extract(id).mapped()(std::move(answer)); }
+
+    std::map<operation_id, outcome_handler> waiting;
+  };
+
+  story_logs logs_{runtime()};
+};
+
 class lab_cluster {
 public:
   /// `log_limit` is the course's maxraftstate; nothing: no snapshots.
   lab_cluster(std::uint64_t seed, std::uint64_t nodes, std::optional<std::size_t> log_limit = {})
-      : chance{seed}, log_limit_{log_limit}, cluster_{seed, options_for(nodes, log_limit)} {}
+      : chance{seed}, log_limit_{log_limit}, cluster_{seed, knobs_for(nodes, log_limit)} {}
 
   void make_unreliable(bool is_unreliable = true) {
     cluster_.network().set_quality(is_unreliable ? way_quality{0ms, 27ms, 10, 0, false} : way_quality{});
@@ -40,7 +82,7 @@ public:
   /// Retries at any controller until it is done. A repeated join, leave or move changes no assignment.
   script send(sharding::ask_controller question, shard_map* answer = nullptr) {
     for (;;) {
-      const auto result = cluster_.ask(any_controller(), question);
+      const auto result = runtime.post<shard_result>(cluster_.node(any_controller()).shards()->handle(), question);
       for (const auto until = runtime.now() + 6s; !*result && runtime.now() < until;)
         co_await runtime.sleep(2ms);
       if (*result && (*result)->what == change_result::kind::done) {
@@ -97,7 +139,7 @@ public:
   std::vector<peer_state> replicas() {
     std::vector<peer_state> all;
     for (peer_id id{4}; id.value() <= 12; id = id.next())
-      if (const auto view = cluster_.view(id))
+      if (const auto view = cluster_.shards().view(id))
         for (const auto& [group, state] : view->replicas)
           all.push_back(state);
     return all;
@@ -174,17 +216,17 @@ public:
     return text;
   }
 
-  [[nodiscard]] sharded_cluster& cluster() { return cluster_; }
+  [[nodiscard]] lab_world& cluster() { return cluster_; }
 
   dice chance;
   std::map<std::string, std::string> expected;
 
 private:
-  static sharded_cluster_options options_for(std::uint64_t nodes, std::optional<std::size_t> log_limit) {
-    sharded_cluster_options options{.nodes = nodes, .shards = {.shards = shards, .places_groups = false}};
+  static stage_knobs knobs_for(std::uint64_t nodes, std::optional<std::size_t> log_limit) {
+    auto knobs = lab_world::knobs_for(nodes, 3, {.shards = shards, .places_groups = false});
     if (log_limit)
-      options.peer.snapshots = {.log_bytes = *log_limit, .ratio_percent = 0, .trailing_entries = 0, .kept = 1};
-    return options;
+      knobs.peers.snapshots = {.log_bytes = *log_limit, .ratio_percent = 0, .trailing_entries = 0, .kept = 1};
+    return knobs;
   }
 
   peer_id any_controller() {
@@ -209,7 +251,7 @@ private:
   std::list<script> clerks_;
   std::uint64_t numbers_ = 0;
   bool are_clerks_done_ = false;
-  sharded_cluster cluster_;
+  lab_world cluster_;
 
 public:
   stage_runtime& runtime = cluster_.runtime();

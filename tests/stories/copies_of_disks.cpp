@@ -33,7 +33,7 @@ public:
   copied_cluster(std::uint64_t seed, std::uint64_t nodes) : chance_{seed}, world_{seed, options(nodes), clients()} {
     const auto kinds = std::get<std::set<fault_kind>>(parse_fault_kinds("network,crash,kill,pause,stall"));
     world_.start_all();
-    world_.follow(draw_plan(chance_, nodes, 20s, 3, kinds));
+    world_.faults().follow(draw_plan(chance_, nodes, 20s, 3, kinds));
     while (world_.runtime().now() - world_.runtime().started_at() < 20s) {
       world_.runtime().run_for(std::chrono::milliseconds{chance_.below(200)});
       look();

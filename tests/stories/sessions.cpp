@@ -22,7 +22,7 @@ operation_tally strike_leaders(std::uint64_t seed, const std::string& fault_name
   world.clients().let_ask(false);
   runtime.run_for(seconds{3});
   if (has_sessions)
-    world.request_level(peer_id{1});
+    world.levels().request(peer_id{1});
   runtime.run_for(seconds{2});
   for (int round = 0; round < 5; ++round) {
     const auto leader = world.leader().value();

@@ -401,3 +401,26 @@ TEST_CASE("A healed quorum that changes its leader again and again breaks L2") {
         5s + i * 5s, [&] { cluster.world.strike(befalls(fault_kind::pause, cluster.world.leader(), 2s)); });
   CHECK(broken([&] { cluster.world.demand_liveness(); }).starts_with("L2: a healed quorum changed its leader "));
 }
+
+TEST_CASE("L10: a group must serve during a fault, unless that takes its majority") {
+  // The world knows of the crashes, but not that all links refuse each other.
+  const auto play_with = [](std::uint64_t crashes, bool are_links_broken) {
+    const auto story = [&](stage_world& world) {
+      world.start_all();
+      fault crash;
+      crash.lasts = for_good;
+      for (crash.node = peer_id{1}; crash.node.value() <= crashes; crash.node = crash.node.next())
+        world.strike(crash);
+      if (are_links_broken)
+        world.network().believes = [](peer_id, peer_id) { return false; };
+      world.runtime().run_for(15s);
+    };
+    return play(
+        1, calm(3, 10), [](const stage_knobs&) { return some_clients(); }, story);
+  };
+  const auto served = play_with(1, false);
+  CHECK_FALSE(served.violation);
+  CHECK(served.marks.of(sometimes::served_during_faults) > 0);
+  CHECK(play_with(1, true).violation.value_or("").starts_with("L10: group 0 "));
+  CHECK_FALSE(play_with(2, true).violation);
+}

@@ -22,13 +22,13 @@ public:
   void run_for(duration span) { world_.runtime().run_for(span); }
   void strike(const std::string& line) { world_.strike(std::get<fault>(parse_fault("at 0s " + line))); }
   void heal() {
-    world_.end_faults([](const fault&) { return true; });
+    world_.faults().end([](const fault&) { return true; });
   }
   peer_state state(std::uint64_t id) { return world_.state(peer_id{id}).value(); }
   [[nodiscard]] bool has_seen(sometimes mark) const { return world_.marks().of(mark) > 0; }
 
   level_outcome request_at(std::uint64_t id) {
-    const auto reply = world_.request_level(peer_id{id});
+    const auto reply = world_.levels().request(peer_id{id});
     REQUIRE(world_.runtime().run_until(world_.runtime().now() + seconds{6}, [&] { return reply->has_value(); }));
     return **reply;
   }

@@ -1,0 +1,93 @@
+#include "stage/cluster/effects.hpp"
+
+#include "actors/port/courier.hpp"
+#include "messages/text.hpp"
+#include "stage/cluster/world.hpp"
+
+namespace troupe {
+
+namespace {
+
+caf::behavior play_effect_receiver(const std::function<bool(const effect&)>& receive) {
+  return {[receive](const effect& one) -> caf::result<void> {
+    if (receive(one))
+      return caf::unit;
+    return caf::make_error(caf::sec::runtime_error);
+  }};
+}
+
+} // namespace
+
+stage_effects::stage_effects(stage_world& world) : world_{world}, checker_{world.runtime().judge()} {
+  world.ledger().on_agenda = [this](peer_id node, const command& what, unsigned earlier, const agenda& after) {
+    const bool is_first = checker_.applies(node, what, earlier, after, world_.runtime().now());
+    if (!what.is_timer)
+      return;
+    world_.note(
+        trace_event::kind::applies, node, [&] { return "a timer before index " + text(what.index); }, what.term);
+    if (is_first)
+      world_.asked().timer_fired(what);
+    check_workload();
+  };
+  world.ledger().on_timed_query = [this](peer_id node, const agenda& its_agenda, instant asked_at) {
+    const auto& root = world_.group(no_group);
+    if (root.has_risen(node, root.last_term()))
+      checker_.answers(node, its_agenda, asked_at, root.last_term());
+  };
+}
+
+void stage_effects::check_workload() {
+  if (auto trouble = world_.asked().trouble())
+    world_.runtime().judge().fail(*std::move(trouble));
+}
+
+void stage_effects::start_courier(peer_id id) {
+  if (!has_agenda_)
+    return;
+  auto& runtime = world_.runtime();
+  if (!receiver_) {
+    receiver_ =
+        runtime.system().spawn(play_effect_receiver, std::function{[this](const effect& one) { return receive(one); }});
+    runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(receiver_));
+  }
+  const auto courier = spawn_courier(runtime.system(), caf::actor_cast<governed_peer>(world_.node(id).peer()),
+                                     world_.knobs().peers.client_deadline);
+  runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(courier), id);
+  runtime.tell(courier, effect_receiver{receiver_});
+}
+
+bool stage_effects::receive(const effect& one) {
+  checker_.delivers(one);
+  world_.trace().fold(one.id);
+  world_.asked().effect_delivered(one);
+  check_workload();
+  const auto now = world_.runtime().now();
+  if (!is_healed_ && now >= receiver_down_until_ && world_.chance().chance(2))
+    receiver_down_until_ = now + std::chrono::milliseconds{1 + world_.chance().below(2000)};
+  if (now < receiver_down_until_)
+    return false;
+  checker_.acknowledges(one);
+  return true;
+}
+
+void stage_effects::heal() {
+  is_healed_ = true;
+  receiver_down_until_ = {};
+}
+
+void stage_effects::demand_all() {
+  if (!has_agenda_)
+    return;
+  auto& runtime = world_.runtime();
+  const auto patience = 20 * world_.slowest_timeout();
+  const auto emitted = checker_.emitted();
+  if (!runtime.run_until(runtime.now() + patience, [&] { return checker_.acknowledged() >= emitted; }))
+    throw story_failed{"L9: a healed quorum does not deliver effect " + text(checker_.acknowledged() + 1)};
+  const auto due = checker_.next_due();
+  if (!due || *due - checker_.last_time() > patience / std::chrono::microseconds{1})
+    return;
+  if (!runtime.run_until(runtime.now() + 2 * patience, [&] { return checker_.next_due() != due; }))
+    throw story_failed{"L9: a healed quorum does not fire a timer that is due"};
+}
+
+} // namespace troupe

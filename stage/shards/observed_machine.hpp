@@ -1,0 +1,58 @@
+/// \file
+/// A group's whole state machine, with a call behind each of its entries.
+#pragma once
+
+#include "actors/applier/fork_source.hpp"
+#include "actors/applier/part_builder.hpp"
+#include "troupe/state_machine.hpp"
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+namespace troupe {
+
+class observed_machine final : public state_machine, public fork_source, public part_builder {
+public:
+  /// `observe` is not called for timers.
+  observed_machine(std::shared_ptr<state_machine> inner, std::function<void(const command&)> observe)
+      : inner_{std::move(inner)}, observe_{std::move(observe)} {}
+
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    if (commands.front().is_timer)
+      return inner_->apply(commands, answers);
+    std::size_t done = 0;
+    for (; done < commands.size() && (done == 0 || !answers.is_full()); ++done) {
+      static_cast<void>(inner_->apply(commands.subspan(done, 1), answers));
+      observe_(commands[done]);
+    }
+    return done;
+  }
+
+  void query(std::string_view content, answer_list& answers) override { inner_->query(content, answers); }
+  std::unique_ptr<state_view> save() override { return inner_->save(); }
+  void load(chunk_source& chunks) override { inner_->load(chunks); }
+  std::unique_ptr<built_state> build(chunk_source& chunks) override { return inner_->build(chunks); }
+  [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return inner_->state_hash(); }
+  [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return inner_->time_offset(); }
+  void set_time_back(const command& at, std::int64_t offset) override { inner_->set_time_back(at, offset); }
+  [[nodiscard]] bool needs_evaluation(std::string_view content) const override {
+    return inner_->needs_evaluation(content);
+  }
+  std::unique_ptr<state_machine> fork() override { return inner_->fork(); }
+  agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
+  [[nodiscard]] bool is_fork_outdated() const override {
+    const auto* source = dynamic_cast<const fork_source*>(inner_.get());
+    return source != nullptr && source->is_fork_outdated();
+  }
+  [[nodiscard]] std::size_t count_ready(std::span<const command> commands) const override {
+    const auto* builder = dynamic_cast<const part_builder*>(inner_.get());
+    return builder != nullptr ? builder->count_ready(commands) : commands.size();
+  }
+
+private:
+  std::shared_ptr<state_machine> inner_;
+  std::function<void(const command&)> observe_;
+};
+
+} // namespace troupe

@@ -1,0 +1,183 @@
+#include "stage/shards/shard_watch.hpp"
+
+#include "actors/shards/root_machine.hpp"
+#include "messages/text.hpp"
+#include "stage/cluster/node_workload.hpp"
+#include "stage/cluster/world.hpp"
+#include "stage/shards/observed_machine.hpp"
+
+#include <algorithm>
+
+namespace troupe {
+
+namespace {
+
+sharding::shard_client::behavior_type listen_for_views(std::function<void(const sharding::shard_news&)> receive) {
+  return {[](const sharding::shard_outcomes&) {},
+          [receive = std::move(receive)](const sharding::shard_news& m) { receive(m); }};
+}
+
+} // namespace
+
+shard_watch::shard_watch(stage_world& world) : world_{world}, ledger_{world.runtime().judge()} {
+  world.ledger().on_each_of_shard = [this](shard_id shard, operation_id id, const command& what) {
+    ledger_.note_command(shard, id, what);
+  };
+}
+
+// -- nodes -----------------------------------------------------------------------------------------------------------
+
+stage_shard_parts shard_watch::parts_of(peer_id id) {
+  return {&world_.files(id), [this, id] { return setup_at(id); },
+          [this, id](group_id group, bool is_new) { return open_replica(id, group, is_new); },
+          [this, id](const auto& root) { return observe_root(id, root); },
+          [this, id](group_id group, const auto& host) { return observe_host(id, group, host); }};
+}
+
+sharding::setup shard_watch::setup_at(peer_id id) {
+  auto* of_nodes = dynamic_cast<node_workload*>(&world_.asked());
+  auto setup = of_nodes != nullptr ? of_nodes->shards_at(id, world_.knobs().shards.value()) : sharding::setup{};
+  if (!setup.factory)
+    throw story_failed{"the workload has no shards"};
+  setup.factory = watch(std::move(setup.factory), world_.ledger(), id);
+  return setup;
+}
+
+void shard_watch::welcome(peer_id id) {
+  nodes_[id].view = nullptr;
+  if (world_.clients().have_gates())
+    return;
+  auto& runtime = world_.runtime();
+  const std::function receive = [this, id](const sharding::shard_news& news) {
+    if (news.view)
+      nodes_[id].view = news.view;
+  };
+  const auto listener = runtime.system().spawn(listen_for_views, receive);
+  runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(listener), id);
+  runtime.tell(world_.node(id).shards()->handle(), sharding::serve_client{listener});
+}
+
+std::shared_ptr<const sharding::shard_view> shard_watch::view(peer_id id) const {
+  return world_.is_alive(id) ? nodes_.at(id).view : nullptr;
+}
+
+std::shared_ptr<sharding::host> shard_watch::host_at(peer_id id, group_id group) const {
+  const auto& hosts = nodes_.at(id).hosts;
+  return hosts.contains(group) ? hosts.at(group).lock() : nullptr;
+}
+
+// -- replicas --------------------------------------------------------------------------------------------------------
+
+std::shared_ptr<durable_model> shard_watch::open_replica(peer_id id, group_id group, bool is_new) {
+  auto& watch = world_.group(group);
+  const auto* member = watch.founders().find(id);
+  if (is_new && (member == nullptr || member->since != world_.node(id).since()))
+    world_.runtime().judge().fail("I32: a disk of node " + text(id) + " takes part in group " + text(group)
+                                  + ", and is no member of it");
+  if (is_new && replicas_.contains({world_.files(id).disk(), group}))
+    world_.runtime().judge().fail("I32: node " + text(id) + " creates its replica of group " + text(group) + " again");
+  world_.runtime().judge().demand();
+  watch.begins(id, true);
+  return watch.checker().disk_of(id);
+}
+
+// The operation ledger reports the commands of the program's own state machine.
+std::shared_ptr<state_machine> shard_watch::observe_root(peer_id id, const std::shared_ptr<state_machine>& root) {
+  const auto& map = dynamic_cast<const sharding::root_machine&>(*root).map();
+  return std::make_shared<observed_machine>(root, [this, id, &map](const command& applied) {
+    if (!applied.content.starts_with(sharding::controller_mark))
+      return;
+    world_.note_applied(id, applied);
+    if (applied.index <= map_index_)
+      return;
+    map_index_ = applied.index;
+    follow(map);
+  });
+}
+
+std::shared_ptr<state_machine> shard_watch::observe_host(peer_id id, group_id group,
+                                                         const std::shared_ptr<sharding::host>& host) {
+  nodes_[id].hosts[group] = host;
+  replicas_.emplace(world_.files(id).disk(), group);
+  return std::make_shared<observed_machine>(host, [this, id, group, &host = *host](const command& applied) {
+    world_.group(group).applies(id, applied);
+    if (const auto step = ledger_.note_entry(group, applied, host))
+      world_.moves().note_step(group, *step);
+  });
+}
+
+// -- the map ---------------------------------------------------------------------------------------------------------
+
+void shard_watch::follow(const shard_map& map) {
+  map_ = map;
+  for (const auto& [id, group] : map.groups)
+    world_.add_group(id, group.members);
+  for (shard_id shard = 0; shard < map.owners.size(); ++shard) {
+    auto& needed = needed_until_[shard];
+    for (auto& [group, until] : needed)
+      until = std::min(until, world_.runtime().now());
+    needed[map.owners[shard]] = instant::max();
+    if (const auto move = map.moves.find(shard); move != map.moves.end())
+      needed[move->second.to] = instant::max();
+  }
+  dynamic_cast<node_workload&>(world_.asked()).map_changed(map);
+}
+
+std::vector<group_id> shard_watch::groups_of(shard_id shard, instant since) const {
+  std::vector<group_id> groups;
+  if (const auto needed = needed_until_.find(shard); needed != needed_until_.end())
+    for (const auto& [group, until] : needed->second)
+      if (until > since)
+        groups.push_back(group);
+  return groups.empty() || groups.front() == no_group ? std::vector<group_id>{} : groups;
+}
+
+// A change that its asker has given up may still be executed, so the cluster must be settled twice in a row.
+void shard_watch::demand_settled() {
+  auto& runtime = world_.runtime();
+  const auto until = runtime.now() + shards_settle_within;
+  for (unsigned times = 0; times < 2;) {
+    runtime.run_for(std::chrono::milliseconds{500});
+    const auto why = why_unsettled();
+    times = why.empty() ? times + 1 : 0;
+    if (!why.empty() && runtime.now() >= until)
+      throw story_failed{"L12: the cluster has not settled after the faults: " + why};
+  }
+}
+
+std::string shard_watch::why_unsettled() {
+  if (map_.configuration.joined.empty())
+    return "it has no groups";
+  if (map_.shards_to_move() > 0)
+    return text(map_.shards_to_move()) + " shards are left to move";
+  for (const auto& [group, each] : map_.groups) {
+    if (each.is_replaced || ledger_.inactive_copies(group) > 0)
+      return "group " + text(group) + " is not deleted, or has an inactive copy";
+    for (const auto& member : each.members)
+      if (world_.node(member.id).since() != member.since)
+        return "group " + text(group) + " has a replaced disk";
+    if (each.members.size() > 1 && world_.group(group).leader() != each.members.front().id)
+      return "group " + text(group) + " is not led by its first member";
+  }
+  for (const auto id : world_.ids())
+    if (auto why = why_unsettled(id); !why.empty())
+      return "node " + text(id) + ' ' + why;
+  return {};
+}
+
+std::string shard_watch::why_unsettled(peer_id id) {
+  if (!world_.is_alive(id) || world_.has_loss(id))
+    return "is down, or has a log that is not repaired";
+  const auto own = view(id);
+  if (!world_.clients().have_gates() && (!own || *own->map != map_))
+    return "has an old map";
+  std::size_t replicas = 0;
+  for (const auto& [group, each] : map_.groups) {
+    replicas += world_.group(group).founders().find(id) != nullptr ? 1 : 0;
+    if (own && own->leader_of(group) != each.members.front().id)
+      return "does not know the leader of group " + text(group);
+  }
+  return replicas == world_.files(id).replica_directories() ? "" : "has other replicas than its groups";
+}
+
+} // namespace troupe
