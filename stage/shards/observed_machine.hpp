@@ -4,6 +4,7 @@
 
 #include "actors/applier/fork_source.hpp"
 #include "actors/applier/part_builder.hpp"
+#include "messages/machine_visit.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <functional>
@@ -12,7 +13,7 @@
 
 namespace troupe {
 
-class observed_machine final : public state_machine, public fork_source, public part_builder {
+class observed_machine final : public state_machine, public fork_source, public part_builder, public composite_machine {
 public:
   /// `observe` is not called for timers.
   observed_machine(std::shared_ptr<state_machine> inner, std::function<void(const command&)> observe)
@@ -49,6 +50,7 @@ public:
     const auto* builder = dynamic_cast<const part_builder*>(inner_.get());
     return builder != nullptr ? builder->count_ready(commands) : commands.size();
   }
+  void visit_parts(machine_visitor& by) override { by.visit(*inner_); }
 
 private:
   std::shared_ptr<state_machine> inner_;
