@@ -60,6 +60,29 @@ TEST_CASE("shards: a damaged log of a data group is logged, named by status, gua
   CHECK(comes_true([&] { return all.ask(1, {"GET", key}).text == "<first><second><third>"; }));
 }
 
+TEST_CASE("shards: a wiped disk and an older copy are refused, and no key is lost") {
+  sharded_nodes all;
+  const auto directory = all.node(2).data_directory;
+  const auto copy = all.scratch / "copy";
+  all.node(2).process.reset();
+  std::filesystem::copy(directory, copy, std::filesystem::copy_options::recursive);
+  all.start(peer_id{2});
+  all.await_all(1);
+  all.node(3).process.reset();
+  all.fill(200); // Only nodes 1 and 2 have these keys.
+
+  all.node(2).process.reset();
+  std::filesystem::remove_all(directory);
+  require_end(run_to_end(all.cluster.flags(all.node(2))), 5, "wiped or replaced");
+  std::filesystem::remove_all(directory);
+  std::filesystem::rename(copy, directory);
+  require_end(run_to_end(all.cluster.flags(all.node(2))), 5, "another copy of its data directory");
+
+  all.start(peer_id{3});
+  REQUIRE(comes_true([&] { return all.ask(3, {"DBSIZE"}).number == 200; }));
+  check_filled(all.node(3).client, 200);
+}
+
 TEST_CASE("shards: no disk is replaced while its group needs it for a majority") {
   sharded_nodes all{5};
   all.fill(200);
