@@ -26,6 +26,9 @@ exit_code run_upgrade(const upgrade_settings& settings) {
     return fail(exit_code::unknown, server_error(reply.text));
   if (reply.what != resp_reply::kind::integer)
     return fail(reply.is_error("CLUSTERDOWN") ? exit_code::no_leader : exit_code::failed, server_error(reply.text));
+  if (reply.number < std::int64_t{highest_feature_level})
+    std::cerr << "troupe upgrade: " << to_string(client.address()) << " runs an older release, or has a lower "
+              << "--max-feature-level; so it does not rise to level " << highest_feature_level << '\n';
   std::cout << "done: the cluster is at feature level " << reply.number << '\n';
   return exit_code::ok;
 }

@@ -44,7 +44,7 @@ mkdir "$scratch/versions"
 cat >"$scratch/versions/CMakeLists.txt" <<'END'
 cmake_minimum_required(VERSION 3.25)
 project(versions LANGUAGES CXX)
-foreach(wanted 0.1 0.2 ${INSTALLED})
+foreach(wanted 0.1 0.2 0.3 ${INSTALLED})
   find_package(troupe ${wanted} REQUIRED)
 endforeach()
 find_package(troupe ${INSTALLED} EXACT REQUIRED)

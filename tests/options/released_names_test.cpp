@@ -32,10 +32,9 @@ node_settings settings_from(const word_list& flags, const made_up_world& world) 
   return std::get<node_settings>(std::get<program_options>(world.run(good_node + flags)));
 }
 
-} // namespace
-
-TEST_CASE("Every flag of release 0.2 is still accepted") {
-  std::ifstream names{TROUPE_RELEASED "/c60195c/names.txt"};
+/// Checks the flags in a release's list of names, and returns their number.
+int check_flags_of(const std::string& commit) {
+  std::ifstream names{TROUPE_RELEASED "/" + commit + "/names.txt"};
   int checked = 0;
   for (std::string line; std::getline(names, line);) {
     std::string kind, subcommand, flag;
@@ -47,8 +46,15 @@ TEST_CASE("Every flag of release 0.2 is still accepted") {
     CHECK_FALSE(is_flag_of(subcommand, flag + "-not"));
     ++checked;
   }
-  CHECK(checked == 203);
-  // The list lacks these two subcommands.
+  return checked;
+}
+
+} // namespace
+
+TEST_CASE("Every flag of releases 0.2 and 0.3 is still accepted") {
+  CHECK(check_flags_of("c60195c") == 203);
+  CHECK(check_flags_of("530e518f") == 272);
+  // The lists lack these two subcommands.
   CHECK(printed_for({"log", "verify", "/data", "--output", "json"}) == "");
   CHECK(printed_for({"recover", "--dry-run", "/data", "--output", "json"}) == "");
   CHECK(printed_for({"recover", "--to", "/new", "/data", "--accept-loss"}) == "");

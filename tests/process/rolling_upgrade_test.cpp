@@ -1,8 +1,10 @@
-// A cluster of release 0.2 upgrades to today's program, and goes back.
-// tests/released builds the old program and runs this test with --no-skip, so the label `process` leaves it out.
+// Clusters of earlier releases upgrade to today's program, and go back.
+// tests/released builds the old programs and runs these tests with --no-skip, so the label `process` leaves them out.
+#include "app/protocol/slots.hpp"
 #include "tests/process/chance.hpp"
 #include "tests/process/real_cluster.hpp"
 #include "tests/process/token_load.hpp"
+#include "tests/security/certificates.hpp"
 
 #include <cstdio>
 
@@ -10,18 +12,46 @@ namespace troupe {
 
 namespace {
 
+struct old_cluster {
+  std::string version; ///< As its nodes report it.
+  feature_level level;
+  std::string refusal;     ///< What its program prints about data of a higher level.
+  bool is_sharded = false; ///< Its links then require TLS, too.
+};
+
 /// Three nodes whose programs are exchanged while clients write.
 class rolling_cluster {
 public:
   /// Frequent snapshots and state hashes make each release read, and agree with, what the other one wrote.
-  explicit rolling_cluster(const std::string& program)
+  rolling_cluster(const old_cluster& old, const std::string& program)
       : nodes{3,
               quick_elections({"--snapshot-log-entries", "500", "--snapshot-ratio", "0", "--trailing-entries", "100",
-                               "--state-hash-entries", "50"}),
-              program} {
-    nodes.start_all();
-    nodes.await_leader();
+                               "--state-hash-entries", "50"})},
+        old_{old} {
+    for (const auto& each : nodes.cluster.members())
+      REQUIRE_MESSAGE(starts(each.id, program), nodes.log_tails());
+    await_all(peer_id{1});
     load.emplace(nodes.doors(), 4, dice.seed);
+  }
+
+  /// Starts a node, and returns whether it becomes ready.
+  [[nodiscard]] bool starts(peer_id id, const std::string& program) {
+    auto& node = nodes.cluster.at(id);
+    auto flags = nodes.cluster.flags(node);
+    if (old_.is_sharded) {
+      flags.insert(flags.end(), {"--sharded", "--tls", "require", "--tls-clients", "allow"});
+      flags = testing::flags_of(authority_.write(node.data_directory + "-tls", authority_.node(id.value())), flags);
+    }
+    std::string why;
+    node.connection.close();
+    node.process = child_process::start(program, flags, node.log, {}, why);
+    REQUIRE_MESSAGE(node.process, why);
+    return node.process->read_line(fault_patience).has_value();
+  }
+
+  outcome tool(peer_id at, std::vector<std::string> command) {
+    command.insert(command.end(), {"--at", to_string(nodes.cluster.at(at).client)});
+    return run_to_end(command);
   }
 
   /// Restarts a node with `program`, while the others go on serving.
@@ -30,36 +60,37 @@ public:
     process.send_signal(SIGTERM);
     REQUIRE(process.wait(fault_patience).value().words() == "exit code 0");
     REQUIRE(load->is_served(fault_patience));
-    nodes.cluster.change_program(program);
-    nodes.start(id);
-    const auto waited =
-        run_to_end({"status", "--at", to_string(nodes.cluster.at(id).client), "--wait", "--timeout", "100s"});
-    REQUIRE_MESSAGE(waited.end.code != 1, waited.err); // Code 3 only means that an election has begun since.
+    REQUIRE(starts(id, program));
+    await_all(id);
   }
 
   /// Makes a node the leader, writes a value of each type, and waits until that node has them in a snapshot.
+  /// In a sharded cluster they are in one shard, which then moves to the next group.
   void lead_and_write(peer_id id) {
     REQUIRE(comes_true([&] {
       const auto leader = nodes.await_leader();
       if (leader != id)
-        static_cast<void>(
-            run_to_end({"transfer", "--at", to_string(nodes.cluster.at(leader).client), "--to", text_of(id)}));
+        static_cast<void>(tool(leader, {"transfer", "--to", text_of(id)}));
       return leader == id;
     }));
     const auto round = std::to_string(++rounds_);
     // Each command may run twice with the same result.
     const std::vector<std::vector<std::string>> writes{
-        {"HSET", "hash", round, round},
-        {"SADD", "set", round},
-        {"ZADD", "zset", round, round},
-        {"SORT", "set", "STORE", "list"},
-        {"XGROUP", "CREATE", "stream", round, "0", "MKSTREAM"},
-        {"XADD", "stream", round + "-1", "field", round},
-        {"SET", "expiring", round, "PXAT", "4102444800000"},
-        {"SET", "large", large_value()},
+        {"HSET", "{k}hash", round, round},
+        {"SADD", "{k}set", round},
+        {"ZADD", "{k}zset", round, round},
+        {"SORT", "{k}set", "STORE", "{k}list"},
+        {"XGROUP", "CREATE", "{k}stream", round, "0", "MKSTREAM"},
+        {"XADD", "{k}stream", round + "-1", "field", round},
+        {"SET", "{k}expiring", round, "PXAT", "4102444800000"},
+        {"SET", "{k}large", large_value()},
         {"ACL", "SETUSER", "user-" + round, "on", "nopass", "~*", "+get"}};
     for (const auto& each : writes)
       static_cast<void>(reply_to(id, each)); // `check_data` finds a write that failed.
+    if (old_.level >= 2)
+      static_cast<void>(reply_to(id, {"EVAL", "redis.call('SADD', KEYS[1], ARGV[1])", "1", "{k}scripted", round}));
+    if (old_.is_sharded)
+      return move_and_await_snapshot(id, std::to_string(1 + rounds_ % 3));
     const auto written = nodes.await_status(id).applied;
     REQUIRE(comes_true([&] { return nodes.await_status(id).snapshot >= written; }));
   }
@@ -68,15 +99,17 @@ public:
   void check_data() {
     for (const auto& each : nodes.cluster.members()) {
       CAPTURE(each.id.value());
-      CHECK(reply_to(each.id, {"HLEN", "hash"}).number == rounds_);
-      CHECK(reply_to(each.id, {"SCARD", "set"}).number == rounds_);
-      CHECK(reply_to(each.id, {"ZCARD", "zset"}).number == rounds_);
-      CHECK(reply_to(each.id, {"LLEN", "list"}).number == rounds_);
-      CHECK(reply_to(each.id, {"XLEN", "stream"}).number == rounds_);
-      CHECK(std::ssize(reply_to(each.id, {"XINFO", "GROUPS", "stream"}).elements) == rounds_);
-      CHECK(reply_to(each.id, {"PEXPIRETIME", "expiring"}).number == 4'102'444'800'000);
-      CHECK((reply_to(each.id, {"GET", "large"}).text == large_value()));
+      CHECK(reply_to(each.id, {"HLEN", "{k}hash"}).number == rounds_);
+      CHECK(reply_to(each.id, {"SCARD", "{k}set"}).number == rounds_);
+      CHECK(reply_to(each.id, {"ZCARD", "{k}zset"}).number == rounds_);
+      CHECK(reply_to(each.id, {"LLEN", "{k}list"}).number == rounds_);
+      CHECK(reply_to(each.id, {"XLEN", "{k}stream"}).number == rounds_);
+      CHECK(std::ssize(reply_to(each.id, {"XINFO", "GROUPS", "{k}stream"}).elements) == rounds_);
+      CHECK(reply_to(each.id, {"PEXPIRETIME", "{k}expiring"}).number == 4'102'444'800'000);
+      CHECK((reply_to(each.id, {"GET", "{k}large"}).text == large_value()));
       CHECK(std::ssize(reply_to(each.id, {"ACL", "USERS"}).elements) == rounds_ + 1);
+      if (old_.level >= 2)
+        CHECK(reply_to(each.id, {"SCARD", "{k}scripted"}).number == rounds_);
     }
   }
 
@@ -86,6 +119,24 @@ public:
 
 private:
   static std::string text_of(peer_id id) { return std::to_string(id.value()); }
+
+  void await_all(peer_id at) {
+    const auto waited = tool(at, {"status", "--wait", "--timeout", "100s"});
+    REQUIRE_MESSAGE(waited.end.code != 1, waited.err); // Code 3 only means that an election has begun since.
+  }
+
+  void move_and_await_snapshot(peer_id at, const std::string& group) {
+    const std::vector<std::string> move{"shard", "move", std::to_string(shard_of(slot_of("k"))), group};
+    REQUIRE(comes_true([&] { return tool(at, move).end.words() == "exit code 0"; }));
+    const auto snapshots = [&] {
+      const std::filesystem::directory_iterator all{nodes.cluster.at(at).data_directory + "/groups/" + group
+                                                    + "/snapshots"};
+      return std::set<std::filesystem::path>{begin(all), end(all)};
+    };
+    const auto before = snapshots();
+    REQUIRE(comes_true(
+        [&] { return std::ranges::none_of(snapshots(), [&](const auto& each) { return before.contains(each); }); }));
+  }
 
   /// Returns this round's value of over 1 MiB, which is replicated in pieces.
   [[nodiscard]] std::string large_value() const { return std::string(1'100'000, 'x') + std::to_string(rounds_); }
@@ -102,18 +153,18 @@ private:
     return reply;
   }
 
+  old_cluster old_;
+  testing::test_authority authority_;
   int rounds_ = 0;
 };
 
-} // namespace
-
-TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes back" * doctest::skip()) {
-  const char* old_release = ::getenv("TROUPE_OLD_PROGRAM");
-  if (old_release == nullptr || !std::filesystem::exists(old_release)) {
-    std::puts("skipped: this test needs the program of release 0.2 in TROUPE_OLD_PROGRAM");
+void upgrade_and_go_back(const old_cluster& old) {
+  const char* old_program = ::getenv("TROUPE_OLD_PROGRAM");
+  if (old_program == nullptr || !std::filesystem::exists(old_program)) {
+    std::puts("skipped: this test needs the program of its release in TROUPE_OLD_PROGRAM");
     return;
   }
-  rolling_cluster three{old_release};
+  rolling_cluster three{old, old_program};
   INFO(three.dice.words());
   INFO(three.nodes.log_tails());
   // Each restarted node leads once, so each release leads followers of the other.
@@ -121,28 +172,27 @@ TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes b
     for (const auto& each : three.nodes.cluster.members()) {
       INFO("node ", each.id.value(), " now runs ", program);
       three.restart_with(each.id, program);
-      CHECK(three.nodes.await_status(each.id).version.empty() == (program == old_release));
+      CHECK((three.nodes.await_status(each.id).version == old.version) == (program == old_program));
       three.lead_and_write(each.id);
       three.check_data();
     }
   };
 
-  three.lead_and_write(peer_id{1});
+  const peer_id first{1};
+  three.lead_and_write(first);
   roll_to(troupe_program);
-  roll_to(old_release);
+  roll_to(old_program);
 
   // Once the feature level has risen, there is no way back.
-  const auto finish = [&] {
-    return run_to_end({"upgrade", "finish", "--at", to_string(three.nodes.cluster.at(peer_id{1}).client)});
-  };
-  CHECK(finish().err.find("runs an older release") != std::string::npos);
-  three.restart_with(peer_id{1}, troupe_program);
-  CHECK(finish().err.find("supports only feature level 1") != std::string::npos);
+  const auto finish = [&] { return three.tool(first, {"upgrade", "finish"}); };
+  CHECK(has(finish().err, "runs an older release"));
+  three.restart_with(first, troupe_program);
+  CHECK(has(finish().err, "supports only feature level " + std::to_string(old.level)));
   three.restart_with(peer_id{2}, troupe_program);
   three.restart_with(peer_id{3}, troupe_program);
-  CHECK(three.nodes.await_status(peer_id{1}).promised_level == 1);
+  CHECK(three.nodes.await_status(first).promised_level == old.level);
   REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at feature level 3\n"; }));
-  CHECK(three.nodes.await_status(peer_id{1}).promised_level == 3);
+  CHECK(three.nodes.await_status(first).promised_level == 3);
   three.lead_and_write(peer_id{2});
   three.check_data();
 
@@ -152,9 +202,23 @@ TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes b
 
   three.load.reset();
   three.nodes.cluster.kill_hard(peer_id{3});
-  three.nodes.cluster.change_program(old_release);
-  CHECK(three.nodes.cluster.start(peer_id{3}, fault_patience));
-  CHECK(three.nodes.log_tails().find("written by a newer program") != std::string::npos);
+  CHECK_FALSE(three.starts(peer_id{3}, old_program));
+  CHECK(has(three.nodes.log_tails(), old.refusal));
+}
+
+} // namespace
+
+TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes back" * doctest::skip()) {
+  upgrade_and_go_back({"", 1, "written by a newer program"});
+}
+
+TEST_CASE("A cluster of release 0.3 upgrades node by node under load, and goes back" * doctest::skip()) {
+  upgrade_and_go_back({"0.3.0", 2, "needs feature level 3"});
+}
+
+TEST_CASE("A sharded cluster with TLS of release 0.3 upgrades node by node under load, and goes back"
+          * doctest::skip()) {
+  upgrade_and_go_back({"0.3.0", 2, "needs feature level 3", true});
 }
 
 } // namespace troupe

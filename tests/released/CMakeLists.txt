@@ -8,44 +8,86 @@ function(troupe_released_test name fixture)
                        LABELS released)
 endfunction()
 
-function(troupe_released_examples release commit)
-  set(examples ${CMAKE_CURRENT_SOURCE_DIR}/${commit}/examples)
-  set(bin ${CMAKE_CURRENT_BINARY_DIR}/${commit})
-  foreach(name counter foreign_world bank)
-    set(test "released: ${name} of ${release} is built against today's library")
-    add_test(NAME ${test}
-             COMMAND ${CMAKE_COMMAND} -DSOURCE=${examples}/${name} -DBUILD=${bin}/${name}
-                     -DPREFIX=${installed_prefix} -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER}
-                     -DTYPE=${CMAKE_BUILD_TYPE} "-DFLAGS=${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type_upper}}"
-                     -DCCACHE=${CCACHE_PROGRAM} -P ${PROJECT_SOURCE_DIR}/tests/installed/build_example.cmake)
-    set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed_library FIXTURES_SETUP released_${name}_${release}
-                         TIMEOUT 900 LABELS released COST 900)
+# Sets `result` to a hash of all files that an example is built from.
+function(troupe_example_hash folder result)
+  file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*pp ${folder}/CMakeLists.txt)
+  set(all)
+  foreach(name IN LISTS files)
+    file(SHA1 ${folder}/${name} hash)
+    string(APPEND all ${name} ${hash})
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${name})
   endforeach()
+  string(SHA1 hash "${all}")
+  set(${result} ${hash} PARENT_SCOPE)
+endfunction()
 
-  troupe_released_test("counter of ${release} counts on after kills" counter_${release}
-                       bash ${PROJECT_SOURCE_DIR}/tests/installed/counter_survives.sh ${bin}/counter/counter)
-  set_tests_properties("released: counter of ${release} counts on after kills" PROPERTIES RESOURCE_LOCK example_ports)
-  troupe_released_test("bank of ${release} breaks no promise on the stage" bank_${release}
-                       ${CMAKE_COMMAND} -E env ${bin}/bank/bank_on_stage --seeds 5)
-  # An election, agreement without a node, the worst network, and a snapshot that is installed.
-  foreach(scenario 2A-2 2B-5 2C-6 2D-2)
-    troupe_released_test("foreign world of ${release}, ${scenario}" foreign_world_${release}
-                         ${CMAKE_COMMAND} -E env ${bin}/foreign_world/foreign_world --scenario ${scenario})
+# Builds and runs an example, unless it equals today's (see tests/installed) or an earlier release's.
+function(troupe_released_example name release commit)
+  set(source ${CMAKE_CURRENT_SOURCE_DIR}/${commit}/examples/${name})
+  troupe_example_hash(${source} released)
+  troupe_example_hash(${PROJECT_SOURCE_DIR}/examples/${name} today)
+  if(released STREQUAL today OR released IN_LIST built_examples)
+    return()
+  endif()
+  set(built_examples ${built_examples} ${released} PARENT_SCOPE)
+
+  set(bin ${CMAKE_CURRENT_BINARY_DIR}/${commit}/${name})
+  set(fixture ${name}_${release})
+  set(test "released: ${name} of ${release} is built against today's library")
+  add_test(NAME ${test}
+           COMMAND ${CMAKE_COMMAND} -DSOURCE=${source} -DBUILD=${bin}
+                   -DPREFIX=${installed_prefix} -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER}
+                   -DTYPE=${CMAKE_BUILD_TYPE} "-DFLAGS=${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type_upper}}"
+                   -DCCACHE=${CCACHE_PROGRAM} -P ${PROJECT_SOURCE_DIR}/tests/installed/build_example.cmake)
+  set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed_library FIXTURES_SETUP released_${fixture}
+                       TIMEOUT 900 LABELS released COST 900)
+
+  if(name STREQUAL counter)
+    troupe_released_test("counter of ${release} counts on after kills" ${fixture}
+                         bash ${PROJECT_SOURCE_DIR}/tests/installed/counter_survives.sh ${bin}/counter)
+    set_tests_properties("released: counter of ${release} counts on after kills" PROPERTIES RESOURCE_LOCK example_ports)
+  elseif(name STREQUAL bank)
+    troupe_released_test("bank of ${release} breaks no promise on the stage" ${fixture}
+                         ${CMAKE_COMMAND} -E env ${bin}/bank_on_stage --seeds 5)
+  elseif(name STREQUAL client)
+    troupe_released_test("client of ${release} counts in a demo cluster" ${fixture}
+                         bash ${PROJECT_SOURCE_DIR}/tests/installed/visits_counts.sh ${installed_prefix}/bin/troupe
+                         ${bin}/visits)
+  elseif(name STREQUAL foreign_world)
+    # An election, agreement without a node, the worst network, and a snapshot that is installed.
+    foreach(scenario 2A-2 2B-5 2C-6 2D-2)
+      troupe_released_test("foreign world of ${release}, ${scenario}" ${fixture}
+                           ${CMAKE_COMMAND} -E env ${bin}/foreign_world --scenario ${scenario})
+    endforeach()
+  endif()
+endfunction()
+
+foreach(name counter foreign_world bank)
+  troupe_released_example(${name} 0.1 022c53a)
+  troupe_released_example(${name} 0.2 c60195c)
+endforeach()
+# Release 0.3 has the counter and the foreign world of 0.2.
+foreach(name bank client locks replicated_counter sqlite)
+  troupe_released_example(${name} 0.3 530e518f)
+endforeach()
+
+# A rolling upgrade needs the old program itself. These tests skip in a clone without history.
+function(troupe_released_upgrades release commit)
+  set(old ${CMAKE_CURRENT_BINARY_DIR}/${commit}/program)
+  set(build "released: the program of ${release} is built from git's history")
+  add_test(NAME ${build} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/build_program.sh ${PROJECT_SOURCE_DIR} ${commit} ${old}
+                                 -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER})
+  set_tests_properties(${build} PROPERTIES FIXTURES_SETUP released_program_${release} TIMEOUT 3600 LABELS released
+                       COST 2000 SKIP_REGULAR_EXPRESSION "skipped: this test needs")
+  foreach(cluster IN LISTS ARGN)
+    set(upgrade "a ${cluster} of ${release} upgrades node by node under load, and goes back")
+    troupe_released_test(${upgrade} program_${release} process_tests --no-skip
+                         "--test-case=A ${cluster} of release ${release} upgrades*")
+    # A filter that matches no test case would pass.
+    set_tests_properties("released: ${upgrade}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/troupe TIMEOUT 900
+                         SKIP_REGULAR_EXPRESSION "skipped: this test needs" FAIL_REGULAR_EXPRESSION "test cases: +0 ")
   endforeach()
 endfunction()
 
-troupe_released_examples(0.1 022c53a)
-troupe_released_examples(0.2 c60195c)
-
-# A rolling upgrade needs the old program itself. Both tests skip in a clone without history.
-set(old ${CMAKE_CURRENT_BINARY_DIR}/c60195c/program)
-set(build "released: the program of 0.2 is built from git's history")
-add_test(NAME ${build} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/build_program.sh ${PROJECT_SOURCE_DIR} c60195c ${old}
-                               -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER})
-set_tests_properties(${build} PROPERTIES FIXTURES_SETUP released_program_0.2 TIMEOUT 3600 LABELS released COST 2000
-                     SKIP_REGULAR_EXPRESSION "skipped: this test needs")
-set(upgrade "a cluster of 0.2 upgrades node by node under load, and goes back")
-troupe_released_test(${upgrade} program_0.2 process_tests --no-skip "--test-case=A cluster of release 0.2 upgrades*")
-# A filter that matches no test case would pass.
-set_tests_properties("released: ${upgrade}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/build/bin/troupe TIMEOUT 900
-                     SKIP_REGULAR_EXPRESSION "skipped: this test needs" FAIL_REGULAR_EXPRESSION "test cases: +0 ")
+troupe_released_upgrades(0.2 c60195c cluster)
+troupe_released_upgrades(0.3 530e518f cluster "sharded cluster with TLS")

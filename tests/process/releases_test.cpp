@@ -1,0 +1,221 @@
+// What releases 0.2 and 0.3 stored and offered stays good. Their files are in tests/released.
+#include "app/node/version.hpp"
+#include "tests/process/real_cluster.hpp"
+
+#include <nlohmann/json.hpp>
+
+namespace troupe {
+
+namespace {
+
+/// The data directories, `backup.rdb` and `contents.txt` of one cluster.
+struct stored_cluster {
+  const char* commit;
+  const char* folder; ///< Within the release's archive.
+  feature_level level;
+  std::uint64_t nodes = 3;
+  bool is_sharded = false;
+};
+
+constexpr stored_cluster stored_by_0_2{"c60195c", "", 1};
+constexpr stored_cluster stored_by_0_3{"530e518f", "plain/", 2};
+constexpr stored_cluster sharded_by_0_3{"530e518f", "sharded/", 2, 4, true};
+
+std::string released_file(const std::string& commit, const std::string& name) {
+  return TROUPE_RELEASED "/" + commit + '/' + name;
+}
+
+/// Nodes, with the files of a stored cluster in their scratch directory.
+struct unpacked_cluster : real_cluster {
+  unpacked_cluster(const stored_cluster& what, std::uint64_t nodes)
+      : real_cluster{nodes, what.is_sharded ? std::vector<std::string>{"--sharded"} : std::vector<std::string>{}},
+        stored{what} {
+    const auto command = "tar -xzf '" + released_file(what.commit, "data.tar.gz") + "' -C '" + scratch.path()
+        + "' --wildcards '*" + what.folder + "*'";
+    REQUIRE(std::system(command.c_str()) == 0);
+  }
+
+  [[nodiscard]] std::string file(const std::string& name) const { return scratch / (stored.folder + name); }
+
+  /// Starts the stored members. One that has joined later starts with its ticket.
+  void start_stored() {
+    for (auto& each : cluster.members()) {
+      std::vector<std::string> flags{"node", "--client", to_string(each.client), "--data", each.data_directory};
+      const auto id = std::to_string(each.id.value());
+      if (const auto ticket = file(id + ".ticket"); std::filesystem::exists(ticket))
+        flags.insert(flags.end(), {"--ticket", ticket});
+      else
+        flags.insert(flags.end(), {"--id", id, "--peers", "1=127.0.0.1:23101,2=127.0.0.1:23102,3=127.0.0.1:23103"});
+      if (stored.is_sharded)
+        flags.emplace_back("--sharded");
+      std::string why;
+      each.process = child_process::start(troupe_program, testing::patient(flags), each.log, {}, why);
+      REQUIRE_MESSAGE(each.process, why);
+      REQUIRE_MESSAGE(each.process->read_line(fault_patience), contents(each.log));
+    }
+  }
+
+  /// Compares a node's keys and users with `contents.txt`. From level 2 on there is a function, too.
+  void check_contents(peer_id id) {
+    CAPTURE(id.value());
+    REQUIRE_MESSAGE(comes_true([&] { return call(id, {"DBSIZE"}).number > 0; }), log_tails()); // All shards serve.
+    const auto errors = scratch / "contents.err";
+    std::string why;
+    // Debian's interpreter has Debian's redis module.
+    auto script = child_process::start(
+        "/usr/bin/python3", {released_file("c60195c", "contents.py"), std::to_string(cluster.at(id).client.port)},
+        errors, {}, why);
+    REQUIRE_MESSAGE(script, why);
+    const auto listing = script->read_rest(fault_patience);
+    REQUIRE_MESSAGE(script->wait(fault_patience).value().words() == "exit code 0", contents(errors));
+    CHECK(listing == contents(file("contents.txt")));
+    if (stored.level >= 2)
+      CHECK(call(id, {"FCALL_RO", "length", "1", "ready"}).number == 3);
+  }
+
+  stored_cluster stored;
+};
+
+void check_data_directories(const stored_cluster& stored) {
+  unpacked_cluster nodes{stored, stored.nodes};
+  for (auto& each : nodes.cluster.members()) {
+    each.data_directory = nodes.file(std::to_string(each.id.value()));
+    // The stored configuration names these ports, and nodes dial them. So these tests take turns.
+    each.peer.port = static_cast<std::uint16_t>(23'100 + each.id.value());
+    REQUIRE(testing::lock_port(each.peer.port, F_SETLKW));
+    REQUIRE_MESSAGE(comes_true([&] { return testing::is_free_port(each.peer.port); }), "in use: ", each.peer.port);
+  }
+  nodes.start_stored();
+  for (const auto& each : nodes.cluster.members())
+    nodes.check_contents(each.id);
+
+  const peer_id last{stored.nodes};
+  if (stored.level >= 2)
+    CHECK(nodes.call(last, {"EVALSHA", "ad95c310b0dfb7adea2c984de4adc78ec8fbeef6", "1", "ready"}).number == 1);
+  nodes.set(peer_id{1}, "written", "today");
+  nodes.kill_all();
+  nodes.start_stored();
+  CHECK(nodes.get(last, "written") == "today");
+  CHECK(nodes.call(last, {"DEL", "written"}).number == 1);
+  nodes.check_contents(last);
+  for (const auto& each : nodes.cluster.members())
+    CHECK(nodes.await_status(each.id).promised_level == stored.level); // The way back is still open.
+}
+
+void restore(unpacked_cluster& into, const std::string& flag, const std::string& value) {
+  const auto run = run_to_end({"restore", into.file("backup.rdb"), flag, value});
+  REQUIRE_MESSAGE(run.end.words() == "exit code 0", run.err);
+}
+
+void check_backup_in_new_directory(const stored_cluster& stored) {
+  const peer_id id{1};
+  unpacked_cluster one{stored, 1};
+  restore(one, "--data", one.cluster.at(id).data_directory);
+  one.start_all();
+  one.check_contents(id);
+  CHECK(one.await_status(id).promised_level == stored.level);
+}
+
+void check_backup_in_running_cluster(const stored_cluster& stored) {
+  const peer_id id{1};
+  unpacked_cluster nodes{stored, stored.is_sharded ? 3U : 1U};
+  nodes.start_all();
+  const auto at = to_string(nodes.cluster.at(id).client);
+  REQUIRE(run_to_end({"status", "--wait", "--timeout", "100s", "--at", at}).end.words() == "exit code 0");
+  restore(nodes, "--at", at);
+  nodes.check_contents(id);
+}
+
+} // namespace
+
+TEST_CASE("Three data directories of release 0.2 open whole, and go on being written") {
+  check_data_directories(stored_by_0_2);
+}
+
+TEST_CASE("Three data directories of release 0.3 open whole, and go on being written") {
+  check_data_directories(stored_by_0_3);
+}
+
+TEST_CASE("Four sharded data directories of release 0.3 open whole, and go on being written") {
+  check_data_directories(sharded_by_0_3);
+}
+
+TEST_CASE("A backup of release 0.2 is restored whole") {
+  check_backup_in_new_directory(stored_by_0_2);
+  check_backup_in_running_cluster(stored_by_0_2);
+}
+
+TEST_CASE("A backup of release 0.3 is restored whole") {
+  check_backup_in_new_directory(stored_by_0_3);
+}
+
+TEST_CASE("A backup of release 0.3's shards is restored whole") {
+  check_backup_in_running_cluster(sharded_by_0_3);
+}
+
+TEST_CASE("Every command and INFO field of releases 0.2 and 0.3 remains") {
+  real_cluster three{3, quick_elections()};
+  three.start_all();
+  three.set(peer_id{1}, "key", "value"); // Waits until the cluster serves.
+  std::string info;
+  REQUIRE(comes_true([&] { return has(info = three.info(three.await_leader()), "raft_follower0:"); }));
+  std::set<std::string> commands;
+  for (const auto& each : three.call(peer_id{1}, {"COMMAND", "LIST"}).elements)
+    commands.insert(each.text);
+
+  const auto check_names = [&](const std::string& commit, int command_count, int field_count) {
+    std::ifstream names{released_file(commit, "names.txt")};
+    std::map<std::string, int> checked;
+    for (std::string line; std::getline(names, line);) {
+      std::string kind, name;
+      std::istringstream{line} >> kind >> name;
+      if (kind == "command")
+        CHECK_MESSAGE(commands.contains(name), line);
+      else if (kind == "info")
+        CHECK_MESSAGE(has(info, "\n" + name), line);
+      ++checked[kind];
+    }
+    CHECK(checked["command"] == command_count);
+    CHECK(checked["info"] == field_count);
+  };
+  check_names("c60195c", 219, 144);
+  check_names("530e518f", 351, 165);
+}
+
+TEST_CASE("A node reports its release, and each renamed field under both names") {
+  real_cluster two{2, quick_elections()};
+  two.start_all();
+  std::string info, table;
+  nlohmann::json status;
+  REQUIRE(comes_true([&] { // Only a leader lists its followers, and the leader may change.
+    const auto leader = two.await_leader();
+    info = two.info(leader);
+    table = two.status(leader, "table").out;
+    status = nlohmann::json::parse(two.await_status(leader).json);
+    return has(info, "raft_follower0:") && has(table, "\nfollower ") && !status["followers"].empty()
+        && status.contains("age_ms");
+  }));
+
+  const std::string version{release_version};
+  CHECK(run_to_end({"--version"}).out == "troupe " + version + "\n");
+  CHECK(has(info, "\ntroupe_version:" + version + "\r\n"));
+  CHECK(has(table, "\nversion   " + version + "\n"));
+  CHECK(status["version"] == version);
+
+  CHECK(has(info, "\nraft_can_vote:1\r\nraft_has_say:1\r\n"));
+  CHECK(has(info, ",has_say=1,can_vote=1\r\n"));
+  CHECK(has(table, "connected  can_vote\n"));
+  for (const auto* name : {"can_vote", "has_say"}) {
+    CHECK(status[name] == true);
+    CHECK(status["followers"][0][name] == true);
+  }
+  CHECK(status["leader_heard_ago_ms"] == status["age_ms"]);
+
+  // Today's `troupe status` also reads a node that lacks the new names.
+  for (const auto* name : {"version", "can_vote", "age_ms"})
+    status.erase(name);
+  status["followers"][0].erase("can_vote");
+  CHECK(has(status_table_text(read_status(status.dump()).value()), "\nversion   0.2 or older\n"));
+}
+
+} // namespace troupe

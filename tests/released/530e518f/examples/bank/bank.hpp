@@ -1,0 +1,1 @@
+../../../022c53a/examples/bank/bank.hpp
