@@ -1,5 +1,7 @@
 #include "app/cli/recover/log_source.hpp"
 
+#include "actors/applier/applier_core.hpp"
+#include "messages/snapshot_content.hpp"
 #include "persistence/inspected_files.hpp"
 #include "persistence/loss.hpp"
 #include "persistence/record_reader.hpp"
@@ -32,6 +34,27 @@ void log_source::read_entries(log_index next, log_index last,
     next = batches.back().last().next();
     take(std::move(batches));
   }
+}
+
+void replay_log(const log_source& source, log_index last, const std::shared_ptr<state_machine>& machine) {
+  applier_core applier{source.owner.node, source.group, machine, 0, highest_feature_level};
+  const auto run = [&](auto event) {
+    auto out = applier.step(std::move(event), {});
+    while (out.failure.empty() && (out.yields || applier.has_work()))
+      out = out.yields ? applier.step(apply_due{}, {}) : applier.step(work_on{}, {});
+    if (!out.failure.empty())
+      throw std::runtime_error{source.directory + ": " + out.failure};
+  };
+  log_index next{1};
+  if (const auto snapshot = source.newest_snapshot()) {
+    snapshot_state state{snapshot};
+    run(load_snapshot{snapshot->mark()});
+    run(state_built{machine->build(state), {}, state.head().level, state.head().sessions});
+    next = snapshot->mark().at.index.next();
+  }
+  source.read_entries(next, last, [&](std::vector<entry_batch> batches) {
+    run(apply_entries{std::move(batches), {}});
+  });
 }
 
 } // namespace troupe

@@ -6,6 +6,7 @@
 #include "persistence/file_system.hpp"
 #include "persistence/snapshot_file.hpp"
 #include "troupe/entry.hpp"
+#include "troupe/state_machine.hpp"
 
 #include <functional>
 
@@ -23,5 +24,8 @@ struct log_source {
   /// Hands the entries from `next` to `last` to `take`, a few megabytes at a time.
   void read_entries(log_index next, log_index last, const std::function<void(std::vector<entry_batch>)>& take) const;
 };
+
+/// Applies a log as a node would, up to `last`. Throws if that fails.
+void replay_log(const log_source& source, log_index last, const std::shared_ptr<state_machine>& machine);
 
 } // namespace troupe

@@ -1,6 +1,5 @@
 #include "app/cli/recover/sharded_recovery.hpp"
 
-#include "actors/applier/applier_core.hpp"
 #include "actors/shards/host.hpp"
 #include "actors/shards/root_machine.hpp"
 #include "app/cli/backup/joined_rdb.hpp"
@@ -8,7 +7,6 @@
 #include "app/cli/progress_line.hpp"
 #include "app/cli/recover/log_source.hpp"
 #include "app/store/shard_store.hpp"
-#include "messages/snapshot_content.hpp"
 #include "persistence/replica_directory.hpp"
 
 #include <iostream>
@@ -16,28 +14,6 @@
 namespace troupe {
 
 namespace {
-
-/// Applies a log as a node would, up to `last`.
-void replay_log(const log_source& source, log_index last, const std::shared_ptr<state_machine>& machine) {
-  applier_core applier{source.owner.node, source.group, machine, 0, highest_feature_level};
-  const auto run = [&](auto event) {
-    auto out = applier.step(std::move(event), {});
-    while (out.failure.empty() && (out.yields || applier.has_work()))
-      out = out.yields ? applier.step(apply_due{}, {}) : applier.step(work_on{}, {});
-    if (!out.failure.empty())
-      throw std::runtime_error{source.directory + ": " + out.failure};
-  };
-  log_index next{1};
-  if (const auto snapshot = source.newest_snapshot()) {
-    snapshot_state state{snapshot};
-    run(load_snapshot{snapshot->mark()});
-    run(state_built{machine->build(state), {}, state.head().level, state.head().sessions});
-    next = snapshot->mark().at.index.next();
-  }
-  source.read_entries(next, last, [&](std::vector<entry_batch> batches) {
-    run(apply_entries{std::move(batches), {}});
-  });
-}
 
 /// What is left of one data group.
 struct group_remains {
