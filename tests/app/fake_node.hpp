@@ -48,18 +48,21 @@ public:
     client(fake_node& node, std::uint64_t id)
         : core{{id, "127.0.0.1:9", "127.0.0.1:7001", instant{}}, node.known, node.limits, node.book} {}
 
-    /// Drops the actions that concern others, and notes whether the status is wanted.
+    /// Drops the actions that concern others, and notes whether the status or a feature level is wanted.
     void take_actions() {
       for (; core.has_actions(); core.resume())
-        for (const auto& each : core.take_actions())
+        for (const auto& each : core.take_actions()) {
           wants_status = wants_status || std::holds_alternative<client_action::fetch_status>(each);
+          wants_level = wants_level || std::holds_alternative<client_action::raise_level>(each);
+        }
     }
 
     connection core;
     bool wants_status = false;
+    bool wants_level = false;
   };
 
-  fake_node() {
+  explicit fake_node(const commands::command_table& table = all_commands()) : known{table} {
     known.now = instant{} + std::chrono::seconds{7};
     known.unix_microseconds = 7'000'000;
   }
@@ -149,7 +152,7 @@ public:
     return text + hears(id);
   }
 
-  node_state known{all_commands()};
+  node_state known;
   client_limits limits;
   gather_limits gather;
   submissions book{gather};

@@ -1,4 +1,5 @@
 // A command that needs a higher feature level.
+#include "app/connection/connection_call.hpp"
 #include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
@@ -35,6 +36,28 @@ TEST_CASE("a node that supports only level 2 finishes an upgrade there") {
   REQUIRE(house.wanted_levels == std::vector<feature_level>{2});
   house.step(event::level_decided{client, {true}});
   CHECK(house.hears(client) == ":2\r\n");
+}
+
+TEST_CASE("a client's command never raises the level to 3, but waits for it behind the node's promise") {
+  const commands::connection_handler run = [](connection_call& c) { return c.reply("+RAN\r\n"); };
+  const std::array rows{commands::command{.name = "new", .arity = 1, .run = run, .since = 3}};
+  const commands::command_group group{"server", rows};
+  const std::array groups{&group};
+  const commands::command_table table{groups};
+  auto node = fake_node{table};
+  node.known.level = node.known.promised = 2;
+  const auto id = node.connect();
+  auto& client = *node.clients.at(id);
+  CHECK(
+      node.ask(id, "NEW\r\n")
+      == "-ERR not done: this command needs feature level 3; upgrade every member, and run troupe upgrade finish\r\n");
+  CHECK_FALSE(client.wants_level);
+
+  node.known.promised = 3;
+  CHECK(node.ask(id, "NEW\r\n").empty());
+  CHECK(client.wants_level);
+  client.core.notify(pending_command::level_decided{{true}});
+  CHECK(node.hears(id) == "+RAN\r\n");
 }
 
 TEST_CASE("a command that is refused anyway raises no feature level") {
