@@ -181,7 +181,7 @@ level_options levels_at_start(const data_directory& directory, const node_option
   const bool may_have_first_release =
       directory.cluster_id() == 0 && directory.changed_members().version == 0 && options.peers.size() != 1;
   // A founding that an earlier start began may have been that of an older release.
-  const feature_level least = options.wants_max_feature_level || !directory.is_founded() ? highest_unasked_level : 1;
+  const feature_level least = directory.is_founded() ? 1 : highest_unasked_level;
   return {{options.max_feature_level, directory.promised_level()},
           may_have_first_release ? 0u : 1u,
           std::clamp(least, options.wanted_feature_level, options.max_feature_level),

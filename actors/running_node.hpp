@@ -49,8 +49,6 @@ struct node_options {
   feature_level max_feature_level = 1;
   /// The node wants this level at once. If it founds its cluster in this start, it wants the highest that it supports.
   feature_level wanted_feature_level = 1;
-  /// The node wants level 2 at once.
-  bool wants_max_feature_level = false;
   /// Makes the node sharded. `cluster` must then be a `name_with_shards`, and `max_feature_level` at least 2.
   std::optional<sharding::setup> shards;
 };
