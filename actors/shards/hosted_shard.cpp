@@ -184,7 +184,7 @@ void hosted_shard::replay(std::string_view bytes) {
       break;
     answer_list dropped;
     if (time < 0)
-      raise_level(number_reader{content}.next<feature_level>());
+      raise_level(decode_level(content).value_or(0));
     else
       execute(time, content, dropped, false);
   }

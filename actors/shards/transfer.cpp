@@ -1,6 +1,7 @@
 #include "actors/shards/transfer.hpp"
 
 #include "actors/shards/sections.hpp"
+#include "messages/feature_level.hpp"
 
 namespace troupe::sharding {
 
@@ -42,11 +43,8 @@ void shard_export::record(std::int64_t time, std::string_view content, duration 
 }
 
 void shard_export::record_level(feature_level level) {
-  if (level == first_shard_level)
-    return;
-  std::string content;
-  put_numbers(content, level);
-  record(-1, content, {});
+  if (level > first_shard_level)
+    record(-1, encode_level(level), {});
 }
 
 void shard_export::read(std::uint64_t number, move_report& out) {

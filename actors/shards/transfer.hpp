@@ -12,7 +12,7 @@ namespace troupe::sharding {
 /// At the source's replica whose mover exports: the view, and the commands since, cut into parts.
 ///
 /// The view's end holds the shard's count and time. A command is its time and its content (messages/numbers.hpp).
-/// A level above 2 travels like a command, with the time -1 and the level as its content.
+/// A level above 2 travels like a command, with the time -1 and the content of a `level` entry.
 class shard_export {
 public:
   shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time, std::size_t part_bytes);
