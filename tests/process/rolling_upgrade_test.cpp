@@ -30,7 +30,7 @@ public:
         old_{old} {
     for (const auto& each : nodes.cluster.members())
       REQUIRE_MESSAGE(starts(each.id, program), nodes.log_tails());
-    await_all(peer_id{1});
+    await_all(nodes.await_leader());
     load.emplace(nodes.doors(), 4, dice.seed);
   }
 
