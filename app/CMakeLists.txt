@@ -3,7 +3,8 @@
 set(actors server/gateway.cpp server/socket_gateway.cpp server/node_stores.cpp server/replica_relay.cpp
            server/health_actor.cpp
            cli/node_command.cpp cli/sim/clients_of.cpp cli/sim/sim_command.cpp
-           cli/sim/scenario_command.cpp cli/sim/bench.cpp cli/sim/resp_gateway.cpp cli/sim/resp_gate.cpp)
+           cli/sim/scenario_command.cpp cli/sim/bench.cpp cli/sim/served/served_workload.cpp
+           cli/sim/served/redis_connections.cpp cli/sim/served/simulated_nodes.cpp)
 set(program cli/main.cpp cli/large_buffers.cpp)
 # The command line's code does not run per request. Optimising it less makes the build shorter.
 file(GLOB tools CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} cli/*.cpp cli/cert/*.cpp cli/members/*.cpp

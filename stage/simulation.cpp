@@ -9,14 +9,19 @@ namespace troupe {
 
 namespace {
 
-/// In one run of three, all or some clients. Rolled apart: everything else about a seed is as it is without gates.
-void send_through_gates(std::uint64_t seed, const gate_maker& gate, world_options& world) {
+/// Rolled apart: everything else about a seed is as it is without gates.
+void send_through_gates(std::uint64_t seed, unsigned percent, stage_knobs& knobs) {
   dice chance{seed ^ 0x6761746573ull};
-  if (!chance.chance(33))
+  if (!chance.chance(percent))
     return;
-  world.gate = gate;
-  auto& knobs = world.knobs;
-  knobs.gate_clients = chance.chance(50) ? knobs.clients : 1 + static_cast<unsigned>(chance.below(knobs.clients));
+  knobs.is_served = knobs.wall_clocks = true;
+  knobs.value_bytes = 400; // Of the larger commands.
+  if (knobs.shards) { // These shards are many, and their states larger.
+    knobs.shards->part_bytes *= 4;
+    knobs.peers.snapshots.log_entries = std::max<std::uint64_t>(knobs.peers.snapshots.log_entries, 100);
+  }
+  if (chance.chance(60))
+    knobs.wanted_level = knobs.supported_level;
   if (chance.chance(75))
     knobs.most_in_a_batch = 1 + static_cast<unsigned>(chance.below(12));
 }
@@ -131,8 +136,7 @@ run_options plan_run(std::uint64_t seed, const simulation_options& options) {
   change_members(seed, options, run);
   raise_levels(seed, options, run);
   give_leases(seed, run);
-  if (options.gate)
-    send_through_gates(seed, options.gate, run.world);
+  send_through_gates(seed, options.served_percent, run.world.knobs);
   return run;
 }
 

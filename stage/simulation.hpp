@@ -26,8 +26,8 @@ struct simulation_options {
   /// In so many runs of 100 nodes have wall clocks, if `faults` are of all kinds; in all, if `clock` was chosen among
   /// some; else in none.
   unsigned wall_clock_percent = 0;
-  /// Through what some clients come in some of the runs; if empty, they never do.
-  gate_maker gate = {};
+  /// So many runs of 100 are served: see `stage_knobs::is_served`.
+  unsigned served_percent = 0;
 };
 
 /// What a seed stands for.

@@ -26,6 +26,7 @@ public:
   [[nodiscard]] const std::shared_ptr<shard_factory>& shards() const { return shards_; }
   /// Returns what `gateway_options::script` needs.
   [[nodiscard]] const std::shared_ptr<commands::script_switch>& script() const { return script_; }
+  [[nodiscard]] const replica_relay& relay() const { return relay_; }
   /// Sends the events of all stores to `gateway` from now on.
   void report_to(const gateway_actor& gateway) const;
 

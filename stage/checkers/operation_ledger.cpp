@@ -1,5 +1,6 @@
 #include "stage/checkers/operation_ledger.hpp"
 
+#include "messages/machine_visit.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/shards.hpp"
@@ -28,6 +29,10 @@ std::optional<std::uint64_t> number_of(std::string_view text) {
   std::uint64_t number = 0;
   std::memcpy(&number, text.data(), number_bytes);
   return number;
+}
+
+std::string_view behind_its_number(const operation_ledger& ledger, std::string_view content) {
+  return content.substr(ledger.is_numbered ? std::min(number_bytes, content.size()) : 0);
 }
 
 std::string name(operation what, operation_id id) {
@@ -69,7 +74,6 @@ std::pair<operation_id, std::string> operation_ledger::asks(operation what, std:
                                                             peer_id at) {
   asked_operation asked;
   asked.what = what;
-  asked.is_logged = what == operation::command;
   asked.at = at;
   asked.asked_at = now;
   operations_.push_back(asked);
@@ -77,10 +81,6 @@ std::pair<operation_id, std::string> operation_ledger::asks(operation what, std:
   ++tally_.asked;
   const operation_id id{operations_.size()};
   return {id, with_number(id.value(), content)};
-}
-
-void operation_ledger::goes_by_log(operation_id id) {
-  operations_.at(id.value() - 1).is_logged = true;
 }
 
 std::optional<std::pair<std::uint64_t, std::string_view>> operation_ledger::parts_of(std::string_view answer) {
@@ -96,22 +96,14 @@ std::string_view operation_ledger::is_answered(operation_id id, std::string_view
     broken(name(at(id).what, id) + " is answered with what no state machine says");
     return {};
   }
-  is_answered(id, parts->first, parts->second, now);
-  return parts->second;
-}
-
-void operation_ledger::is_answered(operation_id id, std::uint64_t position, std::string_view words, instant now) {
+  const auto [position, words] = *parts;
+  is_answered(id, now);
   auto& asked = operations_.at(id.value() - 1);
   const auto who = name(asked.what, id);
-  if (asked.end != fate::open)
-    return broken(who + " ends twice", {id});
-  asked.end = fate::answered;
-  asked.ended_at = now;
   asked.seen = position;
-  ++tally_.answered;
   auto& answers = stores_[store_of(position)].answers;
   const auto floor = floor_of(id, store_of(position));
-  if (asked.is_logged) {
+  if (asked.what == operation::command) {
     const auto* there = place_at(position);
     if (there == nullptr || there->id != id)
       broken(who + " is answered with the answer to another", {id});
@@ -132,6 +124,16 @@ void operation_ledger::is_answered(operation_id id, std::uint64_t position, std:
   }
   if (count_at(position) > 0 && (answers.empty() || position > answers.back().seen))
     answers.push_back({operations_.size(), position, id});
+  return words;
+}
+
+void operation_ledger::is_answered(operation_id id, instant now) {
+  auto& asked = operations_.at(id.value() - 1);
+  if (asked.end != fate::open)
+    return broken(name(asked.what, id) + " ends twice", {id});
+  asked.end = fate::answered;
+  asked.ended_at = now;
+  ++tally_.answered;
 }
 
 void operation_ledger::is_refused(operation_id id, refusal why, instant now) {
@@ -213,10 +215,8 @@ std::string operation_ledger::biography(operation_id id) const {
 
 // -- services --------------------------------------------------------------------------------------------------------
 
-void operation_ledger::first_applied(std::uint64_t position, operation_id id, const command& what,
-                                     std::string_view content, std::string_view answer,
-                                     std::optional<std::uint64_t> state_hash) {
-  if (id == operation_id{} || id.value() > operations_.size() || !at(id).is_logged)
+void operation_ledger::give_place(operation_id id, std::uint64_t position, const command& what) {
+  if (id == operation_id{} || id.value() > operations_.size() || at(id).what != operation::command)
     return broken("a command is applied at index " + text(what.index.value()) + " that nobody has asked for");
   auto& asked = operations_[id.value() - 1];
   if (asked.position != 0)
@@ -227,23 +227,26 @@ void operation_ledger::first_applied(std::uint64_t position, operation_id id, co
     return broken(name(asked.what, id) + " is applied, and its client was told that it certainly is not carried out",
                   {id});
   asked.position = position;
-  stores_[store_of(position)].places.push_back(
-      {id, what.index, what.term, std::hash<std::string_view>{}(answer), state_hash});
-  if (on_applied)
-    on_applied(id, content, answer);
 }
 
 void operation_ledger::applies(peer_id node, std::uint64_t position, const command& what, std::string_view answer,
                                std::optional<std::uint64_t> state_hash) {
-  const operation_id id{number_of(what.content).value_or(0)};
+  const operation_id id{is_numbered ? number_of(what.content).value_or(0) : 0};
   const auto store = store_of(position);
   if (store == 0 && on_each)
     on_each(node, id, what, answer);
   if (store != 0 && on_each_of_shard)
     on_each_of_shard(store - 1, id, what);
-  if (position == last_place(store) + 1)
-    return first_applied(position, id, what, what.content.substr(std::min(number_bytes, what.content.size())), answer,
-                         state_hash);
+  if (position == last_place(store) + 1) {
+    if (is_numbered)
+      give_place(id, position, what);
+    if (judge_.failed())
+      return;
+    stores_[store].places.push_back({id, what.index, what.term, std::hash<std::string_view>{}(answer), state_hash});
+    if (on_applied)
+      on_applied(id, behind_its_number(*this, what.content), answer);
+    return;
+  }
   const auto who = "node " + text(node.value());
   if (position > last_place(store))
     return broken(who + " has left out commands before index " + text(what.index.value()));
@@ -315,26 +318,25 @@ private:
   std::uint64_t number_ = 0;
 };
 
-std::string_view behind_its_number(std::string_view content) {
-  return content.substr(std::min(number_bytes, content.size()));
-}
-
 /// A fork takes numbered commands too. The ledger ignores it, because its entries may never be committed.
 class numbered_fork final : public state_machine {
 public:
-  explicit numbered_fork(std::unique_ptr<state_machine> inner) : inner_{std::move(inner)} {}
+  numbered_fork(std::unique_ptr<state_machine> inner, const operation_ledger& ledger)
+      : inner_{std::move(inner)}, ledger_{ledger} {}
 
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     const auto inside = without_number(commands.front());
     return inner_->apply({&inside, 1}, answers);
   }
   evaluation evaluate(const command& request, const evaluation_limits& limits) override {
-    auto result = inner_->evaluate(without_number(request), {limits.time, limits.bytes - number_bytes, limits.is_resent});
-    result.content.insert(0, request.content.substr(0, number_bytes));
+    const auto number = request.content.substr(0, ledger_.is_numbered ? number_bytes : 0);
+    auto result =
+        inner_->evaluate(without_number(request), {limits.time, limits.bytes - number.size(), limits.is_resent});
+    result.content.insert(0, number);
     return result;
   }
   bool needs_evaluation(std::string_view content) const override {
-    return inner_->needs_evaluation(behind_its_number(content));
+    return inner_->needs_evaluation(behind_its_number(ledger_, content));
   }
   std::optional<std::int64_t> time_offset() const override { return inner_->time_offset(); }
   void set_time_back(const command& at, std::int64_t offset) override { inner_->set_time_back(at, offset); }
@@ -345,16 +347,17 @@ public:
   void load(chunk_source& chunks) override { inner_->load(chunks); }
 
 private:
-  static command without_number(command one) {
+  command without_number(command one) const {
     if (!one.is_timer)
-      one.content = behind_its_number(one.content);
+      one.content = behind_its_number(ledger_, one.content);
     return one;
   }
 
   std::unique_ptr<state_machine> inner_;
+  const operation_ledger& ledger_;
 };
 
-class watched_machine final : public state_machine {
+class watched_machine final : public state_machine, public composite_machine {
 public:
   watched_machine(std::shared_ptr<state_machine> inner, operation_ledger& ledger, peer_id node, store_number store)
       : inner_{std::move(inner)}, ledger_{ledger}, node_{node}, position_{operation_ledger::start_of(store)} {}
@@ -366,12 +369,12 @@ public:
     for (; done < commands.size() && !answers.is_full(); ++done) {
       auto inside = commands[done];
       inside.is_awaited = true; // The ledger compares the answers of all replicas.
-      inside.content.remove_prefix(std::min(number_bytes, inside.content.size()));
+      inside.content = behind_its_number(ledger_, inside.content);
       answer_list answer;
       const auto count = inner_->apply({&inside, 1}, answer);
       TROUPE_ASSERT(count == 1 && answer.count() == 1, "a state machine applies and answers what it is given");
       ledger_.applies(node_, ++position_, commands[done], answer.at(0), inner_->state_hash());
-      answers.add(with_number(position_, answer.at(0)));
+      pass_on(answer, answers);
       show_agenda(inside);
     }
     return done;
@@ -381,8 +384,8 @@ public:
     if (const auto* its_agenda = inner_->effects_and_timers(); its_agenda != nullptr && ledger_.on_timed_query)
       ledger_.on_timed_query(node_, *its_agenda, ledger_.asked_at(operation_id{number_of(content).value()}));
     answer_list answer;
-    inner_->query(content.substr(std::min(number_bytes, content.size())), answer);
-    answers.add(with_number(position_, answer.at(0)));
+    inner_->query(behind_its_number(ledger_, content), answer);
+    pass_on(answer, answers);
   }
 
   std::unique_ptr<state_view> save() override { return std::make_unique<numbered_view>(position_, inner_->save()); }
@@ -405,15 +408,23 @@ public:
     ledger_.changes_behind(position_, inner_->state_hash());
   }
   bool needs_evaluation(std::string_view content) const override {
-    return inner_->needs_evaluation(behind_its_number(content));
+    return inner_->needs_evaluation(behind_its_number(ledger_, content));
   }
   std::unique_ptr<state_machine> fork() override {
     auto made = inner_->fork();
-    return made ? std::make_unique<numbered_fork>(std::move(made)) : nullptr;
+    return made ? std::make_unique<numbered_fork>(std::move(made), ledger_) : nullptr;
   }
   agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
+  void visit_parts(machine_visitor& by) override { by.visit(*inner_); }
 
 private:
+  void pass_on(const answer_list& answer, answer_list& to) const {
+    if (ledger_.is_numbered)
+      to.bytes += with_number(position_, {});
+    answer.append_whole(0, to.bytes);
+    to.end_answer();
+  }
+
   /// A timer has no number, and takes no place in the history.
   std::size_t fire(const command& timer, answer_list& answers) {
     const auto count = inner_->apply({&timer, 1}, answers);
@@ -465,7 +476,7 @@ public:
     return watch(inner_->make(shard), ledger_, node_, shard + 1);
   }
   bool needs_evaluation(std::string_view content) const override {
-    return inner_->needs_evaluation(behind_its_number(content));
+    return inner_->needs_evaluation(behind_its_number(ledger_, content));
   }
 
 private:

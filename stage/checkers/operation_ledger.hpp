@@ -61,6 +61,10 @@ public:
   /// Instants are told as time since `began`.
   explicit operation_ledger(verdict& judge, instant began = {}) : judge_{judge}, began_{began} {}
 
+  /// False where gates write the entries. Contents and answers then pass unchanged, and every command has the id 0.
+  /// The ledger still compares the nodes with each other, and sees that each operation has one end.
+  bool is_numbered = true;
+
   /// A command is applied for the first time anywhere; in order of their places.
   std::function<void(operation_id, std::string_view content, std::string_view answer)> on_applied;
 
@@ -79,13 +83,10 @@ public:
   /// Returns the content to submit: the number, and what was asked. `at` is the node that is asked.
   [[nodiscard]] std::pair<operation_id, std::string> asks(operation what, std::string_view content, instant now,
                                                           peer_id at = nobody);
-  /// A query goes through the log, behind commands of its client: it takes a place of its own, and may be carried out
-  /// whatever its client is told.
-  void goes_by_log(operation_id id);
   /// Returns the answer without what was put in front of it.
   std::string_view is_answered(operation_id id, std::string_view answer, instant now);
-  /// The same with an answer that was taken apart on its way: the place it is from, and its words.
-  void is_answered(operation_id id, std::uint64_t position, std::string_view words, instant now);
+  /// The same for an answer that names no place.
+  void is_answered(operation_id id, instant now);
   /// Takes an answer of a watched machine apart. Nothing if it is none.
   [[nodiscard]] static std::optional<std::pair<std::uint64_t, std::string_view>> parts_of(std::string_view answer);
   void is_refused(operation_id id, refusal why, instant now);
@@ -123,7 +124,6 @@ public:
 private:
   struct asked_operation {
     operation what = operation::command;
-    bool is_logged = true; ///< It takes a place in the history.
     fate end = fate::open;
     peer_id at;
     instant asked_at{};
@@ -158,8 +158,7 @@ private:
   /// Returns the store's furthest answer that had come when `id` was asked.
   [[nodiscard]] furthest_answer floor_of(operation_id id, store_number store) const;
   [[nodiscard]] const asked_operation& at(operation_id id) const { return operations_[id.value() - 1]; }
-  void first_applied(std::uint64_t position, operation_id id, const command& what, std::string_view content,
-                     std::string_view answer, std::optional<std::uint64_t> state_hash);
+  void give_place(operation_id id, std::uint64_t position, const command& what);
   void broken(const std::string& what, const std::vector<operation_id>& about = {});
   [[nodiscard]] std::string biography(operation_id id) const;
 

@@ -26,10 +26,11 @@ client_actor::behavior_type play_client(client_actor::pointer, client_ears ears)
 
 } // namespace
 
-stage_clients::stage_clients(client_surroundings around, const gate_maker& gate, dice gate_chance)
-    : around_{std::move(around)} {
-  if (gate && around_.knobs.gate_clients > 0)
-    gate_checker_ = std::make_unique<gate_checker>(around_, gate, gate_chance);
+stage_clients::stage_clients(client_surroundings around, dice gate_chance)
+    : around_{std::move(around)}, gate_{dynamic_cast<client_gate*>(&around_.asked)} {
+  around_.ledger.is_numbered = gate_ == nullptr;
+  if (gate_ != nullptr)
+    gate_->attach(around_, gate_chance);
   around_.ledger.on_applied = [this](operation_id id, std::string_view content, std::string_view answer) {
     around_.asked.applied(id, content, answer);
     around_.look_at_workload();
@@ -41,6 +42,11 @@ stage_clients::stage_clients(client_surroundings around, const gate_maker& gate,
                     [this](auto number, auto offset, auto why) { hear_refusal(number, offset, why); }}));
     around_.runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(clients_.back()));
   }
+}
+
+stage_clients::~stage_clients() {
+  if (gate_ != nullptr)
+    gate_->detach();
 }
 
 void stage_clients::let_ask(bool asking) {
@@ -66,7 +72,7 @@ void stage_clients::take_turn(unsigned client, std::uint64_t epoch) {
 }
 
 void stage_clients::ask_once(peer_id id) {
-  ask(any_client(), id);
+  gate_ != nullptr ? gate_->write_once(id) : ask(any_client(), id);
 }
 
 std::optional<operation_id> stage_clients::ask_once(peer_id id, const workload::request& request) {
@@ -83,8 +89,8 @@ void stage_clients::ask(unsigned client, peer_id id) {
   if (around_.peer_of(id) == nullptr)
     return;
   const auto count = 1 + around_.chance.below(around_.knobs.most_in_a_batch);
-  if (gate_checker_ && client < around_.knobs.gate_clients)
-    return gate_checker_->ask(client, id, count);
+  if (gate_ != nullptr)
+    return gate_->ask(client, id, count);
   batch_draft draft;
   for (auto left = count; left > 0; --left) {
     const auto request = around_.next(client, id);
@@ -191,13 +197,18 @@ void stage_clients::hear_refusal(std::uint64_t number, std::uint32_t offset, ref
 }
 
 void stage_clients::welcome(peer_id id) {
-  if (gate_checker_)
-    gate_checker_->gate().open(id, *around_.peer_of(id));
+  if (gate_ != nullptr)
+    gate_->open(id);
+}
+
+void stage_clients::finish(const std::set<peer_id>& healed) {
+  if (gate_ != nullptr)
+    gate_->finish(healed);
 }
 
 void stage_clients::cut_off(peer_id id) {
-  if (gate_checker_)
-    gate_checker_->gate().close(id);
+  if (gate_ != nullptr)
+    gate_->close(id);
   std::erase_if(batches_, [&](const auto& entry) {
     const auto& batch = entry.second;
     if (batch.at != id)

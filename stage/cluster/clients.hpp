@@ -4,10 +4,9 @@
 #pragma once
 
 #include "stage/cluster/client_surroundings.hpp"
-#include "stage/checkers/gate_checker.hpp"
+#include "stage/cluster/gate.hpp"
 
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,8 +16,11 @@ namespace troupe {
 
 class stage_clients {
 public:
-  /// As many clients as the knobs say come through gates, if there is anybody to make them.
-  stage_clients(client_surroundings around, const gate_maker& gate, dice gate_chance);
+  /// If the workload is a `client_gate`, all clients come through it.
+  stage_clients(client_surroundings around, dice gate_chance);
+  stage_clients(const stage_clients&) = delete;
+  stage_clients& operator=(const stage_clients&) = delete;
+  ~stage_clients();
 
   /// They begin to ask, each at a pace of its own, or stop.
   void let_ask(bool asking);
@@ -32,9 +34,11 @@ public:
   void welcome(peer_id id);
   /// A node is gone: nobody will tell what became of what it was asked.
   void cut_off(peer_id id);
+  /// The run is about to end. Every store can serve at these nodes.
+  void finish(const std::set<peer_id>& healed);
 
-  /// Whether some come through gates: there operations wait for each other.
-  [[nodiscard]] bool have_gates() const { return gate_checker_ != nullptr; }
+  /// Whether they come through gates: there operations wait for each other.
+  [[nodiscard]] bool have_gates() const { return gate_ != nullptr; }
 
 private:
   /// What a client is about to submit. A shard takes one operation at a time.
@@ -67,7 +71,7 @@ private:
   void hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why);
 
   client_surroundings around_;
-  std::unique_ptr<gate_checker> gate_checker_; ///< Of the first clients; null if all submit to peers themselves.
+  client_gate* gate_; ///< Null if they submit to peers themselves.
   std::vector<client_actor> clients_;
   std::map<std::uint64_t, batch> batches_;
   std::uint64_t batch_number_ = 0;

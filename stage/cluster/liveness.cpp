@@ -42,6 +42,7 @@ public:
     demand_ends();
     world_.effects().demand_all();
     demand_one_state();
+    clients_.finish(core_);
     if (auto trouble = world_.asked().final_trouble())
       fail(*trouble);
   }

@@ -20,7 +20,7 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
     : options_{std::move(options)}, workload_{std::move(clients)}, chance_{seed * 0x9e3779b97f4a7c15ull + 1},
       runtime_{chance_.roll()}, network_{runtime_, chance_.fork()}, links_{surroundings_of_links()},
       ledger_{runtime_.judge(), runtime_.started_at()}, trace_{options_.tells},
-      clients_{surroundings_of_clients(), options_.gate, dice{~seed * 0x9e3779b97f4a7c15ull}} {
+      clients_{surroundings_of_clients(), dice{~seed * 0x9e3779b97f4a7c15ull}} {
   groups_[no_group] = std::make_unique<group_watch>(*this, no_group, members_.founders());
   watch_network();
   watch_root();
@@ -239,7 +239,7 @@ void stage_world::start_all() {
   for (const auto id : ids())
     start(id);
   identities_.meet(members_.found());
-  if (knobs().wanted_level > 1)
+  if (knobs().wanted_level > 1 || clients_.have_gates()) // A client's command may raise the level.
     levels_.begin_reports();
   if (options_.crash_image_every > 0)
     inspector_.inspect_every(options_.crash_image_every);

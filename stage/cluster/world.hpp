@@ -54,8 +54,6 @@ struct world_options {
   /// recovery is run on what a crash would leave of it (I17): that after more messages if the log it was last done with
   /// had more entries than that; 0: never.
   std::uint64_t crash_image_every = 1000;
-  /// What the knobs' `gate_clients` come through; if empty, all submit to peers themselves.
-  gate_maker gate = {};
 };
 
 /// It starts and ends the lives of nodes, and joins its parts. Each part has a reference to it.

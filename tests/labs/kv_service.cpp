@@ -1,9 +1,5 @@
 #include "tests/labs/kv_service.hpp"
 
-#include "actors/peer/handles.hpp"
-#include "app/cli/sim/resp_gateway.hpp"
-#include "app/server/server.hpp"
-#include "app/store/store.hpp"
 #include "stage/checkers/linearizability.hpp"
 #include "tests/app/resp_text.hpp"
 
@@ -19,76 +15,6 @@ using std::chrono::milliseconds;
 
 /// A call fails if it has no reply by then.
 constexpr milliseconds call_timeout{400};
-
-using output_handler = std::function<void(std::uint64_t line, std::string_view bytes)>;
-
-/// The production server without sockets. Each `client_bytes` opens a connection.
-class lab_gateway final : public resp::gauges {
-public:
-  lab_gateway(simulated_gateway::pointer self, peer_actor peer, kv_service& service, output_handler write)
-      : self_{self}, peer_{std::move(peer)}, service_{service}, write_{std::move(write)},
-        server_{{{}, {}, {}, resp::usual_batch_wait, false}, *this} {
-    self_->send(caf::actor_cast<governed_peer>(peer_), keep_operations{});
-  }
-
-  void handle(const client_bytes& m) {
-    handle(resp::event::connected{{m.client, "clerk", "server", service_.runtime().now()}, m.client});
-    handle(resp::event::received{m.client, m.bytes});
-  }
-  void handle(const client_took& m) { handle(resp::event::written{m.client, m.bytes}); }
-  void handle(const client_ended& m) { handle(resp::event::hung_up{m.client}); }
-
-  template <class Event>
-  void handle(const Event& event) {
-    const auto& out = server_.step(event, service_.runtime().now());
-    for (const auto& each : out.actions)
-      if (const auto* part = std::get_if<resp::action::write>(&each))
-        write_(part->line, out.bytes_of(*part));
-      else
-        std::visit([this](const auto& one) { execute(one); }, each);
-  }
-
-private:
-  [[nodiscard]] std::int64_t unix_microseconds() const override { return service_.wall_time(); }
-  [[nodiscard]] bool has_unread_input(std::uint64_t /*line*/) const override { return false; }
-
-  static void execute(const auto&) {}
-  void execute(resp::action::set_timer timer) {
-    timer.due.what == resp::server_due::submit ? self_->send(self_, timer.due)
-                                               : self_->delayed_send(self_, timer.after, timer.due);
-  }
-  void execute(const request_batcher::submission& batch) {
-    self_->send(peer_,
-                submit{caf::actor_cast<client_actor>(self_), batch.number, batch.what, batch.block, batch.reads});
-  }
-  void execute(resp::action::raise_level order) {
-    const auto end = [this, order](const level_outcome& outcome) {
-      handle(resp::event::level_decided{order.client, outcome});
-    };
-    self_->request(caf::actor_cast<level_actor>(peer_), caf::infinite, want_level{order.level})
-        .then(end, [](const caf::error&) {});
-  }
-
-  simulated_gateway::pointer self_;
-  peer_actor peer_;
-  kv_service& service_;
-  output_handler write_;
-  resp::server server_;
-};
-
-simulated_gateway::behavior_type run_lab_gateway(simulated_gateway::pointer self, const peer_actor& peer,
-                                                 kv_service* service, const output_handler& write) {
-  const auto core = std::make_shared<lab_gateway>(self, peer, *service, write);
-  return {
-      [core](const submission_accepted& m) { core->handle(m); },
-      [core](const submission_answered& m) { core->handle(m); },
-      [core](const submission_refused& m) { core->handle(m); },
-      [core](const client_bytes& m) { core->handle(m); },
-      [core](const client_took& m) { core->handle(m); },
-      [core](const client_ended& m) { core->handle(m); },
-      [core](const resp::server_due& m) { core->handle(m); },
-  };
-}
 
 std::vector<peer_id> ids_of(int servers) {
   std::vector<peer_id> ids;
@@ -128,7 +54,7 @@ kv_service::kv_service(std::uint64_t seed, service_options options)
         .latency = {},
         .chance = chance_.fork(),
         .on_command = {},
-        .machine = [](const auto&) { return std::make_shared<kv::store>(); },
+        .machine = [this, id](const auto&) { return gateways_.make_stores(id, false).root(); },
     }));
   start_all();
 }
@@ -156,25 +82,25 @@ void kv_service::partition(const std::vector<int>& side) {
 }
 
 void kv_service::crash_all() {
-  for (const auto& [server, gateway] : std::exchange(gateways_, {})) {
-    runtime_.kill(gateway);
-    node(server).crash();
-  }
+  for (const auto& each : nodes_)
+    if (each->alive()) {
+      each->crash();
+      gateways_.close(each->id());
+    }
 }
 
 // All servers have promised the level of sessions, as after the founding of a cluster.
 void kv_service::start_all() {
   constexpr node_levels levels{highest_feature_level, highest_feature_level};
-  const output_handler write = [this](auto line, auto bytes) { receive(line, bytes); };
   for (const auto server : all_servers()) {
     auto& own = node(server);
     own.start({}, {.options = {.own = levels}});
     for (const auto& other : nodes_)
       if (other->id() != own.id())
         runtime_.tell(own.peer(), level_report{other->id(), {}, levels, true});
-    gateways_[server] =
-        caf::actor_cast<caf::strong_actor_ptr>(runtime_.system().spawn(run_lab_gateway, own.peer(), this, write));
-    runtime_.adopt(gateways_[server], own.id());
+    resp::gateway_options options;
+    options.home = {own.id().value(), chance_.roll()};
+    gateways_.open(own.id(), own.peer(), std::move(options), [this] { return wall_time(); });
   }
   connect_all();
 }
@@ -197,18 +123,18 @@ int kv_service::leader() {
 void kv_service::call(int server, const std::vector<std::string>& words, reply_handler on_reply) {
   const auto line = ++last_line_;
   calls_.emplace(line, open_call{server, std::move(on_reply)});
-  const bool fails = !gateways_.contains(server) || loses();
+  const bool fails = !node(server).alive() || loses();
   runtime_.after(fails ? milliseconds{chance_.below(100)} : call_timeout, [this, line] { end_call(line, {}); });
   if (fails)
     return;
   runtime_.after(milliseconds{options_.is_reliable ? 0 : chance_.below(27)},
-                 [this, server, request = client_bytes{line, resp::resp_text::request(words)}] {
-                   if (gateways_.contains(server))
-                     runtime_.tell(gateways_.at(server), request);
+                 [this, id = node(server).id(), line, request = resp::resp_text::request(words)] {
+                   gateways_.notify(id, {served::line_event::connected, line});
+                   gateways_.notify(id, {served::line_event::received, line, request});
                  });
 }
 
-void kv_service::receive(std::uint64_t line, std::string_view bytes) {
+void kv_service::write(std::uint64_t line, std::string_view bytes) {
   const auto found = calls_.find(line);
   if (found == calls_.end() || !is_whole_reply(found->second.received += bytes))
     return;
@@ -220,8 +146,7 @@ void kv_service::end_call(std::uint64_t line, const std::optional<std::string>& 
   const auto call = calls_.extract(line);
   if (!call)
     return;
-  if (const auto gateway = gateways_.find(call.mapped().server); gateway != gateways_.end())
-    runtime_.tell(gateway->second, client_ended{line, true});
+  gateways_.notify(node(call.mapped().server).id(), {served::line_event::hung_up, line});
   call.mapped().on_reply(reply);
 }
 

@@ -2,6 +2,7 @@
 /// The course's key/value harness on virtual time. Servers are counted from 0; server i is peer i + 1.
 #pragma once
 
+#include "app/cli/sim/served/simulated_nodes.hpp"
 #include "stage/checkers/history.hpp"
 #include "stage/checkers/register_model.hpp"
 #include "stage/cluster/node.hpp"
@@ -24,13 +25,13 @@ struct service_options {
   std::size_t log_limit = 0; ///< A snapshot is due at so many bytes of log. 0: none may be taken.
 };
 
-class kv_service {
+class kv_service final : private served::simulated_lines {
 public:
   /// Receives the bytes of a reply, or nothing if the call has failed. The command may have run even then.
   using reply_handler = std::function<void(const std::optional<std::string>&)>;
 
   kv_service(std::uint64_t seed, service_options options);
-  ~kv_service();
+  ~kv_service() override;
 
   [[nodiscard]] stage_runtime& runtime() { return runtime_; }
   [[nodiscard]] dice& chance() { return chance_; }
@@ -70,7 +71,10 @@ private:
   [[nodiscard]] stage_node& node(int server) { return *nodes_.at(static_cast<std::size_t>(server)); }
   [[nodiscard]] peer_state state(int server);
   [[nodiscard]] bool loses() { return !options_.is_reliable && chance_.chance(10); }
-  void receive(std::uint64_t line, std::string_view bytes);
+  void write(std::uint64_t line, std::string_view bytes) override;
+  void read(std::uint64_t /*line*/, bool /*is_wanted*/) override {}
+  void end_output(std::uint64_t /*line*/) override {}
+  [[nodiscard]] bool has_unread_input(std::uint64_t /*line*/) const override { return false; }
   void end_call(std::uint64_t line, const std::optional<std::string>& reply);
 
   service_options options_;
@@ -80,8 +84,8 @@ private:
   stage_network network_;
   safety_checker checker_;
   std::vector<std::unique_ptr<stage_node>> nodes_;
-  std::map<int, caf::strong_actor_ptr> gateways_; ///< Of the servers that run.
-  std::map<std::uint64_t, open_call> calls_;      ///< By line.
+  served::simulated_nodes gateways_{runtime_, *this};
+  std::map<std::uint64_t, open_call> calls_; ///< By line.
   std::uint64_t last_line_ = 0;
   event_ordinal events_ = 0;
   std::map<std::string, std::vector<client_call<register_operation>>> history_; ///< By key.

@@ -3,8 +3,7 @@
 // Each mutant gets a process of its own: some are found by an assertion, which ends it, some make it hang.
 #include "actors/logging.hpp"
 #include "app/cli/sim/clients_of.hpp"
-#include "app/cli/sim/resp_gate.hpp"
-#include "app/cli/sim/script_workload.hpp"
+#include "app/cli/sim/served/served_workload.hpp"
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
 #include "stage/shards/lab_workload.hpp"
@@ -19,6 +18,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -51,18 +51,26 @@ struct outcome {
   std::string words; ///< Of the promise that was broken; empty if none was.
 };
 
-bool needs_scripts(mutant awake) {
-  return awake >= mutant::V1 && awake <= mutant::V12;
+/// Returns the Redis clients that a mutant needs; nothing if others find it, too.
+std::optional<served::client_kind> clients_for(mutant awake) {
+  using kind = served::client_kind;
+  if ((awake >= mutant::V1 && awake <= mutant::V12) || awake == mutant::H11)
+    return kind::scripts;
+  if (awake == mutant::D5 || awake == mutant::D6 || awake == mutant::H14)
+    return kind::queues;
+  if (awake == mutant::D7 || awake == mutant::H12)
+    return kind::journals;
+  return awake == mutant::H13 ? std::optional{kind::channels} : std::nullopt;
 }
 
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
-/// would need hundreds of seeds. Runs with scripts always have wall clocks, and no gates.
+/// would need hundreds of seeds. For a mutant that needs Redis clients, every run has just those.
 run_options run_for(mutant awake, std::uint64_t seed) {
   simulation_options options;
   options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
-  if (!needs_scripts(awake))
-    options.gate = make_resp_gate;
-  options.wall_clock_percent = needs_scripts(awake) ? 100 : data_percent;
+  options.sharded = awake >= mutant::H11 && awake <= mutant::H14;
+  options.served_percent = clients_for(awake) ? 100 : served_percent;
+  options.wall_clock_percent = data_percent;
   if (awake != mutant::R12)
     return plan_run(seed, options);
   options.nodes = 3;
@@ -114,8 +122,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
   }
   if (meant >= mutant::G1 && meant <= mutant::G8)
     return library::play_leases(seed);
-  if (needs_scripts(meant))
-    return play(seed, run_for(meant, seed), [](const stage_knobs& knobs) { return make_script_workload(knobs.keys); });
+  if (const auto kind = clients_for(meant))
+    return play(seed, run_for(meant, seed), [kind](const stage_knobs&) { return served::make_workload(kind); });
   const auto path = scenario_for(meant);
   if (path.empty())
     return play(seed, run_for(meant, seed), clients_of);
@@ -134,7 +142,7 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     auto result = play_with(awake, seed);
     for (const auto& row : all_mutants()) // The scenarios, too, must pass without their bugs.
       if (awake == mutant::none && !result.violation
-          && (row.what == mutant::C4 || row.what == mutant::V1 || row.what == mutant::G1 || row.what == mutant::H1
+          && (row.what == mutant::C4 || clients_for(row.what) || row.what == mutant::G1 || row.what == mutant::H1
               || !scenario_for(row.what).empty()))
         result = play_with(row.what, seed);
     if (result.violation) {

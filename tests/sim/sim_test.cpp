@@ -126,12 +126,12 @@ TEST_CASE("troupe sim --tell tells the story of a run in which nothing broke") {
   CHECK(last_line(told.out).starts_with("seeds=1 violations=0 "));
 }
 
-TEST_CASE("Some clients of troupe sim are Redis connections, whose words are in the story") {
+TEST_CASE("In some runs of troupe sim the clients are Redis connections, whose words are in the story") {
   const auto told = sim({"--seed", "1", "--hours", "5s", "--tell"});
   CHECK(told.end.words() == "exit code 0");
-  CHECK(says(told.out, " of them through gates"));
-  CHECK(std::regex_search(told.out, std::regex{"client 1 says [0-9]+: SET [0-9]+:k[0-9]+ v"}));
-  CHECK(std::regex_search(told.out, std::regex{"client 1 hears of [0-9]+: \\+OK"}));
+  CHECK(says(told.out, " clients through gates"));
+  CHECK(std::regex_search(told.out, std::regex{R"(client [0-9]+ sends APPEND \{[0-9]\}j[0-9]+ t1)"}));
+  CHECK(std::regex_search(told.out, std::regex{"client [0-9]+ receives :8 "}));
 }
 
 TEST_CASE("A broken promise ends troupe sim with exit code 1, files beside, and a line that breaks it again") {

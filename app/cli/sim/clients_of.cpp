@@ -2,18 +2,18 @@
 
 #include "app/cli/sim/data_workload.hpp"
 #include "app/cli/sim/kv_workload.hpp"
-#include "app/cli/sim/queue_workload.hpp"
-#include "app/cli/sim/script_workload.hpp"
+#include "app/cli/sim/served/served_workload.hpp"
+#include "stage/shards/lab_workload.hpp"
 
 namespace troupe {
 
 std::unique_ptr<workload> clients_of(const stage_knobs& knobs) {
-  if (knobs.wall_clocks && knobs.gate_clients == 0 && knobs.value_bytes % 3 == 0)
-    return make_script_workload(knobs.keys);
-  if (knobs.wall_clocks && knobs.gate_clients == 0 && knobs.keys % 2 == 0)
-    return make_queue_workload(knobs.keys);
+  if (knobs.is_served)
+    return served::make_workload();
+  if (knobs.shards)
+    return make_lab_workload(knobs);
   if (knobs.wall_clocks)
-    return make_data_workload(knobs.keys, knobs.read_percent, knobs.value_bytes, knobs.gate_clients);
+    return make_data_workload(knobs.keys, knobs.read_percent, knobs.value_bytes);
   return make_kv_workload(knobs.keys, knobs.read_percent, knobs.value_bytes);
 }
 

@@ -12,7 +12,11 @@ namespace troupe {
 /// Of 100 runs with all faults, in so many clients use the whole data model.
 inline constexpr unsigned data_percent = 25;
 
-/// Where nodes have wall clocks, clients that use the whole data model; else those of strings.
+/// Of 100 runs, in so many clients are Redis connections.
+inline constexpr unsigned served_percent = 33;
+
+/// Returns Redis clients for a served run. Direct clients use the small store of `lab_workload` in a sharded cluster,
+/// the whole data model where nodes have wall clocks, and else strings.
 [[nodiscard]] std::unique_ptr<workload> clients_of(const stage_knobs& knobs);
 
 } // namespace troupe

@@ -51,8 +51,8 @@ private:
 
 class data_workload final : public workload, public tells_time {
 public:
-  data_workload(unsigned keys, unsigned read_percent, std::size_t value_bytes, unsigned watching)
-      : draw_{std::max(1u, keys / 2), read_percent, value_bytes}, watching_{watching} {}
+  data_workload(unsigned keys, unsigned read_percent, std::size_t value_bytes)
+      : draw_{std::max(1u, keys / 2), read_percent, value_bytes} {}
 
   std::shared_ptr<state_machine> machine() override { return std::make_shared<telling_store>(last_, oracle_); }
 
@@ -133,7 +133,7 @@ private:
       request.since = core.watched->since;
       request.watch = core.watched->watch;
       core.watched.reset();
-    } else if (client >= watching_ && !core.watched && chance.chance(6)) {
+    } else if (!core.watched && chance.chance(6)) {
       request = draw_.watch(chance);
     } else {
       request = draw_.any(chance);
@@ -143,7 +143,6 @@ private:
   }
 
   data_draw draw_;
-  unsigned watching_;
   std::int64_t time_ = 0;
   last_entry last_;
   event_ordinal now_ = 0;
@@ -157,9 +156,8 @@ private:
 
 } // namespace
 
-std::unique_ptr<workload> make_data_workload(unsigned keys, unsigned read_percent, std::size_t value_bytes,
-                                             unsigned watching) {
-  return std::make_unique<data_workload>(keys, read_percent, value_bytes, watching);
+std::unique_ptr<workload> make_data_workload(unsigned keys, unsigned read_percent, std::size_t value_bytes) {
+  return std::make_unique<data_workload>(keys, read_percent, value_bytes);
 }
 
 } // namespace troupe

@@ -12,9 +12,8 @@ namespace troupe {
 /// Clients of the program's own state machine, beside those of kv_workload.hpp. `data_oracle` holds each answer against
 /// the committed log as it comes; at the end of a run `data_history` looks through what clients saw.
 ///
-/// Of `keys` every few are tied together by commands and transactions. Nodes must have wall clocks. Clients from
-/// `watching` on also watch keys: the first ones do not.
+/// Of `keys` every few are tied together by commands and transactions. Nodes must have wall clocks.
 [[nodiscard]] std::unique_ptr<workload> make_data_workload(unsigned keys, unsigned read_percent,
-                                                           std::size_t value_bytes, unsigned watching);
+                                                           std::size_t value_bytes);
 
 } // namespace troupe

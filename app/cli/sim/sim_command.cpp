@@ -6,7 +6,6 @@
 #include "app/cli/sim/clients_of.hpp"
 #include "app/cli/sim/prepared_command.hpp"
 #include "app/cli/sim/progress.hpp"
-#include "app/cli/sim/resp_gate.hpp"
 #include "app/cli/sim/run_files.hpp"
 #include "app/cli/sim/scenario_command.hpp"
 #include "messages/mutant.hpp"
@@ -180,6 +179,7 @@ private:
       std::cerr << "troupe sim: " << *trouble << '\n';
     std::cout << to_string(found) << "again     troupe sim --seed " << seed << " --peers " << run.world.knobs.nodes
               << " --hours " << std::chrono::duration<double>(run.lasts).count() << 's'
+              << (settings_.sharded ? " --sharded" : "")
               << (settings_.plain_knobs ? " --knobs plain" : "")
               << (settings_.faults == "all" ? "" : " --faults " + settings_.faults)
               << (found.plan_file.empty() ? "" : " --plan " + found.plan_file)
@@ -205,7 +205,8 @@ prepared_command prepare_simulation(const sim_settings& settings) {
   options.lasts = std::chrono::milliseconds{settings.milliseconds};
   options.faults_per_second = settings.rate;
   options.plain_knobs = settings.plain_knobs;
-  options.gate = make_resp_gate;
+  options.sharded = settings.sharded;
+  options.served_percent = served_percent;
   options.wall_clock_percent = data_percent;
   auto kinds = parse_fault_kinds(settings.faults);
   if (const auto* words = std::get_if<std::string>(&kinds))

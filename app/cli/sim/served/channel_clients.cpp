@@ -1,0 +1,104 @@
+// Publishers and subscribers of one channel.
+#include "app/cli/sim/served/channel_checker.hpp"
+#include "app/cli/sim/served/redis_clients.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+
+namespace troupe::served {
+
+namespace {
+
+constexpr std::size_t most_subscribers = 4;
+
+class channel_clients final : public redis_clients {
+public:
+  using redis_clients::redis_clients;
+
+  void ask(line_id line, peer_id node) override {
+    if (subscribers_.size() < most_subscribers && chance_.chance(30))
+      return subscribe(node);
+    const auto message = seen_.begin_publish();
+    const auto key = key_in(chance_.below(2), "published");
+    // The node publishes a shard's messages behind its reply, and does not retry. So they may be late, or lost.
+    const bool is_promised = !cluster_.is_sharded();
+    switch (chance_.below(5)) {
+    case 0:
+      return cluster_.send(
+          line, publish(message, {{"MULTI"}, {"INCR", key}, {"PUBLISH", "news", message}, {"EXEC"}}, is_promised));
+    case 1:
+      return cluster_.send(
+          line,
+          publish(message, {{"EVAL", "return redis.call('publish','news',ARGV[1])", "1", key, message}}, is_promised));
+    default: return cluster_.send(line, publish(message, {{"PUBLISH", "news", message}}, true));
+    }
+  }
+
+  // One more message reveals what a subscriber has missed at the end.
+  void finish(const std::vector<peer_id>& healed) override {
+    const auto message = seen_.begin_publish();
+    std::vector<line_id> waiting;
+    for (const auto& [line, one] : subscribers_)
+      if (one.record && std::ranges::count(healed, one.node) > 0)
+        waiting.push_back(line);
+    if (waiting.empty())
+      return;
+    std::optional<call_end::kind> how;
+    cluster_.call(healed.front(), {{{"PUBLISH", "news", message}}, [&how](const call_end& end) { how = end.how; }});
+    cluster_.run_until(std::chrono::minutes{5}, [&] { return how.has_value(); });
+    const auto is_served = [&](line_id line) {
+      return !subscribers_.contains(line) || subscribers_.at(line).record->received.contains(message);
+    };
+    if (how == call_end::answered
+        && !cluster_.run_until(std::chrono::seconds{20}, [&] { return std::ranges::all_of(waiting, is_served); }))
+      cluster_.fail("I33: a subscriber of a healed node stays connected, and does not receive the last message");
+  }
+
+private:
+  struct subscription {
+    peer_id node;
+    std::optional<channel_checker::subscriber> record = {}; ///< Once it is confirmed.
+  };
+
+  redis_call publish(const std::string& message, std::vector<words> commands, bool is_promised) {
+    return {std::move(commands), [this, message, is_promised](const call_end& end) {
+              if (end.how == call_end::refused)
+                cluster_.fail(seen_.refused(message));
+              else if (end.how == call_end::answered && is_promised)
+                seen_.acknowledged(message);
+            }};
+  }
+
+  void subscribe(peer_id node) {
+    const auto line = cluster_.connect(node);
+    subscribers_[line] = {node};
+    cluster_.listen(line, [this, line](const resp_reply* pushed) {
+      if (pushed == nullptr)
+        subscribers_.erase(line);
+      else if (!pushed->is_error()) // An error precedes the end of the connection.
+        cluster_.fail(
+            seen_.received(*subscribers_.at(line).record, pushed->elements.at(pushed->elements.size() - 1).text));
+    });
+    const auto on_end = [this, line](const call_end& end) {
+      if (end.how == call_end::answered)
+        subscribers_.at(line).record = seen_.subscribed();
+      else
+        cluster_.hang_up(line);
+    };
+    cluster_.send(line, {{chance_.chance(70) ? words{"SUBSCRIBE", "news"} : words{"PSUBSCRIBE", "n*"}}, on_end});
+    if (chance_.chance(30))
+      cluster_.after(up_to(10'000), [this, line] { cluster_.hang_up(line); });
+  }
+
+  channel_checker seen_;
+  std::map<line_id, subscription> subscribers_;
+};
+
+} // namespace
+
+std::unique_ptr<redis_clients> make_channel_clients(redis_cluster& cluster, dice& chance) {
+  return std::make_unique<channel_clients>(cluster, chance);
+}
+
+} // namespace troupe::served

@@ -1,0 +1,79 @@
+// Clients of the whole data model. At the end, what they saw must be linearizable.
+#include "app/cli/sim/data_search.hpp"
+#include "app/cli/sim/served/redis_clients.hpp"
+
+namespace troupe::served {
+
+namespace {
+
+class data_clients final : public redis_clients {
+public:
+  data_clients(redis_cluster& cluster, dice& chance, unsigned read_percent)
+      : redis_clients{cluster, chance}, draw_{3, read_percent, 300} {}
+
+  void ask(line_id line, peer_id node) override {
+    if (chance_.chance(6))
+      watch(cluster_.connect(node), draw_.watch(chance_));
+    else
+      cluster_.send(line, begin(draw_.any(chance_)));
+  }
+
+  void finish(const std::vector<peer_id>& /*healed*/) override { cluster_.fail(history_.trouble().value_or("")); }
+
+private:
+  void watch(line_id line, const data_request& keys) {
+    const auto go_on = [this, line, keys, id = operation_id{calls_ + 1}](const call_end& end) {
+      if (end.how != call_end::answered)
+        return cluster_.hang_up(line);
+      auto request = draw_.transaction(keys.group, chance_);
+      request.watched = keys.watched;
+      request.watch = id;
+      cluster_.after(up_to(500), [this, line, request] {
+        cluster_.send(line, begin(request, [this, line](const call_end&) { cluster_.hang_up(line); }));
+      });
+    };
+    cluster_.send(line, begin(keys, go_on));
+  }
+
+  redis_call begin(const data_request& request, const std::function<void(const call_end&)>& then = {}) {
+    const operation_id id{++calls_};
+    history_.asked(id, request, ++now_);
+    return {commands_of(request), [this, id, then](const call_end& end) {
+              if (end.how == call_end::answered)
+                history_.answered(id, end.bytes, ++now_);
+              else if (end.how == call_end::refused)
+                history_.forget(id);
+              if (then)
+                then(end);
+            }};
+  }
+
+  static std::vector<words> commands_of(const data_request& request) {
+    auto all = request.commands;
+    if (request.what == data_request::kind::watch) {
+      auto& command = all.emplace_back(request.watched);
+      command.insert(command.begin(), "WATCH");
+    } else if (request.what == data_request::kind::transaction) {
+      all.insert(all.begin(), words{"MULTI"});
+      all.push_back({"EXEC"});
+    }
+    for (auto& command : all)
+      for (auto& word : command)
+        if (word.starts_with('g')) // Only keys do.
+          word = key_in(request.group, word);
+    return all;
+  }
+
+  data_draw draw_;
+  data_history history_;
+  std::uint64_t calls_ = 0;
+  event_ordinal now_ = 0;
+};
+
+} // namespace
+
+std::unique_ptr<redis_clients> make_data_clients(redis_cluster& cluster, dice& chance, unsigned read_percent) {
+  return std::make_unique<data_clients>(cluster, chance, read_percent);
+}
+
+} // namespace troupe::served

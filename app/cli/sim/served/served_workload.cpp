@@ -1,0 +1,139 @@
+#include "app/cli/sim/served/served_workload.hpp"
+
+#include "app/cli/sim/served/redis_connections.hpp"
+#include "app/cli/sim/served/store_with_twin.hpp"
+#include "app/kv/command.hpp"
+#include "app/protocol/slots.hpp"
+#include "stage/cluster/gate.hpp"
+
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace troupe::served {
+
+namespace {
+
+/// A client that waits for so many replies sends no more.
+constexpr std::size_t most_open_calls = 40;
+
+class served_workload final : public client_gate {
+public:
+  explicit served_workload(std::optional<client_kind> only) : only_{only} {}
+
+  // A command of level 2 raises the level. So some runs that begin at level 1 have none.
+  void attach(const client_surroundings& around, dice chance) override {
+    around_ = &around;
+    chance_ = chance;
+    cluster_ = std::make_unique<redis_connections>(around, chance_);
+    const bool uses_level_2 = only_ || around.knobs.wanted_level > 1 || chance_.chance(50);
+    const auto has = [&](client_kind kind) { return only_ ? kind == only_ : chance_.chance(50); };
+    kinds_.push_back(make_journal_clients(*cluster_, chance_, uses_level_2));
+    if (has(client_kind::data))
+      kinds_.push_back(make_data_clients(*cluster_, chance_, around.knobs.read_percent));
+    if (has(client_kind::queues))
+      kinds_.push_back(make_queue_clients(*cluster_, chance_));
+    if (uses_level_2 && has(client_kind::channels))
+      kinds_.push_back(make_channel_clients(*cluster_, chance_));
+    if (uses_level_2 && has(client_kind::scripts)) {
+      kinds_.push_back(make_script_clients(*cluster_, chance_));
+      has_twins_ = !cluster_->is_sharded();
+    }
+  }
+
+  void detach() override {
+    kinds_.clear();
+    cluster_.reset();
+  }
+
+  std::shared_ptr<state_machine> machine_at(peer_id node) override {
+    const auto& store = cluster_->nodes().make_stores(node, cluster_->is_sharded()).root();
+    return has_twins_ ? with_twin(store, [this](const std::string& what) { cluster_->fail(what); }) : store;
+  }
+
+  sharding::setup shards_at(peer_id node, sharding::setup drawn) override {
+    drawn.options.shards = shard_count;
+    drawn.factory = cluster_->nodes().stores_of(node).shards();
+    return drawn;
+  }
+
+  void open(peer_id node) override { cluster_->open(node); }
+  void close(peer_id node) override { cluster_->close(node); }
+
+  void ask(unsigned client, peer_id node, std::uint64_t count) override {
+    auto& line = lines_[{client, node}];
+    if (!cluster_->is_open(line))
+      line = cluster_->connect(node);
+    if (line == 0 || cluster_->open_calls(line) >= most_open_calls)
+      return;
+    for (; count > 0; --count) {
+      if (chance_.chance(5))
+        chat(line);
+      kinds_[chance_.below(kinds_.size())]->ask(line, node);
+    }
+    if (chance_.chance(3)) {
+      if (chance_.chance(50))
+        expect(line, {"QUIT"}, "+OK\r\n");
+      cluster_->end_input(line);
+    } else if (chance_.chance(2)) {
+      cluster_->after(std::chrono::microseconds{chance_.below(10'000)}, [this, line] { cluster_->hang_up(line); });
+    }
+  }
+
+  void write_once(peer_id node) override {
+    cluster_->call(node, {{{cluster_->is_sharded() ? "PUBLISH" : "SET", "once", "x"}}});
+  }
+
+  void applied(operation_id /*id*/, std::string_view content, std::string_view answer) override {
+    if (content.starts_with(static_cast<char>(kv::opcode::get)))
+      around_->marks.hit(sometimes::read_through_the_log);
+    for (const auto& each : kinds_)
+      each->applied(answer);
+  }
+
+  void finish(const std::set<peer_id>& healed) override {
+    for (const auto& each : kinds_)
+      each->finish({healed.begin(), healed.end()});
+  }
+
+private:
+  /// Sends a command that the node answers by itself.
+  void chat(line_id line) {
+    const auto word = 'w' + std::to_string(++chats_);
+    const auto echo = '$' + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+    switch (chance_.below(6)) {
+    case 0: return expect(line, {"PING"}, "+PONG\r\n");
+    case 1: return expect(line, {"PING", word}, echo);
+    case 2: return expect(line, {"GET"}, "-ERR wrong number of arguments for 'get' command\r\n");
+    case 3: return expect(line, {word, "k1"}, "-ERR unknown command '" + word + "'");
+    case 4: return expect(line, {"TROUPE", "STATUS"}, "$");
+    default: return expect(line, {"ECHO", word}, echo);
+    }
+  }
+
+  void expect(line_id line, const words& command, const std::string& beginning) {
+    const auto on_end = [this, line, beginning](const call_end& end) {
+      if (!end.bytes.empty() && !end.bytes.starts_with(beginning)
+          && !(beginning == "$" && end.reply.is_error("CLUSTERDOWN")))
+        cluster_->fail("client " + std::to_string(line) + " receives the reply to another command: " + end.reply.text);
+    };
+    cluster_->send(line, {{command}, on_end, false});
+  }
+
+  std::optional<client_kind> only_;
+  const client_surroundings* around_ = nullptr;
+  dice chance_{0};
+  std::unique_ptr<redis_connections> cluster_;
+  std::vector<std::unique_ptr<redis_clients>> kinds_;
+  bool has_twins_ = false;
+  std::map<std::pair<unsigned, peer_id>, line_id> lines_; ///< Of each client to each node.
+  std::uint64_t chats_ = 0;
+};
+
+} // namespace
+
+std::unique_ptr<workload> make_workload(std::optional<client_kind> only) {
+  return std::make_unique<served_workload>(only);
+}
+
+} // namespace troupe::served
