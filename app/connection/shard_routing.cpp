@@ -3,6 +3,7 @@
 #include "app/commands/slot_rules.hpp"
 #include "app/connection/shard_sweep.hpp"
 #include "app/scripts/lua/interpreter.hpp"
+#include "messages/mutant.hpp"
 
 namespace troupe::resp {
 
@@ -67,7 +68,8 @@ public:
   output step(const event& what, connection_state& connection) override {
     if (const auto* answer = std::get_if<answered>(&what)) {
       reply_ = answer->reply;
-      leases_end_ = connection.node.now + (reply_.starts_with('-') ? duration{} : script_cache::function_lease);
+      leases_end_ = connection.node.now
+          + (reply_.starts_with('-') || TROUPE_MUTANT(H11) ? duration{} : script_cache::function_lease);
     }
     return leases_end_ && *leases_end_ <= connection.node.now
         ? output{.is_done = true, .reply = reply_, .was_waiting = true}
@@ -148,7 +150,7 @@ std::string_view join_transaction(transaction& multi, const command_place& place
   if (place.what == command_place::all_shards || (place.what == command_place::root && multi.slot())
       || (place.what == command_place::one_slot && multi.needs_root()))
     return mixed;
-  if (place.what == command_place::one_slot && multi.slot().value_or(place.slot) != place.slot)
+  if (place.what == command_place::one_slot && multi.slot().value_or(place.slot) != place.slot && !TROUPE_MUTANT(H12))
     return commands::cross_slot;
   if (place.what == command_place::one_slot)
     multi.set_slot(place.slot);

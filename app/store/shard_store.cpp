@@ -4,6 +4,7 @@
 #include "app/store/execute.hpp"
 #include "app/store/prefetch.hpp"
 #include "messages/machine_visit.hpp"
+#include "messages/mutant.hpp"
 
 namespace troupe::kv {
 
@@ -70,9 +71,10 @@ public:
     is_replaying_ = !next.is_awaited;
     const auto applied = store_->apply({&next, 1}, answers);
     if (!messages_.empty()) [[unlikely]] {
-      answers.append_whole(0, messages_);
+      auto whole = TROUPE_MUTANT(H13) ? messages_ : std::exchange(messages_, {});
+      answers.append_whole(0, whole);
       answers = {};
-      answers.add(std::exchange(messages_, {}));
+      answers.add(whole);
     }
     return applied;
   }
@@ -103,8 +105,8 @@ private:
     for (const auto& each : events) {
       if (std::holds_alternative<commands::state_replaced>(each))
         return;
-      const bool is_news =
-          std::holds_alternative<commands::waiters_changed>(each) || std::holds_alternative<commands::entry_due>(each);
+      const bool is_news = (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(H14))
+          || std::holds_alternative<commands::entry_due>(each);
       if (std::holds_alternative<commands::strings_dropped>(each) || (is_news && !is_replaying_))
         own.push_back(each);
       if (const auto* published = std::get_if<commands::messages_published>(&each))
