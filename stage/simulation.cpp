@@ -133,8 +133,10 @@ run_options plan_run(std::uint64_t seed, const simulation_options& options) {
     run.pasts = draw_pasts(chance, nodes);
   run.lasts = options.lasts;
   give_clocks(seed, options, run);
-  change_members(seed, options, run);
-  raise_levels(seed, options, run);
+  if (!has_long_faults(seed, options) || options.faults.size() < fault_kinds) { // Both add many short faults.
+    change_members(seed, options, run);
+    raise_levels(seed, options, run);
+  }
   give_leases(seed, run);
   send_through_gates(seed, options.served_percent, run.world.knobs);
   return run;
