@@ -68,8 +68,7 @@ private:
   void of_many_groups() {
     world_.moves().end();
     heal_quorum();
-    if (!clients_.have_gates())
-      serve_for(world_.progress().settling_time() + world_.knobs().peers.client_deadline + slowest_);
+    serve_for(world_.progress().settling_time() + world_.knobs().peers.client_deadline + slowest_);
     const auto all = world_.ids();
     core_ = {all.begin(), all.end()};
     world_.faults().heal(core_);

@@ -37,21 +37,24 @@ public:
 
   // One more message reveals what a subscriber has missed at the end.
   void finish(const std::vector<peer_id>& healed) override {
-    const auto message = seen_.begin_publish();
     std::vector<line_id> waiting;
     for (const auto& [line, one] : subscribers_)
       if (one.record && std::ranges::count(healed, one.node) > 0)
         waiting.push_back(line);
     if (waiting.empty())
       return;
-    std::optional<call_end::kind> how;
-    cluster_.call(healed.front(), {{{"PUBLISH", "news", message}}, [&how](const call_end& end) { how = end.how; }});
-    cluster_.run_until(std::chrono::minutes{5}, [&] { return how.has_value(); });
+    std::string message;
+    for (int tries = 0; last_acknowledged_ != message || message.empty(); ++tries) {
+      if (tries == 20)
+        return cluster_.fail("L4: a healed node publishes no message");
+      message = seen_.begin_publish();
+      cluster_.call(healed.front(), publish(message, {{"PUBLISH", "news", message}}, true));
+      cluster_.run_until(std::chrono::seconds{5}, [&] { return last_acknowledged_ == message; });
+    }
     const auto is_served = [&](line_id line) {
       return !subscribers_.contains(line) || subscribers_.at(line).record->received.contains(message);
     };
-    if (how == call_end::answered
-        && !cluster_.run_until(std::chrono::seconds{20}, [&] { return std::ranges::all_of(waiting, is_served); }))
+    if (!cluster_.run_until(std::chrono::seconds{20}, [&] { return std::ranges::all_of(waiting, is_served); }))
       cluster_.fail("I33: a subscriber of a healed node stays connected, and does not receive the last message");
   }
 
@@ -66,7 +69,7 @@ private:
               if (end.how == call_end::refused)
                 cluster_.fail(seen_.refused(message));
               else if (end.how == call_end::answered && is_promised)
-                seen_.acknowledged(message);
+                seen_.acknowledged(last_acknowledged_ = message);
             }};
   }
 
@@ -92,6 +95,7 @@ private:
   }
 
   channel_checker seen_;
+  std::string last_acknowledged_;
   std::map<line_id, subscription> subscribers_;
 };
 

@@ -24,6 +24,8 @@ public:
 
   // A key that is due sends a read through the log. Later reads of its connection must not overtake that one (D7).
   void ask(line_id line, peer_id node) override {
+    if (chance_.chance(3))
+      return outlast(line, node);
     auto& to = any_journal();
     const auto mortal = key_in(to.slot, "mortal");
     switch (chance_.below(10)) {
@@ -48,6 +50,11 @@ public:
       const auto read = each.seen.begin_read();
       static_cast<void>(judge(each, read, cluster_.demand(healed[chance_.below(healed.size())], {"GET", each.key})));
     }
+    const auto brief = key_in(0, "brief");
+    cluster_.demand(healed.front(), {"SET", brief, "x", "PX", "100"});
+    cluster_.run_until(std::chrono::milliseconds{500}, [] { return false; });
+    if (cluster_.demand(healed.back(), {"EXISTS", brief}).number != 0 && cluster_.are_clocks_right())
+      cluster_.fail("D1: a key outlives its deadline, and all clocks are right");
   }
 
 private:
@@ -75,6 +82,23 @@ private:
     unsigned tries = 0;
     bool may_have_run = false;
   };
+
+  /// Sets a key that lives for an hour, and looks for it some seconds later.
+  void outlast(line_id line, peer_id node) {
+    const auto key = key_in(chance_.roll(), "lasting");
+    const auto look = [this, key, node, until = cluster_.unix_milliseconds(node) + 1'800'000](const call_end& end) {
+      if (end.how == call_end::answered && end.reply.number == 0 && cluster_.are_clocks_right()
+          && cluster_.unix_milliseconds(node) < until)
+        cluster_.fail("D1: " + key + " is gone before its deadline, and all clocks are right");
+    };
+    const auto on_end = [this, key, look](const call_end& end) {
+      if (end.how == call_end::answered)
+        cluster_.after(up_to(3000), [this, key, look] {
+          cluster_.call(cluster_.any_node(), {{{"EXISTS", key}}, look});
+        });
+    };
+    cluster_.send(line, {{{"SET", key, "x", "PX", "3600000"}}, on_end});
+  }
 
   journal& any_journal() {
     auto*& one = in_use_.at(chance_.below(in_use_.size()));
@@ -118,7 +142,7 @@ private:
     if (idle_sessions_.empty()) {
       auto id = std::to_string(++sessions_);
       id.resize(commands::session_id_bytes, 's');
-      return {id, cluster_.unix_milliseconds(node) + 600'000};
+      return {id, cluster_.unix_milliseconds(node) + (chance_.chance(50) ? 3000 : 600'000)};
     }
     auto one = std::move(idle_sessions_.front());
     idle_sessions_.pop_front();

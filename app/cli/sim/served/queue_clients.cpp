@@ -40,7 +40,7 @@ public:
     wake_workers(healed);
     // Held elements go back to their lists, perhaps to be held for another dead client.
     for (int round = 0; round < 40 && !look_at_lists(healed.front()).empty(); ++round)
-      if (!let_holds_end(healed.front()))
+      if (!let_holds_end(healed.front()) && !cluster_.are_clocks_right())
         return;
     cluster_.fail(look_at_lists(healed.front()));
   }

@@ -63,7 +63,9 @@ public:
   [[nodiscard]] virtual bool is_sharded() const = 0;
   [[nodiscard]] virtual peer_id any_node() = 0;
   [[nodiscard]] virtual std::int64_t unix_milliseconds(peer_id node) const = 0;
-  /// Returns how often the network has reordered what the node forwarded.
+  /// Returns whether all wall clocks have agreed so far, and none has jumped.
+  [[nodiscard]] virtual bool are_clocks_right() const = 0;
+  /// Returns how often the network has reordered what the node forwarded. Shards keep their order even then.
   [[nodiscard]] virtual std::uint64_t overtaken(peer_id node) const = 0;
 };
 

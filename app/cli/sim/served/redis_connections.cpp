@@ -1,9 +1,11 @@
 #include "app/cli/sim/served/redis_connections.hpp"
 
+#include "app/protocol/slots.hpp"
 #include "stage/report/transcript.hpp"
 
 #include <algorithm>
 #include <cctype>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
@@ -89,6 +91,31 @@ void redis_connections::call(peer_id node, redis_call call) {
     then(end);
   };
   send(line, std::move(call));
+}
+
+// Only a read shows progress: of a write that fails, no client knows whether its store was merely slow.
+void redis_connections::probe(peer_id node) {
+  const std::string key = "{0}probe";
+  const store_number store = is_sharded() ? shard_of(slot_of(key)) + 1 : 0;
+  const direct_operation read{operation_id{around_.ledger.tally().asked + 1}, operation::query, node, store,
+                              around_.runtime.now()};
+  const auto on_end = [this, read](const call_end& end) {
+    if (end.how == call_end::answered)
+      around_.on_answered(read, operation_ledger::start_of(read.store));
+    else if (const auto why = refusal_in(end.reply))
+      around_.on_refused(read, *why);
+  };
+  call(node, {{{"GET", key}}, on_end});
+}
+
+void redis_connections::watch_clocks() {
+  for (std::uint64_t node = 1; node <= around_.knobs.nodes; ++node) {
+    const auto at_start = around_.time_at(peer_id{node}) - around_.runtime.milliseconds();
+    clock_at_start_ = clock_at_start_.value_or(at_start);
+    are_clocks_right_ = are_clocks_right_ && std::abs(at_start - *clock_at_start_) <= 1;
+  }
+  if (are_clocks_right_)
+    after(std::chrono::milliseconds{20}, [this] { watch_clocks(); });
 }
 
 void redis_connections::listen(line_id line, std::function<void(const resp_reply*)> receive) {

@@ -9,6 +9,7 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 
 namespace troupe::served {
@@ -18,7 +19,9 @@ namespace troupe::served {
 class redis_connections final : public redis_cluster, private simulated_lines {
 public:
   /// Both must outlive it.
-  redis_connections(const client_surroundings& around, dice& chance) : around_{around}, chance_{chance} {}
+  redis_connections(const client_surroundings& around, dice& chance) : around_{around}, chance_{chance} {
+    after({}, [this] { watch_clocks(); });
+  }
 
   [[nodiscard]] simulated_nodes& nodes() { return nodes_; }
   /// Starts the node's gateway, with bounds that are drawn.
@@ -30,6 +33,8 @@ public:
   [[nodiscard]] std::size_t open_calls(line_id line) const { return connections_.at(line).calls.size(); }
   /// The client sends no more, and waits for its replies.
   void end_input(line_id line);
+  /// Reads a key on a connection of its own, and reports the end to the check of progress (L10).
+  void probe(peer_id node);
 
   line_id connect(peer_id node) override;
   void send(line_id line, redis_call call) override;
@@ -43,7 +48,10 @@ public:
   [[nodiscard]] bool is_sharded() const override { return around_.knobs.shards.has_value(); }
   peer_id any_node() override { return peer_id{1 + chance_.below(around_.knobs.nodes)}; }
   [[nodiscard]] std::int64_t unix_milliseconds(peer_id node) const override { return around_.time_at(node); }
-  [[nodiscard]] std::uint64_t overtaken(peer_id node) const override { return around_.overtaken(node); }
+  [[nodiscard]] std::uint64_t overtaken(peer_id node) const override {
+    return is_sharded() ? 0 : around_.overtaken(node);
+  }
+  [[nodiscard]] bool are_clocks_right() const override { return are_clocks_right_; }
 
 private:
   struct open_call {
@@ -78,6 +86,7 @@ private:
   void end_output(line_id line) override;
   [[nodiscard]] bool has_unread_input(line_id line) const override;
 
+  void watch_clocks();
   [[nodiscard]] connection* find(line_id line);
   /// Calls `act` after a short time, unless the connection has ended by then.
   void soon(line_id line, std::function<void(connection&)> act);
@@ -94,6 +103,8 @@ private:
   simulated_nodes nodes_{around_.runtime, *this};
   std::map<line_id, connection> connections_;
   line_id last_line_ = 0;
+  std::optional<std::int64_t> clock_at_start_;
+  bool are_clocks_right_ = true;
 };
 
 } // namespace troupe::served

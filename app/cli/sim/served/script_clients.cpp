@@ -41,6 +41,7 @@ public:
     case 4:
       return send(line,
                   {chance_.chance(50) ? words{"WATCH", key + 't'} : words{"PING"},
+                   {"SET", key + (chance_.chance(50) ? 't' : 'v'), number},
                    {"MULTI"},
                    {"INCR", key + 'n'},
                    draw_script(key, number),

@@ -64,6 +64,10 @@ public:
     auto& line = lines_[{client, node}];
     if (!cluster_->is_open(line))
       line = cluster_->connect(node);
+    if (line != 0 && around_->runtime.now() >= probes_at_[node]) {
+      probes_at_[node] = around_->runtime.now() + std::chrono::milliseconds{400};
+      cluster_->probe(node);
+    }
     if (line == 0 || cluster_->open_calls(line) >= most_open_calls)
       return;
     for (; count > 0; --count) {
@@ -127,6 +131,7 @@ private:
   std::vector<std::unique_ptr<redis_clients>> kinds_;
   bool has_twins_ = false;
   std::map<std::pair<unsigned, peer_id>, line_id> lines_; ///< Of each client to each node.
+  std::map<peer_id, instant> probes_at_;
   std::uint64_t chats_ = 0;
 };
 
