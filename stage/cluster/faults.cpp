@@ -331,6 +331,8 @@ void stage_faults::heal(const std::set<peer_id>& core) {
     auto& own = of(id);
     if (std::exchange(own.downgrades, 0) > 0)
       world_.crash(id);
+    if (own.stalls + own.pauses > 0)
+      own.held_up_until = runtime_.now();
     own.stalls = own.fills = own.downs = own.failing_syncs = 0;
     own.has_ended = false;
     wake(id);

@@ -69,9 +69,9 @@ void stage_identities::found_anew(peer_id id, const membership& founder) {
 }
 
 bool stage_identities::all_have_seen_later(peer_id id, std::uint64_t boot) const {
-  return std::ranges::all_of(nodes_, [&](const node_links& other) {
-    const auto met = other.book.find(id);
-    return met == other.book.end() || (met->second && met->second->boot > boot);
+  return std::ranges::all_of(world_.ids(), [&](peer_id other) {
+    const auto met = knows(other, id) ? at(other).book.at(id) : std::nullopt;
+    return other == id || (met && met->boot > boot && world_.members().committed().has(id, met->disk));
   });
 }
 
