@@ -45,8 +45,8 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::G3, 6},       known_seed{mutant::C3, 2},   known_seed{mutant::C3_open, 23},
     known_seed{mutant::C6, 2},       known_seed{mutant::C8, 4},
     known_seed{mutant::C5, 107},     known_seed{mutant::K1, 30},  known_seed{mutant::K13, 2},
-    known_seed{mutant::H3, 13},      known_seed{mutant::H5, 27},  known_seed{mutant::H6, 1},
-    known_seed{mutant::H9, 2},       known_seed{mutant::H10, 11},
+    known_seed{mutant::H3, 36},      known_seed{mutant::H5, 3},   known_seed{mutant::H6, 2},
+    known_seed{mutant::H9, 2},       known_seed{mutant::H10, 7},
 };
 
 } // namespace troupe

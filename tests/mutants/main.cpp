@@ -140,11 +140,15 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     std::fflush(stdout);
     ::alarm(patience);
     auto result = play_with(awake, seed);
-    for (const auto& row : all_mutants()) // The scenarios, too, must pass without their bugs.
-      if (awake == mutant::none && !result.violation
-          && (row.what == mutant::C4 || clients_for(row.what) || row.what == mutant::G1 || row.what == mutant::H1
-              || !scenario_for(row.what).empty()))
+    std::set<std::pair<served::client_kind, bool>> served_runs; // With shards, or without.
+    for (const auto& row : all_mutants()) {                     // The other runs, too, must pass without their bugs.
+      const auto kind = clients_for(row.what);
+      const bool is_new = kind ? served_runs.emplace(*kind, run_for(row.what, seed).world.knobs.shards.has_value()).second
+                               : row.what == mutant::C4 || row.what == mutant::G1 || row.what == mutant::H1
+              || !scenario_for(row.what).empty();
+      if (awake == mutant::none && !result.violation && is_new)
         result = play_with(row.what, seed);
+    }
     if (result.violation) {
       std::printf("broken %s\n", result.violation->c_str());
       if (awake != mutant::canary)

@@ -86,6 +86,7 @@ TEST_CASE("sim derives its seeds from which flags are given") {
   CHECK(story.seeds == 1);
   CHECK(parsed_as<sim_settings>({"sim", "--scenario", "/s", "--seed", "1"}).seed == 1);
   CHECK(is_usage_error({"sim", "--scenario", "/s", "--plan", "/p"}));
+  CHECK(is_usage_error({"sim", "--scenario", "/s", "--sharded"}));
 }
 
 TEST_CASE("log, recover and sim keep the spellings that release 0.3 accepted") {

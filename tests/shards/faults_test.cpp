@@ -54,7 +54,7 @@ fault lasting(fault_kind what, peer_id id) {
 
 TEST_CASE("I29 to I32: shards move among faults of processes, links, disks and members, and every step meets a crash") {
   using kind = sharding::operation_kind;
-  constexpr std::uint64_t seeds = 24;
+  constexpr std::uint64_t seeds = 30;
   std::uint64_t runs = 0;
   std::uint64_t moves = 0;
   std::uint64_t cancelled_moves = 0;
@@ -74,6 +74,10 @@ TEST_CASE("I29 to I32: shards move among faults of processes, links, disks and m
     const auto result = play(seed, run.world, make_lab_workload, [&](stage_world& world) {
       const story_logs logs{world.runtime()};
       world.network().watch(count_reply);
+      world.runtime().before_time_passes = [&] {
+        for (const auto& [number, each] : world.faults().present())
+          faults.insert(each.what);
+      };
       play_phases(world, run);
       moves += world.shards().ledger().steps(kind::release);
       cancelled_moves += world.shards().ledger().steps(kind::cancel);
@@ -83,8 +87,6 @@ TEST_CASE("I29 to I32: shards move among faults of processes, links, disks and m
     require(!result.violation, result.violation.value_or(""));
     ++runs;
     marks.add(result.marks);
-    for (const auto& each : run.plan)
-      faults.insert(each.what);
   });
   MESSAGE(runs, " runs: ", moves, " moves, ", cancelled_moves, " cancelled");
   if (runs < seeds)
@@ -93,8 +95,8 @@ TEST_CASE("I29 to I32: shards move among faults of processes, links, disks and m
   CHECK(damaged_replies > 0);
   CHECK(marks.of(sometimes::damage_refused) + marks.of(sometimes::lie_refused) + marks.of(sometimes::lie_unnoticed)
         > 0);
-  for (const auto mark :
-       {sometimes::sync_failed, sometimes::member_joins, sometimes::removed_node_ends, sometimes::served_during_faults})
+  for (const auto mark : {sometimes::sync_failed, sometimes::member_joins, sometimes::removed_node_ends,
+                          sometimes::wiped_disk_refused, sometimes::served_during_faults})
     CHECK_MESSAGE(marks.of(mark) > 0, std::string{name_of(mark)});
   faults.insert(fault_kind::restore); // It does nothing to a sharded cluster.
   for (std::size_t what = 0; what < fault_kinds; ++what)

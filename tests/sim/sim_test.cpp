@@ -217,6 +217,16 @@ TEST_CASE("What several seeds break alike troupe sim tells once, and sums up at 
   CHECK(last_line(result.out).starts_with("seeds=3 violations=3 "));
 }
 
+TEST_CASE("troupe sim --sharded passes its first seeds, and a served one repeats itself") {
+  const auto some = sim({"--sharded", "--seeds", "4", "--hours", "10s", "--quiet"});
+  CHECK(some.end.words() == "exit code 0");
+  CHECK(last_line(some.out).starts_with("seeds=4 violations=0 "));
+  const auto told = sim({"--sharded", "--seed", "1", "--hours", "3s", "--print-run"});
+  CHECK(says(told.out, " through gates"));
+  CHECK(says(told.out, "shards in groups of"));
+  CHECK(last_line(told.out) == last_line(sim({"--sharded", "--seed", "1", "--hours", "3s"}).out));
+}
+
 TEST_CASE("troupe sim --coverage lists rare states, and ends with exit code 1 if one was never met") {
   const auto result = sim({"--seed", "1", "--hours", "2s", "--faults", "none", "--coverage", "--quiet"});
   CHECK(result.end.words() == "exit code 1");

@@ -102,8 +102,9 @@ void add_what_to_play(std::vector<setting>& table) {
   table.push_back(count("seed", "The first seed. Without --seeds it is the only one.", "1", &sim_settings::seed));
   table.push_back(count("seeds", "How many seeds to play, counted up.", "100", &sim_settings::seeds));
   table.push_back(sim_hours(about("hours", "The virtual time of each seed's first phase, such as 0.5 or 10s or 5m.")));
-  table.push_back(sim_value(about("peers", "How many nodes, from 1 to 9. By default 3 or 5, by the seed."), "N", "",
-                            "at most 9 nodes", std::uint64_t{9}, &sim_settings::peers));
+  table.push_back(
+      sim_value(about("peers", "How many nodes, from 1 to 9. By default 3 or 5, by the seed; 4 or 5 with shards."), "N",
+                "", "at most 9 nodes", std::uint64_t{9}, &sim_settings::peers));
   table.push_back(sim_toggle(about("sharded", "The nodes spread the keys over shards, as with troupe node --sharded."),
                              &sim_settings::sharded));
   table.push_back(any_text(about("faults",
@@ -245,6 +246,8 @@ std::vector<std::string> validate(const sim_settings& sim, const std::vector<res
     return {"--seeds: 0 seeds show nothing; give at least 1"};
   if (has_flag(values, "plan") && has_flag(values, "scenario"))
     return {"--plan and --scenario: give one of them"};
+  if (sim.sharded && has_flag(values, "scenario"))
+    return {"--sharded and --scenario: a scenario has no shards; give one of them"};
   if (sim.tells && sim.seeds != 1)
     return {"--print-run: the story of one run is long enough; give one --seed"};
   return {};
