@@ -35,8 +35,8 @@ bool submissions::has_room_for_answers(const list& next) const {
   const auto fits = [&] { return expected == 0 || expected + next.answer_bytes <= limits_.answer_bytes; };
   if (next.answer_bytes == 0 || fits())
     return true;
-  for (std::size_t shard = 0; leaderless_.any() && shard < shard_count; ++shard)
-    expected -= leaderless_[shard] ? expected_bytes_[shard] : 0;
+  for (const auto& each : expected_)
+    expected -= now_ - each.silent_since >= patience_with_shards ? each.bytes : 0;
   return fits();
 }
 
@@ -49,14 +49,16 @@ sharding::shard_batch submissions::take_first(gathering& listed) {
   all_expected_bytes_ += answer_bytes;
   for (auto& each : batch.items) {
     each.tag.batch = last_batch_;
-    expected_bytes_[each.shard] += each.answer_bytes;
+    auto& expected = expected_[each.shard];
+    if (std::exchange(expected.bytes, expected.bytes + each.answer_bytes) == 0)
+      expected.silent_since = now_;
   }
   return std::move(batch);
 }
 
 void submissions::release(const sharding::shard_outcomes::item& ended) {
   unanswered_bytes_ -= ended.content.size() + operation_cost_bytes;
-  expected_bytes_[ended.shard] -= ended.answer_bytes;
+  expected_[ended.shard] = {expected_[ended.shard].bytes - ended.answer_bytes, now_};
   all_expected_bytes_ -= ended.answer_bytes;
   for (auto& each : gatherings_)
     each.unanswered -= ended.tag.batch == each.last_batch ? 1 : 0;

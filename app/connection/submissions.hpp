@@ -7,7 +7,7 @@
 #include "app/protocol/slots.hpp"
 
 #include <array>
-#include <bitset>
+#include <chrono>
 #include <deque>
 #include <limits>
 #include <optional>
@@ -50,6 +50,9 @@ struct operation_outcome {
 /// Each of the two has the bounds to itself, so that a data group that is down cannot stop logins and subscriptions.
 class submissions {
 public:
+  /// No answers are expected of a shard that has been silent for so long. So it stops no reads of the others.
+  static constexpr auto patience_with_shards = std::chrono::milliseconds{100};
+
   /// A small batch waits for the answers to the one before it, until `batch_wait` after that one has left.
   explicit submissions(const gather_limits& limits, duration batch_wait = {})
       : limits_{limits}, batch_wait_{batch_wait}, root_{limits} {}
@@ -77,11 +80,12 @@ public:
   /// Passes each batch that may go now to `submit`: a `request_batcher::submission` or a `sharding::shard_batch`.
   /// Returns when a batch that waits is due.
   std::optional<instant> take(instant now, const auto& submit) {
+    now_ = now;
     std::optional<instant> due;
-    const auto must_wait = [&](bool is_small_and_early, instant until) {
-      if (is_small_and_early && now < until)
+    const auto must_wait = [&](bool has_reason, instant until) {
+      if (has_reason && now < until)
         due = std::min(due.value_or(until), until);
-      return is_small_and_early && now < until;
+      return has_reason && now < until;
     };
     for (const auto way : {operation::command, operation::query}) {
       auto& listed = of(way);
@@ -91,7 +95,7 @@ public:
           submit(std::move(*next));
         }
       while (!listed.waiting.empty() && !must_wait(has_few_behind_unanswered(listed), listed.waits_until)
-             && has_room_for_answers(listed.waiting.front())) {
+             && !must_wait(!has_room_for_answers(listed.waiting.front()), now + patience_with_shards)) {
         listed.waits_until = now + batch_wait_;
         submit(take_first(listed));
       }
@@ -136,9 +140,6 @@ public:
     return held_any;
   }
 
-  /// No answers are expected of shards without a leader. So reads of the others do not wait for them.
-  void set_leaderless(const std::bitset<shard_count>& shards) { leaderless_ = shards; }
-
   /// Returns whether any operation waits or is under way.
   [[nodiscard]] bool holds_any() const { return unanswered_bytes_ > 0 || root_.holds_any(); }
   /// Returns how many batches group 0's peer has and has not wholly answered.
@@ -151,6 +152,11 @@ private:
   struct list {
     sharding::shard_batch batch;
     std::size_t answer_bytes = 0;
+  };
+  /// The answers to a shard's submitted operations.
+  struct expectation {
+    std::size_t bytes = 0;
+    instant silent_since;
   };
   /// The commands, or the queries.
   struct gathering {
@@ -188,9 +194,9 @@ private:
   std::size_t began_at_ = 0; ///< Where the operation that is being encoded begins in its list.
   std::size_t waiting_bytes_ = 0;
   std::size_t unanswered_bytes_ = 0;
-  std::array<std::size_t, shard_count> expected_bytes_{}; ///< Of the answers to submitted ones.
+  std::array<expectation, shard_count> expected_{};
   std::size_t all_expected_bytes_ = 0;
-  std::bitset<shard_count> leaderless_;
+  instant now_; ///< Of the last `take`.
 };
 
 } // namespace troupe::resp

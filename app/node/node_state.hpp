@@ -136,6 +136,7 @@ struct node_state {
   // Memory.
   bool is_marked_full = false; ///< Group 0 refuses commands that may take memory, or is about to.
   release_queue dropped;
+  std::int64_t upload_bytes = 0;      ///< Of large values under way, in all stores.
   std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as last reported. It does not count as used memory.
 
   // Statistics.

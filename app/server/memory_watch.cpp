@@ -38,7 +38,7 @@ void memory_watch::measure(std::size_t input_bytes) {
   took_ = took;
   // A large value counts once its command has run. Before that it is held twice, and would keep itself out.
   const auto not_counted = node_.log_window_bytes + log_windows_of(shards != nullptr ? shards->view.get() : nullptr)
-      + input_bytes + node_.stores.upload_bytes + node_.dropped.bytes();
+      + input_bytes + static_cast<std::uint64_t>(node_.upload_bytes) + node_.dropped.bytes();
   const auto used = all - std::min<std::uint64_t>(all, not_counted);
   // Memory stops being full only when a 64th of the limit is free. Otherwise the mark could flip with each command.
   const auto kept_free = !std::exchange(is_limit_new_, false) && was_full ? limit_ / 64 : 0;

@@ -110,6 +110,7 @@ private:
   void handle(event::peer_lost);
   void handle(const commands::replica_events& events);
   void handle(store_id store, commands::marks_changed marks);
+  void handle(store_id /*store*/, commands::uploads_changed change) { node_.upload_bytes += change.bytes; }
   void handle(store_id, const commands::users_changed& change);
   void handle(store_id store, commands::state_replaced);
   void handle(store_id, const commands::keys_changed& change);
@@ -179,7 +180,7 @@ private:
   group_client group_{node_, timers_, submissions_, out_};
   store_upkeep upkeep_{node_, timers_, submissions_};
   memory_watch memory_{gauges_, node_, timers_, upkeep_, out_};
-  shard_watch shards_{node_, upkeep_, submissions_, out_};
+  shard_watch shards_{node_, upkeep_, out_};
   client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
   client_sweeps sweeps_{node_, clients_, timers_};
   client_connection* receiver_ = nullptr;    ///< Of the last outcome, until it is resumed.

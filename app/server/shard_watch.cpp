@@ -3,7 +3,6 @@
 #include "messages/numbers.hpp"
 
 #include <algorithm>
-#include <bitset>
 
 namespace troupe::resp {
 
@@ -25,17 +24,14 @@ void shard_watch::receive(const sharding::shard_news& news) {
   }
   if (!view || (!news.view && news.unsure.empty()))
     return;
-  std::bitset<shard_count> leaderless;
   for (store_id shard = 0; shard < shard_count; ++shard) {
     const auto leader = view->leader_of(view->groups[shard]);
-    leaderless[shard] = leader == nobody;
     if (!upkeep_.leads(shard) || news.unsure.contains(shard))
       upkeep_.doubt(shard);
     upkeep_.set_leading(shard, leader.value() == node_.home.node);
     if (upkeep_.leads(shard))
       upkeep_.set_full(shard, has_full_member(*view, view->groups[shard]));
   }
-  submissions_.set_leaderless(leaderless);
 }
 
 void shard_watch::update_slots() {

@@ -2,7 +2,6 @@
 /// Follows where the shards of a sharded node are, and who leads them.
 #pragma once
 
-#include "app/connection/submissions.hpp"
 #include "app/node/node_state.hpp"
 #include "app/server/server_events.hpp"
 #include "app/server/store_upkeep.hpp"
@@ -17,8 +16,7 @@ namespace troupe::resp {
 class shard_watch {
 public:
   /// All arguments must outlive it.
-  shard_watch(node_state& node, store_upkeep& upkeep, submissions& operations, server_output& out)
-      : node_{node}, upkeep_{upkeep}, submissions_{operations}, out_{out} {}
+  shard_watch(node_state& node, store_upkeep& upkeep, server_output& out) : node_{node}, upkeep_{upkeep}, out_{out} {}
 
   void receive(const sharding::shard_news& news);
   /// Call when members or their addresses have changed.
@@ -35,7 +33,6 @@ public:
 private:
   node_state& node_;
   store_upkeep& upkeep_;
-  submissions& submissions_;
   server_output& out_;
 };
 

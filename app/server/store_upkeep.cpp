@@ -26,7 +26,8 @@ void store_upkeep::receive(const operation_outcome& ended) {
     if (own.submitted_mark == mark)
       own.submitted_mark.reset();
     own.is_doubtful = own.is_doubtful || ended.refused;
-    note_mark(ended.store, ended.refused ? own.is_marked : mark);
+    // Group 0's mark comes from the replica, which may have applied a later one.
+    note_mark(ended.store, ended.refused || ended.store == root_store ? own.is_marked : mark);
   } else if (ended.tag.client == own_departure && ended.refused) {
     if (refused_.empty())
       timers_.set(timer_kind::departure, node_.now + std::chrono::seconds{1});

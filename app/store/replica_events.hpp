@@ -23,6 +23,11 @@ struct marks_changed {
   friend bool operator==(const marks_changed&, const marks_changed&) = default;
 };
 
+/// The memory of large values that are under way (uploads.hpp) has grown by so many bytes, or shrunk.
+struct uploads_changed {
+  std::int64_t bytes = 0;
+};
+
 struct users_changed {
   users::shared_table table;
 };
@@ -63,11 +68,12 @@ struct messages_published {
 /// Only group 0 of a sharded cluster reports it.
 struct scripts_changed {};
 
-using replica_event = std::variant<marks_changed, users_changed, state_replaced, keys_changed, waiters_changed,
-                                   strings_dropped, entry_due, settings_changed, messages_published, scripts_changed>;
+using replica_event =
+    std::variant<marks_changed, uploads_changed, users_changed, state_replaced, keys_changed, waiters_changed,
+                 strings_dropped, entry_due, settings_changed, messages_published, scripts_changed>;
 
 /// The events of the entries that one store has applied together, in the order of `replica_event`.
-/// A shard reports only `waiters_changed`, `strings_dropped` and `entry_due`.
+/// A shard reports only `uploads_changed`, `waiters_changed`, `strings_dropped` and `entry_due`.
 struct replica_events : std::vector<replica_event> {
   using vector::vector;
   store_id store = root_store;

@@ -60,6 +60,11 @@ public:
   shard_store(const shard_store&) = delete;
   shard_store& operator=(const shard_store&) = delete;
 
+  ~shard_store() override {
+    if (upload_bytes_ != 0)
+      report({commands::uploads_changed{-upload_bytes_}});
+  }
+
   [[nodiscard]] store& contents() const { return *store_; }
   void visit_parts(machine_visitor& by) override { by.visit(*store_); }
 
@@ -104,7 +109,11 @@ private:
     own.store = id_;
     for (const auto& each : events) {
       if (std::holds_alternative<commands::state_replaced>(each))
-        return;
+        break;
+      if (const auto* uploads = std::get_if<commands::uploads_changed>(&each)) {
+        upload_bytes_ += uploads->bytes;
+        own.push_back(each);
+      }
       const bool is_news = (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(H14))
           || std::holds_alternative<commands::entry_due>(each);
       if (std::holds_alternative<commands::strings_dropped>(each) || (is_news && !is_replaying_))
@@ -122,7 +131,8 @@ private:
   std::shared_ptr<const shard_listeners> listeners_;
   std::shared_ptr<attaching_engine> engine_;
   std::unique_ptr<store> store_;
-  std::string messages_; ///< Of the present command.
+  std::string messages_;          ///< Of the present command.
+  std::int64_t upload_bytes_ = 0; ///< As reported.
   bool is_replaying_ = false;
 };
 

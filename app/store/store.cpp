@@ -185,7 +185,6 @@ void store::add_statistics(commands::store_statistics& to) {
   to.has_new_forms = to.has_new_forms || all_.has_new_forms();
   to.last_backup = std::max(to.last_backup, shared.notes.last_backup());
   to.is_importing = to.is_importing || shared.notes.is_importing();
-  to.upload_bytes += state_.uploads.bytes();
   to.session_bytes += state_.sessions.bytes();
   to.script_bytes += catalog.source_bytes() + catalog.library_bytes();
   to.scripts += catalog.source_count();
@@ -207,6 +206,8 @@ void store::report_events(bool is_new_state) {
   commands::replica_events events;
   if (const commands::marks_changed marks{all_.shared().is_full, all_.has_new_forms()}; marks != reported_marks_)
     events.emplace_back(reported_marks_ = marks);
+  if (const auto bytes = static_cast<std::int64_t>(state_.uploads.bytes()); bytes != reported_upload_bytes_)
+    events.emplace_back(commands::uploads_changed{bytes - std::exchange(reported_upload_bytes_, bytes)});
   if (std::exchange(reported_users_, state_.users->version()) != state_.users->version())
     events.emplace_back(commands::users_changed{state_.users});
   if (is_new_state)

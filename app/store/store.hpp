@@ -133,6 +133,7 @@ private:
   store_listeners listeners_;
   commands::replica_options options_;
   commands::marks_changed reported_marks_;
+  std::int64_t reported_upload_bytes_ = 0;
   std::uint64_t reported_expired_ = 0;
   std::int64_t reported_due_ = 0;
   std::uint64_t reported_users_ = 0;   ///< Their version.

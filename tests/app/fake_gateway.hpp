@@ -142,10 +142,12 @@ public:
       kv::store_of(*each).add_statistics(sums);
     return sums;
   }
-  /// Marks reach the server at once. A test says when the other events do.
+  /// Marks and uploads reach the server at once. A test says when the other events do.
   void note_events(commands::replica_events events) {
-    if (const auto* marks = commands::find_event<commands::marks_changed>(events)) {
-      step(commands::replica_events{*marks});
+    while (!events.empty()
+           && (std::holds_alternative<commands::marks_changed>(events.front())
+               || std::holds_alternative<commands::uploads_changed>(events.front()))) {
+      step(commands::replica_events{events.front()});
       events.erase(events.begin());
     }
     if (!events.empty())
@@ -241,7 +243,6 @@ public:
   std::vector<commands::replica_events> news; ///< Of the store, and not heard yet.
   kv::store store{kv::store_listeners{[this](const auto& each) { note_events(each); }, true}};
   std::shared_ptr<shard_factory> factory = kv::make_shard_factory({[this](const auto& each) { note_events(each); }});
-  std::map<shard_id, std::shared_ptr<state_machine>> shards;
   std::map<std::uint64_t, connection> connections; ///< Those that have ended included.
   std::map<std::uint64_t, request_batcher::submission> batches; ///< For all stores, in one sequence.
   std::map<std::uint64_t, std::uint64_t> root_numbers;          ///< What the server calls those for group 0.
@@ -255,6 +256,7 @@ public:
   std::optional<instant> wakes_at; ///< The last alarm that was asked for.
   int looks_due = 0;               ///< How often it is still to look at those who wait.
   bool is_reminded = false;
+  std::map<shard_id, std::shared_ptr<state_machine>> shards; ///< The last member: they report their end.
 };
 
 } // namespace troupe::resp

@@ -232,7 +232,7 @@ TEST_CASE("When input gets scarce a value goes as one entry, and nobody is dismi
   }
   for (const auto each : writers)
     CHECK_EQ(node.finishes(each), "+OK\r\n");
-  CHECK_EQ(node.figures().upload_bytes, 0);
+  CHECK_EQ(node.core.node().upload_bytes, 0);
 }
 
 TEST_CASE("A command that was paused for long behind its last piece goes as one entry") {
@@ -251,10 +251,10 @@ TEST_CASE("A client that loses its permission during an upload is refused, and t
   CHECK_EQ(node.asks(node.writer, "AUTH w any\r\n"), "+OK\r\n");
   node.asks(node.other, "GET k\r\n");
   node.asks(node.writer, request({"SET", "k", value_of(400)}));
-  CHECK_EQ(node.figures().upload_bytes, 400);
+  CHECK_EQ(node.core.node().upload_bytes, 400);
   CHECK_EQ(node.asks(node.other, "ACL SETUSER w -set\r\n"), "+OK\r\n");
   CHECK(node.finishes(node.writer).starts_with("-NOPERM "));
-  CHECK_EQ(node.figures().upload_bytes, 0);
+  CHECK_EQ(node.core.node().upload_bytes, 0);
 }
 
 TEST_CASE("WATCH notices a large write when it runs, and not its pieces") {

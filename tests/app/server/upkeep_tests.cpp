@@ -158,23 +158,33 @@ TEST_CASE("A shard is full while a member of its group is, and a refused mark is
   CHECK_EQ(node.submitted(kv::opcode::memory), 3);
 }
 
-TEST_CASE("Reads do not wait for the answers of shards without a leader") {
+TEST_CASE("A mark's late answer does not undo the mark that the replica has applied since") {
+  kept_node node;
+  node.memory = 2000;
+  const auto client = node.client_comes();
+  node.says(client, "CONFIG SET maxmemory 1000\r\n");
+  node.turn_ends();
+  const auto answers = node.executes(node.last_batch);
+  REQUIRE(node.core.node().is_memory_full());
+  node.set_leader(2);
+  node.step(commands::replica_events{commands::marks_changed{.is_full = false, .has_new_forms = true}});
+  node.delivers(node.last_batch, answers);
+  CHECK_FALSE(node.core.node().is_memory_full());
+}
+
+TEST_CASE("Reads do not wait for the answers of a silent shard") {
   const sharded_mode mode;
   server_limits limits;
   limits.gather.answer_bytes = 20'000; // A client's first value counts as 16 KiB.
   fake_gateway node{limits};
-  node.core.node().home.node = 1;
-  auto view = std::make_shared<sharding::shard_view>();
-  view->map = std::make_shared<shard_map>();
-  view->groups.resize(shard_count, group_id{1});
-  view->groups[shard_of(slot_of("down"))] = group_id{2};
-  view->leaders[group_id{1}].leader = peer_id{2};
   node.says(node.client_comes(), "GET down\r\n");
   node.turn_ends();
   node.says(node.client_comes(), "GET up\r\n");
   node.turn_ends();
   CHECK_EQ(node.handed_in(), words{"query 1"});
-  node.step(sharding::shard_news{view, {}, {}});
+  node.passed += submissions::patience_with_shards;
+  CHECK(node.wake_ups.contains(node.now()));
+  node.wakes();
   CHECK_EQ(node.handed_in(), words{"query 1", "query 1"});
 }
 
