@@ -214,7 +214,8 @@ std::vector<std::string> validate(const recover_settings& recover, const std::ve
   if (!recover.backup.empty() && (is_dry || !recover.to.empty()))
     return {"--to-backup goes with neither --dry-run nor --to"};
   if (!is_dry && recover.to.empty() && recover.backup.empty())
-    return {"give --dry-run, which looks and changes nothing, or --to NEW for each member of a new cluster"};
+    return {"give --dry-run, which looks and changes nothing, or --to NEW for each member of a new cluster; "
+            "a sharded cluster needs --to-backup FILE"};
   if (is_dry && !recover.to.empty())
     return {"--dry-run changes nothing, and --to writes a new cluster: give one of them"};
   if (is_dry && recover.accepts_loss)
