@@ -185,7 +185,9 @@ void upgrade_and_go_back(const old_cluster& old) {
 
   // Once the feature level has risen, there is no way back.
   const auto finish = [&] { return three.tool(first, {"upgrade", "finish"}); };
-  require_end(finish(), 1, "runs an older release");
+  const auto at_old_node = finish();
+  CHECK(at_old_node.end.words() == "exit code 1");
+  CHECK(has(at_old_node.err, "runs an older release"));
   three.restart_with(first, troupe_program);
   CHECK(has(finish().err, "supports only feature level " + std::to_string(old.level)));
   three.restart_with(peer_id{2}, troupe_program);
