@@ -362,13 +362,14 @@ TEST_CASE("what Redis understands and this node does not is said not to be suppo
   node.known.level = 0; // Then keys cannot expire.
   const auto client = node.connect();
   for (const std::string request : {"SET k v EX 10", "SET k v NX PX 30000", "SET k v get exat 1999999999",
-                                    "SET k v PXAT 1999999999000 XX", "CLIENT TRACKING on", "CONFIG REWRITE"}) {
+                                    "SET k v PXAT 1999999999000 XX", "CONFIG REWRITE"}) {
     CAPTURE(request);
     const auto reply = node.ask(client, request + "\r\n");
     CHECK(reply.starts_with("-ERR "));
     CHECK_NE(reply.find("not supported"), std::string::npos);
   }
   CHECK_EQ(node.ask(client, "EXISTS k\r\n"), ":0\r\n");
+  CHECK(node.ask(client, "CLIENT TRACKING on\r\n").starts_with("-ERR CLIENT TRACKING ON is not served yet"));
   CHECK_EQ(node.ask(client, "SET k v EX ten\r\n"), "-ERR value is not an integer or out of range\r\n");
   CHECK_EQ(node.ask(client, "SET k v EX 0\r\n"), "-ERR invalid expire time in 'set' command\r\n");
   CHECK_EQ(node.ask(client, "SET k v EX 10 PX 10\r\n"), "-ERR syntax error\r\n");

@@ -71,7 +71,10 @@ TEST_CASE("a command that is refused anyway raises no feature level") {
 TEST_CASE("an entry of level 1 in the node's replica proves that level, while a member is down") {
   auto house = fake_gateway{};
   const auto client = house.client_comes();
-  CHECK(house.asks(client, "RPUSH list a\r\n") == ":1\r\n");
+  house.says(client, "RPUSH list a\r\n");
+  house.turn_ends();
   house.core.node().level = 0;
+  CHECK(house.asks(house.client_comes(), "") == "");
+  CHECK(house.hears(client) == ":1\r\n");
   CHECK(house.asks(client, "RPUSH list b\r\n") == ":2\r\n");
 }
