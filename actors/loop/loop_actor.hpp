@@ -75,7 +75,8 @@ private:
   std::shared_ptr<event_loop> loop_;
 };
 
-/// Gives sockets to `Actor`, which is an `on_loop`. The loop calls it as it calls its message handlers: never two at a time.
+/// Gives sockets to `Actor`, which is an `on_loop`. The loop calls it as it calls its message handlers: never two at a
+/// time.
 template <class Actor>
 class with_sockets : public Actor, private stream_owner {
 public:
