@@ -423,7 +423,11 @@ void compare(std::string_view asked, bool resp3) {
     const auto line = std::string{rest.substr(0, rest.find('\n'))};
     const auto words = words_of(line);
     const auto wanted = redis.ask(words);
-    const auto reply = house.asks(client, encoded(words));
+    auto reply = house.asks(client, encoded(words));
+    if (std::exchange(house.questions, 0) > 0) {
+      house.step(resp::node_status{});
+      reply += house.asks(client, "");
+    }
     if (reply != wanted)
       FAIL_CHECK((line + (resp3 ? " in RESP3:" : ":") + "\n  redis-server " + shown(wanted) + "\n  troupe       "
                   + shown(reply)));
