@@ -65,12 +65,17 @@ std::optional<served::client_kind> clients_for(mutant awake) {
 
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
 /// would need hundreds of seeds. For a mutant that needs Redis clients, every run has just those.
+/// For T2, every run has wall clocks and is not served.
 run_options run_for(mutant awake, std::uint64_t seed) {
   simulation_options options;
   options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
   options.sharded = awake >= mutant::H11 && awake <= mutant::H14;
   options.served_percent = clients_for(awake) ? 100 : served_percent;
   options.wall_clock_percent = data_percent;
+  if (awake == mutant::T2) { // Only the data workload's oracle knows the log's time.
+    options.served_percent = 0;
+    options.wall_clock_percent = 100;
+  }
   if (awake != mutant::R12)
     return plan_run(seed, options);
   options.nodes = 3;
@@ -146,6 +151,7 @@ run_result play_with(mutant meant, std::uint64_t seed) {
       const bool is_new = kind ? served_runs.emplace(*kind, run_for(row.what, seed).world.knobs.shards.has_value()).second
                                : row.what == mutant::C4 || row.what == mutant::G1 || row.what == mutant::H1
               || !scenario_for(row.what).empty();
+      ::alarm(patience);
       if (awake == mutant::none && !result.violation && is_new)
         result = play_with(row.what, seed);
     }
