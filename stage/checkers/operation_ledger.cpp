@@ -188,9 +188,11 @@ std::string operation_ledger::biography(operation_id id) const {
         + " ms";
   };
   const auto place_of = [&](std::uint64_t position) {
-    const auto& there = *place_at(position);
-    return "place " + place_text(position) + " of the history, index " + text(there.index.value()) + " of term "
-        + text(there.term.value());
+    const auto* there = place_at(position);
+    const auto words = "place " + place_text(position) + " of the history";
+    if (there == nullptr) // The command is being applied, or a check has failed before its place was noted.
+      return words;
+    return words + ", index " + text(there->index.value()) + " of term " + text(there->term.value());
   };
   auto words = name(life.what, id) + ": asked";
   if (life.at != nobody)
