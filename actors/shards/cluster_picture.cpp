@@ -29,6 +29,23 @@ void cluster_picture::receive(peer_id from, const node_report& report, instant n
         unsure_.insert(shard);
     has_changed_ = has_changed_ || is_new || !unsure_.empty();
   }
+  note_sizes(report);
+}
+
+// A follower may lag, so its sizes count only without a leader's. A shard's former group may still hold it.
+void cluster_picture::note_sizes(const node_report& report) {
+  for (const auto& [group, sizes] : report.sizes) {
+    if (!report.leads.contains(group) && leaders_report(group) != nullptr)
+      continue;
+    for (const auto& [shard, size] : sizes)
+      if (shard < shards_ && (router_.group_of(shard) == group || router_.group_of(shard) == no_group))
+        sizes_[shard] = size;
+  }
+}
+
+const node_report* cluster_picture::report_of(peer_id node) const {
+  const auto found = connected_.find(node);
+  return found != connected_.end() ? &found->second : nullptr;
 }
 
 void cluster_picture::lose_notices(peer_id from) {
@@ -90,6 +107,7 @@ bool cluster_picture::is_full(const data_group& group, const data_group& source)
 
 void cluster_picture::describe(shard_view& view) const {
   view.leaders = leaders_;
+  view.sizes = sizes_;
   for (const auto& [id, group] : view.map->groups) {
     for (const auto& each : group.members)
       view.health[{id, each.id}] = health_of(id, each.id);
@@ -100,6 +118,8 @@ void cluster_picture::describe(shard_view& view) const {
     view.groups.push_back(router_.group_of(shard));
   for (const auto& [id, node] : connected_) {
     view.connected.insert(id);
+    for (const auto& [group, figures] : node.figures)
+      view.figures[{group, id}] = figures;
     if (node.is_full)
       view.full.insert(id);
     if (node.is_behind)

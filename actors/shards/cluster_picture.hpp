@@ -27,6 +27,10 @@ public:
   [[nodiscard]] bool is_connected(peer_id node) const { return connected_.contains(node); }
   /// Returns what the node and the group's leader have last reported of that replica.
   [[nodiscard]] replica_health health_of(group_id group, peer_id node) const;
+  /// Returns the node's last report; null unless it is connected.
+  [[nodiscard]] const node_report* report_of(peer_id node) const;
+  /// Returns each shard's last reported size. It stays while its group is down. A shard is missing until one arrives.
+  [[nodiscard]] const shard_sizes& sizes() const { return sizes_; }
   /// The memory of the members of `source` does not count: they hold the shard anyway.
   [[nodiscard]] bool is_full(const data_group& group, const data_group& source = {}) const;
 
@@ -43,12 +47,14 @@ private:
 
   /// Returns null unless the group has a connected leader.
   [[nodiscard]] const node_report::led_group* leaders_report(group_id group) const;
+  void note_sizes(const node_report& report);
 
   peer_id self_;
   std::uint32_t shards_;
   router& router_;
   std::map<group_id, shard_view::leadership> leaders_;
   std::map<peer_id, node_record> connected_;
+  shard_sizes sizes_;
   std::set<shard_id> unsure_;
   bool has_changed_ = false;
 };

@@ -23,6 +23,12 @@ replica_health health_by(const peer_state& state) {
   return state.is_disk_full ? replica_health::disk_full : replica_health::sound;
 }
 
+replica_figures figures_of(const peer_state& state, replica_load load) {
+  const auto commit_sum_us = static_cast<std::uint64_t>(state.commit_times.sum / std::chrono::microseconds{1});
+  return {state.term,    state.leader, state.commit, state.applied, state.leader_changes, state.commit_times.count(),
+          commit_sum_us, load};
+}
+
 router_options router_options_of(const coordinator_options& options) {
   const auto& limits = options.peer.limits;
   const auto operation_bytes = limits.proposal_bytes - std::min(limits.proposal_bytes, 2 * most_header_bytes);
@@ -291,6 +297,11 @@ void coordinator::handle(const event::replica_described& described) {
   }
 }
 
+void coordinator::handle(const event::replica_measured& measured) {
+  if (const auto own = replicas_.find(measured.group); own != replicas_.end())
+    own->second.measured = measured.figures;
+}
+
 void coordinator::handle(event::replica_ended end) {
   handle(event::role_changed{end.group, {}});
   const auto ended = replicas_.extract(end.group);
@@ -334,6 +345,9 @@ void coordinator::report() {
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || each.state.is_disk_full;
     own.replicas[group] = each.health;
+    own.figures[group] = figures_of(each.state, each.measured.load);
+    if (leads(group) || each.state.leader == nobody)
+      own.sizes[group] = each.measured.sizes;
     if (leads(group))
       own.leads[group] = {each.leading_term, each.held.served, each.state.time_ahead > 0, each.lagging};
   }

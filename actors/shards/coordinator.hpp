@@ -42,6 +42,10 @@ struct replica_described {
   group_id group;
   peer_state state;
 };
+struct replica_measured {
+  group_id group;
+  host_figures figures;
+};
 struct replica_ended {
   group_id group;
 };
@@ -93,7 +97,7 @@ public:
     std::vector<std::pair<std::uint64_t, shard_result>> results;
     std::vector<std::string> log;
     shard_news news;
-    bool wants_descriptions = false; ///< `replica_described` is to follow for each replica.
+    bool wants_descriptions = false; ///< `replica_described` and `replica_measured` are to follow for each replica.
     bool is_unknown_batch = false;   ///< The reply is not for this coordinator.
   };
 
@@ -121,6 +125,7 @@ private:
     term_number leading_term; ///< 0 unless it leads.
     holdings held;
     peer_state state;
+    host_figures measured;
     replica_health health = replica_health::not_open; ///< Until it is described.
     lag_watch watch;
     std::set<peer_id> lagging;
@@ -152,6 +157,7 @@ private:
   void handle(const event::map_applied& applied);
   void handle(const event::holdings_applied& applied);
   void handle(const event::replica_described& described);
+  void handle(const event::replica_measured& measured);
   void handle(event::role_changed change);
   void handle(event::replica_ended end);
   void handle(const shard_notice& notice);

@@ -105,6 +105,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   } else if (shard == nullptr) {
     reply.front() = static_cast<char>(verdict::wrong_epoch);
   } else {
+    load_.commands += entry.is_awaited ? 1 : 0;
     shard->raise_level(header.level);
     shard->execute(entry.leader_time, in.rest(), scratch_, !is_fork_);
     if (scratch_.shared.empty())
@@ -154,6 +155,7 @@ void host::query(std::string_view content, answer_list& answers) {
     answers.bytes += static_cast<char>(verdict::executed);
     if (shard == nullptr)
       return parts_.around.factory->make(header.shard)->query(in.rest(), answers);
+    ++load_.queries;
     return shard->machine()->query(in.rest(), answers);
   }
   answers.bytes += static_cast<char>(verdict::executed);
@@ -166,6 +168,21 @@ void host::visit_parts(machine_visitor& by) {
   for (const auto& shard : shards_)
     if (shard.is_owned())
       by.visit(*shard.machine());
+}
+
+host_figures host::figures() const {
+  host_figures now{{}, load_};
+  for (shard_id shard = 0; shard < shards_.size(); ++shard)
+    if (shards_[shard].is_owned())
+      now.sizes.emplace_hint(now.sizes.end(), shard, shards_[shard].machine()->measure_state());
+  return now;
+}
+
+void host_meter::visit(state_machine& machine) {
+  if (const auto* own = dynamic_cast<const host*>(&machine))
+    found = own->figures();
+  else if (auto* wrapper = dynamic_cast<composite_machine*>(&machine))
+    wrapper->visit_parts(*this);
 }
 
 // -- requests --------------------------------------------------------------------------------------------------------

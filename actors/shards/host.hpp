@@ -7,6 +7,7 @@
 #include "actors/applier/request_namer.hpp"
 #include "actors/shards/hosted_shard.hpp"
 #include "actors/shards/reply_table.hpp"
+#include "actors/shards/shard_view.hpp"
 #include "messages/machine_visit.hpp"
 
 namespace troupe::sharding {
@@ -16,6 +17,12 @@ struct holdings {
   std::map<shard_id, epoch_number> served;
   std::map<shard_id, std::uint64_t> copies; ///< The inactive ones, with their moves.
   friend bool operator==(const holdings&, const holdings&) = default;
+};
+
+/// What a replica's state machine reports once a second.
+struct host_figures {
+  shard_sizes sizes; ///< Of the shards that the group owns.
+  replica_load load;
 };
 
 /// Its snapshot has a section with all records, and then one for each shard that has a state or a part of one.
@@ -40,6 +47,7 @@ public:
   host& operator=(const host&) = delete;
 
   [[nodiscard]] const std::vector<hosted_shard>& shards() const { return shards_; }
+  [[nodiscard]] host_figures figures() const;
 
   [[nodiscard]] std::size_t count_ready(std::span<const command> commands) const override;
   [[nodiscard]] std::size_t apply(std::span<const command> commands, answer_list& answers) override;
@@ -74,9 +82,18 @@ private:
   reply_table replies_;
   answer_list scratch_;
   holdings notified_;
+  replica_load load_;
   bool has_stepped_ = false;   ///< Since the last `notify`.
   bool has_activated_ = false; ///< Since the last `fork`.
   bool is_fork_ = false;
+};
+
+/// Fetches the figures of the host that it visits.
+class host_meter final : public machine_visitor {
+public:
+  void visit(state_machine& machine) override;
+
+  std::optional<host_figures> found; ///< Nothing if the replica has stopped.
 };
 
 } // namespace troupe::sharding

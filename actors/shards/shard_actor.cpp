@@ -356,8 +356,10 @@ private:
     for (const auto& [group, to] : out.hand_overs)
       request(replicas_.at(group).peer, caf::infinite, hand_over{to})
           .then([](const std::string&) {}, [](const caf::error&) {});
-    if (out.wants_descriptions)
+    if (out.wants_descriptions) {
       describe_replicas();
+      measure_replicas();
+    }
     if (core_.wants_flush() && !std::exchange(is_flush_due_, true))
       send(this, flush_due{});
     set_timer(now);
@@ -404,6 +406,23 @@ private:
               [](const caf::error&) {});
   }
 
+  // A visit waits behind the applier's work, so each replica has one at most.
+  void measure_replicas() {
+    for (const auto& [group, replica] : replicas_) {
+      if (!measuring_.insert(group).second)
+        continue;
+      const auto meter = std::make_shared<host_meter>();
+      request(replica.peer, caf::infinite, visit_machines{meter})
+          .then(
+              [this, id = group, meter](const visit_machines&) {
+                measuring_.erase(id);
+                if (meter->found)
+                  step(event::replica_measured{id, std::move(*meter->found)});
+              },
+              [this, id = group](const caf::error&) { measuring_.erase(id); });
+    }
+  }
+
   // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
   void set_timer(instant now) {
     if (const auto due = core_.deadline(); due < timer_due_) {
@@ -427,6 +446,7 @@ private:
   shard_client client_;
   std::shared_ptr<const shard_view> view_;
   std::map<group_id, replica_made> replicas_;
+  std::set<group_id> measuring_; ///< The replicas that a `host_meter` is visiting.
   std::map<peer_id, raft_actor> links_;
   std::unordered_map<std::uint64_t, std::shared_ptr<awaited_outcome>> calls_;
   std::map<std::uint64_t, std::function<void(shard_result)>> askers_;

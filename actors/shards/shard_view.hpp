@@ -5,6 +5,7 @@
 #include "messages/evaluation_report.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/shard_map.hpp"
+#include "troupe/state_machine.hpp"
 
 namespace troupe::sharding {
 
@@ -17,6 +18,28 @@ enum class replica_health : std::uint8_t {
   lagging = 4,
   not_connected = 5,
 };
+
+/// The clients' operations that a replica has executed as leader, since its node's start.
+struct replica_load {
+  std::uint64_t commands = 0;
+  std::uint64_t queries = 0;
+  friend bool operator==(const replica_load&, const replica_load&) = default;
+};
+
+/// What a node reports of one of its replicas. The counts begin at the node's start.
+struct replica_figures {
+  term_number term;
+  peer_id leader; ///< `nobody` if the replica knows none.
+  log_index commit;
+  log_index applied;
+  std::uint64_t leader_changes = 0;
+  std::uint64_t commit_count = 0; ///< Of `peer_state::commit_times`.
+  std::uint64_t commit_sum_us = 0;
+  replica_load load = {};
+  friend bool operator==(const replica_figures&, const replica_figures&) = default;
+};
+
+using shard_sizes = std::map<shard_id, state_size>;
 
 /// The cluster as one node knows it. All of it may be outdated.
 struct shard_view {
@@ -35,6 +58,9 @@ struct shard_view {
   std::map<std::pair<group_id, peer_id>, replica_health> health; ///< Of each member of each group in `map`.
   std::set<group_id> ahead;                ///< The groups whose time is ahead of their members' clocks.
   std::map<group_id, peer_state> replicas; ///< This node's, at most a second old.
+  /// Of the replicas at connected nodes. Release 0.3 reports none.
+  std::map<std::pair<group_id, peer_id>, replica_figures> figures;
+  shard_sizes sizes; ///< See `cluster_picture::sizes`.
 
   [[nodiscard]] peer_id leader_of(group_id group) const {
     const auto found = leaders.find(group);

@@ -7,7 +7,61 @@ namespace {
 /// Never renumbered.
 enum class status_code : std::uint8_t { report = 1, notice = 2 };
 
-node_report take_node_report(number_reader& in) {
+/// The tags of a report's further fields. Never renumbered.
+enum class report_field : std::uint64_t {
+  figures = 1,
+  sizes = 2,
+};
+
+/// Appends the field that `put_content` writes, unless it writes nothing.
+void put_report_field(std::string& out, report_field tag, const auto& put_content) {
+  std::string content;
+  put_content(content);
+  if (content.empty())
+    return;
+  put_numbers(out, tag);
+  put_bytes(out, content);
+}
+
+void put_report_fields(std::string& body, const node_report& own) {
+  put_report_field(body, report_field::figures, [&](std::string& out) {
+    for (const auto& [group, each] : own.figures)
+      put_numbers(out, group, each.term, each.leader, each.commit, each.applied, each.leader_changes, each.commit_count,
+                  each.commit_sum_us, each.load.commands, each.load.queries);
+  });
+  put_report_field(body, report_field::sizes, [&](std::string& out) {
+    for (const auto& [group, sizes] : own.sizes) {
+      put_numbers(out, group, sizes.size());
+      for (const auto& [shard, size] : sizes)
+        put_numbers(out, shard, size.bytes, size.keys);
+    }
+  });
+}
+
+/// Skips a field of a later release.
+void take_report_field(report_field tag, number_reader& in, node_report& report) {
+  switch (tag) {
+  case report_field::figures:
+    while (!in.rest().empty()) {
+      auto& each = report.figures[in.next<group_id>()];
+      in.take(each.term, each.leader, each.commit, each.applied, each.leader_changes, each.commit_count,
+              each.commit_sum_us, each.load.commands, each.load.queries);
+    }
+    break;
+  case report_field::sizes:
+    while (!in.rest().empty()) {
+      auto& sizes = report.sizes[in.next<group_id>()];
+      for (auto left = in.count(); left > 0; --left) {
+        auto& size = sizes[in.next<shard_id>()];
+        in.take(size.bytes, size.keys);
+      }
+    }
+    break;
+  }
+}
+
+/// Returns nothing if the bytes are malformed.
+std::optional<node_report> take_node_report(number_reader& in) {
   node_report report;
   in.take(report.is_full, report.is_disk_full, report.is_behind);
   for (auto left = in.count(); left > 0; --left)
@@ -22,7 +76,14 @@ node_report take_node_report(number_reader& in) {
     for (auto shards = in.count(); shards > 0; --shards)
       in.take(group.served[in.next<shard_id>()]);
   }
-  return report;
+  while (!in.rest().empty()) {
+    const auto tag = in.next<report_field>();
+    number_reader content{in.bytes()};
+    take_report_field(tag, content, report);
+    if (!content.sound())
+      return std::nullopt;
+  }
+  return in.sound() ? std::optional{std::move(report)} : std::nullopt;
 }
 
 } // namespace
@@ -45,6 +106,7 @@ std::vector<status_exchange::frame> status_exchange::encode(const node_report& o
     for (const auto& [shard, epoch] : group.served)
       put_numbers(body, shard, epoch);
   }
+  put_report_fields(body, own);
   std::vector<frame> frames;
   for (const auto to : receivers) {
     auto& bytes = frames.emplace_back(frame{to, {}}).bytes;
@@ -78,8 +140,7 @@ status_exchange::received status_exchange::decode(peer_id from, std::string_view
     out.notice = in.rest();
   } else if (const auto sequence = in.next(); sequence > known.sequence) {
     known.sequence = sequence;
-    if (auto report = take_node_report(in); in.sound()) // A later release may add fields.
-      out.report = std::move(report);
+    out.report = take_node_report(in);
   }
   return out;
 }

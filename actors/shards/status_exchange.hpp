@@ -8,7 +8,10 @@
 ///       | count | groups that the sender wants to lead
 ///       | count | per led group: id | term | is time ahead | count | lagging nodes
 ///         | count | per served shard: shard | epoch
+///       | per further field: tag | length | content
 ///     2 | start | number | the notice
+///
+/// Release 0.3 ignores the further fields, and later releases skip unknown tags. A missing field keeps its default.
 #pragma once
 
 #include "actors/shards/operations.hpp"
@@ -30,6 +33,10 @@ struct node_report {
   std::set<group_id> wants_to_lead;
   std::map<group_id, led_group> leads;
   std::map<group_id, replica_health> replicas = {};
+
+  // The further fields:
+  std::map<group_id, replica_figures> figures = {};
+  std::map<group_id, shard_sizes> sizes = {}; ///< Of the replicas that lead, or know no leader.
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.

@@ -98,6 +98,7 @@ public:
   void load(chunk_source& chunks) override { store_->load(chunks); }
   std::unique_ptr<built_state> build(chunk_source& chunks) override { return store_->build(chunks); }
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return store_->state_hash(); }
+  [[nodiscard]] state_size measure_state() const override { return store_->measure_state(); }
   std::unique_ptr<state_machine> fork() override { return std::make_unique<shard_store>(store_->fork(), engine_); }
 
   evaluation evaluate(const command& request, const evaluation_limits& limits) override {

@@ -179,6 +179,13 @@ void store::prefetch_queries(std::span<const std::string_view> contents) const {
   keys.run();
 }
 
+state_size store::measure_state() const {
+  state_size size;
+  for (unsigned number = 0; number < databases::count; ++number)
+    size.keys += all_.at(number).size();
+  return size;
+}
+
 void store::add_statistics(commands::store_statistics& to) {
   const auto& shared = all_.shared();
   const auto& catalog = all_.scripts();

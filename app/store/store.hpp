@@ -84,6 +84,8 @@ public:
   /// The tries'; see there what it tells.
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return state_.state_hash(); }
 
+  [[nodiscard]] state_size measure_state() const override;
+
   [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return all_.clock().offset; }
   /// Removes keys that are due, and raises the offset once none is left: no expired key returns. Held elements and
   /// uploads keep their remaining time. Keys and sessions keep their deadlines.

@@ -168,6 +168,13 @@ struct state_checkpoint {
   std::string node_state; ///< The node's own bytes for that index: feature level, sessions, effects and timers.
 };
 
+/// How large a state is. See `state_machine::measure_state`.
+struct state_size {
+  std::uint64_t bytes = 0; ///< About the memory that it takes.
+  std::uint64_t keys = 0;  ///< Or whatever items the state consists of.
+  friend bool operator==(const state_size&, const state_size&) = default;
+};
+
 /// A deterministic state machine (paper §2). Called by one applier only, one call at a time, in log order: it needs no
 /// lock. The same commands must give the same state and the same answers everywhere: no clock, no randomness, no
 /// iteration order of hashes.
@@ -243,6 +250,10 @@ public:
   /// `checkpoint`, or not at all. With `must_sync` they are durable when it returns. Otherwise a crash may undo the
   /// newest transactions. Called like `apply`, after a run of entries or a loaded snapshot, and right before `save`.
   virtual void store_checkpoint(const state_checkpoint& /*checkpoint*/, bool /*must_sync*/) {}
+
+  /// Returns the size of the state, in constant time. A sharded node asks each shard once a second, like `query`.
+  /// The cluster shows the sizes, and places shards by them. With the default, all shards count as equally large.
+  [[nodiscard]] virtual state_size measure_state() const { return {}; }
 };
 
 } // namespace troupe

@@ -419,6 +419,7 @@ public:
   }
   agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
   void visit_parts(machine_visitor& by) override { by.visit(*inner_); }
+  [[nodiscard]] state_size measure_state() const override { return inner_->measure_state(); }
 
 private:
   void pass_on(const answer_list& answer, answer_list& to) const {

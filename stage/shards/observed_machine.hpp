@@ -51,6 +51,7 @@ public:
     return builder != nullptr ? builder->count_ready(commands) : commands.size();
   }
   void visit_parts(machine_visitor& by) override { by.visit(*inner_); }
+  [[nodiscard]] state_size measure_state() const override { return inner_->measure_state(); }
 
 private:
   std::shared_ptr<state_machine> inner_;
