@@ -1,6 +1,6 @@
 #include "app/cli/recover/sharded_recovery.hpp"
 
-#include "actors/shards/host.hpp"
+#include "actors/shards/newest_copies.hpp"
 #include "actors/shards/root_machine.hpp"
 #include "app/cli/backup/joined_rdb.hpp"
 #include "app/cli/options/shown.hpp"
@@ -9,6 +9,7 @@
 #include "app/store/shard_store.hpp"
 #include "persistence/replica_directory.hpp"
 
+#include <algorithm>
 #include <iostream>
 
 namespace troupe {
@@ -116,18 +117,13 @@ private:
     return host;
   }
 
-  // A shard has one history of commands, so the copy with the highest count has all that the others have.
   void choose_copies() {
-    std::array<std::uint64_t, shard_count> counts{};
-    for (const auto& [id, group] : groups_) {
-      const auto host = group.best != nullptr ? replayed(id) : nullptr;
-      for (shard_id shard = 0; host && shard < shard_count; ++shard)
-        if (const auto& copy = host->shards()[shard];
-            copy.machine() && (!chosen_.contains(shard) || copy.report().count > counts[shard])) {
-          chosen_[shard] = id;
-          counts[shard] = copy.report().count;
-        }
-    }
+    for (const auto& [id, group] : groups_)
+      if (group.best != nullptr)
+        copies_.add(id, *replayed(id));
+    for (shard_id shard = 0; shard < shard_count; ++shard)
+      if (const auto holder = copies_.holder_of(shard); holder != no_group)
+        chosen_[shard] = holder;
   }
 
   /// Prints what is left. Returns whether that is all which was acknowledged.
@@ -150,6 +146,12 @@ private:
       }
     if (chosen_.size() < shard_count)
       out << "nothing is left of " << shard_count - chosen_.size() << " shards\n";
+    const auto outdated =
+        std::ranges::count_if(chosen_, [&](const auto& each) { return copies_.is_outdated(each.first, map); });
+    if (outdated > 0)
+      out << "only an old copy is left of " << outdated
+          << " shards; look for later disks of the groups that took them\n";
+    is_complete = is_complete && outdated == 0;
     if (is_complete)
       out << "They hold all that was acknowledged before the first of them was copied, or its node stopped.\n";
     return is_complete;
@@ -175,6 +177,7 @@ private:
   const recover_settings& settings_;
   progress_line progress_;
   std::map<group_id, group_remains> groups_;
+  sharding::newest_copies copies_{shard_count};
   std::map<shard_id, group_id> chosen_;
   std::uint64_t keys_ = 0;
 };
