@@ -132,6 +132,8 @@ struct entries_evaluated {
   entry_block block; ///< Replaces as many of the block's first entries.
   /// Single entries behind it: a mark; or pieces, and the command that replaces their request.
   std::vector<entry_block> more = {};
+  /// Nothing was evaluated, because the first request can run only once the log before it is applied.
+  bool is_early = false;
 };
 
 using applier_request = std::variant<apply_entries, answer_queries, load_snapshot, take_state_view, evaluate_entries>;

@@ -138,6 +138,9 @@ constexpr std::array rows{
     mutant_row{mutant::H12, "H12", "a transaction takes the keys of two slots", "-"},
     mutant_row{mutant::H13, "H13", "a shard repeats the messages of a transaction in its next answer", "-"},
     mutant_row{mutant::H14, "H14", "a shard does not report the blocked clients that it has served", "-"},
+    mutant_row{mutant::H15, "H15", "a transaction is acknowledged though group 0 has refused its message", "-"},
+    mutant_row{mutant::H16, "H16", "a leader gives up on a script whose shard it has yet to activate", "-"},
+    mutant_row{mutant::H17, "H17", "a group sets its time back, and its shards stay ahead", "-"},
 };
 
 } // namespace

@@ -148,6 +148,9 @@ enum class mutant : std::uint8_t {
   H12,
   H13,
   H14,
+  H15,
+  H16,
+  H17,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

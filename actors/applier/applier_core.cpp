@@ -364,7 +364,7 @@ void applier_core::advance(evaluation_workload& block) {
     block.began_at = now_;
     out_.to_peer.emplace_back(evaluation_begun{});
   } else if (block.advance(*tip_, now_)) {
-    out_.to_peer.emplace_back(entries_evaluated{block.done.take(), std::move(block.more)});
+    out_.to_peer.emplace_back(entries_evaluated{block.done.take(), std::move(block.more), block.is_early});
     work_.pop_front();
     if (tip_->is_spoiled())
       tip_.reset();

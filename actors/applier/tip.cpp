@@ -163,6 +163,10 @@ bool evaluation_workload::advance(tip& on, instant now) {
     const auto entry = *next;
     if (done.count() > 0 && done.size_bytes() + entry_overhead_bytes + entry.content.size() > bytes_before_last(asked))
       return true;
+    if (on.is_early(entry)) {
+      is_early = done.count() == 0;
+      return true;
+    }
     has_evaluated = on.append(entry, asked, done, more);
   }
   return on.is_spoiled() || !more.empty() || next == entry_iterator{};

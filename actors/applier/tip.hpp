@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/applier/command_pieces.hpp"
+#include "actors/applier/fork_source.hpp"
 #include "actors/applier/request_namer.hpp"
 #include "messages/application.hpp"
 
@@ -40,6 +41,11 @@ public:
   bool append(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
               std::vector<entry_block>& more);
 
+  /// See `fork_source::is_early`.
+  [[nodiscard]] bool is_early(const entry_view& entry) const {
+    return source_ != nullptr && entry.kind == entry_kind::command && source_->is_early(entry.content);
+  }
+
   [[nodiscard]] state_machine& fork() { return *fork_; }
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   [[nodiscard]] instant ends_at() const { return ends_at_.value_or(instant::max()); }
@@ -59,6 +65,7 @@ private:
 
   std::unique_ptr<state_machine> fork_;
   const request_namer* namer_ = dynamic_cast<const request_namer*>(fork_.get()); ///< May be null.
+  const fork_source* source_ = dynamic_cast<const fork_source*>(fork_.get());    ///< Likewise.
   feature_level level_;
   session_table sessions_;
   command_pieces pieces_;
@@ -82,6 +89,7 @@ struct evaluation_workload {
   std::vector<entry_block> more = {}; ///< See `entries_evaluated`.
   bool has_tip = false;
   std::optional<instant> began_at = {};
+  bool is_early = false; ///< See `entries_evaluated`.
 };
 
 } // namespace troupe

@@ -25,9 +25,8 @@ std::vector<fact> clock_warnings::step(const raft_state& peer, instant now) {
   if (!std::exchange(was_ahead_, is_stuck) && is_stuck)
     lines.push_back(fact::of(fact::weight::warn, "event=log_time_ahead ms=", peer.clock.ahead() / 1000,
                              " why=\"keys with a fixed deadline expire that much too early; ",
-                             peer.group == group_id{}
-                                 ? "setting the time back needs feature level 2: see troupe upgrade finish\""
-                                 : "the time of shards cannot be set back: see docs/shards.md\""));
+                             "setting the time back needs feature level ", peer.group == group_id{} ? 2 : 3,
+                             ": see troupe upgrade finish\""));
   return lines;
 }
 

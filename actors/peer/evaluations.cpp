@@ -18,7 +18,7 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
   const auto& state = peer_.state;
   if (!leads()) {
     results_.clear();
-    mark_ = {};
+    mark_ = awaited_ = {};
   }
   if (watch_ && (!leads() || is_stuck_)) // Its result cannot count any more.
     watch_->abandon();
@@ -27,7 +27,7 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
     return std::nullopt;
   if (!results_.empty())
     return take_result(*leading);
-  if ((state.commit < mark_ && !TROUPE_MUTANT(V15)) || reporter_.is_reporting())
+  if ((state.commit < mark_ && !TROUPE_MUTANT(V15)) || state.applied < awaited_ || reporter_.is_reporting())
     return std::nullopt;
   // These blocks use up their session's numbers. So no node sends the request to the next leader, and stops that too.
   // A queue of slow requests must not outlast its clients' deadlines either, or it would keep all others out.
@@ -88,6 +88,8 @@ void evaluations::handle(entries_evaluated result) {
   reporter_.note_result(result.more.size() > 1, peer_.now);
   if (is_stuck_)
     peer_.log(fact::weight::info, "event=evaluation_ended");
+  if (result.is_early)
+    awaited_ = peer_.state.log.last_index();
   if (std::exchange(is_stuck_, false) || !time || (result.block.count == 0 && result.more.empty())) {
     ++epoch_;
     return;

@@ -53,7 +53,8 @@ private:
   term_number term_;                          ///< Of the last block that was sent,
   std::optional<std::int64_t> open_time_;     ///< and its log time, until the applier has answered.
   std::deque<raft_event::evaluated> results_; ///< They wait for room among the uncommitted entries.
-  log_index mark_;                            ///< Nothing is evaluated until this entry is committed.
+  log_index mark_;                            ///< Nothing is evaluated until this entry is committed,
+  log_index awaited_;                         ///< and this one is applied.
   std::shared_ptr<evaluation_watch> watch_;   ///< Of the open block; may be null.
   std::uint64_t progress_ = 0;                ///< As last seen there.
   std::optional<instant> began_at_;           ///< Or when the watch last showed progress.

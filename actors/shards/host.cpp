@@ -11,7 +11,8 @@ namespace troupe::sharding {
 
 namespace {
 
-/// Format 2 has a level behind each shard's record. A host writes it only once a shard is above level 2.
+/// Format 2 has a level behind each shard's record, and ends with the time offset.
+/// A host writes it only once a shard has been above level 2.
 enum class host_format : std::uint64_t { without_levels = 1, with_levels = 2 };
 
 constexpr std::size_t most_prefetched = 32;
@@ -102,12 +103,15 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
     shard = &shards_[header.shard];
   if (header.kind != operation_kind::client) {
     step(header, by, in.rest(), reply);
+    if (header.kind == operation_kind::activate || header.kind == operation_kind::cancel)
+      catch_up_time(header.shard, entry);
   } else if (shard == nullptr) {
     reply.front() = static_cast<char>(verdict::wrong_epoch);
   } else {
     load_.commands += entry.is_awaited ? 1 : 0;
     shard->raise_level(header.level);
-    shard->execute(entry.leader_time, in.rest(), scratch_, !is_fork_);
+    note_level(*shard);
+    shard->execute(time_of(entry), in.rest(), scratch_, !is_fork_);
     if (scratch_.shared.empty())
       reply += scratch_.bytes;
     else
@@ -124,6 +128,8 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
 void host::step(const operation_header& header, const command_number& by, std::string_view content,
                 std::string& reply) {
   const auto asked = read_step(content);
+  if (is_fork_ && header.kind == operation_kind::activate && !TROUPE_MUTANT(H16))
+    skipped_.insert(header.shard);
   if (!asked || header.shard >= shards_.size() || (is_fork_ && header.kind >= operation_kind::add_part))
     return;
   auto& shard = shards_[header.shard];
@@ -185,6 +191,34 @@ void host_meter::visit(state_machine& machine) {
     wrapper->visit_parts(*this);
 }
 
+// -- time ------------------------------------------------------------------------------------------------------------
+
+void host::note_level(const hosted_shard& shard) {
+  if (!offset_ && shard.level() >= set_back_level && shard.machine()->time_offset()) [[unlikely]]
+    offset_ = 0;
+}
+
+// The group keeps its offset until all shards have followed. A shard that has followed skips the repeated entry.
+void host::set_time_back(const command& at, std::int64_t offset) {
+  bool is_done = true;
+  for (auto& shard : shards_)
+    if (shard.served_epoch() != 0 && !TROUPE_MUTANT(H17))
+      is_done = shard.set_time_back(at.leader_time - offset) && is_done;
+  if (is_done)
+    offset_ = offset;
+}
+
+// A shard that begins to serve may have been frozen while the time was set back, or come from a group that is ahead.
+void host::catch_up_time(shard_id id, const command& entry) {
+  constexpr int most_rounds = 1000;
+  if (id >= shards_.size() || shards_[id].served_epoch() == 0)
+    return;
+  note_level(shards_[id]);
+  for (int round = 0; offset_ && round < most_rounds; ++round)
+    if (shards_[id].set_time_back(time_of(entry)))
+      return;
+}
+
 // -- requests --------------------------------------------------------------------------------------------------------
 
 bool host::needs_evaluation(std::string_view content) const {
@@ -200,9 +234,18 @@ std::unique_ptr<state_machine> host::fork() {
   for (const auto& shard : shards_)
     forked->shards_.push_back(shard.fork(forked->parts_.around));
   forked->replies_ = replies_.without_replies();
+  forked->offset_ = offset_;
   forked->is_fork_ = true;
   has_activated_ = false;
   return forked;
+}
+
+bool host::is_early(std::string_view content) const {
+  if (skipped_.empty() || !needs_evaluation(content))
+    return false;
+  number_reader in{content};
+  const auto header = take_header(in);
+  return header.shard < shards_.size() && skipped_.contains(header.shard) && !shards_[header.shard].is_owned();
 }
 
 // A request that will not run goes into the log as it is.
@@ -213,14 +256,15 @@ evaluation host::evaluate(const command& request, const evaluation_limits& limit
   if (!in.sound() || replies_.admit(by).new_reply == nullptr)
     return {std::string{request.content}};
   auto* shard = serving(header);
-  if (shard == nullptr) // The log may have activated it meanwhile. Its machine then refuses the request.
-    return {std::string{request.content}, true};
+  if (shard == nullptr)
+    return {std::string{request.content}};
   const auto head = request.content.substr(0, request.content.size() - in.rest().size());
   auto left = limits;
   left.bytes -= std::min(limits.bytes, head.size());
   left.is_resent = by.is_resent;
   shard->raise_level(header.level);
-  auto result = shard->evaluate(request.leader_time, in.rest(), left);
+  note_level(*shard);
+  auto result = shard->evaluate(time_of(request), in.rest(), left);
   if (result.wants_mark)
     replies_.retract(by);
   result.content.insert(0, head);
@@ -253,6 +297,8 @@ public:
       if (format == host_format::with_levels)
         shards_.back().raise_level(head.next<feature_level>());
     }
+    if (format == host_format::with_levels && head.next<bool>())
+      offset_ = head.next<std::int64_t>();
     if (!head.complete())
       throw std::runtime_error{"the snapshot's records of shards are malformed"};
     static_cast<void>(read_all(chunks)); // A source checks its checksum at its end.
@@ -263,6 +309,7 @@ public:
       each->take_place();
     host_.shards_.swap(shards_);
     std::swap(host_.replies_, replies_);
+    host_.offset_ = offset_;
     for (auto& shard : host_.shards_)
       shard.resume();
     host_.notify();
@@ -271,6 +318,7 @@ public:
 private:
   host& host_;
   reply_table replies_;
+  std::optional<std::int64_t> offset_;
   std::vector<hosted_shard> shards_;
   std::vector<std::unique_ptr<built_state>> states_;
 };
@@ -278,7 +326,7 @@ private:
 std::unique_ptr<state_view> host::save() {
   std::string head;
   const bool has_levels =
-      std::ranges::any_of(shards_, [](const auto& each) { return each.level() > first_shard_level; });
+      offset_ || std::ranges::any_of(shards_, [](const auto& each) { return each.level() > first_shard_level; });
   put_numbers(head, has_levels ? host_format::with_levels : host_format::without_levels, shards_.size());
   replies_.save(head);
   std::deque<std::unique_ptr<state_view>> sections;
@@ -288,6 +336,10 @@ std::unique_ptr<state_view> host::save() {
     if (has_levels)
       put_numbers(head, shard.level());
   }
+  if (has_levels)
+    put_numbers(head, offset_.has_value());
+  if (offset_)
+    put_numbers(head, *offset_);
   sections.push_front(view_of(std::move(head)));
   return view_of_sections(std::move(sections));
 }
@@ -297,7 +349,7 @@ std::unique_ptr<built_state> host::build(chunk_source& chunks) {
 }
 
 std::optional<std::uint64_t> host::state_hash() const {
-  auto sum = replies_.hash();
+  auto sum = replies_.hash() + static_cast<std::uint64_t>(offset_.value_or(0));
   for (const auto& shard : shards_)
     sum += shard.hash();
   return sum;

@@ -10,6 +10,8 @@
 #include "actors/shards/shard_view.hpp"
 #include "messages/machine_visit.hpp"
 
+#include <set>
+
 namespace troupe::sharding {
 
 /// What a replica's applied state holds.
@@ -57,6 +59,9 @@ public:
   void load(chunk_source& chunks) override { build(chunks)->take_place(); }
   [[nodiscard]] std::unique_ptr<built_state> build(chunk_source& chunks) override;
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override;
+  /// Returns nothing until a shard of level 3 has been here whose time can be set back: release 0.3 ignores the entry.
+  [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return offset_; }
+  void set_time_back(const command& at, std::int64_t offset) override;
   /// Visits the shards that the group owns.
   void visit_parts(machine_visitor& by) override;
 
@@ -64,6 +69,7 @@ public:
   /// The fork gains no shards: it is outdated once this host has activated one.
   [[nodiscard]] std::unique_ptr<state_machine> fork() override;
   [[nodiscard]] bool is_fork_outdated() const override { return has_activated_; }
+  [[nodiscard]] bool is_early(std::string_view content) const override;
   [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override;
   [[nodiscard]] request_name name_of(std::string_view request) const override;
 
@@ -75,11 +81,17 @@ private:
   void prefetch(const auto& operations, const auto& bytes_of, bool are_entries) const;
   void apply(const command& entry, answer_list& answers);
   void step(const operation_header& header, const command_number& by, std::string_view content, std::string& reply);
+  /// Returns the group's time at an entry.
+  [[nodiscard]] std::int64_t time_of(const command& entry) const { return entry.leader_time - offset_.value_or(0); }
+  void note_level(const hosted_shard& shard);
+  void catch_up_time(shard_id id, const command& entry);
   void notify();
 
   parts parts_;
   std::vector<hosted_shard> shards_;
   reply_table replies_;
+  std::optional<std::int64_t> offset_;
+  std::set<shard_id> skipped_; ///< Of a fork: the shards whose `activate` it has not executed.
   answer_list scratch_;
   holdings notified_;
   replica_load load_;

@@ -44,6 +44,7 @@ std::uint64_t hosted_shard::hash() const {
 // -- the shard's own commands ----------------------------------------------------------------------------------------
 
 command hosted_shard::next_command(std::int64_t time, std::string_view content) {
+  time += time_offset();
   time_ = TROUPE_MUTANT(H9) ? time : std::max(time_, time);
   return {log_index{++count_}, {}, time_, 0, content, level_};
 }
@@ -64,7 +65,7 @@ void hosted_shard::execute(std::int64_t time, std::string_view content, answer_l
   const auto applied = machine_->apply({&next, 1}, answers);
   TROUPE_ASSERT(applied == 1 && answers.count() == before + 1, "a state machine answers each command it applies, once");
   if (export_)
-    export_->record(time_, content, around_->now() - began);
+    export_->record(time_ - time_offset(), content, around_->now() - began);
 }
 
 evaluation hosted_shard::evaluate(std::int64_t time, std::string_view content, const evaluation_limits& limits) {
@@ -73,6 +74,19 @@ evaluation hosted_shard::evaluate(std::int64_t time, std::string_view content, c
   if (result.wants_mark)
     std::tie(count_, time_) = before;
   return result;
+}
+
+// The shard's own log time stands still for this. So it is no command, and no further key expires.
+bool hosted_shard::set_time_back(std::int64_t time) {
+  constexpr std::int64_t tolerance = 500'000;
+  const auto offset = time_ - time;
+  if (offset <= machine_->time_offset().value_or(offset) + tolerance)
+    return true;
+  raise_level(set_back_level);
+  machine_->set_time_back({log_index{count_}, {}, time_, 0, {}, level_}, offset);
+  if (export_)
+    export_->record_set_back(time);
+  return time_offset() == offset;
 }
 
 // -- moves -----------------------------------------------------------------------------------------------------------
@@ -188,7 +202,9 @@ void hosted_shard::replay(std::string_view bytes) {
     if (!in.sound())
       break;
     answer_list dropped;
-    if (time < 0)
+    if (time == shard_export::set_back_mark)
+      static_cast<void>(set_time_back(number_reader{content}.next<std::int64_t>()));
+    else if (time < 0)
       raise_level(decode_level(content).value_or(0));
     else
       execute(time, content, dropped, false);

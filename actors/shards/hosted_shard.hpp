@@ -45,8 +45,11 @@ public:
       enter_level(level);
   }
   /// Applies a command of the shard's own, and adds its answer. `answers` must not be full.
+  /// `time` is the group's, in microseconds. The command gets it plus the machine's own `time_offset`.
   void execute(std::int64_t time, std::string_view content, answer_list& answers, bool is_awaited = true);
   [[nodiscard]] evaluation evaluate(std::int64_t time, std::string_view content, const evaluation_limits& limits);
+  /// Sets the machine's time back to `time` if it is ahead by over 500 ms. Returns false if that needs another call.
+  [[nodiscard]] bool set_time_back(std::int64_t time);
 
   /// With `is_exporter`, this replica is the one that takes the view.
   void step(operation_kind kind, const move_step& asked, bool is_exporter);
@@ -67,6 +70,7 @@ public:
 
 private:
   [[nodiscard]] command next_command(std::int64_t time, std::string_view content);
+  [[nodiscard]] std::int64_t time_offset() const { return machine_->time_offset().value_or(0); }
   void enter_level(feature_level level);
   void step_at_source(operation_kind kind, const move_step& asked, bool is_exporter);
   void step_at_target(operation_kind kind, const move_step& asked);

@@ -21,6 +21,8 @@ using epoch_number = std::uint64_t;
 
 /// Shards exist from this feature level on.
 inline constexpr feature_level first_shard_level = 2;
+/// From this level on, the time of a group and its shards can be set back.
+inline constexpr feature_level set_back_level = 3;
 
 /// Never renumbered, and below `kinds_per_level`. docs/decisions/0032-shards.md describes the steps.
 enum class operation_kind : std::uint8_t {

@@ -47,6 +47,12 @@ void shard_export::record_level(feature_level level) {
     record(-1, encode_level(level), {});
 }
 
+void shard_export::record_set_back(std::int64_t time) {
+  std::string content;
+  put_numbers(content, time);
+  record(set_back_mark, content, {});
+}
+
 void shard_export::read(std::uint64_t number, move_report& out) {
   if (number == parts_)
     make_next_part();

@@ -13,14 +13,18 @@ namespace troupe::sharding {
 ///
 /// The view's end holds the shard's count and time. A command is its time and its content (messages/numbers.hpp).
 /// A level above 2 travels like a command, with the time -1 and the content of a `level` entry.
+/// So does a call of `hosted_shard::set_time_back`, with the time -2 and its argument.
 class shard_export {
 public:
+  static constexpr std::int64_t set_back_mark = -2;
+
   shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time, std::size_t part_bytes);
 
   /// A part ends once its commands `took` 20 ms here, because the target's other shards wait while it replays one.
   void record(std::int64_t time, std::string_view content, duration took);
   /// The level holds for the commands that are recorded later.
   void record_level(feature_level level);
+  void record_set_back(std::int64_t time);
   /// Fills in the part `number`, which is the last one again or the next. Any other is missing.
   void read(std::uint64_t number, move_report& out);
 

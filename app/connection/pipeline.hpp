@@ -74,8 +74,8 @@ public:
   void resubmit(std::uint64_t sequence, std::string_view entry);
   /// Submits an operation of at most `bytes` under `preparation_sequence`.
   template <class Encode>
-  void submit_preparation(operation way, std::size_t bytes, const Encode& encode) {
-    submissions_.add(store_, way, {client_.who.id, preparation_sequence}, bytes, 0, {}, encode);
+  void submit_preparation(operation way, std::size_t bytes, const Encode& encode, const read_policy& reads = {}) {
+    submissions_.add(store_, way, {client_.who.id, preparation_sequence}, bytes, 0, reads, encode);
   }
   /// Submits one of several operations of a pending command that has reserved the slot `sequence`.
   void submit_part(std::uint64_t sequence, store_id store, operation way, std::string_view content) {

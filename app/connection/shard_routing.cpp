@@ -15,46 +15,57 @@ bool brings_source(const connection_call& c) {
   return c.row.name == "eval" || c.row.name == "eval_ro";
 }
 
+/// Returns whether group 0 caches the script of an EVAL when that has completed. Below level 3 it does so before.
+bool caches_completed(const node_state& node) {
+  return node.level >= commands::long_scripts_level;
+}
+
 /// Returns the name of a script or function in `script_cache`.
 std::string code_name(const connection_call& c) {
   if (c.row.name.starts_with("fcall"))
     return 'f' + lower_case(c[1]);
-  return 's' + (brings_source(c) ? scripts::digest_of(c[1]) : lower_case(c[1].substr(0, kv::digest_bytes + 1)));
+  const char kind = caches_completed(c.connection.node) ? 'c' : 's';
+  return kind + (brings_source(c) ? scripts::digest_of(c[1]) : lower_case(c[1].substr(0, kv::digest_bytes + 1)));
 }
 
-/// Fetches code from group 0. For EVAL it registers the source there, so that EVALSHA finds it at every node.
+/// Fetches code from group 0. Below level 3, an EVAL registers its source there instead.
 class code_lookup final : public pending_command {
 public:
   code_lookup(const connection_call& c, std::string name)
-      : name_{std::move(name)},
+      : name_{std::move(name)}, is_registration_{brings_source(c) && !caches_completed(c.connection.node)},
         generation_{c.connection.node.shards->scripts.generation()}, asked_at_{c.connection.node.now} {
-    auto& encoder = c.connection.encoder;
+    auto& connection = c.connection;
+    if (brings_source(c))
+      own_code_ = (is_registration_ ? 's' : 'e') + name_.substr(1).append(c[1]);
     std::string content;
-    if (brings_source(c)) {
-      own_code_ = name_ + std::string{c[1]};
+    if (is_registration_) {
       const std::array<std::string_view, 3> load{"script", "load", c[1]};
-      encoder.detach();
-      encoder.append_request(content);
-      if (c.connection.node.level >= commands::long_scripts_level)
-        content += commands::loads_for_eval;
+      connection.encoder.detach();
+      connection.encoder.append_request(content);
       kv::append_opcode(content, kv::opcode::call);
       commands::append_call(content, {}, load);
     } else {
       kv::append_opcode(content, kv::opcode::script_code);
       kv::append_argument(content, name_);
     }
-    c.connection.requests.submit_preparation(own_code_.empty() ? operation::query : operation::command, content.size(),
-                                             [&](std::string& out) { out += content; });
+    // An EVAL needs only the mark. In a pipeline it asks this node's replica, so that new scripts share their commits.
+    const bool may_be_stale = brings_source(c) && !is_registration_ && connection.requests.has_operations();
+    connection.requests.submit_preparation(
+        is_registration_ ? operation::command : operation::query, content.size(),
+        [&](std::string& out) { out += content; },
+        may_be_stale ? read_policy{read_policy::kind::stale, std::chrono::seconds{1}} : read_policy{});
   }
 
-  // An EVAL that could not be registered runs all the same, or gets its own error.
+  // An EVAL runs whatever group 0 answers.
   output step(const event& what, connection_state& connection) override {
     const auto* answer = std::get_if<answered>(&what);
     if (answer == nullptr)
       return {};
+    const bool is_in_root = !answer->reply.empty() && !answer->reply.starts_with('-');
+    const bool uses_own = !own_code_.empty() && (is_registration_ || !is_in_root);
     auto& code = connection.prepared.script_code;
-    code = std::make_shared<const std::string>(own_code_.empty() ? std::string{answer->reply} : std::move(own_code_));
-    if (!answer->reply.empty() && !answer->reply.starts_with('-'))
+    code = std::make_shared<const std::string>(uses_own ? std::move(own_code_) : std::string{answer->reply});
+    if (is_in_root)
       connection.node.shards->scripts.add(name_, code, generation_, asked_at_);
     return {.is_done = true};
   }
@@ -62,6 +73,7 @@ public:
 private:
   std::string name_;
   std::string own_code_;
+  bool is_registration_;
   std::uint64_t generation_;
   instant asked_at_;
 };
@@ -110,13 +122,18 @@ std::optional<dispatch_result> attach_code(const connection_call& c, slot_number
   auto& code = connection.prepared.script_code;
   if (!code)
     code = connection.node.shards->scripts.find(name, connection.node.now);
+  if (!code && c.row.name.starts_with("evalsha") && connection.requests.has_operations())
+    return dispatch_result::postponed(); // An earlier EVAL may still bring the script.
   if (!code)
     return dispatch_result::preparing(std::make_unique<code_lookup>(c, std::move(name)));
   if (code->starts_with('-'))
     return c.abort(std::string_view{*code}.substr(1, code->size() - 3));
-  const auto needed = brings_source(c) ? std::string_view{} : std::string_view{*code};
+  std::string_view needed = *code;
+  if (brings_source(c) && !needed.starts_with('e')) // The command itself has the source.
+    needed = needed.substr(0, needed.starts_with('c') ? name.size() : 0);
   if (connection.multi.is_open()) {
-    connection.multi.add_code(name, *code);
+    if (!code->empty())
+      connection.multi.add_code(name, *code);
   } else {
     std::string codes;
     kv::append_argument(codes, needed);

@@ -22,11 +22,12 @@ using sharding::operation_tag;
 /// The clients under which the node submits operations by itself.
 enum own_client : std::uint64_t {
   own_unanswered = 0, ///< Nobody needs the outcome.
-  own_users = std::numeric_limits<std::uint64_t>::max() - 4,
+  own_users = std::numeric_limits<std::uint64_t>::max() - 5,
   own_probe,
   own_tick,
   own_memory_mark,
   own_departure,
+  own_follow_up, ///< See `held_replies`.
 };
 
 /// How an operation has ended. It is valid only during the call that passes it.

@@ -77,7 +77,7 @@ void add_replica_problems(std::vector<cluster_problem>& problems, const sharding
   if (view.ahead.contains(id))
     problems.push_back({"time_ahead", nobody,
                         "the time of " + name + " is ahead of the clocks, so keys expire too early",
-                        "it runs 1 % slow until it is right; for a large error, restore a backup into a new cluster"});
+                        "from feature level 3 on it is set back by itself: see troupe upgrade finish"});
 }
 
 } // namespace

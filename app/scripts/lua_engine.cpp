@@ -46,7 +46,7 @@ const kv::script_library::function& function_in(const kv::script_library& librar
 /// A shard has no code. Its catalog holds only the digests of scripts and libraries that have completed there.
 bool has_function_completed(const kv::script_library& library, std::string_view name, const kv::script_catalog& own,
                             bool is_shard) {
-  return is_shard ? own.has_completed(library.digest) : function_in(library, name).has_completed;
+  return function_in(library, name).has_completed || (is_shard && own.has_completed(library.digest));
 }
 
 /// One command that needs Lua.
@@ -113,7 +113,10 @@ private:
     return has_room;
   }
 
-  /// A shard remembers about a thousand digests.
+  /// A shard's marks reach group 0 with its answer: see app/store/shard_scripts.hpp.
+  [[nodiscard]] bool can_mark_in_root() const { return request_.attached == nullptr || is_long_level_; }
+
+  /// A shard remembers about a thousand digests, for the requests that were sent before group 0 had the mark.
   void mark_completed_in_shard(std::string_view digest) {
     constexpr std::size_t most_marks = 1000;
     constexpr std::uint64_t room = std::uint64_t{128} << 10;
@@ -136,7 +139,8 @@ private:
       commands::call::refuse(no_such_script);
     const lua_code script{digest, *source};
     const auto flags = flags_of_script(script.source);
-    const bool has_completed = c_.all.scripts().has_completed(digest);
+    const bool is_marked = catalog_.has_completed(digest);
+    const bool has_completed = is_marked || c_.all.scripts().has_completed(digest);
     refuse_if_suspect(has_completed);
     compile(script);
     const bool is_cached = by_digest || cache(script, kv::source_origin::eval);
@@ -144,7 +148,7 @@ private:
     auto reply = lua_.run(script, with, host_);
     if (request_.attached != nullptr && !has_completed)
       mark_completed_in_shard(digest);
-    else if (is_cached && !has_completed)
+    else if (is_cached && !is_marked && can_mark_in_root())
       request_.effects.mark_script_completed(digest);
     return reply;
   }
@@ -153,7 +157,7 @@ private:
     const auto digest = digest_of(c_[2]);
     static_cast<void>(flags_of_script(c_[2]));
     compile({digest, c_[2]});
-    if (!cache({digest, c_[2]}, request_.is_for_eval ? kv::source_origin::eval : kv::source_origin::script_load))
+    if (!cache({digest, c_[2]}, kv::source_origin::script_load))
       commands::call::refuse("ERR the cached scripts would exceed 64 MiB; use EVAL, or make room with SCRIPT FLUSH");
     return bulk_reply(digest);
   }
@@ -171,7 +175,7 @@ private:
     auto reply = lua_.call({library->digest, library->code}, function->name, with, host_);
     if (request_.attached != nullptr && !has_completed)
       mark_completed_in_shard(library->digest);
-    else if (!has_completed)
+    if (!function->has_completed && can_mark_in_root())
       request_.effects.mark_function_completed(function->name);
     return reply;
   }
@@ -302,15 +306,18 @@ public:
     if (row == nullptr || !row->has(commands::evaluated) || !row->takes(arguments.size()))
       return false;
     const auto& code = attached != nullptr ? attached->catalog : own;
+    const auto is_new = [&](std::string_view digest) {
+      return !own.has_completed(digest) && !code.has_completed(digest);
+    };
     if (row->name.starts_with("fcall")) {
       const auto library = code.library_of(arguments[1]);
       return library && !has_function_completed(*library, arguments[1], own, attached != nullptr);
     }
     if (row->name.starts_with("evalsha")) {
       const auto digest = lower_case(arguments[1].substr(0, kv::digest_bytes + 1));
-      return !own.has_completed(digest) && code.source(digest);
+      return is_new(digest) && code.source(digest);
     }
-    return row->name.starts_with("eval") ? !own.has_completed(digest_of(arguments[1])) : row->name != "script|load";
+    return row->name.starts_with("eval") ? is_new(digest_of(arguments[1])) : row->name != "script|load";
   }
 
   void report_limit(const commands::script_request& request, std::string_view error) override {

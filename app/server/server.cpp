@@ -325,13 +325,15 @@ void server::handle(const sharding::shard_outcomes& m) {
 
 // A connection resumes once, behind a run of its outcomes.
 inline void server::receive(const operation_outcome& ended) {
-  if (ended.answer.starts_with(kv::message_mark)) [[unlikely]]
-    return receive_with_messages(ended);
+  if (ended.store != root_store && held_replies::has_entries(ended.answer)) [[unlikely]]
+    return held_.hold(ended);
   if (ended.answer.starts_with('?') && ended.answer.starts_with(commands::shown_mark)) [[unlikely]]
     return receive_with_commands(ended);
   const auto client = ended.tag.client;
   if (receiver_ == nullptr || receiver_->id() != client) {
     resume_receiver();
+    if (client == own_follow_up)
+      return receive_follow_up(ended);
     if (client >= own_users)
       return client <= own_probe ? group_.receive(ended) : upkeep_.receive(ended);
     receiver_ = clients_.touch(client);
@@ -340,10 +342,9 @@ inline void server::receive(const operation_outcome& ended) {
     receiver_->core.receive(ended);
 }
 
-void server::receive_with_messages(operation_outcome ended) {
-  for (const auto entry : kv::take_messages(ended.answer))
-    submissions_.add(root_store, operation::command, {}, entry);
-  receive(ended);
+void server::receive_follow_up(const operation_outcome& ended) {
+  if (const auto reply = held_.receive(ended))
+    receive({.tag = reply->tag, .store = reply->store, .answer = reply->answer});
 }
 
 /// The monitors see a script's commands also if its client has left.

@@ -7,6 +7,7 @@
 #include "app/server/client_registry.hpp"
 #include "app/server/client_sweeps.hpp"
 #include "app/server/group_client.hpp"
+#include "app/server/held_replies.hpp"
 #include "app/server/memory_watch.hpp"
 #include "app/server/server_events.hpp"
 #include "app/server/shard_watch.hpp"
@@ -97,7 +98,7 @@ private:
   void handle(const sharding::shard_outcomes& m);
   void receive_outcomes(const auto& message);
   void receive(const operation_outcome& ended);
-  void receive_with_messages(operation_outcome ended);
+  void receive_follow_up(const operation_outcome& ended);
   void receive_with_commands(operation_outcome ended);
   void resume_receiver();
 
@@ -181,6 +182,7 @@ private:
   timers timers_;
   client_log log_{node_, out_};
   submissions submissions_{limits_.gather, limits_.batch_wait};
+  held_replies held_{submissions_};
   group_client group_{node_, timers_, submissions_, out_};
   store_upkeep upkeep_{node_, timers_, submissions_};
   memory_watch memory_{gauges_, node_, timers_, upkeep_, out_};
@@ -189,7 +191,7 @@ private:
   client_sweeps sweeps_{node_, clients_, timers_};
   client_connection* receiver_ = nullptr;    ///< Of the last outcome, until it is resumed.
   commands::replica_options stores_options_; ///< As last sent.
-  instant rate_counted_at_; ///< When calls per second were last counted.
+  instant rate_counted_at_;                  ///< When calls per second were last counted.
   std::deque<waiting_turn> turns_;
   kv::cluster_settings cluster_settings_; ///< As the replica has reported them.
   bool are_channels_sliced_ = false;      ///< The hub has work left for the next turn.

@@ -57,13 +57,10 @@ struct request_parts {
     user = parts.next();
     entry = parts.rest();
     wishes = take_wishes(entry);
-    is_for_eval = entry.starts_with(loads_for_eval);
-    entry.remove_prefix(is_for_eval ? 1 : 0);
   }
 
   std::optional<std::string_view> user;
   script_wishes wishes;
-  bool is_for_eval = false;
   std::string_view entry;
 };
 
@@ -155,8 +152,9 @@ void apply_step(kv::databases& all, std::string_view step) {
   }
 }
 
-/// Returns how many scripts the steps have; nothing if they are malformed. Appends the commands for MONITOR to `shown`.
-std::optional<std::size_t> count_scripts(kv::command_reader steps, std::string& shown) {
+/// Returns how many scripts the steps have; nothing if they are malformed. Appends the commands for MONITOR to `shown`,
+/// and the steps that mark a script or function to `completed`.
+std::optional<std::size_t> count_scripts(kv::command_reader steps, std::string& shown, std::string& completed) {
   std::size_t count = 0;
   char letter = 'r';
   while (const auto step = steps.next()) {
@@ -170,6 +168,8 @@ std::optional<std::size_t> count_scripts(kv::command_reader steps, std::string& 
       return std::nullopt;
     if (letter == 'o')
       kv::append_argument(shown, step->substr(1));
+    if (letter == 'm' || letter == 'f')
+      kv::append_argument(completed, *step);
     count += letter == 'r' ? 1 : 0;
   }
   return steps.ended() && letter == 'r' ? std::optional{count} : std::nullopt;
@@ -340,7 +340,6 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   script_request request{*asked.user, fork.users,           microseconds,
                          limits,      effect_log{fork.all}, {asked.wishes, limits.bytes}};
   request.most_bytes = is_long_level ? std::max(limits.bytes, limits.split_bytes) : limits.bytes;
-  request.is_for_eval = asked.is_for_eval;
   if (is_long_level && limits.mark != request_mark::impossible)
     request.limits.is_resent = limits.mark == request_mark::earlier;
   recording_runner runner{engine, request};
@@ -375,7 +374,8 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
   const auto wrapper = parts.next();
   const auto held_up = take_time_held_up(parts);
   std::string shown;
-  const auto scripts = wrapper ? count_scripts(parts, shown) : std::nullopt;
+  std::string completed;
+  const auto scripts = wrapper ? count_scripts(parts, shown, completed) : std::nullopt;
   if (!scripts
       || (wrapper->empty() ? *scripts != 1 : !is_wrapper(*wrapper) && !starts_with_code(*wrapper, kv::opcode::call)))
     return false;
@@ -387,6 +387,8 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
   }
   if (store.held_up != nullptr)
     *store.held_up = held_up;
+  if (!completed.empty() && store.all.context().is_shard && store.all.context().level >= long_scripts_level)
+    kv::append_argument(out.append(completed_mark), completed);
   if (!shown.empty())
     kv::append_argument(out.append(shown_mark), shown);
   if (!denial->empty())

@@ -2,7 +2,7 @@
 /// Scripts in the log. A node sends a request, the leader runs it once, and the log carries its effects.
 /// See docs/decisions/0024-scripts.md. All parts are arguments of kv/command.hpp:
 ///
-///     opcode::request | user | wishes (script_report.hpp) | perhaps `loads_for_eval` | an entry
+///     opcode::request | user | wishes (script_report.hpp) | an entry
 ///     opcode::effects | guard | denial | wrapper | { step }
 ///
 /// A request's entry is of opcode::call, opcode::exec or opcode::once.
@@ -41,9 +41,6 @@ void append_request(std::string& out, std::string_view user, script_wishes wishe
 [[nodiscard]] inline std::size_t request_bytes(std::string_view user) {
   return 3 + kv::encoded_argument_bytes(user.size());
 }
-
-/// Precedes a SCRIPT LOAD that only registers the source of a sharded EVAL, from feature level 3 on.
-inline constexpr char loads_for_eval = 'e';
 
 /// From this level on there are pieces, marks, and sources that are evicted.
 inline constexpr feature_level long_scripts_level = 3;
@@ -123,7 +120,6 @@ struct script_request {
   script_report report = {};
   std::uint64_t draws = 0;
   std::size_t most_bytes = 0;                  ///< Of writes and reply together.
-  bool is_for_eval = false;                    ///< See `loads_for_eval`.
   std::string last_script = {};                ///< Its digest, or the function's name.
   std::optional<script_times> times = {};      ///< The engine sets them at the first script.
   const script_attachment* attached = nullptr; ///< In a shard, this stands for the store's scripts and users.

@@ -99,6 +99,8 @@ public:
   std::unique_ptr<built_state> build(chunk_source& chunks) override { return store_->build(chunks); }
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return store_->state_hash(); }
   [[nodiscard]] state_size measure_state() const override { return store_->measure_state(); }
+  [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return store_->time_offset(); }
+  void set_time_back(const command& at, std::int64_t offset) override { store_->set_time_back(at, offset); }
   std::unique_ptr<state_machine> fork() override { return std::make_unique<shard_store>(store_->fork(), engine_); }
 
   evaluation evaluate(const command& request, const evaluation_limits& limits) override {

@@ -151,8 +151,11 @@ evaluation store::evaluate(const command& request, const evaluation_limits& limi
 }
 
 commands::effect_target store::as_effect_target() {
-  return {all_, state_.users, state_.state_hash(),
-          [this](std::string_view entry, std::string& out) { execute(entry, true, out); }, all_.context().keys,
+  return {all_,
+          state_.users,
+          state_.state_hash(),
+          [this](std::string_view entry, std::string& out) { execute(entry, true, out); },
+          all_.context().keys,
           &held_up_};
 }
 
@@ -307,6 +310,12 @@ bool store::execute(opcode code, command_reader& arguments, bool is_entry, std::
     if (listeners_.role != store_listeners::root)
       return false;
     commands::find_script_code(all_.scripts(), arguments.next().value_or(""), out);
+    if (is_entry && all_.context().level >= commands::long_scripts_level && !arguments.ended()) {
+      forget_old_changes();
+      all_.use_new_forms();
+      commands::note_completions(all_.scripts(), arguments.rest());
+      out += reply::ok;
+    }
     return true;
   case opcode::backup:
     if (is_entry)

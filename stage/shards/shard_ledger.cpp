@@ -3,6 +3,7 @@
 #include "messages/text.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe {
 
@@ -52,6 +53,7 @@ std::optional<sharding::operation_kind> shard_ledger::note_entry(group_id group,
   furthest_[group] = applied.index;
   number_reader in{applied.content};
   const auto header = sharding::take_header(in);
+  check_times(group, applied, host, header);
   if (header.kind == sharding::operation_kind::receipt)
     return std::nullopt;
   const auto& own = host.shards()[header.shard];
@@ -63,6 +65,26 @@ std::optional<sharding::operation_kind> shard_ledger::note_entry(group_id group,
     judge_.fail("I29: no group holds all of shard " + text(header.shard));
   ++steps_[header.kind];
   return header.kind != sharding::operation_kind::client ? std::optional{header.kind} : std::nullopt;
+}
+
+// All shards follow when their group's time is set back, and each does when it is activated.
+void shard_ledger::check_times(group_id group, const command& applied, const sharding::host& host,
+                               const sharding::operation_header& header) {
+  constexpr std::int64_t tolerance = 500'000;
+  const auto offset = host.time_offset();
+  if (!offset)
+    return;
+  const bool is_set_back = std::exchange(offsets_[group], *offset) != *offset;
+  if (!is_set_back && header.kind != sharding::operation_kind::activate)
+    return;
+  for (shard_id shard = 0; shard < host.shards().size(); ++shard) {
+    const auto& own = host.shards()[shard];
+    if (own.served_epoch() == 0 || (!is_set_back && shard != header.shard) || shards_[shard].history.empty())
+      continue;
+    const auto time = std::get<1>(shards_[shard].history.back()) - own.machine()->time_offset().value_or(0);
+    if (time > applied.leader_time - *offset + tolerance)
+      judge_.fail("I30: the time of shard " + text(shard) + " stays ahead of its group's");
+  }
 }
 
 std::size_t shard_ledger::inactive_copies(group_id group) const {

@@ -54,11 +54,15 @@ private:
     std::map<sender, std::uint64_t> last_read_places;
   };
 
+  void check_times(group_id group, const command& applied, const sharding::host& host,
+                   const sharding::operation_header& header);
+
   verdict& judge_;
   std::map<operation_id, sender> senders_; ///< Of commands that have not run.
   std::map<shard_id, shard_record> shards_;
   shard_id last_shard_ = 0;
   std::map<group_id, log_index> furthest_;
+  std::map<group_id, std::int64_t> offsets_; ///< Each group's time offset at that entry.
   std::map<sharding::operation_kind, std::uint64_t> steps_;
 };
 

@@ -27,7 +27,6 @@ public:
     return hears(client);
   }
 
-private:
   /// Replaces a batch's request by its effects. Only the first entry may be one.
   void evaluate(std::uint64_t number) {
     auto& block = batches.at(number).block;
@@ -46,6 +45,7 @@ private:
     block = effects.take();
   }
 
+private:
   std::shared_ptr<commands::script_engine> engine_ =
       scripts::make_lua_engine(core.node().table, {.is_sharded = sharded_mode::is_on});
 };

@@ -54,7 +54,7 @@ struct outcome {
 /// Returns the Redis clients that a mutant needs; nothing if others find it, too.
 std::optional<served::client_kind> clients_for(mutant awake) {
   using kind = served::client_kind;
-  if ((awake >= mutant::V1 && awake <= mutant::V14) || awake == mutant::H11)
+  if ((awake >= mutant::V1 && awake <= mutant::V14) || awake == mutant::H11 || awake == mutant::H16)
     return kind::scripts;
   if (awake == mutant::D5 || awake == mutant::D6 || awake == mutant::H14)
     return kind::queues;
@@ -64,7 +64,7 @@ std::optional<served::client_kind> clients_for(mutant awake) {
     return kind::caches;
   if (awake == mutant::D7 || awake == mutant::H12)
     return kind::journals;
-  return awake == mutant::H13 ? std::optional{kind::channels} : std::nullopt;
+  return awake == mutant::H13 || awake == mutant::H15 ? std::optional{kind::channels} : std::nullopt;
 }
 
 /// Returns whether a mutant needs shards with the simulator's own state machine.
@@ -74,7 +74,7 @@ bool needs_lab(mutant awake) {
 
 /// Returns whether a mutant needs a sharded server.
 bool needs_shards(mutant awake) {
-  return awake >= mutant::H11 && awake <= mutant::H14;
+  return awake >= mutant::H11 && awake <= mutant::H17;
 }
 
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
@@ -88,6 +88,10 @@ run_options run_for(mutant awake, std::uint64_t seed) {
   options.wall_clock_percent = data_percent;
   if (awake == mutant::T2) { // Only the data workload's oracle knows the log's time.
     options.served_percent = 0;
+    options.wall_clock_percent = 100;
+  }
+  if (awake == mutant::H17) {
+    options.served_percent = 100;
     options.wall_clock_percent = 100;
   }
   if (awake != mutant::R12)

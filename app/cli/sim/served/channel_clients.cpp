@@ -21,17 +21,13 @@ public:
       return subscribe(node);
     const auto message = seen_.begin_publish();
     const auto key = key_in(chance_.below(2), "published");
-    // The node publishes a shard's messages behind its reply, and does not retry. So they may be late, or lost.
-    const bool is_promised = !cluster_.is_sharded();
     switch (chance_.below(5)) {
     case 0:
-      return cluster_.send(
-          line, publish(message, {{"MULTI"}, {"INCR", key}, {"PUBLISH", "news", message}, {"EXEC"}}, is_promised));
+      return cluster_.send(line, publish(message, {{"MULTI"}, {"INCR", key}, {"PUBLISH", "news", message}, {"EXEC"}}));
     case 1:
       return cluster_.send(
-          line,
-          publish(message, {{"EVAL", "return redis.call('publish','news',ARGV[1])", "1", key, message}}, is_promised));
-    default: return cluster_.send(line, publish(message, {{"PUBLISH", "news", message}}, true));
+          line, publish(message, {{"EVAL", "return redis.call('publish','news',ARGV[1])", "1", key, message}}));
+    default: return cluster_.send(line, publish(message, {{"PUBLISH", "news", message}}));
     }
   }
 
@@ -48,7 +44,7 @@ public:
       if (tries == 20)
         return cluster_.fail("L4: a healed node publishes no message");
       message = seen_.begin_publish();
-      cluster_.call(healed.front(), publish(message, {{"PUBLISH", "news", message}}, true));
+      cluster_.call(healed.front(), publish(message, {{"PUBLISH", "news", message}}));
       cluster_.run_until(std::chrono::seconds{5}, [&] { return last_acknowledged_ == message; });
     }
     const auto is_served = [&](line_id line) {
@@ -64,11 +60,11 @@ private:
     std::optional<channel_checker::subscriber> record = {}; ///< Once it is confirmed.
   };
 
-  redis_call publish(const std::string& message, std::vector<words> commands, bool is_promised) {
-    return {std::move(commands), [this, message, is_promised](const call_end& end) {
+  redis_call publish(const std::string& message, std::vector<words> commands) {
+    return {std::move(commands), [this, message](const call_end& end) {
               if (end.how == call_end::refused)
                 cluster_.fail(seen_.refused(message));
-              else if (end.how == call_end::answered && is_promised)
+              else if (end.how == call_end::answered)
                 seen_.acknowledged(last_acknowledged_ = message);
             }};
   }

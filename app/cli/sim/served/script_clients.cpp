@@ -58,6 +58,8 @@ private:
     cluster_.send(line, {std::move(commands), [this](const call_end& end) {
                            if (end.bytes.find("poison") != std::string::npos)
                              cluster_.fail("I27: an aborted script has had an effect");
+                           if (cluster_.is_sharded() && end.bytes.find("the leader gave up") != std::string::npos)
+                             cluster_.fail("I42: a leader gives up on a script, though none is stuck");
                          }});
   }
 
