@@ -44,6 +44,8 @@ struct applied {
   std::optional<std::int64_t> time_offset = {};
   std::shared_ptr<const agenda_report> agenda = {}; ///< Null if the state machine has no agenda.
   duration took{};                                  ///< The time that applying these entries took.
+  /// By `state_machine::measure_state`. Only in a report without entries, which follows a visit.
+  std::optional<std::uint64_t> state_bytes = {};
 };
 
 /// An actor, as a core holds it. Only actors look inside (actors/answering.hpp).

@@ -151,6 +151,8 @@ enum class mutant : std::uint8_t {
   H15,
   H16,
   H17,
+  N21,
+  N22,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

@@ -236,10 +236,7 @@ void applier_core::finish_front() {
   if (on_disk_ && applied_ > resumed() && (batch == nullptr || on_disk_->note_applied(batch->bytes()))
       && pieces_.empty())
     store_checkpoint(false);
-  const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
-  const auto offset = level_ >= 2 ? machine_->time_offset() : std::nullopt;
-  const auto bytes = batch != nullptr ? batch->bytes() : 0;
-  out_.to_peer.emplace_back(applied{group_, applied_, bytes, hashed, level_, offset, report_agenda()});
+  out_.to_peer.emplace_back(report_applied(batch != nullptr ? batch->bytes() : 0));
   if (const auto* source = tip_ ? dynamic_cast<const fork_source*>(machine_.get()) : nullptr;
       source != nullptr && source->is_fork_outdated())
     tip_.reset();
@@ -250,6 +247,12 @@ void applier_core::finish_front() {
   work_.pop_front();
   while (!held_.empty() && held_.begin()->first <= applied_)
     handle(std::move(held_.extract(held_.begin()).mapped()));
+}
+
+applied applier_core::report_applied(std::size_t bytes) const {
+  const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
+  const auto offset = level_ >= 2 ? machine_->time_offset() : std::nullopt;
+  return {group_, applied_, bytes, hashed, level_, offset, report_agenda()};
 }
 
 std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
@@ -340,8 +343,17 @@ void applier_core::advance(queries& batch) {
     work_.pop_front();
 }
 
+// Visits come regularly. So they also measure the state, which would cost too much behind each entry.
 void applier_core::advance(visit_machines& request) {
+  constexpr std::uint64_t least_change_bytes = std::uint64_t{1} << 20;
   request.visitor->visit(*machine_);
+  const auto bytes = machine_->measure_state().bytes;
+  const auto change = std::max(bytes, state_bytes_) - std::min(bytes, state_bytes_);
+  if (applied_ > resumed() && change >= least_change_bytes) {
+    auto report = report_applied(0);
+    report.state_bytes = state_bytes_ = bytes;
+    out_.to_peer.emplace_back(std::move(report));
+  }
   out_.visits.push_back(std::move(request));
   work_.pop_front();
 }
@@ -430,6 +442,8 @@ void applier_core::advance(const load_snapshot& request) {
   out_.old_state = std::exchange(built_.state, nullptr);
   level_ = built_.level;
   sessions_ = std::move(built_.sessions);
+  if (machine_->measure_state().bytes > 0) // The log behind the snapshot may delete it all before the next visit.
+    state_bytes_ = request.what.size_bytes;
   pieces_ = {};
   hashes_.clear();
   if (const auto& at = request.what.at; service_)

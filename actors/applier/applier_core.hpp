@@ -89,6 +89,7 @@ private:
   void advance(queries& batch);
   void advance(answer_queries& request);
   void pass_time(const entries& batch);
+  [[nodiscard]] applied report_applied(std::size_t bytes) const;
   [[nodiscard]] std::shared_ptr<const agenda_report> report_agenda() const;
   void advance(const load_snapshot& request);
   void advance(take_state_view request);
@@ -132,6 +133,7 @@ private:
   state_built built_; ///< For the snapshot at the front of `work_`.
   log_index applied_;
   term_number applied_term_;
+  std::uint64_t state_bytes_ = 0;   ///< As the peer knows it.
   bool was_applying_ = false;       ///< The last `work_on` has worked on entries.
   duration applying_{};             ///< Spent on entries since the last `applied`.
   std::deque<hashed_place> hashes_; ///< The newest few: the leader may speak of an earlier one than the last.

@@ -54,6 +54,12 @@ struct log_growth {
   return is_long && since.bytes >= newest_bytes / 100 * policy.ratio_percent;
 }
 
+/// Returns whether a state has shrunk so far that the snapshots and the log before it mostly hold deleted data.
+[[nodiscard]] constexpr bool has_shrunk(std::uint64_t peak_bytes, std::uint64_t state_bytes) {
+  constexpr std::uint64_t least_gain_bytes = std::uint64_t{8} << 20;
+  return state_bytes <= peak_bytes / 2 && peak_bytes - state_bytes >= least_gain_bytes;
+}
+
 /// What to let go of.
 struct forgetting {
   log_index up_to;

@@ -11,9 +11,12 @@ void snapshot_schedule::look() {
   since_.entries = applied_ > newest().at.index ? applied_ - newest().at.index : 0;
   if (is_copy_needed())
     ask_for_view(false);
+  else if (state_bytes_ && has_shrunk(peak_bytes_, *state_bytes_) && applied_ >= newest().at.index)
+    shrunk_to_ = ask_for_view(peer_.copies.is_state_on_disk) ? state_bytes_ : shrunk_to_;
   else if (counts_time_ && is_replay_too_long(peer_.state.options.snapshots, since_, newest().size_bytes))
     ask_for_view(false, true);
-  else if (is_snapshot_due(peer_.state.options.snapshots, since_, newest().size_bytes))
+  else if ((lacks_fallback_ && since_.entries > 0)
+           || is_snapshot_due(peer_.state.options.snapshots, since_, newest().size_bytes))
     ask_for_view(peer_.copies.is_state_on_disk);
   if (const auto offer = is_busy_ ? std::nullopt : std::exchange(offered_, {});
       offer && offer->index > newest().at.index)
@@ -33,6 +36,7 @@ bool snapshot_schedule::ask_for_view(bool omits_state, bool is_urgent) {
   if (is_busy_ || !has_state_views_ || peer_.now < retries_at_)
     return false;
   peer_.emit(take_state_view{omits_state, is_urgent});
+  shrunk_to_.reset();
   return is_busy_ = true;
 }
 
@@ -41,6 +45,10 @@ void snapshot_schedule::handle(const applied& report) {
   const auto entries = report.up_to > applied_ ? report.up_to - applied_ : 0;
   since_.overtime = overtime_after(since_.overtime, {report.bytes, entries}, report.took);
   applied_ = report.up_to;
+  if (report.state_bytes) {
+    state_bytes_ = report.state_bytes;
+    peak_bytes_ = std::max(peak_bytes_, *report.state_bytes);
+  }
   look();
 }
 
@@ -89,7 +97,7 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
   known_.push_back(report.what);
   since_.bytes -= std::min(since_.bytes, viewed_bytes_);
   since_.overtime -= std::min(since_.overtime, viewed_overtime_);
-  const auto plan = plan_forgetting(peer_.state.options.snapshots, known_, viewed_bytes_, oldest_being_sent());
+  const auto plan = plan_after(index);
   if (!plan)
     return {};
   // Old snapshots go also where the log stays. Its first entry must go then, so that the log's start can say so.
@@ -98,11 +106,23 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
   planned_.up_to = std::max({plan->up_to, base, log_index{1}});
   if (planned_.up_to == base && oldest_needed_ >= planned_.oldest_snapshot)
     return {};
-  if (planned_.oldest_snapshot >= index)
+  if (planned_.oldest_snapshot >= index && !lacks_fallback_)
     return compact();
-  is_busy_ = true; // An older snapshot will stand for the log alone, so it must read back first.
+  is_busy_ = true; // That snapshot will stand for the log alone, so it must read back first.
   peer_.emit(check_snapshot{peer_.state.group, planned_.oldest_snapshot});
   return {};
+}
+
+std::optional<forgetting> snapshot_schedule::plan_after(log_index written) {
+  const auto& policy = peer_.state.options.snapshots;
+  const auto pinned = oldest_being_sent();
+  const auto shrunk_to = std::exchange(shrunk_to_, std::nullopt);
+  lacks_fallback_ = shrunk_to && policy.kept > 1;
+  if (!shrunk_to)
+    return plan_forgetting(policy, known_, viewed_bytes_, pinned);
+  peak_bytes_ = std::max(*shrunk_to, state_bytes_.value_or(0));
+  const auto oldest = std::min(written, pinned.value_or(written));
+  return forgetting{oldest, oldest};
 }
 
 snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_checked& report) {
@@ -125,6 +145,8 @@ void snapshot_schedule::note_installed(const snapshot_mark& what) {
   std::erase_if(known_, [&](const auto& each) { return each.at.index <= what.at.index; });
   known_.insert(known_.begin(), what);
   since_ = {};
+  state_bytes_.reset();
+  peak_bytes_ = what.size_bytes;
 }
 
 void snapshot_schedule::handle(const fetch_piece& request) {

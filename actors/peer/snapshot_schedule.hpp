@@ -8,6 +8,9 @@
 namespace troupe {
 
 /// One snapshot is under way at a time. Where an older one is kept, that one is read back before the log goes.
+///
+/// A state that `has_shrunk` gets a snapshot at once. When that has read back, all before it goes.
+/// The next entry brings another snapshot, so that there is a fallback again.
 class snapshot_schedule {
 public:
   using compaction = std::optional<raft_event::compact>;
@@ -43,6 +46,7 @@ private:
   [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
   bool ask_for_view(bool omits_state, bool is_urgent = false);
   [[nodiscard]] bool is_copy_needed() const;
+  [[nodiscard]] std::optional<forgetting> plan_after(log_index written);
   [[nodiscard]] compaction compact();
   [[nodiscard]] std::optional<log_index> oldest_being_sent();
 
@@ -57,6 +61,11 @@ private:
   duration viewed_overtime_{};
   bool is_busy_ = false;
   bool omits_state_ = false; ///< The snapshot that is being written.
+  std::optional<std::uint64_t> state_bytes_; ///< As last measured.
+  /// The state's highest size since it last shrank. The newest snapshot stands for the time before this start.
+  std::uint64_t peak_bytes_ = known_.empty() ? 0 : known_.back().size_bytes;
+  std::optional<std::uint64_t> shrunk_to_; ///< Set while the snapshot of a shrunk state is under way.
+  bool lacks_fallback_ = false;
   forgetting planned_;
   std::optional<take_snapshot> offered_;
   instant retries_at_{};

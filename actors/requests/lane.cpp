@@ -110,7 +110,10 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list
       break;
     }
     retry_.note_progress(now);
-    to.answered(pop(), what, answer.substr(1), answers.shared.empty() ? shared_parts{} : answers.shared_of(i));
+    if (what == verdict::reply_dropped)
+      to.refused(pop(), refusal::uncertain);
+    else
+      to.answered(pop(), what, answer.substr(1), answers.shared.empty() ? shared_parts{} : answers.shared_of(i));
   }
   forget_ended_batches();
 }
@@ -136,6 +139,11 @@ void lane::go_back() {
   retry_.resume();
 }
 
+void lane::note_overtaken(std::uint64_t number) {
+  if (std::ranges::any_of(batches_, [number](const auto& each) { return each.first < number && !each.second.is_withdrawn; }))
+    go_back();
+}
+
 void lane::give_up_front(refusal if_not_run, listener& to) {
   const auto why = what_ == operation::command ? open_.front().copies.outcome(if_not_run) : if_not_run;
   to.refused(pop(), why);
@@ -154,7 +162,7 @@ void lane::tick(listener& to, bool may_lose, instant now) {
   while (!open_.empty() && open_.front().deadline + postponed_ <= now)
     give_up_front(refusal::no_leader, to);
   forget_ended_batches();
-  if (may_lose && first_unsent_ != first_ && now >= retry_.lost_at()) {
+  if (may_lose && has_resend_timer() && now >= retry_.lost_at()) {
     retry_.note_loss();
     go_back();
   }
@@ -164,7 +172,7 @@ instant lane::deadline(bool may_lose, instant now) const {
   if (open_.empty())
     return instant::max();
   auto due = open_.front().deadline + postponed_;
-  if (may_lose && first_unsent_ != first_)
+  if (may_lose && has_resend_timer())
     due = std::min(due, retry_.lost_at());
   return retry_.deadline(due, now);
 }

@@ -13,11 +13,12 @@ namespace troupe::sharding {
 struct lane_limits {
   std::size_t batch_bytes = 0; ///< A batch is closed at this size.
   std::size_t batch_answer_bytes = 0;
-  duration patience{}; ///< Without an answer for so long, all is sent again. It doubles each time.
+  duration patience{}; ///< Without an answer for so long, commands are sent again. It doubles each time.
 };
 
 /// Numbers operations, and sends them to one leader after the other until they end. They end in their order.
 /// After any loss it goes back to the oldest one. The group's `reply_table` skips the commands that have run.
+/// A repeated query would run again, so silence alone does not count as its loss: see `leader_probe`.
 class lane {
 public:
   using shared_parts = std::span<const answer_list::shared_part>;
@@ -33,7 +34,7 @@ public:
 
   /// `sender` has this node and its start.
   lane(operation what, const command_number& sender, const lane_limits& limits)
-      : what_{what}, sender_{sender}, limits_{limits}, retry_{first_patience(), 4 * limits.patience} {}
+      : what_{what}, sender_{sender}, limits_{limits}, retry_{limits.patience, 4 * limits.patience} {}
 
   void add(routed_operation next);
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -48,6 +49,10 @@ public:
 
   /// What was sent may be lost, and goes again at once.
   void go_back();
+  /// The leader has answered a batch with a later `number`. Goes back if an earlier one is still under way.
+  void note_overtaken(std::uint64_t number);
+  /// Returns since when the lane has awaited an answer; `instant::max()` if it awaits none.
+  [[nodiscard]] instant silent_since() const { return first_unsent_ != first_ ? retry_.silent_since() : instant::max(); }
   /// The leader has been busy for so long. That time counts neither for deadlines nor for resends.
   void postpone(duration by);
   /// Ends overdue operations. `may_lose` says that the leader is another node.
@@ -62,8 +67,7 @@ private:
     bool is_withdrawn = false; ///< The lane has gone back since.
   };
 
-  /// A repeated command costs its group little, but a slow query runs again.
-  [[nodiscard]] duration first_patience() const { return (what_ == operation::query ? 2 : 1) * limits_.patience; }
+  [[nodiscard]] bool has_resend_timer() const { return what_ == operation::command && first_unsent_ != first_; }
   [[nodiscard]] bool may_send() const;
   void keep_only(std::uint64_t number);
   [[nodiscard]] routed_operation pop();

@@ -57,6 +57,7 @@ public:
   }
   /// The leader has spent so long on an evaluation, and could not answer.
   void postpone(duration by) { silent_since_ += by; }
+  [[nodiscard]] instant silent_since() const { return silent_since_; }
   /// Returns when what was sent counts as lost.
   [[nodiscard]] instant lost_at() const { return silent_since_ + patience_; }
   /// It is sent again. A slow cluster must not get ever more work, so the next wait is longer.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
 #include <stdexcept>
 #include <utility>
 
@@ -98,6 +99,8 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
     return ruling.old_reply != nullptr ? answers.add(*ruling.old_reply) : add_verdict(answers, verdict::out_of_turn);
   auto& reply = *ruling.new_reply;
   reply += static_cast<char>(verdict::executed);
+  const bool is_bounded = header.level >= bounded_replies_level;
+  bool is_repeatable = false;
   auto* shard = serving(header);
   if (TROUPE_MUTANT(H1) && shard == nullptr && shards_.at(header.shard).is_owned())
     shard = &shards_[header.shard];
@@ -109,9 +112,10 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
     reply.front() = static_cast<char>(verdict::wrong_epoch);
   } else {
     load_.commands += entry.is_awaited ? 1 : 0;
+    is_repeatable = is_bounded && parts_.around.factory->is_repeatable(in.rest());
     shard->raise_level(header.level);
     note_level(*shard);
-    shard->execute(time_of(entry), in.rest(), scratch_, !is_fork_);
+    shard->execute(time_of(entry), in.rest(), scratch_, !is_fork_ && (entry.is_awaited || !is_repeatable));
     if (scratch_.shared.empty())
       reply += scratch_.bytes;
     else
@@ -123,6 +127,15 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
     scratch_.shared.clear();
   }
   answers.add(reply);
+  if (is_repeatable) [[unlikely]]
+    std::string{static_cast<char>(TROUPE_MUTANT(N22) ? verdict::executed : verdict::repeat)}.swap(reply);
+  else if (reply.size() > reply_table::small_bytes)
+    replies_.bound_newest(by, is_bounded ? most_reply_bytes_ : std::numeric_limits<std::size_t>::max());
+}
+
+void host::expire_replies() {
+  if (std::ranges::any_of(shards_, [](const auto& each) { return each.level() >= bounded_replies_level; }))
+    replies_.expire(parts_.around.now());
 }
 
 void host::step(const operation_header& header, const command_number& by, std::string_view content,
@@ -184,11 +197,24 @@ host_figures host::figures() const {
   return now;
 }
 
+state_size host::measure_state() const {
+  state_size sum;
+  for (const auto& shard : shards_)
+    if (shard.is_owned()) {
+      const auto own = shard.machine()->measure_state();
+      sum.bytes += own.bytes;
+      sum.keys += own.keys;
+    }
+  return sum;
+}
+
 void host_meter::visit(state_machine& machine) {
-  if (const auto* own = dynamic_cast<const host*>(&machine))
+  if (auto* own = dynamic_cast<host*>(&machine)) {
+    own->expire_replies();
     found = own->figures();
-  else if (auto* wrapper = dynamic_cast<composite_machine*>(&machine))
+  } else if (auto* wrapper = dynamic_cast<composite_machine*>(&machine)) {
     wrapper->visit_parts(*this);
+  }
 }
 
 // -- time ------------------------------------------------------------------------------------------------------------

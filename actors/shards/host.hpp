@@ -51,6 +51,12 @@ public:
   [[nodiscard]] const std::vector<hosted_shard>& shards() const { return shards_; }
   [[nodiscard]] host_figures figures() const;
 
+  /// Sets the share of memory for kept replies. It is local to this replica: see `reply_table`.
+  void limit_replies(std::size_t most_bytes) { most_reply_bytes_ = most_bytes; }
+  [[nodiscard]] std::size_t reply_bytes() const { return replies_.bytes(); }
+  /// Drops the large replies of nodes that are gone. Call it about once a second.
+  void expire_replies();
+
   [[nodiscard]] std::size_t count_ready(std::span<const command> commands) const override;
   [[nodiscard]] std::size_t apply(std::span<const command> commands, answer_list& answers) override;
   void query(std::string_view content, answer_list& answers) override;
@@ -62,6 +68,8 @@ public:
   /// Returns nothing until a shard of level 3 has been here whose time can be set back: release 0.3 ignores the entry.
   [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return offset_; }
   void set_time_back(const command& at, std::int64_t offset) override;
+  /// Returns the sum over the shards that the group owns.
+  [[nodiscard]] state_size measure_state() const override;
   /// Visits the shards that the group owns.
   void visit_parts(machine_visitor& by) override;
 
@@ -92,6 +100,7 @@ private:
   reply_table replies_;
   std::optional<std::int64_t> offset_;
   std::set<shard_id> skipped_; ///< Of a fork: the shards whose `activate` it has not executed.
+  std::size_t most_reply_bytes_ = std::size_t{16} << 20;
   answer_list scratch_;
   holdings notified_;
   replica_load load_;
@@ -100,7 +109,7 @@ private:
   bool is_fork_ = false;
 };
 
-/// Fetches the figures of the host that it visits.
+/// Fetches the figures of the host that it visits, and has it expire replies.
 class host_meter final : public machine_visitor {
 public:
   void visit(state_machine& machine) override;

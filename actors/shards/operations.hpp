@@ -24,10 +24,13 @@ inline constexpr feature_level first_shard_level = 2;
 /// From this level on, the time of a group and its shards can be set back.
 inline constexpr feature_level set_back_level = 3;
 
+/// From this level on, a group does not keep every reply.
+inline constexpr feature_level bounded_replies_level = 3;
+
 /// Never renumbered, and below `kinds_per_level`. docs/decisions/0032-shards.md describes the steps.
 enum class operation_kind : std::uint8_t {
   client = 1,  ///< For the shard's own state machine.
-  receipt = 2, ///< Does nothing but let the group forget its replies.
+  receipt = 2, ///< Does nothing but let the group forget its replies. As a query it is a probe.
   // At the source:
   begin_export = 3,
   read_part = 4, ///< A query.
@@ -48,6 +51,9 @@ enum class verdict : char {
   executed = 0,
   wrong_epoch = 1, ///< The group does not serve the shard in that epoch. The command has used up its number.
   out_of_turn = 2, ///< An earlier command is missing, or the sender has given this one up. This copy did nothing.
+  // From level 3 on, for a copy of a command that has run:
+  reply_dropped = 3, ///< Its reply has not fitted the group's share.
+  repeat = 4,        ///< It is a read whose reply no replica keeps. The sender submits it anew.
 };
 
 /// A node's router numbers its commands for each group.

@@ -4,14 +4,30 @@
 
 namespace troupe::sharding {
 
+namespace {
+
+std::size_t bytes_if_large(const std::string& reply) {
+  return reply.size() > reply_table::small_bytes ? reply.size() : 0;
+}
+
+// An assignment would keep the memory.
+void drop_reply(std::string& reply) {
+  std::string{static_cast<char>(verdict::reply_dropped)}.swap(reply);
+}
+
+} // namespace
+
 reply_table::ruling reply_table::admit(const command_number& by) {
   auto& own = sessions_[by.node];
   if (by.start < own.start)
     return {};
   if (by.start > own.start)
     own = {by.start, 0, {}};
-  for (; own.first < by.oldest && !own.replies.empty(); ++own.first)
+  for (; own.first < by.oldest && !own.replies.empty(); ++own.first) {
+    own.bytes -= bytes_if_large(own.replies.front());
     own.replies.pop_front();
+  }
+  own.idle_since.reset();
   own.first = std::max(own.first, by.oldest);
   const auto next = own.first + own.replies.size();
   if (by.number < own.first || by.number > next)
@@ -19,6 +35,33 @@ reply_table::ruling reply_table::admit(const command_number& by) {
   if (by.number < next)
     return {.old_reply = &own.replies[by.number - own.first]};
   return {.new_reply = &own.replies.emplace_back()};
+}
+
+void reply_table::bound_newest(const command_number& by, std::size_t most_bytes) {
+  auto& own = sessions_.at(by.node);
+  auto& reply = own.replies.back();
+  if (own.bytes > 0 && bytes() + reply.size() > most_bytes)
+    drop_reply(reply);
+  own.bytes += bytes_if_large(reply);
+}
+
+void reply_table::expire(instant now) {
+  for (auto& [node, each] : sessions_) {
+    each.idle_since = each.idle_since.value_or(now);
+    if (each.bytes == 0 || now - *each.idle_since < patience)
+      continue;
+    for (auto& reply : each.replies)
+      if (bytes_if_large(reply) > 0)
+        drop_reply(reply);
+    each.bytes = 0;
+  }
+}
+
+std::size_t reply_table::bytes() const {
+  std::size_t sum = 0;
+  for (const auto& [node, each] : sessions_)
+    sum += each.bytes;
+  return sum;
 }
 
 reply_table reply_table::without_replies() const {
@@ -49,7 +92,7 @@ void reply_table::load(number_reader& in) {
     auto& each = sessions_[in.next<peer_id>()];
     in.take(each.start, each.first);
     for (auto replies = in.count(); replies > 0; --replies)
-      each.replies.emplace_back(in.bytes());
+      each.bytes += bytes_if_large(each.replies.emplace_back(in.bytes()));
   }
 }
 

@@ -4,13 +4,22 @@
 
 #include "actors/shards/operations.hpp"
 
+#include <chrono>
 #include <deque>
 
 namespace troupe::sharding {
 
 /// A sender need not be a replica, so the group keeps replies until a later command acknowledges them.
+///
+/// Only the numbers are replicated state. So each replica bounds its large replies by itself, and keeps
+/// `verdict::reply_dropped` in place of one. That shows only if the reply is lost on its way, too.
 class reply_table {
 public:
+  /// A reply up to this size is always kept. A lane bounds their number.
+  static constexpr std::size_t small_bytes = 256;
+  /// A node that has sent no command for so long has given up its last ones, or is gone.
+  static constexpr auto patience = std::chrono::seconds{15};
+
   struct ruling {
     /// The command is the next of its session. Its reply must be written here, before the next call.
     std::string* new_reply = nullptr;
@@ -20,6 +29,14 @@ public:
   [[nodiscard]] ruling admit(const command_number& by);
   /// The command that has just got a `new_reply` has not run after all.
   void retract(const command_number& by) { sessions_.at(by.node).replies.pop_back(); }
+
+  /// Call when the `new_reply` is written and larger than `small_bytes`. Drops it if all large replies would exceed
+  /// `most_bytes`, unless it is its node's only one.
+  void bound_newest(const command_number& by, std::size_t most_bytes);
+  /// Drops the large replies of nodes that have sent nothing during `patience`. Call it regularly.
+  void expire(instant now);
+  /// Returns the size of all large replies.
+  [[nodiscard]] std::size_t bytes() const;
 
   /// Returns a copy whose replies are empty.
   [[nodiscard]] reply_table without_replies() const;
@@ -34,6 +51,8 @@ private:
     std::uint64_t start = 0;
     std::uint64_t first = 0; ///< The number of the first reply. The next command's follows the last.
     std::deque<std::string> replies;
+    std::size_t bytes = 0;                  ///< Of the large replies.
+    std::optional<instant> idle_since = {}; ///< The first `expire` behind its last command.
   };
 
   std::map<peer_id, session> sessions_;

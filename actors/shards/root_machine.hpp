@@ -37,6 +37,7 @@ public:
   [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override {
     return program_->evaluate(request, limits);
   }
+  [[nodiscard]] state_size measure_state() const override { return program_->measure_state(); }
   [[nodiscard]] agenda* effects_and_timers() override { return program_->effects_and_timers(); }
   void visit_parts(machine_visitor& by) override { by.visit(*program_); }
 

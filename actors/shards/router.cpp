@@ -1,17 +1,21 @@
 #include "actors/shards/router.hpp"
 
 #include "messages/mutant.hpp"
+#include "messages/single_entry.hpp"
 
 #include <algorithm>
 
 namespace troupe::sharding {
 
 router::channel& router::channel_of(group_id group) {
+  // Each node's share of the group's kept replies should hold its batches under way.
+  auto of_commands = options_.lanes;
+  of_commands.batch_answer_bytes = std::min(of_commands.batch_answer_bytes, answer_list::full_bytes);
   auto found = channels_.find(group);
   if (found == channels_.end())
     found = channels_
                 .emplace(group,
-                         channel{{operation::command, options_.sender, options_.lanes},
+                         channel{{operation::command, options_.sender, of_commands},
                                  {operation::query, options_.sender, options_.lanes}})
                 .first;
   return found->second;
@@ -89,6 +93,7 @@ void router::flush(instant now) {
 void router::set_leader(group_id group, peer_id leader) {
   auto& to = channel_of(group);
   to.leader = leader;
+  to.probe = {};
   to.commands.go_back();
   to.queries.go_back();
 }
@@ -132,11 +137,12 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_li
     if (answers.count() > 1)
       out_.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.reserve(answers.count());
     each.receive(number, offset, answers, *this, now);
-  });
+  }) || end_probe(number, true);
 }
 
 bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, instant now) {
-  return receive_at_lane(number, [&](channel&, lane& each) { each.receive(number, offset, why, *this, now); });
+  return receive_at_lane(number, [&](channel&, lane& each) { each.receive(number, offset, why, *this, now); })
+      || end_probe(number, false);
 }
 
 void router::answered(routed_operation&& done, verdict what, std::string_view answer, lane::shared_parts shared) {
@@ -147,6 +153,8 @@ void router::answered(routed_operation&& done, verdict what, std::string_view an
   --by.under_way;
   if (what == verdict::executed) {
     end(done, std::nullopt, answer, shared);
+  } else if (what == verdict::repeat && by.sent_to != nullptr) {
+    send(by, std::move(done));
   } else if (TROUPE_MUTANT(H4) && done.header.epoch < by.sent_epoch && by.sent_to != nullptr) {
     send(by, std::move(done));
   } else {
@@ -180,6 +188,40 @@ void router::end(routed_operation& done, std::optional<refusal> why, std::string
   to.answers.add(answer);
 }
 
+// -- probes ----------------------------------------------------------------------------------------------------------
+
+duration router::probe_interval() const {
+  return std::min<duration>(options_.lanes.patience, std::chrono::milliseconds{500});
+}
+
+instant router::probe_due(const channel& to) const {
+  const auto since = std::min(to.commands.silent_since(), to.queries.silent_since());
+  return to.leader == nobody || since == instant::max() ? instant::max() : to.probe.due(since, probe_interval());
+}
+
+void router::send_probe(group_id group, channel& to, instant now) {
+  std::string query;
+  put_query_header(query, {operation_kind::receipt});
+  const auto number = last_number_ + 1;
+  last_number_ += 2;
+  to.probe.begin(number, !may_lose(to), now);
+  out_.sends.push_back({group, to.leader, number, operation::query, single_entry(entry_kind::command, query)});
+  if (may_lose(to)) // See `forwarded::index_request`.
+    out_.sends.push_back({group, to.leader, number + 1, operation::query, single_entry(entry_kind::no_op)});
+}
+
+bool router::end_probe(std::uint64_t number, bool is_answered) {
+  for (auto& [group, to] : channels_) {
+    if (to.probe.end_request(number, is_answered))
+      return true;
+    if (to.probe.end_query(number)) {
+      to.queries.note_overtaken(number);
+      return true;
+    }
+  }
+  return false;
+}
+
 // -- time ------------------------------------------------------------------------------------------------------------
 
 void router::postpone(group_id group, duration by, const std::set<shard_id>& moving) {
@@ -208,15 +250,21 @@ void router::tick(instant now) {
             end(each, refusal::no_leader);
           }
   }
-  for (auto& [group, to] : channels_)
+  for (auto& [group, to] : channels_) {
+    const bool is_probe_due = now != instant::max() && probe_due(to) <= now;
+    if (is_probe_due)
+      postpone(group, to.probe.busy_time(now, probe_interval()));
     for (auto* each : {&to.commands, &to.queries})
       each->tick(*this, may_lose(to), now);
+    if (is_probe_due && !(to.commands.empty() && to.queries.empty()))
+      send_probe(group, to, now);
+  }
 }
 
 instant router::deadline(instant now) const {
   auto due = held_bytes_ > 0 ? held_due_ : instant::max();
   for (const auto& [group, to] : channels_)
-    due = std::min({due, to.commands.deadline(may_lose(to), now), to.queries.deadline(may_lose(to), now)});
+    due = std::min({due, probe_due(to), to.commands.deadline(may_lose(to), now), to.queries.deadline(may_lose(to), now)});
   return due;
 }
 

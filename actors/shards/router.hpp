@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/requests/lane.hpp"
+#include "actors/requests/leader_probe.hpp"
 
 #include <algorithm>
 
@@ -68,6 +69,7 @@ private:
     lane queries;
     peer_id leader = {};
     std::size_t unreceipted_bytes = 0; ///< Of replies that the group keeps until the next command.
+    leader_probe probe = {};
 
     [[nodiscard]] lane& of(operation what) { return what == operation::command ? commands : queries; }
   };
@@ -85,6 +87,10 @@ private:
   [[nodiscard]] channel& channel_of(group_id group);
   [[nodiscard]] bool may_lose(const channel& to) const { return to.leader != options_.sender.node; }
   bool receive_at_lane(std::uint64_t number, const auto& receive);
+  [[nodiscard]] duration probe_interval() const;
+  [[nodiscard]] instant probe_due(const channel& to) const;
+  void send_probe(group_id group, channel& to, instant now);
+  bool end_probe(std::uint64_t number, bool is_answered);
   void answered(routed_operation&& done, verdict what, std::string_view answer, lane::shared_parts shared) override;
   void refused(routed_operation&& done, refusal why) override;
   void hold(std::vector<routed_operation>& line, routed_operation next);

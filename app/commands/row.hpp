@@ -136,6 +136,10 @@ struct command {
   [[nodiscard]] bool is_write_for_clients() const { return is_write() && !has(readonly); }
   /// Returns whether the command changes nothing, even as an entry.
   [[nodiscard]] bool is_pure_read() const { return !has(write | logged | leaves_trace); }
+  /// Returns whether the command is a pure read that may take more than constant or logarithmic time.
+  [[nodiscard]] bool is_slow_read() const { return is_pure_read() && !has(fast | blocking); }
+  /// Returns whether the reply may hold what a key holds.
+  [[nodiscard]] bool accesses_values() const { return (keys[0].flags & key_flag::access) != 0; }
   /// Returns whether the store refuses the command while memory is full. Released logs rely on the container's flag.
   [[nodiscard]] bool takes_memory() const { return (container != nullptr ? container : this)->has(denyoom); }
   [[nodiscard]] bool has_short_form() const { return short_form != kv::opcode{}; }

@@ -37,7 +37,7 @@ std::optional<std::string> session_id(std::string_view word) {
 /// `head` is what `append_once` wrote. A read goes through the log, too, and a large value as one entry.
 dispatch_result submit_wrapped_call(const connection_call& c, std::string_view head) {
   auto plan = c.connection.encoder.plan_call(c.row, c.arguments);
-  plan.is_read = false;
+  plan.is_read = plan.is_slow_read = false;
   plan.bytes += head.size();
   return c.submit(plan, [&](std::string& out) {
     if (c.row.has(evaluated))

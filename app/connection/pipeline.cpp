@@ -50,11 +50,17 @@ void pipeline::track(const client_request& request, bool is_query, std::string& 
 
 void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   auto& slot = replies_.at(sequence);
-  std::string author;
+  std::string head;
+  // No later operation of the client is under way behind its only query.
+  slot.is_slow_read = slot.is_slow_read && queries_ == 1 && takes_repeatable(slot.store);
+  if (slot.is_slow_read) {
+    head += kv::code_of_repeatable;
+    repeatable_.set(slot.store);
+  }
   if (client_.caching)
-    commands::append_author(author, {node_.home, client_.who.id, client_.caching->resubmit(sequence)});
-  submissions_.add(slot.store, operation::command, {client_.who.id, sequence}, author.size() + entry.size(),
-                   slot.values * flow_.value_bytes(), {}, [&](std::string& out) { out.append(author).append(entry); });
+    commands::append_author(head, {node_.home, client_.who.id, client_.caching->resubmit(sequence)});
+  submissions_.add(slot.store, operation::command, {client_.who.id, sequence}, head.size() + entry.size(),
+                   slot.values * flow_.value_bytes(), {}, [&](std::string& out) { out.append(head).append(entry); });
   if (slot.what != reply_queue::awaits::query)
     return;
   slot.what = reply_queue::awaits::logged_read;
@@ -69,6 +75,8 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
   TROUPE_ASSERT(slot.what != awaits::nothing, "a request gets one reply");
   if (slot.what != awaits::pending_command)
     --(slot.what == awaits::query ? queries_ : entries_);
+  if (slot.is_slow_read && slot.store != root_store) [[unlikely]]
+    repeatable_.reset(slot.store);
   if (repeats_queries_) [[unlikely]]
     repeats_queries_ = queries_ > 0;
   if (slot.values > 0) {

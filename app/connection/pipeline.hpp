@@ -10,7 +10,10 @@
 #include "app/node/command_timer.hpp"
 #include "app/node/node_state.hpp"
 #include "app/store/key_changes.hpp"
+#include "app/store/shard_store.hpp"
+#include "messages/mutant.hpp"
 
+#include <bitset>
 #include <cstdint>
 #include <limits>
 #include <string>
@@ -25,6 +28,7 @@ struct operation_plan {
   std::size_t values = 0;     ///< How many values of the store the reply may bring.
   bool answers_resp2 = false; ///< The answer is in RESP2, whatever the client uses.
   bool needs_leader = false;  ///< No other node may answer this read.
+  bool is_slow_read = false;  ///< It may take long, and changes nothing even as an entry.
 };
 
 enum class admission : std::uint8_t {
@@ -37,6 +41,9 @@ enum class admission : std::uint8_t {
 /// follow it through the log, and so see it. A write waits for the reads by index before it, so that none sees it.
 /// If a read by index is sent through the log after all, the reads behind it follow, and their first answers are
 /// dropped. See docs/decisions/0003-reads-behind-writes.md.
+///
+/// A data group does not keep the reply to a slow read in its log. After a failover that read runs again, so the
+/// client's next operation for the same shard waits for it.
 ///
 /// Operations for different stores are under way together where `submissions::may_overlap` allows it.
 class pipeline {
@@ -108,6 +115,12 @@ public:
 
 private:
   reply_queue::slot& reserve(const client_request& request, reply_queue::awaits what);
+  [[nodiscard]] bool takes_repeatable(store_id store) const {
+    return store != root_store && node_.level >= sharding::bounded_replies_level;
+  }
+  [[nodiscard]] bool awaits_repeatable(store_id store) const {
+    return store != root_store && repeatable_[store] && !TROUPE_MUTANT(N21);
+  }
   void close_if_cut_off(std::string_view error);
   void track(const client_request& request, bool is_query, std::string& content);
 
@@ -122,24 +135,29 @@ private:
   std::size_t entries_ = 0; ///< Slots that await an entry.
   store_id store_ = root_store;
   store_id last_store_ = root_store; ///< That of the last slot with an operation.
+  std::bitset<shard_count> repeatable_; ///< The shards whose last slot awaits a repeatable read.
   bool repeats_queries_ = false;
 };
 
 template <class Encode>
 admission pipeline::submit(const client_request& request, const operation_plan& plan, const Encode& encode) {
   using awaits = reply_queue::awaits;
-  if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values) || !may_overlap(store_))
+  if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values) || !may_overlap(store_)
+      || awaits_repeatable(store_))
     return admission::postponed;
-  const auto bytes = plan.bytes + (client_.caching ? commands::author_bytes : 0);
+  const auto bytes = plan.bytes + (plan.is_slow_read ? 1 : 0) + (client_.caching ? commands::author_bytes : 0);
   if (!admit(bytes))
     return admission::refused;
   const auto way = plan.is_read && entries_ == 0 ? operation::query : operation::command;
   // Release 0.1 does not know the request for a read index alone.
   const bool may_be_local = way == operation::query && !plan.needs_leader && node_.level >= 1;
+  const bool is_repeatable = plan.is_slow_read && way == operation::command && takes_repeatable(store_);
   submissions_.add(store_, way, {client_.who.id, replies_.next_sequence()}, bytes, plan.values * flow_.value_bytes(),
                    may_be_local ? client_.reads : read_policy{}, [&](std::string& content) {
                      if (client_.caching) [[unlikely]]
                        track(request, way == operation::query, content);
+                     if (is_repeatable) [[unlikely]]
+                       content += kv::code_of_repeatable;
                      encode(content);
                    });
   auto& slot = reserve(request,
@@ -147,6 +165,9 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
                            : plan.is_read      ? awaits::logged_read
                                                : awaits::write);
   slot.needs_resp3 = plan.answers_resp2 && client_.resp3;
+  slot.is_slow_read = is_repeatable || (plan.is_slow_read && way == operation::query);
+  if (is_repeatable) [[unlikely]]
+    repeatable_.set(store_);
   slot.values = static_cast<std::uint32_t>(plan.values);
   slot.store = last_store_ = store_;
   flow_.requested(plan.values);

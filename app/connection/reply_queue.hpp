@@ -29,6 +29,7 @@ public:
     bool needs_resp3 = false;      ///< The answer comes in RESP2, and the client uses RESP3.
     bool is_muted = false;         ///< The client wants no reply.
     bool is_once = false;          ///< The request is TROUPE.ONCE, so the client may repeat it.
+    bool is_slow_read = false;     ///< If it awaits an entry, that one is repeatable.
     store_id store = root_store;   ///< Where its operation goes.
     std::uint32_t values = 0;      ///< How many values of the store the reply may bring.
     std::string text;

@@ -35,6 +35,8 @@ public:
   [[nodiscard]] std::size_t memory_bytes() const { return bytes_ + overhead_bytes_ + watched_bytes_; }
   [[nodiscard]] bool has_writes() const { return has_writes_; }
   [[nodiscard]] bool has_scripts() const { return has_scripts_; }
+  /// Returns whether the transaction has a slow read, and changes nothing. Ending a watch is a change.
+  [[nodiscard]] bool is_slow_read() const { return has_slow_read_ && has_only_pure_reads_ && watched_.empty(); }
   /// Returns whether a queued command reads the node's status.
   [[nodiscard]] bool needs_status() const { return needs_status_; }
 
@@ -55,6 +57,8 @@ public:
     queued_.push_back({false, std::move(call)});
     store_commands_.push_back(row.number);
     has_writes_ = has_writes_ || row.is_write_for_clients();
+    has_slow_read_ = has_slow_read_ || row.is_slow_read();
+    has_only_pure_reads_ = has_only_pure_reads_ && row.is_pure_read();
     has_scripts_ = has_scripts_ || row.has(commands::evaluated);
   }
   /// Queues a command of the node. The entry gets a placeholder for its reply.
@@ -130,6 +134,8 @@ private:
   bool is_aborted_ = false;
   bool has_writes_ = false;
   bool has_scripts_ = false;
+  bool has_slow_read_ = false;
+  bool has_only_pure_reads_ = true;
   bool needs_status_ = false;
 };
 

@@ -279,7 +279,9 @@ dispatch_result submit_transaction(const connection_call& c, std::string_view he
     commands::append_transaction(out, connection.client.resp3, queued.watched(), queued.queued());
   };
   const auto request_bytes = queued.has_scripts() ? connection.encoder.request_bytes() : 0;
-  const operation_plan plan{.bytes = request_bytes + head.size() + entry_bytes(queued), .values = 1};
+  const operation_plan plan{.bytes = request_bytes + head.size() + entry_bytes(queued),
+                            .values = 1,
+                            .is_slow_read = head.empty() && queued.is_slow_read()};
   auto result = c.submit(plan, encode, [&] { return await_exec(connection); });
   connection.node.slice.spend(queued.memory_bytes());
   if (is_submitted) // The entry ends the watches.

@@ -83,6 +83,10 @@ public:
     if (next.content.starts_with(commands::code_of_attached)) [[unlikely]]
       static_cast<void>(commands::take_attachment(next.content, false));
     is_replaying_ = !next.is_awaited;
+    if (next.content.starts_with(code_of_repeatable)) [[unlikely]] {
+      next.content.remove_prefix(1);
+      is_replaying_ = false; // A replica that skips the read still reports what the entry's time has ended.
+    }
     const auto applied = store_->apply({&next, 1}, answers);
     if (!messages_.empty()) [[unlikely]] {
       auto whole = TROUPE_MUTANT(H13) ? messages_ : std::exchange(messages_, {});
@@ -158,6 +162,10 @@ public:
   }
   [[nodiscard]] bool needs_evaluation(std::string_view content) const override {
     return content.starts_with(commands::code_of_attached);
+  }
+
+  [[nodiscard]] bool is_repeatable(std::string_view content) const override {
+    return content.starts_with(code_of_repeatable);
   }
 
   void prefetch(std::span<const upcoming> next) const override {

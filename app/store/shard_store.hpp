@@ -19,6 +19,9 @@ struct shard_listeners {
 /// `shard` must be one of that factory's.
 [[nodiscard]] store& store_of(state_machine& shard);
 
+/// Precedes a slow read that goes through a shard's log: see `shard_factory::is_repeatable`. No opcode has this value.
+inline constexpr char code_of_repeatable = 29;
+
 /// A shard has no subscribers. So the answer to a transaction or script begins with the messages that it has published.
 /// This precedes each of them. No reply begins with it.
 inline constexpr char message_mark = '^';

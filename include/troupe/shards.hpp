@@ -31,6 +31,11 @@ public:
   /// A hint, on the thread that applies. Each machine gets one operation at a time, so this is the place to load what
   /// several need into the processor's cache. It must change nothing.
   virtual void prefetch(std::span<const upcoming> /*next*/) const {}
+
+  /// Returns whether a command only reads, and may be submitted again in place of a lost reply. It then takes effect
+  /// behind later commands of its node. Must depend on `content` alone. From feature level 3 on, no group keeps its
+  /// reply, and only the leader gets it with `command::is_awaited`. Every replica awaits all other commands.
+  [[nodiscard]] virtual bool is_repeatable(std::string_view /*content*/) const { return false; }
 };
 
 inline constexpr std::uint32_t most_shards = 4096;

@@ -482,6 +482,9 @@ public:
   bool needs_evaluation(std::string_view content) const override {
     return inner_->needs_evaluation(behind_its_number(ledger_, content));
   }
+  bool is_repeatable(std::string_view content) const override {
+    return inner_->is_repeatable(behind_its_number(ledger_, content));
+  }
 
 private:
   std::shared_ptr<shard_factory> inner_;

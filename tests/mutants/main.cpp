@@ -62,7 +62,7 @@ std::optional<served::client_kind> clients_for(mutant awake) {
     return kind::data;
   if (awake == mutant::D11 || awake == mutant::D12)
     return kind::caches;
-  if (awake == mutant::D7 || awake == mutant::H12)
+  if (awake == mutant::D7 || awake == mutant::H12 || awake == mutant::N21 || awake == mutant::N22)
     return kind::journals;
   return awake == mutant::H13 || awake == mutant::H15 ? std::optional{kind::channels} : std::nullopt;
 }
@@ -74,7 +74,7 @@ bool needs_lab(mutant awake) {
 
 /// Returns whether a mutant needs a sharded server.
 bool needs_shards(mutant awake) {
-  return awake >= mutant::H11 && awake <= mutant::H17;
+  return (awake >= mutant::H11 && awake <= mutant::H17) || awake == mutant::N21 || awake == mutant::N22;
 }
 
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it

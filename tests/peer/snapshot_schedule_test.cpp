@@ -124,3 +124,26 @@ TEST_CASE("The time that makes a snapshot due grows with its size and the limits
   CHECK_FALSE(is_due(2h));
   CHECK(is_due(3h));
 }
+
+TEST_CASE_FIXTURE(timed_leader, "A state that has shrunk gets a snapshot, and all before it goes once it reads back") {
+  const auto measure = [this](std::uint64_t index, std::uint64_t mebibytes) {
+    schedule.handle(applied{.group = {}, .up_to = log_index{index}, .state_bytes = mebibytes << 20});
+  };
+  measure(2, 100);
+  measure(3, 51);
+  CHECK(actions() == 0);
+  measure(4, 1);
+  CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
+  schedule.handle(state_view_taken{{}, log_index{4}, view_of("state")});
+  const snapshot_written report{{}, std::get<write_snapshot>(only<snapshot_request>()).what, {}};
+  leader.hears(report);
+  CHECK_FALSE(schedule.handle(report));
+  CHECK(std::get<check_snapshot>(only<snapshot_request>()).index == log_index{4});
+  const auto plan = schedule.handle(snapshot_checked{{}, log_index{4}, {}}).value_or(raft_event::compact{});
+  CHECK(plan.up_to == log_index{4});
+  CHECK(plan.oldest_snapshot == log_index{4});
+  schedule.look();
+  CHECK(actions() == 0);
+  apply(5, {}); // It brings the fallback.
+  CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
+}

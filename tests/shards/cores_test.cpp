@@ -275,6 +275,8 @@ TEST_CASE("A slow query gets the answer of its first copy, and no other copy's a
   REQUIRE(queries.next_batch(1, start));
   queries.add(query);
   queries.tick(ends, true, start + 1s);
+  CHECK_FALSE(queries.next_batch(2, start + 1s));
+  queries.go_back();
   REQUIRE(queries.next_batch(2, start + 1s).value().count == 2);
   queries.receive(1, 0, answers("a"), ends, start + 2s);
   CHECK_FALSE(queries.awaits(2));
@@ -282,6 +284,66 @@ TEST_CASE("A slow query gets the answer of its first copy, and no other copy's a
   queries.receive(3, 0, answers("b"), ends, start + 2s);
   CHECK(ends.all == "ab");
   CHECK(queries.empty());
+}
+
+TEST_CASE("A slow query is sent once and has no deadline, while its leader answers index requests") {
+  using namespace std::chrono_literals;
+  router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 500ms}, 1000, 1000}};
+  routes.set_leader(group_id{1}, peer_id{2});
+  routes.set_epoch(0, group_id{1}, 1);
+  routes.submit({origin::gateway, operation::query, {}, {}, {}, 0, {}, instant{5s}});
+  routes.flush({});
+  const auto query = routes.take_output().sends.at(0).number;
+  answer_list answer;
+  answer.add(std::string(1, static_cast<char>(verdict::executed)));
+  const auto at = [&](instant now) {
+    routes.tick(now);
+    routes.flush(now);
+    return routes.take_output();
+  };
+  const auto ended = [](const router_output& out) {
+    return out.outcomes.at(static_cast<std::size_t>(origin::gateway)).items;
+  };
+  instant now{};
+  std::uint64_t probe = 0;
+  while ((now += 500ms) < instant{30s}) {
+    const auto out = at(now);
+    REQUIRE(ended(out).empty());
+    REQUIRE(out.sends.size() == 2);
+    probe = out.sends.front().number;
+    REQUIRE(routes.receive(out.sends.back().number, 0, answer, now));
+  }
+  SUBCASE("it is answered") {
+    REQUIRE(routes.receive(query, 0, answer, now));
+    CHECK_FALSE(ended(at(now)).at(0).refused);
+  }
+  SUBCASE("the probe's answer shows that it was lost") {
+    REQUIRE(routes.receive(probe, 0, answer, now));
+    routes.flush(now);
+    CHECK(routes.take_output().sends.size() == 1);
+  }
+  SUBCASE("the leader falls silent") {
+    CHECK(ended(at(now)).empty());
+    CHECK(ended(at(now + 5s)).at(0).refused == refusal::no_leader);
+  }
+}
+
+TEST_CASE("The router repeats a read whose reply was not kept, and calls a dropped reply uncertain") {
+  using namespace std::chrono_literals;
+  router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 500ms}, 1000, 1000}};
+  routes.set_leader(group_id{1}, peer_id{2});
+  routes.set_epoch(0, group_id{1}, 1);
+  routes.submit({origin::gateway, operation::command, {}, {}, {}, 0, {}, instant{5s}});
+  for (const auto what : {verdict::repeat, verdict::reply_dropped}) {
+    routes.flush({});
+    const auto out = routes.take_output();
+    CHECK(out.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.empty());
+    answer_list answer;
+    answer.add(std::string(1, static_cast<char>(what)));
+    REQUIRE(routes.receive(out.sends.at(0).number, 0, answer, {}));
+  }
+  const auto last = routes.take_output();
+  CHECK(last.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.at(0).refused == refusal::uncertain);
 }
 
 TEST_CASE("Commands that took long at the source travel in parts of their own") {

@@ -32,7 +32,7 @@ public:
     case 0: return cluster_.send(line, {{{"SET", mortal, "x", "PX", std::to_string(1 + chance_.below(200))}}});
     case 1:
     case 2: send(line, node, to, to.seen.begin_read(), {{"MGET", mortal, to.key}}); [[fallthrough]];
-    case 3: return send(line, node, to, to.seen.begin_read(), {{chance_.chance(50) ? "GET" : "STRLEN", to.key}});
+    case 3: return send(line, node, to, to.seen.begin_read(), {draw_read(to)});
     default: break;
     }
     const auto write = to.seen.begin_write();
@@ -107,6 +107,13 @@ private:
       one = &journals_.emplace_back(journal{number, key_in(number, 'j' + std::to_string(number))});
     }
     return *one;
+  }
+
+  /// Behind a write, GETRANGE is a read that a data group repeats after a failover (I41).
+  words draw_read(const journal& of) {
+    if (!chance_.chance(50))
+      return {"STRLEN", of.key};
+    return cluster_.is_sharded() ? words{"GETRANGE", of.key, "0", "-1"} : words{"GET", of.key};
   }
 
   std::vector<words> draw_write(const journal& to, const std::string& token) {
