@@ -17,6 +17,10 @@ struct node_state;
 inline constexpr std::string_view gateway_busy_text = "BUSY too many operations wait at this node (--max-gathered, "
                                                       "--max-unanswered); nothing was done, try again later";
 
+/// Follows `UNCERTAIN`. Under TROUPE.ONCE it follows `ERR`: a retry would get the kept reply, and hide the doubt.
+inline constexpr std::string_view messages_unconfirmed =
+    "the command has run, but its messages may be lost, because group 0 did not confirm them; do not repeat its writes";
+
 /// Returns the error for a refused operation: an error code, what is known, and what to do. Only writes get
 /// `UNCERTAIN`: a lost read has no effect and may be repeated.
 [[nodiscard]] std::string_view refusal_text(refusal why, bool is_write);

@@ -8,10 +8,6 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr std::string_view messages_unconfirmed =
-    "UNCERTAIN the command has run, but its messages may be lost, because group 0 did not confirm them; "
-    "do not repeat its writes";
-
 /// Returns the answer with another reply. What precedes that, for MONITOR and ACL LOG, stays.
 std::string with_reply(std::string_view answer, std::string_view reply) {
   auto rest = answer;
@@ -43,7 +39,7 @@ std::optional<held_replies::reply> held_replies::receive(const operation_outcome
     return std::nullopt;
   auto kept = std::move(one.kept);
   if (one.has_messages && one.has_failed && !TROUPE_MUTANT(H15))
-    kept.answer = with_reply(kept.answer, error_reply(messages_unconfirmed));
+    kept.answer = with_reply(kept.answer, error_reply("UNCERTAIN " + std::string{messages_unconfirmed}));
   held_.erase(ended.tag.sequence);
   return kept;
 }

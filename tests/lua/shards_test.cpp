@@ -50,6 +50,19 @@ TEST_CASE("I33: A sharded transaction is acknowledged only when group 0 has its 
   }
 }
 
+TEST_CASE("Under TROUPE.ONCE a message in doubt gets an error that no client retries") {
+  sharded_gateway node;
+  node.says(node.client,
+            "TROUPE.ONCE 0123456789abcdef 600000 1 EVAL \"return redis.call('publish','news','m')\" 1 k\r\n");
+  node.turn_ends();
+  node.answers(node.last_batch);
+  REQUIRE(node.lists.contains(node.last_batch));
+  node.evaluate(node.last_batch);
+  node.answers(node.last_batch);
+  node.refuses(node.last_batch, refusal::uncertain);
+  CHECK(node.hears(node.client).starts_with("-ERR the command has run"));
+}
+
 TEST_CASE("A script or function that has completed in one shard is known in all") {
   sharded_gateway node;
   node.call("SCRIPT LOAD \"return 2\"");
