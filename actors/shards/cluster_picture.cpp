@@ -7,7 +7,7 @@ namespace troupe::sharding {
 void cluster_picture::receive(peer_id from, const node_report& report, instant now) {
   const auto before = connected_.find(from);
   has_changed_ = has_changed_ || before == connected_.end() || before->second.is_full != report.is_full
-      || before->second.is_behind != report.is_behind;
+      || before->second.other_leaders != report.other_leaders || before->second.is_behind != report.is_behind;
   connected_[from] = {report, now};
   for (auto& [group, known] : leaders_)
     if (known.leader == from && !report.leads.contains(group)) {
@@ -35,7 +35,8 @@ void cluster_picture::receive(peer_id from, const node_report& report, instant n
 // A follower may lag, so its sizes count only without a leader's. A shard's former group may still hold it.
 void cluster_picture::note_sizes(const node_report& report) {
   for (const auto& [group, sizes] : report.sizes) {
-    if (!report.leads.contains(group) && leaders_report(group) != nullptr)
+    const auto* leader = leaders_report(group) != nullptr ? report_of(leaders_.at(group).leader) : nullptr;
+    if (!report.leads.contains(group) && leader != nullptr && leader->sizes.contains(group))
       continue;
     for (const auto& [shard, size] : sizes)
       if (shard < shards_ && (router_.group_of(shard) == group || router_.group_of(shard) == no_group))
@@ -105,7 +106,31 @@ bool cluster_picture::is_full(const data_group& group, const data_group& source)
   });
 }
 
+std::map<group_id, shard_view::leadership> cluster_picture::other_leaders() const {
+  std::map<group_id, shard_view::leadership> others;
+  for (const auto& [group, known] : leaders_)
+    if (known.leader != self_ && leaders_report(group) != nullptr)
+      others[group] = known;
+  return others;
+}
+
+// A connected node reports by itself what it leads. A lower term than the highest known one is outdated.
+void cluster_picture::describe_service(shard_view& view) const {
+  for (const auto& [id, node] : connected_)
+    for (const auto& [group, other] : node.other_leaders) {
+      const auto own = leaders_.find(group);
+      if (id == self_ || is_connected(other.leader) || (own != leaders_.end() && other.term < own->second.term))
+        continue;
+      if (auto& remote = view.remote_leaders[group]; other.term >= remote.term)
+        remote = other;
+    }
+  for (shard_id shard = 0; shard < shards_; ++shard)
+    if (const auto* led = leaders_report(router_.group_of(shard)); led == nullptr || !led->served.contains(shard))
+      view.unserved.insert(view.unserved.end(), shard);
+}
+
 void cluster_picture::describe(shard_view& view) const {
+  describe_service(view);
   view.leaders = leaders_;
   view.sizes = sizes_;
   for (const auto& [id, group] : view.map->groups) {

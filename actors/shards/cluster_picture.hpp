@@ -29,6 +29,8 @@ public:
   [[nodiscard]] replica_health health_of(group_id group, peer_id node) const;
   /// Returns the node's last report; null unless it is connected.
   [[nodiscard]] const node_report* report_of(peer_id node) const;
+  /// Returns the connected leaders, except this node.
+  [[nodiscard]] std::map<group_id, shard_view::leadership> other_leaders() const;
   /// Returns each shard's last reported size. It stays while its group is down. A shard is missing until one arrives.
   [[nodiscard]] const shard_sizes& sizes() const { return sizes_; }
   /// The memory of the members of `source` does not count: they hold the shard anyway.
@@ -47,6 +49,7 @@ private:
 
   /// Returns null unless the group has a connected leader.
   [[nodiscard]] const node_report::led_group* leaders_report(group_id group) const;
+  void describe_service(shard_view& view) const;
   void note_sizes(const node_report& report);
 
   peer_id self_;

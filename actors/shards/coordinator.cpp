@@ -25,8 +25,9 @@ replica_health health_by(const peer_state& state) {
 
 replica_figures figures_of(const peer_state& state, replica_load load) {
   const auto commit_sum_us = static_cast<std::uint64_t>(state.commit_times.sum / std::chrono::microseconds{1});
-  return {state.term,    state.leader, state.commit, state.applied, state.leader_changes, state.commit_times.count(),
-          commit_sum_us, load};
+  return {
+      state.term,    state.leader, state.commit,      state.applied, state.leader_changes, state.commit_times.count(),
+      commit_sum_us, load,         longest_lag(state)};
 }
 
 router_options router_options_of(const coordinator_options& options) {
@@ -306,6 +307,7 @@ void coordinator::handle(event::replica_ended end) {
   handle(event::role_changed{end.group, {}});
   const auto ended = replicas_.extract(end.group);
   add_counts(ended_syncs_, ended.mapped().state.sync_times);
+  add_counts(ended_commits_, ended.mapped().state.commit_times);
   ended_lease_reads_ += ended.mapped().state.lease_reads;
 }
 
@@ -316,6 +318,7 @@ peer_state coordinator::node_state(peer_state root) const {
   }
   root.lease_reads += ended_lease_reads_;
   add_counts(root.sync_times, ended_syncs_);
+  add_counts(root.commit_times, ended_commits_);
   return root;
 }
 
@@ -346,11 +349,11 @@ void coordinator::report() {
     own.is_disk_full = own.is_disk_full || each.state.is_disk_full;
     own.replicas[group] = each.health;
     own.figures[group] = figures_of(each.state, each.measured.load);
-    if (leads(group) || each.state.leader == nobody)
-      own.sizes[group] = each.measured.sizes;
+    own.sizes[group] = each.measured.sizes;
     if (leads(group))
       own.leads[group] = {each.leading_term, each.held.served, each.state.time_ahead > 0, each.lagging};
   }
+  own.other_leaders = picture_.other_leaders();
   picture_.receive(options_.self, own, now_);
   auto others = roster_.ids().members();
   std::erase(others, options_.self);
@@ -381,8 +384,10 @@ void coordinator::handle(const shard_notice& notice) {
 }
 
 void coordinator::handle(const link_sighting& seen) {
-  if (seen.what == link_sight::inward_closed)
+  if (seen.what == link_sight::inward_closed) {
     picture_.disconnect(seen.peer);
+    is_report_due_ = true; // The others must not take that node for a leader that only they cannot reach.
+  }
   if (seen.what == link_sight::inward_open || seen.what == link_sight::outward_open) {
     picture_.reconnect(seen.peer);
     is_report_due_ = true;

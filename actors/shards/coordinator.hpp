@@ -118,6 +118,7 @@ public:
   [[nodiscard]] bool leads_data_groups() const;
   [[nodiscard]] const membership& roster() const { return roster_; }
   /// Returns group 0's state, with the disk and lease reads of all replicas. Theirs are up to a second old.
+  /// It has the commits of deleted replicas. The caller adds those of the open ones.
   [[nodiscard]] peer_state node_state(peer_state root) const;
 
 private:
@@ -195,6 +196,7 @@ private:
   std::shared_ptr<const shard_map> map_;
   std::map<group_id, replica> replicas_; ///< Of data groups.
   duration_histogram ended_syncs_;       ///< Of deleted replicas, so that the node's counts never fall.
+  duration_histogram ended_commits_;
   std::uint64_t ended_lease_reads_ = 0;
   std::map<group_id, delay> delays_;
   std::map<shard_id, running_move> movers_;

@@ -4,8 +4,22 @@
 #include "messages/single_entry.hpp"
 
 #include <algorithm>
+#include <numeric>
 
 namespace troupe::sharding {
+
+namespace {
+
+std::vector<wait_budget::account_id> account_per_shard(std::uint32_t shards) {
+  std::vector<wait_budget::account_id> accounts(shards);
+  std::iota(accounts.begin(), accounts.end(), wait_budget::account_id{0});
+  return accounts;
+}
+
+} // namespace
+
+router::router(const router_options& options)
+    : options_{options}, routes_(options.shards), held_{options.waiting_bytes, account_per_shard(options.shards)} {}
 
 router::channel& router::channel_of(group_id group) {
   // Each node's share of the group's kept replies should hold its batches under way.
@@ -25,10 +39,12 @@ router::channel& router::channel_of(group_id group) {
 
 void router::submit(routed_operation next) {
   auto& by = routes_.at(next.header.shard);
-  const auto waiting = by.sent_to != nullptr ? by.sent_to->of(next.what).bytes() : held_bytes_;
+  const auto waiting = by.sent_to != nullptr ? by.sent_to->of(next.what).bytes() : held_.bytes();
+  const bool has_room = by.sent_to != nullptr ? waiting + next.cost_bytes() <= options_.waiting_bytes
+                                              : held_.has_room(next.header.shard, next.cost_bytes(), now_);
   if (next.content.size() > options_.operation_bytes)
     end(next, refusal::too_large);
-  else if (waiting > 0 && waiting + next.cost_bytes() > options_.waiting_bytes)
+  else if (waiting > 0 && !has_room)
     end(next, refusal::busy);
   else if (by.sent_to != nullptr)
     send(by, std::move(next));
@@ -51,7 +67,7 @@ void router::send(route& by, routed_operation next) {
 }
 
 void router::hold(std::vector<routed_operation>& line, routed_operation next) {
-  held_bytes_ += next.cost_bytes();
+  held_.add(next.header.shard, next.cost_bytes(), now_);
   held_due_ = std::min(held_due_, next.deadline);
   holding_.insert(next.header.shard);
   line.push_back(std::move(next));
@@ -65,7 +81,7 @@ void router::resume(shard_id shard) {
   by.sent_to = &channel_of(by.group);
   for (auto* line : {&by.refused, &by.held})
     for (auto& each : std::exchange(*line, {})) {
-      held_bytes_ -= each.cost_bytes();
+      held_.remove_answered(shard, each.cost_bytes(), now_);
       send(by, std::move(each));
     }
   holding_.erase(shard);
@@ -73,6 +89,7 @@ void router::resume(shard_id shard) {
 
 void router::flush(instant now) {
   constexpr std::size_t most_unreceipted_bytes = std::size_t{64} << 10;
+  now_ = now;
   for (auto& [group, to] : channels_) {
     if (to.leader == nobody)
       continue;
@@ -131,13 +148,15 @@ bool router::receive_at_lane(std::uint64_t number, const auto& receive) {
 }
 
 bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, instant now) {
-  return receive_at_lane(number, [&](channel& to, lane& each) {
-    if (&each == &to.commands)
-      to.unreceipted_bytes += answers.bytes.size();
-    if (answers.count() > 1)
-      out_.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.reserve(answers.count());
-    each.receive(number, offset, answers, *this, now);
-  }) || end_probe(number, true);
+  return receive_at_lane(number,
+                         [&](channel& to, lane& each) {
+                           if (&each == &to.commands)
+                             to.unreceipted_bytes += answers.bytes.size();
+                           if (answers.count() > 1)
+                             out_.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.reserve(answers.count());
+                           each.receive(number, offset, answers, *this, now);
+                         })
+      || end_probe(number, true);
 }
 
 bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, instant now) {
@@ -246,7 +265,7 @@ void router::tick(instant now) {
             held_due_ = std::min(held_due_, each.deadline);
             line->push_back(std::move(each));
           } else {
-            held_bytes_ -= each.cost_bytes();
+            held_.remove_refused(shard, each.cost_bytes());
             end(each, refusal::no_leader);
           }
   }
@@ -262,9 +281,10 @@ void router::tick(instant now) {
 }
 
 instant router::deadline(instant now) const {
-  auto due = held_bytes_ > 0 ? held_due_ : instant::max();
+  auto due = held_.bytes() > 0 ? held_due_ : instant::max();
   for (const auto& [group, to] : channels_)
-    due = std::min({due, probe_due(to), to.commands.deadline(may_lose(to), now), to.queries.deadline(may_lose(to), now)});
+    due =
+        std::min({due, probe_due(to), to.commands.deadline(may_lose(to), now), to.queries.deadline(may_lose(to), now)});
   return due;
 }
 

@@ -4,6 +4,7 @@
 
 #include "actors/requests/lane.hpp"
 #include "actors/requests/leader_probe.hpp"
+#include "actors/shards/wait_budget.hpp"
 
 #include <algorithm>
 
@@ -15,7 +16,7 @@ struct router_options {
   std::uint64_t first_number = 0; ///< Of batches. Drawn at each start, so that no reply to an earlier one fits.
   lane_limits lanes;
   std::size_t operation_bytes = 0; ///< A larger operation is refused.
-  std::size_t waiting_bytes = 0;   ///< For each lane, and for all held operations together.
+  std::size_t waiting_bytes = 0;   ///< For each lane, and as the `wait_budget` of held operations.
 };
 
 struct router_output {
@@ -31,7 +32,7 @@ struct router_output {
 /// 4. A command whose outcome is unknown is retried only at the same group, in the same epoch.
 class router final : private lane::listener {
 public:
-  explicit router(const router_options& options) : options_{options}, routes_(options.shards) {}
+  explicit router(const router_options& options);
 
   /// Takes an operation of the kind `client`.
   void submit(routed_operation next);
@@ -104,7 +105,8 @@ private:
   std::map<group_id, channel> channels_;
   std::set<shard_id> holding_; ///< The shards that have refused or held operations.
   feature_level level_ = first_shard_level;
-  std::size_t held_bytes_ = 0;
+  wait_budget held_; ///< Each shard has its own account.
+  instant now_;      ///< Of the last `flush`.
   instant held_due_ = instant::max();
   std::uint64_t last_number_ = options_.first_number;
   router_output out_;

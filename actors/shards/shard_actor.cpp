@@ -6,6 +6,7 @@
 #include "actors/port/port.hpp"
 #include "actors/shards/replica_keeper.hpp"
 #include "actors/shards/root_machine.hpp"
+#include "actors/shards/shared_disk.hpp"
 #include "messages/forwards.hpp"
 #include "messages/mutant.hpp"
 
@@ -267,6 +268,7 @@ private:
         .then(
             [this, group = next->first, node, asker](const peer_state& replica) {
               node->replicas.push_back({group, replica.last, replica.applied});
+              add_counts(node->commit_times, replica.commit_times);
               add_progress(group, node, asker);
             },
             [this, group = next->first, node, asker](const caf::error&) { add_progress(group, node, asker); });

@@ -7,6 +7,8 @@
 #include "troupe/shard_map.hpp"
 #include "troupe/state_machine.hpp"
 
+#include <algorithm>
+
 namespace troupe::sharding {
 
 /// Whether a group can count on a member's replica. Never renumbered.
@@ -36,8 +38,18 @@ struct replica_figures {
   std::uint64_t commit_count = 0; ///< Of `peer_state::commit_times`.
   std::uint64_t commit_sum_us = 0;
   replica_load load = {};
+  std::uint64_t lag = 0; ///< See `longest_lag`.
   friend bool operator==(const replica_figures&, const replica_figures&) = default;
 };
+
+/// Returns how many entries the leader's slowest follower lacks. One of which nothing is known does not count.
+[[nodiscard]] inline std::uint64_t longest_lag(const peer_state& leader) {
+  std::uint64_t lag = 0;
+  for (const auto& each : leader.followers)
+    if ((each.connected || each.match > log_index{}) && each.match < leader.last)
+      lag = std::max<std::uint64_t>(lag, leader.last - each.match);
+  return lag;
+}
 
 using shard_sizes = std::map<shard_id, state_size>;
 
@@ -52,6 +64,9 @@ struct shard_view {
   std::shared_ptr<const shard_map> map; ///< By this node's replica of group 0. Never null.
   std::vector<group_id> groups;         ///< By shard: where it was last reported to be served.
   std::map<group_id, leadership> leaders;
+  /// The leaders that are not connected, and whose reports reach a node that is.
+  std::map<group_id, leadership> remote_leaders;
+  std::set<shard_id> unserved; ///< The shards that no connected leader serves.
   std::set<peer_id> connected; ///< The nodes whose reports arrive, and this one.
   std::set<peer_id> full;
   std::set<peer_id> behind; ///< The connected nodes with a replica that is missing, or has not caught up.

@@ -11,6 +11,7 @@ enum class status_code : std::uint8_t { report = 1, notice = 2 };
 enum class report_field : std::uint64_t {
   figures = 1,
   sizes = 2,
+  other_leaders = 3,
 };
 
 /// Appends the field that `put_content` writes, unless it writes nothing.
@@ -27,7 +28,11 @@ void put_report_fields(std::string& body, const node_report& own) {
   put_report_field(body, report_field::figures, [&](std::string& out) {
     for (const auto& [group, each] : own.figures)
       put_numbers(out, group, each.term, each.leader, each.commit, each.applied, each.leader_changes, each.commit_count,
-                  each.commit_sum_us, each.load.commands, each.load.queries);
+                  each.commit_sum_us, each.load.commands, each.load.queries, each.lag);
+  });
+  put_report_field(body, report_field::other_leaders, [&](std::string& out) {
+    for (const auto& [group, known] : own.other_leaders)
+      put_numbers(out, group, known.leader, known.term);
   });
   put_report_field(body, report_field::sizes, [&](std::string& out) {
     for (const auto& [group, sizes] : own.sizes) {
@@ -45,7 +50,13 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
     while (!in.rest().empty()) {
       auto& each = report.figures[in.next<group_id>()];
       in.take(each.term, each.leader, each.commit, each.applied, each.leader_changes, each.commit_count,
-              each.commit_sum_us, each.load.commands, each.load.queries);
+              each.commit_sum_us, each.load.commands, each.load.queries, each.lag);
+    }
+    break;
+  case report_field::other_leaders:
+    while (!in.rest().empty()) {
+      auto& known = report.other_leaders[in.next<group_id>()];
+      in.take(known.leader, known.term);
     }
     break;
   case report_field::sizes:

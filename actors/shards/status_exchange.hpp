@@ -36,7 +36,8 @@ struct node_report {
 
   // The further fields:
   std::map<group_id, replica_figures> figures = {};
-  std::map<group_id, shard_sizes> sizes = {}; ///< Of the replicas that lead, or know no leader.
+  std::map<group_id, shard_sizes> sizes = {};
+  std::map<group_id, shard_view::leadership> other_leaders = {}; ///< Those whose reports the sender receives.
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.

@@ -18,6 +18,12 @@ struct labelled_values {
   std::vector<std::pair<std::string, std::int64_t>> values = {};
 };
 
+/// One histogram for each value of a label.
+struct labelled_histograms {
+  std::string_view label;
+  std::vector<std::pair<std::string, const duration_histogram*>> values = {};
+};
+
 /// What a metric is now. `monostate`: it has no value at this node, and is left out.
 struct metric_value {
   metric_value() = default;
@@ -25,10 +31,11 @@ struct metric_value {
   metric_value(duration span) : is{span / std::chrono::microseconds{1}} {}
   metric_value(const duration_histogram& times) : is{&times} {}
   metric_value(labelled_values many) : is{std::move(many)} {}
+  metric_value(labelled_histograms many) : is{std::move(many)} {}
   template <class T>
   metric_value(const std::optional<T>& known) : metric_value{known ? metric_value{*known} : metric_value{}} {}
 
-  std::variant<std::monostate, std::int64_t, const duration_histogram*, labelled_values> is;
+  std::variant<std::monostate, std::int64_t, const duration_histogram*, labelled_values, labelled_histograms> is;
 };
 
 struct metric {

@@ -1,5 +1,6 @@
 // Every metric. A new row also needs its line in docs/monitoring.md, and its INFO field one in docs/operations.md.
 #include "app/admin/metric.hpp"
+#include "app/node/group_health.hpp"
 #include "app/node/shard_status.hpp"
 #include "app/node/version.hpp"
 
@@ -102,6 +103,30 @@ metric_value by_replica(from s, Read read) {
   });
 }
 
+template <std::uint64_t state_size::*field>
+metric_value size_by_group(from s) {
+  return by_group(s, [](const sharding::shard_view& view, group_id id) {
+    const auto size = size_of_group(view, id);
+    return size ? std::optional{static_cast<std::int64_t>((*size).*field)} : std::nullopt;
+  });
+}
+
+template <std::uint64_t sharding::replica_load::*field>
+metric_value load_by_replica(from s) {
+  return by_group(s, [&](const sharding::shard_view& view, group_id id) {
+    const auto* own = figures_at(view, id, s.peer.id);
+    return own != nullptr ? std::optional{static_cast<std::int64_t>(own->load.*field)} : std::nullopt;
+  });
+}
+
+metric_value commit_times_by_replica(from s) {
+  labelled_histograms all{"group"};
+  if (s.status.shards)
+    for (const auto& [id, replica] : s.status.shards->replicas)
+      all.values.emplace_back(std::to_string(id.value()), &replica.commit_times);
+  return all;
+}
+
 // clang-format off
 #define READ(value) [](from s) -> metric_value { return value; }
 
@@ -150,7 +175,7 @@ constexpr metric metric_rows[] = {
     {"raft_clock_offset_seconds", "", "How far a member's clock is ahead, if it is off by over 500 ms.",
      clock_errors_by_member, metric::microseconds},
     {"raft_follower_lag_entries", "", "On a leader: entries that a follower lacks.", lag_by_follower},
-    {"raft_commit_duration_seconds", "raft:raft_commit", "On a leader: time from appending a batch to its commit.",
+    {"raft_commit_duration_seconds", "raft:raft_commit", "As leader of any group: time from appending a batch to its commit.",
      READ(s.peer.commit_times)},
     {"disk_sync_duration_seconds", "raft:raft_sync", "Time to write and sync the log.", READ(s.peer.sync_times)},
     {"disk_sync_pending_seconds", "raft:raft_sync_pending_us", "How long the sync under way has lasted.",
@@ -209,6 +234,8 @@ constexpr metric metric_rows[] = {
      READ(of_shards(s, [](const auto& view) { return view.groups.size(); }))},
     {"shards_held", "cluster:shards_held", "The shards of which this node has a replica.",
      READ(of_shards(s, held_shards))},
+    {"shards_down", "cluster:shards_down", "The shards whose group has no leader that this node knows of.",
+     READ(of_shards(s, down_shards))},
     {"shards_to_move", "cluster:shards_to_move", "The shards that are not where they are wanted.",
      READ(of_shards(s, [](const auto& view) { return view.map->shards_to_move(); }))},
     {"shard_moves_total", "cluster:shard_moves", "Moves that were opened, cancelled ones included.",
@@ -225,6 +252,20 @@ constexpr metric metric_rows[] = {
      READ(by_replica(s, [](const peer_state& peer) { return peer.commit.value(); }))},
     {"group_applied_index", "", "The last applied entry at this node's replica.",
      READ(by_replica(s, [](const peer_state& peer) { return peer.applied.value(); }))},
+    {"group_term", "", "The term of this node's replica.",
+     READ(by_replica(s, [](const peer_state& peer) { return peer.term.value(); }))},
+    {"group_leader_changes_total", "", "Times that this node's replica learned of a new leader.",
+     READ(by_replica(s, [](const peer_state& peer) { return peer.leader_changes; }))},
+    {"group_follower_lag_entries", "", "On a data group's leader: entries that its slowest follower lacks.",
+     READ(by_replica(s, sharding::longest_lag))},
+    {"group_commit_duration_seconds", "", "On a data group's leader: time from appending a batch to its commit.",
+     commit_times_by_replica},
+    {"group_commands_total", "", "Operations that went through a data group's log while this node led.",
+     load_by_replica<&sharding::replica_load::commands>},
+    {"group_queries_total", "", "Reads that this node has answered for a data group.",
+     load_by_replica<&sharding::replica_load::queries>},
+    {"group_keys", "", "Keys in a data group's shards.", size_by_group<&state_size::keys>},
+    {"group_bytes", "", "The size of the data in a data group's shards.", size_by_group<&state_size::bytes>},
 
     {"memory_used_bytes", "memory:used_memory", "Allocated memory.", READ(s.memory().used)},
     {"memory_resident_bytes", "memory:used_memory_rss", "Resident memory.", READ(s.memory().resident)},

@@ -22,14 +22,19 @@ std::string in_base_unit(std::int64_t value, metric::unit_kind unit) {
   return fmt::format("{}", in_seconds(unit == metric::milliseconds ? value * 1000 : value));
 }
 
-void append_histogram(std::string& out, std::string_view name, const duration_histogram& times) {
+/// `label` is empty, or like `group="1"`.
+void append_histogram(std::string& out, std::string_view name, const std::string& label,
+                      const duration_histogram& times) {
+  const auto before_bound = label.empty() ? label : label + ',';
+  const auto alone = label.empty() ? label : '{' + label + '}';
   std::uint64_t count = 0;
   for (std::size_t i = 0; i < times.counts.size(); ++i) {
     const auto& bounds = duration_histogram::bounds_us;
     const auto bound = i < bounds.size() ? in_base_unit(bounds[i], metric::microseconds) : "+Inf";
-    out += fmt::format("troupe_{}_bucket{{le=\"{}\"}} {}\n", name, bound, count += times.counts[i]);
+    out += fmt::format("troupe_{}_bucket{{{}le=\"{}\"}} {}\n", name, before_bound, bound, count += times.counts[i]);
   }
-  out += fmt::format("troupe_{0}_sum {1}\ntroupe_{0}_count {2}\n", name, in_seconds(sum_in_microseconds(times)), count);
+  out += fmt::format("troupe_{0}_sum{1} {2}\ntroupe_{0}_count{1} {3}\n", name, alone,
+                     in_seconds(sum_in_microseconds(times)), count);
 }
 
 } // namespace
@@ -53,10 +58,15 @@ std::string metrics_text(const metric_source& source) {
   for (const auto& each : all_metrics()) {
     const auto value = each.read(source).is;
     const auto* times = std::get_if<const duration_histogram*>(&value);
-    const auto* type = times != nullptr ? "histogram" : each.name.ends_with("_total") ? "counter" : "gauge";
+    const auto* many_times = std::get_if<labelled_histograms>(&value);
+    const bool is_histogram = times != nullptr || many_times != nullptr;
+    const auto* type = is_histogram ? "histogram" : each.name.ends_with("_total") ? "counter" : "gauge";
     out += fmt::format("# HELP troupe_{0} {1}\n# TYPE troupe_{0} {2}\n", each.name, each.help, type);
     if (times != nullptr)
-      append_histogram(out, each.name, **times);
+      append_histogram(out, each.name, {}, **times);
+    else if (many_times != nullptr)
+      for (const auto& [label, one] : many_times->values)
+        append_histogram(out, each.name, fmt::format("{}=\"{}\"", many_times->label, label), *one);
     else if (const auto* number = std::get_if<std::int64_t>(&value))
       out += fmt::format("troupe_{} {}\n", each.name, in_base_unit(*number, each.unit));
     else if (const auto* many = std::get_if<labelled_values>(&value))

@@ -2,6 +2,7 @@
 
 #include "app/cli/cluster_table.hpp"
 #include "app/cli/members/catching_up.hpp"
+#include "app/cli/members/shard_command.hpp"
 #include "app/cli/tool_client.hpp"
 
 #include <unistd.h>
@@ -30,6 +31,8 @@ exit_code print_status(tool_client& client, output_format output, std::string_vi
   else
     std::cout << status_table_text(status) << cluster_table_text(status);
   std::cout.flush();
+  if (const auto warning = down_shards_warning(status); !warning.empty())
+    std::cerr << "troupe status: " << warning << '\n';
   if (status.leader != nobody)
     return exit_code::ok;
   std::cerr << "troupe status: node " << status.id.value() << " knows no leader\n";

@@ -25,7 +25,7 @@ public:
     auto next = command_.step(*own, connection.node.now);
     note_waiter(connection, command_.who());
     if (next.refused)
-      next.reply = error_reply(refusal_text(*next.refused, true, connection.node));
+      next.reply = error_reply(refusal_text(*next.refused, true, connection.node, connection.requests.store()));
     if (!next.reply)
       return {.entry = std::move(next.entry)};
     connection.client.last_active = connection.node.now;

@@ -27,7 +27,7 @@ void pipeline::close_if_cut_off(std::string_view error) {
 bool pipeline::admit(std::size_t bytes) {
   const bool has_room = submissions_.has_room(store_, bytes);
   if (!has_room)
-    reply_error(gateway_busy_text);
+    reply_error(gateway_busy_error(node_, store_));
   return has_room;
 }
 

@@ -1,11 +1,25 @@
 #include "app/connection/refusals.hpp"
 
+#include "app/node/group_health.hpp"
 #include "app/node/node_state.hpp"
 #include "app/protocol/reply.hpp"
 
 #include <algorithm>
 
 namespace troupe::resp {
+
+namespace {
+
+const sharding::shard_view* shard_view_of(const node_state& node) {
+  return node.shards ? node.shards->view.get() : nullptr;
+}
+
+} // namespace
+
+std::string gateway_busy_error(const node_state& node, store_id store) {
+  const auto obstacle = store != root_store ? obstacle_of_shard(shard_view_of(node), store) : "";
+  return std::string{gateway_busy_text} + (obstacle.empty() ? "" : "; " + obstacle);
+}
 
 std::string_view refusal_text(refusal why, bool is_write) {
   switch (why) {
@@ -36,9 +50,12 @@ std::string error_reply(std::string_view text) {
 }
 
 std::string refusal_text(refusal why, bool is_write, const node_state& node, store_id store) {
-  if (store != root_store && refusal_text(why, is_write).starts_with("CLUSTERDOWN"))
-    return "CLUSTERDOWN the group of shard " + std::to_string(store)
-        + " has no leader, or does not answer; nothing was done, see troupe status";
+  if (store != root_store && node.waits_for.empty()) {
+    if (why == refusal::busy)
+      return "BUSY " + why_shard_is_busy(shard_view_of(node), store, is_write) + "; nothing was done, try again later";
+    if (why != refusal::stopped && refusal_text(why, is_write).starts_with("CLUSTERDOWN"))
+      return "CLUSTERDOWN " + why_shard_is_silent(shard_view_of(node), store) + "; nothing was done, see troupe status";
+  }
   const auto& why_busy = is_write ? node.why_writes_are_busy : node.why_reads_are_busy;
   if (why == refusal::busy && !why_busy.empty())
     return "BUSY " + why_busy + "; nothing was done, try again later";

@@ -21,12 +21,15 @@ inline constexpr std::string_view gateway_busy_text = "BUSY too many operations 
 inline constexpr std::string_view messages_unconfirmed =
     "the command has run, but its messages may be lost, because group 0 did not confirm them; do not repeat its writes";
 
+/// Returns that text, or names the trouble of the shard whose operations have used up the room.
+[[nodiscard]] std::string gateway_busy_error(const node_state& node, store_id store);
+
 /// Returns the error for a refused operation: an error code, what is known, and what to do. Only writes get
 /// `UNCERTAIN`: a lost read has no effect and may be repeated.
 [[nodiscard]] std::string_view refusal_text(refusal why, bool is_write);
 
 /// Like the overload above. It names the cause where `node` knows it: why the peer is busy, or not founded.
-/// It names a shard that does not answer.
+/// For a shard, the cause is that of its own group.
 [[nodiscard]] std::string refusal_text(refusal why, bool is_write, const node_state& node, store_id store = root_store);
 
 /// Returns the error for a command that needs a higher feature level than the cluster has.

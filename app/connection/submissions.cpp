@@ -5,6 +5,14 @@
 
 namespace troupe::resp {
 
+void submissions::follow(const sharding::shard_view& view) {
+  constexpr sharding::wait_budget::account_id first_of_moving = std::uint64_t{1} << 63;
+  std::vector<sharding::wait_budget::account_id> accounts(shard_count);
+  for (shard_id shard = 0; shard < std::min(accounts.size(), view.map->owners.size()); ++shard)
+    accounts[shard] = view.map->moves.contains(shard) ? first_of_moving + shard : view.map->owners[shard].value();
+  unanswered_.assign(std::move(accounts));
+}
+
 std::string& submissions::begin_listed(operation way, std::size_t bytes, std::size_t answer_bytes) {
   auto& waiting = of(way).waiting;
   if (waiting.empty() || waiting.back().batch.contents.size() + bytes > limits_.lot_bytes
@@ -21,7 +29,7 @@ void submissions::end_listed(store_id shard, operation way, operation_tag tag, s
   open.batch.items.push_back({tag, shard, way, static_cast<std::uint32_t>(bytes), expected});
   open.answer_bytes += expected;
   waiting_bytes_ += bytes;
-  unanswered_bytes_ += bytes + operation_cost_bytes;
+  unanswered_.add(shard, bytes + operation_cost_bytes, now_);
 }
 
 bool submissions::has_few_behind_unanswered(const gathering& listed) {
@@ -35,8 +43,10 @@ bool submissions::has_room_for_answers(const list& next) const {
   const auto fits = [&] { return expected == 0 || expected + next.answer_bytes <= limits_.answer_bytes; };
   if (next.answer_bytes == 0 || fits())
     return true;
-  for (const auto& each : expected_)
-    expected -= now_ - each.silent_since >= patience_with_shards ? each.bytes : 0;
+  for (shard_id shard = 0; shard < expected_.size(); ++shard)
+    if (const auto& each = expected_[shard];
+        each.bytes > 0 && (now_ - each.silent_since >= patience_with_shards || unanswered_.is_silent(shard, now_)))
+      expected -= each.bytes;
   return fits();
 }
 
@@ -57,8 +67,14 @@ sharding::shard_batch submissions::take_first(gathering& listed) {
 }
 
 void submissions::release(const sharding::shard_outcomes::item& ended) {
-  unanswered_bytes_ -= ended.content.size() + operation_cost_bytes;
-  expected_[ended.shard] = {expected_[ended.shard].bytes - ended.answer_bytes, now_};
+  const auto cost = ended.content.size() + operation_cost_bytes;
+  if (ended.refused) {
+    unanswered_.remove_refused(ended.shard, cost);
+  } else {
+    unanswered_.remove_answered(ended.shard, cost, now_);
+    expected_[ended.shard].silent_since = now_;
+  }
+  expected_[ended.shard].bytes -= ended.answer_bytes;
   all_expected_bytes_ -= ended.answer_bytes;
   for (auto& each : gatherings_)
     each.unanswered -= ended.tag.batch == each.last_batch ? 1 : 0;

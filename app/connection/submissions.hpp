@@ -4,6 +4,8 @@
 
 #include "actors/port/request_batcher.hpp"
 #include "actors/shards/routed.hpp"
+#include "actors/shards/shard_view.hpp"
+#include "actors/shards/wait_budget.hpp"
 #include "app/protocol/slots.hpp"
 
 #include <array>
@@ -50,6 +52,7 @@ struct operation_outcome {
 /// Gathers the operations of all clients into batches, within `gather_limits`, and ends each operation once.
 /// Group 0 takes a block of its log, which is encoded only here. The shards take a list, which their router splits.
 /// Each of the two has the bounds to itself, so that a data group that is down cannot stop logins and subscriptions.
+/// A `wait_budget` keeps it from stopping the other data groups.
 class submissions {
 public:
   /// No answers are expected of a shard that has been silent for so long. So it stops no reads of the others.
@@ -57,7 +60,11 @@ public:
 
   /// A small batch waits for the answers to the one before it, until `batch_wait` after that one has left.
   explicit submissions(const gather_limits& limits, duration batch_wait = {})
-      : limits_{limits}, batch_wait_{batch_wait}, root_{limits} {}
+      : limits_{limits}, batch_wait_{batch_wait}, root_{limits},
+        unanswered_{limits.unanswered_bytes, std::vector<sharding::wait_budget::account_id>(shard_count)} {}
+
+  /// Learns which shards fail together: those of one group. A moving shard depends on two, and stands alone.
+  void follow(const sharding::shard_view& view);
 
   /// Returns whether a client may have operations for both stores under way. Otherwise the later ones have to wait.
   [[nodiscard]] static bool may_overlap(store_id a, store_id b) { return (a == root_store) == (b == root_store); }
@@ -65,7 +72,7 @@ public:
   [[nodiscard]] bool has_room(store_id store, std::size_t bytes) const {
     return store == root_store ? root_.has_room(bytes)
                                : waiting_bytes_ + bytes <= limits_.waiting_bytes
-            && unanswered_bytes_ + bytes + operation_cost_bytes <= limits_.unanswered_bytes;
+            && unanswered_.has_room(store, bytes + operation_cost_bytes, now_);
   }
 
   /// Adds an operation of at most `bytes`, whose answer is expected to bring values of `answer_bytes`.
@@ -144,7 +151,7 @@ public:
   }
 
   /// Returns whether any operation waits or is under way.
-  [[nodiscard]] bool holds_any() const { return unanswered_bytes_ > 0 || root_.holds_any(); }
+  [[nodiscard]] bool holds_any() const { return unanswered_.bytes() > 0 || root_.holds_any(); }
   /// Returns how many batches group 0's peer has and has not wholly answered.
   [[nodiscard]] std::size_t open_batches() const { return root_.open_batches(); }
   /// See `request_batcher::value_bytes`.
@@ -196,7 +203,7 @@ private:
   std::uint32_t last_batch_ = 0;
   std::size_t began_at_ = 0; ///< Where the operation that is being encoded begins in its list.
   std::size_t waiting_bytes_ = 0;
-  std::size_t unanswered_bytes_ = 0;
+  sharding::wait_budget unanswered_;
   std::array<expectation, shard_count> expected_{};
   std::size_t all_expected_bytes_ = 0;
   instant now_; ///< Of the last `take`.

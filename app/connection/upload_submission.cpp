@@ -88,7 +88,7 @@ dispatch_result submit_upload(const connection_call& c) {
   if (value->refused == refusal::uncertain)
     return c.error("CLUSTERDOWN the leader was lost while the large value was sent; nothing was done, try again");
   if (value->refused)
-    return c.error(refusal_text(*value->refused, true, connection.node));
+    return c.error(refusal_text(*value->refused, true, connection.node, connection.requests.store()));
   return value->is_sent() ? submit_uploaded_call(c, position) : submit_piece(c, *value, position);
 }
 

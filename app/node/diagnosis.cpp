@@ -9,14 +9,6 @@ namespace troupe::resp {
 
 namespace {
 
-/// Returns "node 2", "nodes 2 and 3", or "nodes 2, 3 and 4".
-std::string node_names(const std::vector<peer_id>& ids) {
-  std::string text = ids.size() == 1 ? "node " : "nodes ";
-  for (std::size_t i = 0; i < ids.size(); ++i)
-    text += (i == 0 ? "" : i + 1 == ids.size() ? " and " : ", ") + std::to_string(ids[i].value());
-  return text;
-}
-
 std::string rounded_time(std::int64_t microseconds) {
   const auto ms = std::abs(microseconds) / 1000;
   if (ms < 2000)
@@ -31,11 +23,6 @@ std::string rounded_time(duration span) {
   return rounded_time(span / std::chrono::microseconds{1});
 }
 
-std::string full_disks_text(const std::vector<peer_id>& ids) {
-  return ids.size() == 1 ? "the disk of " + node_names(ids) + " is full"
-                         : "the disks of " + node_names(ids) + " are full";
-}
-
 std::string trouble_text(const link_report* link) {
   return link == nullptr || link->trouble.empty() ? "" : " (" + link->trouble + ")";
 }
@@ -45,6 +32,18 @@ bool is_voting(const member_health& one) {
 }
 
 } // namespace
+
+std::string node_names(const std::vector<peer_id>& ids) {
+  std::string text = ids.size() == 1 ? "node " : "nodes ";
+  for (std::size_t i = 0; i < ids.size(); ++i)
+    text += (i == 0 ? "" : i + 1 == ids.size() ? " and " : ", ") + std::to_string(ids[i].value());
+  return text;
+}
+
+std::string full_disks_text(const std::vector<peer_id>& ids) {
+  return ids.size() == 1 ? "the disk of " + node_names(ids) + " is full"
+                         : "the disks of " + node_names(ids) + " are full";
+}
 
 diagnosis::diagnosis(const peer_state& peer, const health_records& records) : self_{peer.id} {
   list_members(peer, records);

@@ -28,6 +28,11 @@ struct cluster_problem {
   std::string remedy;
 };
 
+/// Returns "node 2", "nodes 2 and 3", or "nodes 2, 3 and 4".
+[[nodiscard]] std::string node_names(const std::vector<peer_id>& ids);
+/// Returns "the disk of node 2 is full", or the plural.
+[[nodiscard]] std::string full_disks_text(const std::vector<peer_id>& ids);
+
 class diagnosis {
 public:
   /// Links must stay as they are for this long to count as a partition. Until then they may just be reconnecting.

@@ -1,6 +1,7 @@
 #include "app/node/shard_status.hpp"
 
 #include "actors/shards/placement_rules.hpp"
+#include "app/node/group_health.hpp"
 #include "messages/text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -10,12 +11,6 @@
 namespace troupe::resp {
 
 namespace {
-
-/// Returns `nobody` for a leader whose reports have stopped.
-peer_id connected_leader_of(const sharding::shard_view& view, group_id group) {
-  const auto leader = view.leader_of(group);
-  return view.connected.contains(leader) ? leader : nobody;
-}
 
 /// Returns whether the member's disk was removed or replaced.
 bool has_left(const shard_map& map, const peer_state& root, const group_member& member) {
@@ -41,9 +36,29 @@ std::string ranges_owned_by(const shard_map& map, group_id group) {
   return ranges;
 }
 
+/// Adds the sizes, and the figures of the leader's replica. What is not known is null.
+void add_group_figures(nlohmann::ordered_json& json, const sharding::shard_view& view, group_id id) {
+  const auto size = size_of_group(view, id);
+  json["keys"] = size ? nlohmann::ordered_json(size->keys) : nlohmann::ordered_json{};
+  json["bytes"] = size ? nlohmann::ordered_json(size->bytes) : nlohmann::ordered_json{};
+  const auto* reported = figures_at(view, id, live_leader_of(view, id));
+  const auto figures = reported != nullptr ? *reported : sharding::replica_figures{};
+  const auto add = [&](const char* name, std::uint64_t value) {
+    json[name] = reported != nullptr ? nlohmann::ordered_json(value) : nlohmann::ordered_json{};
+  };
+  add("term", figures.term.value());
+  add("commit", figures.commit.value());
+  add("lag", figures.lag);
+  add("leader_changes", figures.leader_changes);
+  add("commit_count", figures.commit_count);
+  add("commit_sum_us", figures.commit_sum_us);
+  add("commands", figures.load.commands);
+  add("queries", figures.load.queries);
+}
+
 nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id, const data_group& group) {
   const auto& map = *view.map;
-  const auto leader = connected_leader_of(view, id);
+  const auto leader = live_leader_of(view, id);
   nlohmann::ordered_json json{{"id", id.value()}, {"members", nlohmann::ordered_json::array()}, {"leader", nullptr}};
   for (const auto& each : group.members)
     json["members"].push_back(each.id.value());
@@ -53,6 +68,7 @@ nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id,
   json["shards"] = std::ranges::count(map.owners, id);
   json["wanted"] = std::ranges::count(map.configuration.wanted, id);
   json["ranges"] = ranges_owned_by(map, id);
+  add_group_figures(json, view, id);
   return json;
 }
 
@@ -88,6 +104,7 @@ nlohmann::ordered_json shards_json(const sharding::shard_view& view) {
                               {"replicas", map.replicas},
                               {"configuration", map.configuration.number},
                               {"to_move", map.shards_to_move()},
+                              {"down", down_shards(view)},
                               {"groups", nlohmann::ordered_json::array()},
                               {"moves", nlohmann::ordered_json::array()}};
   for (const auto& [id, group] : map.groups)
@@ -116,15 +133,8 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
       continue;
     const auto name = "group " + troupe::text(id);
     const auto shards = "its " + troupe::text(std::ranges::count(map.owners, id)) + " shards";
-    const bool is_down = connected_leader_of(view, id) == nobody;
-    if (is_down && std::ranges::count(map.owners, id) == 0 && std::ranges::count(map.owners, no_group) > 0)
-      problems.push_back({"group_down", nobody, name + " is being founded, and has no leader yet",
-                          "keep the nodes " + members + " running"});
-    else if (is_down)
-      problems.push_back({"group_down", nobody,
-                          std::string{name}.append(" has no leader, so ").append(shards) + " do not serve",
-                          "it needs " + troupe::text(group.members.size() / 2 + 1) + " of the nodes " + members
-                              + "; start them, or if their disks are lost, see troupe recover --help"});
+    if (auto problem = leader_problem(view, root, id))
+      problems.push_back(std::move(*problem));
     else if (left > 0)
       problems.push_back({"group_degraded", nobody,
                           std::string{name}.append(" lacks a replaced disk, until ").append(shards) + " have moved",
@@ -160,7 +170,7 @@ std::string why_groups_lag(const sharding::shard_view* view, const membership& r
   for (const auto& [id, group] : view->map->groups) {
     if (!view->map->is_in_use(id))
       continue;
-    if (connected_leader_of(*view, id) == nobody)
+    if (live_leader_of(*view, id) == nobody)
       return "group " + troupe::text(id) + " has no leader";
     for (const auto& each : group.members) {
       if (!sharding::is_in_roster(roster, each))

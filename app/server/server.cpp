@@ -490,6 +490,8 @@ void server::notify_waiters(store_id store) {
 
 void server::handle(const sharding::shard_news& news) {
   shards_.receive(news);
+  if (news.view)
+    submissions_.follow(*news.view);
   if (news.evaluation)
     handle(*news.evaluation);
   for (const auto& notice : news.notices)

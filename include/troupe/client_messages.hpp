@@ -187,6 +187,7 @@ struct peer_state {
   /// How long the log's writes took to become durable, since the start. Writes that share a sync count once.
   duration_histogram sync_times = {};
   /// How long batches took from their append to their commit, since the start. Only a leader measures that.
+  /// A sharded node counts the batches of all its groups.
   duration_histogram commit_times = {};
   /// The median of the last five syncs, and the time since the last. Both are 0 before the first.
   duration recent_sync = {};

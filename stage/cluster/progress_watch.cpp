@@ -37,7 +37,7 @@ void progress_watch::answered(const direct_operation& one) {
 void progress_watch::refused(const direct_operation& one, refusal why) {
   last_answers_.try_emplace({one.store, one.what});
   refused_by_shards_ += one.store != 0 ? 1 : 0;
-  if (is_suspended_ || why == refusal::busy || why == refusal::too_large)
+  if (is_suspended_ || why == refusal::too_large)
     return;
   auto& failed = failures_[{one.at, {one.store, one.what}}];
   failed.push_back(one);

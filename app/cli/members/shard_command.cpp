@@ -22,6 +22,16 @@ nlohmann::json shards_in(const node_status& status) {
   return nlohmann::json::parse(status.json).value("shards", nlohmann::json{});
 }
 
+/// Returns a dash for a figure that is unknown, or that the node's release does not report.
+std::string group_figure(const nlohmann::json& group, const char* key, std::string (*format)(std::uint64_t)) {
+  const auto found = group.find(key);
+  return found == group.end() || found->is_null() ? "-" : format(found->get<std::uint64_t>());
+}
+
+std::string group_count(const nlohmann::json& group, const char* key) {
+  return group_figure(group, key, [](std::uint64_t count) { return std::to_string(count); });
+}
+
 class shard_tool {
 public:
   shard_tool(tool_client& client, std::string_view verb, duration patience)
@@ -84,6 +94,8 @@ exit_code print_shards(const node_status& status, output_format format) {
   const auto shards = shards_in(status);
   std::cout << (format == output_format::json ? shards.dump() + '\n'
                                               : shard_table_text(status).substr(1) + problems_text(status));
+  if (const auto warning = down_shards_warning(status); !warning.empty())
+    std::cerr << "troupe shard: " << warning << '\n';
   const auto is_down = [](const auto& group) { return group.at("leader").is_null() && group.at("shards") > 0; };
   return std::ranges::any_of(shards.at("groups"), is_down) ? exit_code::no_leader : exit_code::ok;
 }
@@ -94,14 +106,17 @@ std::string shard_table_text(const node_status& status) try {
   const auto shards = shards_in(status);
   if (!shards.is_object())
     return {};
-  const auto row = [](const auto&... cells) { return fmt::format("{:<6} {:<15} {:<7} {:<7} {:<7} {}\n", cells...); };
-  auto text = '\n' + row("group", "nodes", "leader", "shards", "wanted", "which");
+  const auto row = [](const auto&... cells) {
+    return fmt::format("{:<6} {:<15} {:<7} {:<7} {:<7} {:<10} {:<10} {:<7} {}\n", cells...);
+  };
+  auto text = '\n' + row("group", "nodes", "leader", "shards", "wanted", "keys", "size", "lag", "which");
   for (const auto& each : shards.at("groups")) {
     const auto ranges = in_plain(each.at("ranges").get<std::string>(), 60);
     text += row(each.at("id").dump(),
                 fmt::format("{}", fmt::join(each.at("members").get<std::vector<std::uint64_t>>(), ",")),
                 each.at("leader").is_null() ? "none" : each.at("leader").dump(), each.at("shards").dump(),
-                each.at("wanted").dump(), ranges.empty() && each.at("joined") == false ? "(replaced)" : ranges);
+                each.at("wanted").dump(), group_count(each, "keys"), group_figure(each, "bytes", size_in_words),
+                group_count(each, "lag"), ranges.empty() && each.at("joined") == false ? "(replaced)" : ranges);
   }
   for (const auto& each : shards.at("moves"))
     text += fmt::format("moving shard {} from group {} to group {}\n", each.at("shard").dump(), each.at("from").dump(),
@@ -111,6 +126,16 @@ std::string shard_table_text(const node_status& status) try {
   return shards.at("to_move") == 0 ? text : text + "shards left to move: " + shards.at("to_move").dump() + '\n';
 } catch (const nlohmann::json::exception&) {
   return "\nthis program cannot read the node's list of groups: see --output json\n";
+}
+
+std::string down_shards_warning(const node_status& status) try {
+  const auto shards = shards_in(status);
+  if (!shards.is_object() || shards.value("down", 0) == 0)
+    return {};
+  return fmt::format("warning: {} of {} shards are down, as node {} sees it", shards.at("down").dump(),
+                     shards.at("count").dump(), status.id.value());
+} catch (const nlohmann::json::exception&) {
+  return {}; // The table reports that it cannot be read.
 }
 
 exit_code drain_node(tool_client& client, const node_status& status, peer_id node, duration patience) try {

@@ -16,4 +16,7 @@ namespace troupe {
 /// Returns the table of groups and moves, after an empty line. It is empty for a cluster that is not sharded.
 [[nodiscard]] std::string shard_table_text(const node_status& status);
 
+/// Returns a warning that says how many shards are down; empty if none is.
+[[nodiscard]] std::string down_shards_warning(const node_status& status);
+
 } // namespace troupe

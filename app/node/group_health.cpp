@@ -1,0 +1,179 @@
+#include "app/node/group_health.hpp"
+
+#include "actors/members/change.hpp"
+#include "messages/text.hpp"
+
+#include <algorithm>
+
+namespace troupe::resp {
+
+namespace {
+
+using sharding::replica_health;
+
+/// Returns the group's members for which `is_chosen(peer_id)` holds.
+std::vector<peer_id> members_where(const sharding::shard_view& view, group_id group, const auto& is_chosen) {
+  std::vector<peer_id> ids;
+  if (const auto found = view.map->groups.find(group); found != view.map->groups.end())
+    for (const auto& each : found->second.members)
+      if (is_chosen(each.id))
+        ids.push_back(each.id);
+  return ids;
+}
+
+std::vector<peer_id> members_that_are(replica_health health, const sharding::shard_view& view, group_id group) {
+  return members_where(view, group, [&](peer_id id) { return view.health.at({group, id}) == health; });
+}
+
+/// Returns "node 2 is", or "nodes 2 and 3 are".
+std::string nodes_are(const std::vector<peer_id>& ids) {
+  return node_names(ids) + (ids.size() == 1 ? " is" : " are");
+}
+
+/// The members that a group without a leader lacks.
+struct absent_voters {
+  absent_voters(const sharding::shard_view& view, group_id group)
+      : all{members_where(view, group, [](peer_id) { return true; })}, unreachable{members_that_are(
+                                                                           replica_health::not_connected, view, group)},
+        unable{members_where(view, group, [&](peer_id id) {
+          const auto health = view.health.at({group, id});
+          return health == replica_health::damaged || health == replica_health::not_open;
+        })} {}
+
+  [[nodiscard]] std::size_t quorum() const { return all.size() / 2 + 1; }
+  [[nodiscard]] bool lacks_quorum() const { return all.size() - unreachable.size() - unable.size() < quorum(); }
+  [[nodiscard]] std::string cause() const {
+    if (!lacks_quorum())
+      return "an election is under way";
+    const auto away = unreachable.empty() ? "" : nodes_are(unreachable) + " unreachable";
+    return unable.empty() ? away : away + (away.empty() ? "" : ", and ") + node_names(unable) + " cannot vote there";
+  }
+
+  std::vector<peer_id> all;
+  std::vector<peer_id> unreachable;
+  std::vector<peer_id> unable;
+};
+
+// Nobody can tell stopped nodes from those behind a partition. A node that reaches few others is most likely the one
+// that is cut off, so it claims nothing about the group itself.
+cluster_problem leaderless_problem(const sharding::shard_view& view, const peer_state& root, group_id group) {
+  const absent_voters absent{view, group};
+  const auto name = "group " + troupe::text(group);
+  const auto owned = std::ranges::count(view.map->owners, group);
+  const auto shards = "its " + troupe::text(owned) + " shards";
+  std::string members;
+  for (const auto id : absent.all)
+    members += (members.empty() ? "" : ", ") + troupe::text(id);
+  if (owned == 0 && std::ranges::count(view.map->owners, no_group) > 0)
+    return {"group_down", nobody, name + " is being founded, and has no leader yet",
+            "keep the nodes " + members + " running"};
+  const auto needs = "it needs " + troupe::text(absent.quorum()) + " of the nodes " + members + ", and ";
+  if (absent.unreachable.size() >= absent.quorum() && 2 * view.connected.size() <= root.members.size())
+    return {"group_down", nobody,
+            name + " has no leader that " + node_name(root.id) + " can reach, so " + shards + " are unavailable there",
+            needs + absent.cause() + "; if they run, repair the network, and ask troupe status at one of them"};
+  const auto text = name + " has no leader, so " + (owned > 0 ? shards + " do not serve" : "no shard can move to it");
+  if (!absent.lacks_quorum())
+    return {"group_down", nobody, text,
+            "enough of the nodes " + members + " run; ask again in a few seconds, then check the links between them"};
+  if (absent.unreachable.empty())
+    return {"group_down", nobody, text, needs + absent.cause() + "; keep them running, and check their logs"};
+  return {"group_down", nobody, text,
+          needs + absent.cause() + "; start what has stopped, or repair the network; if disks are lost for good, see "
+              + "troupe shard repair " + troupe::text(group)};
+}
+
+} // namespace
+
+peer_id live_leader_of(const sharding::shard_view& view, group_id group) {
+  if (const auto remote = view.remote_leaders.find(group); remote != view.remote_leaders.end())
+    return remote->second.leader;
+  const auto leader = view.leader_of(group);
+  return view.connected.contains(leader) ? leader : nobody;
+}
+
+// The leaders' reports may be newer than the map, which stands still while group 0 has no majority.
+group_id awaited_group(const sharding::shard_view& view, shard_id shard) {
+  if (shard < view.groups.size() && !view.unserved.contains(shard))
+    return view.groups[shard];
+  const auto owner = view.map->owners.at(shard);
+  const auto move = view.map->moves.find(shard);
+  const bool has_left = move != view.map->moves.end() && view.connected.contains(live_leader_of(view, owner));
+  return has_left ? move->second.to : owner;
+}
+
+std::size_t down_shards(const sharding::shard_view& view) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      view.unserved, [&](shard_id shard) { return live_leader_of(view, awaited_group(view, shard)) == nobody; }));
+}
+
+std::optional<cluster_problem> leader_problem(const sharding::shard_view& view, const peer_state& root,
+                                              group_id group) {
+  const auto leader = live_leader_of(view, group);
+  if (leader == nobody)
+    return leaderless_problem(view, root, group);
+  if (view.connected.contains(leader))
+    return std::nullopt;
+  return cluster_problem{"group_cut_off", root.id,
+                         "group " + troupe::text(group) + " serves, but " + node_name(root.id)
+                             + " is cut off from its leader, " + node_name(leader),
+                         "repair the network between them; if commands fail meanwhile, send clients to another node"};
+}
+
+std::string obstacle_of_shard(const sharding::shard_view* view, shard_id shard) {
+  const auto name = "shard " + troupe::text(shard);
+  const auto group = view != nullptr ? awaited_group(*view, shard) : no_group;
+  if (group == no_group)
+    return name + " has no group yet at this node";
+  const auto leader = live_leader_of(*view, group);
+  const auto move = view->map->moves.find(shard);
+  const bool is_paused = move != view->map->moves.end() && move->second.to == group;
+  if (leader == nobody)
+    return (is_paused ? name + " is moving to a group that" : "the group of " + name) + " has no leader (group "
+        + troupe::text(group) + ": " + absent_voters{*view, group}.cause() + ")";
+  if (!view->connected.contains(leader))
+    return "the group of " + name + " is led by " + node_name(leader) + ", which this node cannot reach";
+  return is_paused ? name + " is moving to group " + troupe::text(group) : "";
+}
+
+std::string why_shard_is_silent(const sharding::shard_view* view, shard_id shard) {
+  if (auto obstacle = obstacle_of_shard(view, shard); !obstacle.empty())
+    return obstacle;
+  return "the group of shard " + troupe::text(shard) + " did not answer in time (its leader is "
+      + node_name(live_leader_of(*view, awaited_group(*view, shard))) + ")";
+}
+
+std::string why_shard_is_busy(const sharding::shard_view* view, shard_id shard, bool is_write) {
+  const std::string many = is_write ? "too many writes wait" : "too many reads wait";
+  if (const auto obstacle = obstacle_of_shard(view, shard); !obstacle.empty())
+    return many + ", since " + obstacle;
+  const auto group = awaited_group(*view, shard);
+  const auto leader = live_leader_of(*view, group);
+  const auto full = members_that_are(replica_health::disk_full, *view, group);
+  const auto others = members_that_are(replica_health::sound, *view, group);
+  const bool lacks_room = std::ranges::count(full, leader) > 0 || others.size() < absent_voters{*view, group}.quorum();
+  if (is_write && !full.empty() && lacks_room)
+    return full_disks_text(full);
+  return many + " for group " + troupe::text(group) + ", which " + node_name(leader) + " leads";
+}
+
+std::optional<state_size> size_of_group(const sharding::shard_view& view, group_id group) {
+  state_size sum;
+  for (shard_id shard = 0; shard < view.map->owners.size(); ++shard) {
+    if (view.map->owners[shard] != group)
+      continue;
+    const auto size = view.sizes.find(shard);
+    if (size == view.sizes.end())
+      return std::nullopt;
+    sum.bytes += size->second.bytes;
+    sum.keys += size->second.keys;
+  }
+  return sum;
+}
+
+const sharding::replica_figures* figures_at(const sharding::shard_view& view, group_id group, peer_id node) {
+  const auto found = view.figures.find({group, node});
+  return found != view.figures.end() ? &found->second : nullptr;
+}
+
+} // namespace troupe::resp
