@@ -1,0 +1,49 @@
+/// \file
+/// When a replica of a data group may lead, and how often a leader hands over.
+#pragma once
+
+#include "troupe/client_messages.hpp"
+#include "troupe/peer_options.hpp"
+
+#include <chrono>
+#include <optional>
+
+namespace troupe::sharding {
+
+/// Judges one replica by its descriptions, which come once a second.
+class readiness {
+public:
+  void step(const peer_state& replica, const timing& times);
+
+  /// Returns whether it could serve at once as leader: it follows a leader, and has applied nearly all.
+  [[nodiscard]] bool can_serve() const { return can_serve_; }
+  /// Returns whether it can serve, and its syncs are quick.
+  [[nodiscard]] bool should_lead() const { return can_serve_ && has_quick_syncs_; }
+  /// Returns whether it has not caught up since it was opened, and is over a second behind.
+  [[nodiscard]] bool is_replaying() const { return is_replaying_; }
+
+private:
+  std::optional<log_index> commit_; ///< Of the last description, if the replica knew its leader's then.
+  log_index applied_;
+  bool can_serve_ = false;
+  bool has_quick_syncs_ = false;
+  bool has_caught_up_ = false;
+  bool is_replaying_ = false;
+};
+
+/// Spaces the handovers that nobody has ordered. Each pauses the group, and one that fails pauses it for long.
+/// A failed handover and a short reign both lead to another one soon, and so double the wait.
+class handover_backoff {
+public:
+  static constexpr duration first_wait = std::chrono::seconds{4};
+  static constexpr duration longest_wait = std::chrono::seconds{32};
+
+  /// Returns whether a handover may begin now, and counts it if so.
+  [[nodiscard]] bool try_begin(instant now);
+
+private:
+  duration wait_{};
+  instant allowed_at_ = instant::min();
+};
+
+} // namespace troupe::sharding
