@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <utility>
 #include <variant>
 
 namespace troupe {
@@ -75,6 +76,17 @@ using meaning = std::variant<keep_alive, shard_status, change_of_members, index_
   return {about, 0, operation::command, single_entry(entry_kind::no_op, news.content)};
 }
 
+/// Returns a router's batch that its receiver is to relay to `leader`. A forward has no term, so that field names it.
+/// Only a node that has relayed the leader's reports gets one, and so none of release 0.3.
+[[nodiscard]] inline forward through_relay(forward batch, peer_id relay) {
+  batch.about.term = term_number{std::exchange(batch.about.to, relay).value()};
+  return batch;
+}
+/// Returns the leader to which a data group's batch is to be relayed; `nobody` if it is for its receiver.
+[[nodiscard]] inline peer_id relay_target(const forward& batch) {
+  return peer_id{batch.about.term.value()};
+}
+
 /// Returns the reply that a link makes up while a large one comes in.
 [[nodiscard]] inline forward_reply keep_alive_reply(const envelope& about) {
   return {about, 0, 0, 0, 0, {}, {}};
@@ -90,6 +102,7 @@ enum class number_range : std::uint64_t {
   changes_of_members = std::uint64_t{2} << 62, ///< A peer's.
   node_session = std::uint64_t{3} << 62,       ///< A peer's.
   shard_control = std::uint64_t{1} << 62,      ///< A shard actor's: the controller's and the movers' requests.
+  relayed = std::uint64_t{2} << 62,            ///< A shard actor's: the batches of other nodes.
 };
 
 /// Returns the counterpart of a batch's number in `range`, and the reverse.

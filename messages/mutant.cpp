@@ -141,6 +141,9 @@ constexpr std::array rows{
     mutant_row{mutant::H15, "H15", "a transaction is acknowledged though group 0 has refused its message", "-"},
     mutant_row{mutant::H16, "H16", "a leader gives up on a script whose shard it has yet to activate", "-"},
     mutant_row{mutant::H17, "H17", "a group sets its time back, and its shards stay ahead", "-"},
+    mutant_row{mutant::H20, "H20", "no node relays around a cut link", "-"},
+    mutant_row{mutant::H21, "H21", "a follower activates a shard that is frozen, but not released", "-"},
+    mutant_row{mutant::H22, "H22", "a shard is frozen before its copy is built", "-"},
     mutant_row{mutant::N21, "N21", "a client's command does not wait behind its repeatable read", "-"},
     mutant_row{mutant::N22, "N22", "a group answers a repeated read with the reply that it has not kept", "-"},
 };

@@ -151,6 +151,9 @@ enum class mutant : std::uint8_t {
   H15,
   H16,
   H17,
+  H20,
+  H21,
+  H22,
   N21,
   N22,
 };

@@ -7,7 +7,8 @@ namespace troupe::sharding {
 void cluster_picture::receive(peer_id from, const node_report& report, instant now) {
   const auto before = connected_.find(from);
   has_changed_ = has_changed_ || before == connected_.end() || before->second.is_full != report.is_full
-      || before->second.other_leaders != report.other_leaders || before->second.is_behind != report.is_behind;
+      || before->second.other_leaders != report.other_leaders || before->second.is_behind != report.is_behind
+      || before->second.unready != report.unready;
   connected_[from] = {report, now};
   for (auto& [group, known] : leaders_)
     if (known.leader == from && !report.leads.contains(group)) {
@@ -47,6 +48,10 @@ void cluster_picture::note_sizes(const node_report& report) {
 const node_report* cluster_picture::report_of(peer_id node) const {
   const auto found = connected_.find(node);
   return found != connected_.end() ? &found->second : nullptr;
+}
+
+bool cluster_picture::is_ready(group_id group, peer_id node) const {
+  return health_of(group, node) == replica_health::sound && !connected_.at(node).unready.contains(group);
 }
 
 void cluster_picture::lose_notices(peer_id from) {
@@ -134,8 +139,11 @@ void cluster_picture::describe(shard_view& view) const {
   view.leaders = leaders_;
   view.sizes = sizes_;
   for (const auto& [id, group] : view.map->groups) {
-    for (const auto& each : group.members)
+    for (const auto& each : group.members) {
       view.health[{id, each.id}] = health_of(id, each.id);
+      if (is_ready(id, each.id))
+        view.ready.emplace(id, each.id);
+    }
     if (const auto* led = leaders_report(id); led != nullptr && led->is_time_ahead)
       view.ahead.insert(id);
   }
@@ -143,6 +151,9 @@ void cluster_picture::describe(shard_view& view) const {
     view.groups.push_back(router_.group_of(shard));
   for (const auto& [id, node] : connected_) {
     view.connected.insert(id);
+    if (const auto& last = node.last_cancelled;
+        last && (!view.last_cancelled || last->move.number > view.last_cancelled->move.number))
+      view.last_cancelled = last;
     for (const auto& [group, figures] : node.figures)
       view.figures[{group, id}] = figures;
     if (node.is_full)

@@ -27,6 +27,8 @@ public:
   [[nodiscard]] bool is_connected(peer_id node) const { return connected_.contains(node); }
   /// Returns what the node and the group's leader have last reported of that replica.
   [[nodiscard]] replica_health health_of(group_id group, peer_id node) const;
+  /// Returns whether the node's replica could serve at once as leader.
+  [[nodiscard]] bool is_ready(group_id group, peer_id node) const;
   /// Returns the node's last report; null unless it is connected.
   [[nodiscard]] const node_report* report_of(peer_id node) const;
   /// Returns the connected leaders, except this node.

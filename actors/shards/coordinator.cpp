@@ -2,6 +2,7 @@
 
 #include "actors/shards/shared_disk.hpp"
 #include "messages/forwards.hpp"
+#include "messages/mutant.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"
 
@@ -13,8 +14,10 @@ namespace troupe::sharding {
 namespace {
 
 constexpr auto pause_for_room = std::chrono::seconds{3};
+/// The source's leader usually completes a move within this time, and its followers then send nothing.
+constexpr duration pause_for_leader = std::chrono::milliseconds{100};
 
-/// A preferred leader with more entries to apply would keep clients waiting.
+/// A replica with more entries to apply counts as behind.
 constexpr std::uint64_t most_unapplied_entries = 20'000;
 
 replica_health health_by(const peer_state& state) {
@@ -49,12 +52,18 @@ coordinator::coordinator(const coordinator_options& options)
                                                                   controller{options.shards.shards}.map())},
       last_request_{mirrored(router_options_of(options).first_number, number_range::shard_control)} {}
 
+std::uint64_t coordinator::first_relayed_number() const {
+  return mirrored(router_options_of(options_).first_number, number_range::relayed);
+}
+
 // The answer to one step makes a mover submit the next.
 coordinator::output coordinator::finish_step() {
   static_cast<router_output&>(out_) = router_.take_output();
   const auto own = std::exchange(out_.outcomes.at(static_cast<std::size_t>(origin::own)), {});
   for (std::size_t i = 0; i < own.items.size(); ++i)
     answer_mover(own.items[i].tag, own.items[i].refused ? std::nullopt : std::optional{own.answers.at(i)});
+  for (auto& each : out_.sends)
+    each.relay = relays_.relay_for_operations(each.to);
   out_.sends.insert(out_.sends.end(), root_sends_.begin(), root_sends_.end());
   root_sends_.clear();
   out_.news.unsure = picture_.take_unsure();
@@ -73,39 +82,52 @@ coordinator::output coordinator::finish_step() {
 void coordinator::handle(event::flush) {
   if (is_report_due_)
     report();
+  submit_paced(now_);
   router_.flush(now_);
   wants_flush_ = false;
 }
 
 // -- operations ------------------------------------------------------------------------------------------------------
 
+void coordinator::submit(routed_operation next) {
+  if (pacer_.delays(next)) [[unlikely]]
+    pacer_.add(std::move(next), now_);
+  else
+    router_.submit(std::move(next));
+}
+
+void coordinator::submit_paced(instant until) {
+  for (auto& each : pacer_.take_due(until))
+    router_.submit(std::move(each));
+}
+
 void coordinator::handle(shard_batch&& batch) {
   const shared_bytes contents{std::move(batch.contents)};
   const auto deadline = now_ + options_.peer.client_deadline;
   std::size_t at = 0;
   for (const auto& each : batch.items) {
-    router_.submit({origin::gateway,
-                    each.what,
-                    {operation_kind::client, each.shard},
-                    each.tag,
-                    contents.part(at, each.bytes),
-                    each.answer_bytes,
-                    {},
-                    deadline});
+    submit({origin::gateway,
+            each.what,
+            {operation_kind::client, each.shard},
+            each.tag,
+            contents.part(at, each.bytes),
+            each.answer_bytes,
+            {},
+            deadline});
     at += each.bytes;
   }
   router_.flush(now_);
 }
 
 void coordinator::handle(event::called&& call) {
-  router_.submit({origin::caller,
-                  call.what,
-                  {operation_kind::client, call.shard},
-                  call.tag,
-                  std::move(call.content),
-                  0,
-                  {},
-                  now_ + options_.peer.client_deadline});
+  submit({origin::caller,
+          call.what,
+          {operation_kind::client, call.shard},
+          call.tag,
+          std::move(call.content),
+          0,
+          {},
+          now_ + options_.peer.client_deadline});
   wants_flush_ = true;
 }
 
@@ -158,6 +180,7 @@ void coordinator::handle(const evaluation_report& report) {
 
 void coordinator::handle(event::stop) {
   movers_.clear();
+  submit_paced(instant::max());
   router_.tick(instant::max());
 }
 
@@ -278,11 +301,9 @@ bool coordinator::is_behind() const {
          });
 }
 
-// The preferred leader asks for its group once it has caught up.
 void coordinator::handle(const event::replica_described& described) {
   const auto& [group, state] = described;
   const auto own = replicas_.find(group);
-  const auto known = map_->groups.find(group);
   if (own == replicas_.end())
     return;
   auto& record = own->second;
@@ -291,11 +312,7 @@ void coordinator::handle(const event::replica_described& described) {
   record.health = health_by(state);
   record.lagging = record.watch.step(state, now_);
   is_report_due_ = is_report_due_ || before != std::pair{record.health, record.lagging} || was_behind_ != is_behind();
-  if (known != map_->groups.end() && known->second.members.front().id == options_.self && !state.is_leader
-      && !is_leaving_ && !state.is_disk_full && has_caught_up(state)) {
-    wanted_to_lead_.insert(group);
-    is_report_due_ = true;
-  }
+  choose_leader(group, record);
 }
 
 void coordinator::handle(const event::replica_measured& measured) {
@@ -322,21 +339,86 @@ peer_state coordinator::node_state(peer_state root) const {
   return root;
 }
 
+// -- who leads -------------------------------------------------------------------------------------------------------
+
+// The preferred leader asks for its group once it can serve. A replica that was elected during its replay hands over.
+void coordinator::choose_leader(group_id group, replica& own) {
+  const bool could_serve = own.ready.can_serve();
+  own.ready.step(own.state, options_.peer.times);
+  is_report_due_ = is_report_due_ || could_serve != own.ready.can_serve();
+  const auto known = map_->groups.find(group);
+  if (leads(group)) {
+    const auto next = own.ready.is_replaying() ? ready_successor(group) : nobody;
+    if (next != nobody && own.handovers.try_begin(now_))
+      out_.hand_overs.emplace_back(group, next);
+  } else if (known != map_->groups.end() && known->second.members.front().id == options_.self && !is_leaving_
+             && own.ready.should_lead() && now_ >= own.yields_until) {
+    wanted_to_lead_.insert(group);
+    is_report_due_ = true;
+  }
+}
+
+// Raft's messages are not relayed. So a node that is cut off from group 0's leader would lack users, scripts and map.
+void coordinator::choose_root_leader() {
+  const auto better = leads_root_ ? relays_.better_connected() : std::set<peer_id>{};
+  if (!std::exchange(had_better_root_, !better.empty())) // A node that starts needs a relay for a moment.
+    return;
+  for (const auto node : better)
+    if (const auto* report = picture_.report_of(node);
+        report != nullptr && !report->is_behind && roster_.ids().is_voter(node) && root_handovers_.try_begin(now_))
+      out_.hand_overs.emplace_back(no_group, node);
+}
+
+peer_id coordinator::ready_successor(group_id group) const {
+  if (const auto known = map_->groups.find(group); known != map_->groups.end())
+    for (const auto& each : known->second.members)
+      if (relays_.is_direct(each.id) && picture_.is_ready(group, each.id))
+        return each.id;
+  return nobody;
+}
+
 // A handover would cancel a move.
 void coordinator::hand_over_to(peer_id node, const std::set<group_id>& wanted) {
-  for (const auto group : wanted)
-    if (leads(group) && std::ranges::none_of(movers_, [&](const auto& each) {
-          return each.second.core.move().from == group && each.second.core.is_under_way();
-        }))
+  for (const auto group : wanted) {
+    const auto is_moving = [&](const auto& each) {
+      return each.second.core.move().from == group && each.second.core.is_under_way();
+    };
+    if (leads(group) && std::ranges::none_of(movers_, is_moving) && replicas_.at(group).handovers.try_begin(now_))
       out_.hand_overs.emplace_back(group, node);
+  }
+}
+
+void coordinator::handle(const transfer_order& order) {
+  for (const auto& [node, member] : roster_.members)
+    if (node != options_.self)
+      send_frame(status_exchange::encode_transfer(node, order));
+  execute(order);
+}
+
+void coordinator::execute(const transfer_order& order) {
+  constexpr auto choice_holds_for = std::chrono::minutes{10};
+  const bool is_from_self = order.from == options_.self;
+  if (order.group == no_group && is_from_self && leads_root_)
+    out_.hand_overs.emplace_back(no_group, nobody);
+  for (auto& [group, own] : replicas_) {
+    if (order.group == no_group ? !is_from_self : order.group != group)
+      continue;
+    if (is_from_self || order.to != nobody) {
+      own.yields_until = order.to == options_.self ? instant{} : now_ + choice_holds_for;
+      wanted_to_lead_.erase(group);
+    }
+    const auto next = order.to != nobody ? order.to : ready_successor(group);
+    if (is_from_self && leads(group) && next != nobody)
+      out_.hand_overs.emplace_back(group, next);
+  }
 }
 
 void coordinator::handle(event::leave) {
-  is_leaving_ = true;
+  is_report_due_ = !std::exchange(is_leaving_, true) || is_report_due_;
   wanted_to_lead_.clear();
   for (const auto& [group, each] : replicas_)
     if (leads(group))
-      out_.hand_overs.emplace_back(group, nobody);
+      out_.hand_overs.emplace_back(group, ready_successor(group));
 }
 
 // -- other nodes -----------------------------------------------------------------------------------------------------
@@ -348,28 +430,75 @@ void coordinator::report() {
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || each.state.is_disk_full;
     own.replicas[group] = each.health;
+    if (is_leaving_ || !each.ready.can_serve())
+      own.unready.insert(group);
     own.figures[group] = figures_of(each.state, each.measured.load);
     own.sizes[group] = each.measured.sizes;
     if (leads(group))
       own.leads[group] = {each.leading_term, each.held.served, each.state.time_ahead > 0, each.lagging};
   }
   own.other_leaders = picture_.other_leaders();
+  own.senders = relays_.senders();
+  report_moves(own);
   picture_.receive(options_.self, own, now_);
   auto others = roster_.ids().members();
   std::erase(others, options_.self);
-  for (auto& each : exchange_.encode(own, others))
-    out_.frames.push_back(std::move(each));
+  for (auto& each : exchange_.encode(own, others)) {
+    if (relays_.relay_for_frames(each.to) != nobody)
+      out_.frames.push_back(each); // It shows when the link is back.
+    send_frame(std::move(each));
+  }
 }
 
+void coordinator::send_frame(status_exchange::frame next) {
+  const auto relay = relays_.relay_for_frames(next.to);
+  out_.frames.push_back(relay == nobody ? std::move(next) : status_exchange::wrap(options_.self, next, relay));
+}
+
+void coordinator::follow_relays() {
+  const auto changes = relays_.take_changes();
+  is_report_due_ = is_report_due_ || changes.needs_report;
+  for (const auto node : changes.rerouted) {
+    picture_.reconnect(node);
+    wants_flush_ = true;
+    const auto relay = relays_.relay_for_operations(node);
+    out_.log.push_back(relay != nobody ? "event=relay_begun peer=" + text(node) + " through=" + text(relay)
+                                       : "event=relay_ended peer=" + text(node));
+  }
+}
+
+void coordinator::handle(event::link_busy link) {
+  relays_.note_direct(link.from, now_);
+  follow_relays();
+}
+
+// A frame passes one relay at most.
 void coordinator::handle(const event::frame_received& frame) {
-  const auto received = exchange_.decode(frame.from, frame.bytes);
+  relays_.note_direct(frame.from, now_);
+  if (const auto relayed = status_exchange::unwrap(frame.bytes); !relayed) {
+    receive_frame(frame.from, frame.bytes);
+  } else if (relayed->receiver == options_.self) {
+    receive_frame(relayed->origin, relayed->bytes);
+    relays_.note_relayed(relayed->origin, frame.from, now_);
+  } else if (relayed->origin == frame.from) {
+    out_.frames.push_back({relayed->receiver, std::string{frame.bytes}});
+  }
+  follow_relays();
+}
+
+void coordinator::receive_frame(peer_id origin, std::string_view bytes) {
+  const auto received = exchange_.decode(origin, bytes);
   if (received.report) {
-    picture_.receive(frame.from, *received.report, now_);
-    hand_over_to(frame.from, received.report->wants_to_lead);
+    picture_.receive(origin, *received.report, now_);
+    relays_.note_senders(origin, received.report->senders);
+    pacer_.follow(origin, received.report->paces, now_);
+    hand_over_to(origin, received.report->wants_to_lead);
     wants_flush_ = true;
   }
+  if (received.transfer)
+    execute(*received.transfer);
   if (received.has_lost_notices)
-    picture_.lose_notices(frame.from);
+    picture_.lose_notices(origin);
   if (received.notice)
     out_.news.notices.emplace_back(*received.notice);
 }
@@ -380,13 +509,15 @@ void coordinator::handle(const shard_notice& notice) {
   if (notice.to == options_.self)
     out_.news.notices.push_back(notice.bytes);
   else
-    out_.frames.push_back(exchange_.encode_notice(notice.to, notice.bytes));
+    send_frame(exchange_.encode_notice(notice.to, notice.bytes));
 }
 
 void coordinator::handle(const link_sighting& seen) {
   if (seen.what == link_sight::inward_closed) {
     picture_.disconnect(seen.peer);
     is_report_due_ = true; // The others must not take that node for a leader that only they cannot reach.
+    relays_.disconnect(seen.peer);
+    follow_relays();
   }
   if (seen.what == link_sight::inward_open || seen.what == link_sight::outward_open) {
     picture_.reconnect(seen.peer);
@@ -400,16 +531,30 @@ void coordinator::handle(room_changed change) {
 
 // -- moves -----------------------------------------------------------------------------------------------------------
 
+const holdings::departure* coordinator::release_of(shard_id shard, const shard_move& move) const {
+  const auto source = replicas_.find(move.from);
+  if (source == replicas_.end() || !source->second.held.departures.contains(shard))
+    return nullptr;
+  const auto& last = source->second.held.departures.at(shard);
+  return last.move == move.number && (last.is_released || TROUPE_MUTANT(H21)) ? &last : nullptr;
+}
+
+// A released shard needs its source no more. So it serves again even if that has lost its leader or its majority.
+bool coordinator::drives(shard_id shard, const shard_move& move) const {
+  return leads(move.from != no_group ? move.from : move.to) || release_of(shard, move) != nullptr;
+}
+
 void coordinator::match_movers() {
-  const auto is_own = [this](const shard_move& move) { return leads(move.from != no_group ? move.from : move.to); };
   std::erase_if(movers_, [&](const auto& each) {
     const auto open = map_->moves.find(each.first);
-    return open == map_->moves.end() || open->second != each.second.core.move() || !is_own(open->second);
+    return open == map_->moves.end() || open->second != each.second.core.move() || !drives(each.first, open->second);
   });
   for (const auto& [shard, move] : map_->moves) {
-    if (!is_own(move))
+    if (!drives(shard, move))
       continue;
-    movers_.try_emplace(shard, running_move{{shard, move, ++last_request_, options_.moves}});
+    const bool is_new = movers_.try_emplace(shard, running_move{{shard, move, ++last_request_, options_.moves}}).second;
+    if (const auto* release = is_new ? release_of(shard, move) : nullptr)
+      run_mover(shard, mover::released{release->epoch, leads(move.from) ? duration::zero() : pause_for_leader});
     if (map_->configuration.wanted[shard] != move.to)
       run_mover(shard, mover::called_off{"the shard is no longer wanted there"});
     else if (move.from != no_group && picture_.is_full(map_->groups.at(move.to), map_->groups.at(move.from)))
@@ -420,7 +565,13 @@ void coordinator::match_movers() {
 
 void coordinator::run_mover(shard_id shard, const auto& event) {
   auto& running = movers_.at(shard);
-  auto [next, log] = running.core.step(event, now_);
+  const auto pace = running.core.pace();
+  auto [next, log, why_cancelled] = running.core.step(event, now_);
+  is_report_due_ = is_report_due_ || pace != running.core.pace() || !why_cancelled.empty();
+  if (!why_cancelled.empty()) {
+    last_cancelled_ = cancelled_move{shard, running.core.move(), std::move(why_cancelled)};
+    cancelled_at_ = now_;
+  }
   if (!log.empty())
     out_.log.push_back(std::move(log));
   if (!next)
@@ -450,6 +601,30 @@ void coordinator::answer_mover(operation_tag tag, std::optional<std::string_view
     run_mover(shard, mover::refused{});
 }
 
+void coordinator::report_moves(node_report& own) {
+  for (const auto& [shard, running] : movers_)
+    if (const auto pace = running.core.pace(); pace != 0)
+      own.paces[shard] = pace;
+  pacer_.follow(options_.self, own.paces, now_);
+  if (last_cancelled_ && now_ - cancelled_at_ < std::chrono::hours{1}) {
+    last_cancelled_->seconds_ago = static_cast<std::uint64_t>((now_ - cancelled_at_) / std::chrono::seconds{1});
+    own.last_cancelled = last_cancelled_;
+  }
+}
+
+// A new leader's map may lack the move for which an earlier one has frozen a shard.
+void coordinator::cancel_orphans() {
+  for (const auto& [group, each] : replicas_)
+    for (const auto& [shard, last] : each.held.departures) {
+      const auto own = movers_.find(shard);
+      if (last.is_released || !leads(group) || (own != movers_.end() && own->second.core.move().number == last.move))
+        continue;
+      std::string content;
+      put_step(content, {.move = last.move});
+      submit_step(group, operation::command, {operation_kind::cancel, shard}, {}, std::move(content));
+    }
+}
+
 // A move that was issued and is closed was cancelled, or its `activate` is in the log before this `discard`.
 void coordinator::discard_copies() {
   for (const auto& [group, each] : replicas_)
@@ -466,6 +641,7 @@ void coordinator::discard_copies() {
 // -- time ------------------------------------------------------------------------------------------------------------
 
 void coordinator::handle(event::tick) {
+  submit_paced(now_);
   router_.tick(now_);
   wants_flush_ = true;
   for (const auto& [shard, running] : movers_)
@@ -475,13 +651,17 @@ void coordinator::handle(event::tick) {
   round_due_ = now_ + status_exchange::interval;
   is_report_due_ = out_.wants_descriptions = true;
   picture_.tick(now_);
+  relays_.tick(now_);
+  follow_relays();
+  choose_root_leader();
   match_movers();
   place_groups();
   discard_copies();
+  cancel_orphans();
 }
 
 instant coordinator::deadline() const {
-  auto due = std::min(round_due_, router_.deadline(now_));
+  auto due = std::min({round_due_, router_.deadline(now_), pacer_.deadline()});
   for (const auto& [shard, running] : movers_)
     due = std::min(due, running.core.deadline());
   return due;

@@ -6,8 +6,10 @@
 #include "actors/shards/cluster_picture.hpp"
 #include "actors/shards/host.hpp"
 #include "actors/shards/lag_watch.hpp"
+#include "actors/shards/leadership.hpp"
 #include "actors/shards/mover.hpp"
 #include "actors/shards/placement_rules.hpp"
+#include "actors/shards/relay_routes.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/long_answers.hpp"
 
@@ -23,7 +25,7 @@ struct coordinator_options {
 };
 
 /// The events of a coordinator, beside `shard_batch`, `shard_notice`, `room_changed`, `link_sighting`, `level_state`,
-/// `membership`, and the `evaluation_report` of a data group.
+/// `membership`, `transfer_order`, and the `evaluation_report` of a data group.
 namespace event {
 
 struct map_applied {
@@ -52,6 +54,10 @@ struct replica_ended {
 struct frame_received {
   peer_id from;
   std::string_view bytes;
+};
+/// A large message is coming in, and the node's frames wait behind it.
+struct link_busy {
+  peer_id from;
 };
 struct batch_answered {
   std::uint64_t number;
@@ -93,7 +99,7 @@ class coordinator {
 public:
   struct output : router_output {
     std::vector<status_exchange::frame> frames;
-    std::vector<std::pair<group_id, peer_id>> hand_overs; ///< To `nobody`: to any voter.
+    std::vector<std::pair<group_id, peer_id>> hand_overs; ///< Group 0 too. To `nobody`: to any voter.
     std::vector<std::pair<std::uint64_t, shard_result>> results;
     std::vector<std::string> log;
     shard_news news;
@@ -116,6 +122,8 @@ public:
   /// Returns when a `tick` is due.
   [[nodiscard]] instant deadline() const;
   [[nodiscard]] bool leads_data_groups() const;
+  /// Returns where a `relay_table` begins to count.
+  [[nodiscard]] std::uint64_t first_relayed_number() const;
   [[nodiscard]] const membership& roster() const { return roster_; }
   /// Returns group 0's state, with the disk and lease reads of all replicas. Theirs are up to a second old.
   /// It has the commits of deleted replicas. The caller adds those of the open ones.
@@ -130,6 +138,9 @@ private:
     replica_health health = replica_health::not_open; ///< Until it is described.
     lag_watch watch;
     std::set<peer_id> lagging;
+    readiness ready;
+    handover_backoff handovers;
+    instant yields_until{}; ///< An operator has chosen another leader, so it does not ask to lead until then.
   };
   struct running_move {
     mover core;
@@ -163,6 +174,8 @@ private:
   void handle(event::replica_ended end);
   void handle(const shard_notice& notice);
   void handle(const membership& roster);
+  void handle(const transfer_order& order);
+  void handle(event::link_busy link);
   void handle(const link_sighting& seen);
   void handle(room_changed change);
   void handle(const level_state& levels) { router_.set_level(levels.in_force); }
@@ -176,7 +189,23 @@ private:
   [[nodiscard]] bool has_caught_up(const peer_state& state) const;
   [[nodiscard]] bool is_behind() const;
   void report();
+  void send_frame(status_exchange::frame next);
+  void receive_frame(peer_id origin, std::string_view bytes);
+  void follow_relays();
+  void submit(routed_operation next);
+  void submit_paced(instant until);
+  void choose_leader(group_id group, replica& own);
+  void choose_root_leader();
   void hand_over_to(peer_id node, const std::set<group_id>& wanted);
+  void execute(const transfer_order& order);
+  /// Returns another member that could serve at once; `nobody` if there is none.
+  [[nodiscard]] peer_id ready_successor(group_id group) const;
+  /// Returns null unless this node's replica of the source has applied the move's `release`.
+  [[nodiscard]] const holdings::departure* release_of(shard_id shard, const shard_move& move) const;
+  /// Returns whether this node needs a mover for the move.
+  [[nodiscard]] bool drives(shard_id shard, const shard_move& move) const;
+  void report_moves(node_report& own);
+  void cancel_orphans();
   [[nodiscard]] std::string why_not_now(const shard_change& change) const;
   void place_groups();
   void discard_copies();
@@ -191,6 +220,8 @@ private:
   router router_;
   cluster_picture picture_{options_.self, options_.shards.shards, router_};
   status_exchange exchange_{options_.start};
+  relay_routes relays_{options_.self};
+  write_pacer pacer_{options_.peer.client_deadline / 3, options_.gather.waiting_bytes};
   placer placer_{options_.shards};
   membership roster_;
   std::shared_ptr<const shard_map> map_;
@@ -204,7 +235,11 @@ private:
   std::vector<transmission> root_sends_; ///< For group 0, of the present step.
   std::uint64_t last_request_;
   std::set<group_id> wanted_to_lead_;
+  handover_backoff root_handovers_;
+  std::optional<cancelled_move> last_cancelled_;
+  instant cancelled_at_{};
   bool leads_root_ = false;
+  bool had_better_root_ = false; ///< In the last round, another node was better connected.
   bool is_full_ = false;
   bool was_behind_ = true; ///< By the last report.
   bool is_leaving_ = false;

@@ -160,6 +160,9 @@ void host::notify() {
       now.served.emplace_hint(now.served.end(), shard, epoch);
     else if (const auto move = shards_[shard].copied_move(); move != 0)
       now.copies[shard] = move;
+    else if (const auto last = shards_[shard].report();
+             last.phase == move_phase::frozen || last.phase == move_phase::released)
+      now.departures[shard] = {last.move, last.epoch, last.phase == move_phase::released};
   if (parts_.notify && now != notified_)
     parts_.notify(notified_ = std::move(now));
 }

@@ -16,8 +16,17 @@ namespace troupe::sharding {
 
 /// What a replica's applied state holds.
 struct holdings {
+  /// A shard that the group has frozen or released, in its latest move.
+  struct departure {
+    std::uint64_t move = 0;
+    epoch_number epoch = 0;
+    bool is_released = false;
+    friend bool operator==(const departure&, const departure&) = default;
+  };
+
   std::map<shard_id, epoch_number> served;
   std::map<shard_id, std::uint64_t> copies; ///< The inactive ones, with their moves.
+  std::map<shard_id, departure> departures = {};
   friend bool operator==(const holdings&, const holdings&) = default;
 };
 

@@ -16,7 +16,8 @@ void readiness::step(const peer_state& replica, const timing& times) {
   is_replaying_ = is_second_behind && !has_caught_up_;
   const auto recent_sync = replica.since_last_sync < syncs_count_for ? replica.recent_sync : duration::zero();
   has_quick_syncs_ = std::max(recent_sync, replica.sync_pending_for) < times.election_timeout_min / 4;
-  commit_ = knows_commit ? std::optional{replica.commit} : std::nullopt;
+  if (knows_commit)
+    commit_ = replica.commit;
   applied_ = replica.applied;
 }
 

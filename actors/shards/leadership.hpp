@@ -23,7 +23,7 @@ public:
   [[nodiscard]] bool is_replaying() const { return is_replaying_; }
 
 private:
-  std::optional<log_index> commit_; ///< Of the last description, if the replica knew its leader's then.
+  std::optional<log_index> commit_; ///< Of the last description in which the replica knew its leader's.
   log_index applied_;
   bool can_serve_ = false;
   bool has_quick_syncs_ = false;

@@ -5,6 +5,8 @@
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"
 
+#include <algorithm>
+
 namespace troupe::sharding {
 
 namespace {
@@ -24,10 +26,18 @@ bool mover::is_copying_to_target() const {
   return stage_ == stage::adding || stage_ == stage::awaiting_build || stage_ == stage::sealing;
 }
 
+// A shard that still serves loses nothing by waiting, and a new copy would take as long again.
+instant mover::gives_up_at() {
+  constexpr duration longest_wait = std::chrono::minutes{1};
+  const auto since = silent_since_.value_or(now_);
+  silent_since_ = since;
+  return since + limits_.patience + (frozen_at_ ? duration::zero() : std::min(since - began_, longest_wait));
+}
+
 void mover::enter(stage next, const move_step& step) {
   stage_ = next;
   is_waiting_ = true;
-  due_ = is_copying_to_target() ? now_ + limits_.patience : instant::max();
+  due_ = is_copying_to_target() ? gives_up_at() : instant::max();
   const auto send = [&](group_id group, operation what, operation_kind kind, move_step asked) {
     asked.move = move_.number;
     asked.attempt = attempt_;
@@ -74,11 +84,17 @@ void mover::handle(called_off order) {
   cancel(order.why);
 }
 
+void mover::handle(released news) {
+  frozen_.epoch = news.epoch;
+  enter_after(stage::activating, news.pause);
+}
+
+// The source keeps its last part, and the target ignores a part that it has.
 void mover::handle(refused) {
-  if (is_copying_to_target())
-    cancel("the target refuses commands");
+  if (is_copying_to_target() && (frozen_at_ || now_ + between_step_retries >= gives_up_at()))
+    cancel("the target does not answer, or refuses commands");
   else
-    enter_after(stage_, between_step_retries);
+    enter_after(stage_ == stage::adding ? stage::reading : stage_, between_step_retries);
 }
 
 void mover::handle(answered reply) {
@@ -111,10 +127,9 @@ void mover::receive_from_source(const move_report& report) {
   } else {
     if (stage_ == stage::freezing)
       frozen_ = {.epoch = report.epoch, .count = report.count, .hash = report.hash};
-    if (stage_ == stage::freezing && last_part_ == part_kind::view_end)
-      enter(stage::awaiting_build);
     else
-      enter(stage::reading);
+      progress_.emplace(limits_.long_backlog_bytes, began_ = now_);
+    enter(stage::reading);
   }
 }
 
@@ -126,12 +141,13 @@ void mover::receive_part(const move_report& report) {
   if (is_drained_ && report.bytes.empty() && last_part_ == part_kind::commands)
     return enter(stage::sealing);
   last_part_ = report.kind;
-  moved_bytes_ += report.bytes.size();
+  last_part_bytes_ = report.bytes.size();
   enter(stage::adding, {.kind = report.kind, .bytes = report.bytes});
 }
 
 void mover::receive_from_target(const move_report& report) {
   const bool is_this_move = report.move == move_.number;
+  silent_since_.reset();
   if (stage_ == stage::activating) {
     if (!is_this_move || report.phase != move_phase::activated)
       return handle(refused{});
@@ -141,7 +157,7 @@ void mover::receive_from_target(const move_report& report) {
     }
     if (frozen_at_)
       out_.log = "event=shard_moved shard=" + text(shard_) + " from=" + text(move_.from) + " to=" + text(move_.to)
-          + " bytes=" + text(moved_bytes_)
+          + " bytes=" + text(progress_.value().moved_bytes())
           + " paused_us=" + std::to_string((now_ - *frozen_at_) / std::chrono::microseconds{1});
     close(true);
   } else if (stage_ == stage::sealing) {
@@ -161,13 +177,20 @@ void mover::receive_from_target(const move_report& report) {
   }
 }
 
+// The first part with commands is accepted only by a built copy. So the pause is the replay of the backlog, and no
+// more.
 void mover::go_on_copying() {
-  const bool has_caught_up = last_part_ == part_kind::commands && backlog_bytes_ < limits_.short_backlog_bytes;
+  auto& progress = progress_.value();
+  progress.note_part(last_part_, last_part_bytes_, backlog_bytes_, now_);
+  const bool has_caught_up =
+      (last_part_ == part_kind::commands || TROUPE_MUTANT(H22)) && backlog_bytes_ < limits_.short_backlog_bytes;
   if (is_drained_) {
     enter(stage::sealing);
-  } else if (!frozen_at_ && (has_caught_up || backlog_bytes_ > limits_.long_backlog_bytes)) {
+  } else if (!frozen_at_ && (has_caught_up || progress.is_stuck(now_))) {
     frozen_at_ = now_;
     enter(stage::freezing);
+  } else if (!frozen_at_ && backlog_bytes_ > limits_.most_backlog_bytes + progress.moved_bytes()) {
+    cancel("the shard is written much faster than it can be copied");
   } else {
     enter(last_part_ == part_kind::view_end ? stage::awaiting_build : stage::reading);
   }
@@ -176,6 +199,7 @@ void mover::go_on_copying() {
 void mover::cancel(std::string_view why) {
   out_.log = "event=move_cancelled shard=" + text(shard_) + " from=" + text(move_.from) + " to=" + text(move_.to)
       + " why=" + in_log_quotes(why);
+  out_.why_cancelled = why;
   enter(stage::cancelling);
 }
 

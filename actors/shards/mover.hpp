@@ -1,8 +1,10 @@
 /// \file
 /// Drives one move of a shard. It runs at the source's leader; for a shard's first move, at the target's.
+/// Behind `release` it also runs at the source's other replicas.
 #pragma once
 
 #include "actors/shards/operations.hpp"
+#include "actors/shards/pace.hpp"
 #include "troupe/raft_messages.hpp"
 
 #include <utility>
@@ -10,12 +12,14 @@
 namespace troupe::sharding {
 
 struct move_limits {
-  /// The shard is frozen once fewer recorded bytes are left to replay,
+  /// The shard is frozen once fewer recorded bytes are left to replay.
   std::uint64_t short_backlog_bytes = std::uint64_t{256} << 10;
-  /// or more than these. A heavily written shard then pauses longer, but moves.
-  std::uint64_t long_backlog_bytes = std::uint64_t{64} << 20;
-  /// A move is cancelled if its target is silent for so long.
+  /// Beyond these, its writers are slowed even while the view travels.
+  std::uint64_t long_backlog_bytes = std::uint64_t{16} << 20;
+  /// A move is cancelled if its target is silent for so long. Until the freeze, the time spent on the copy is added.
   duration patience = std::chrono::seconds{2};
+  /// It is also cancelled if the backlog exceeds what has been moved by so much.
+  std::uint64_t most_backlog_bytes = std::uint64_t{256} << 20;
 };
 
 /// Has one request under way at a time. Every step may be repeated, or come late. A mover that finds the move begun by
@@ -31,6 +35,7 @@ public:
   struct output {
     std::optional<request> next; ///< An answer to an earlier request must not be delivered any more.
     std::string log;             ///< A line for the node's log, if not empty.
+    std::string why_cancelled;   ///< Empty unless this step cancels the move.
   };
 
   struct answered {
@@ -42,6 +47,11 @@ public:
   struct called_off {
     std::string_view why;
     duration pause = {}; ///< Before the move is closed, and so tried again.
+  };
+  /// This node's replica of the source has applied `release`. The mover goes on from there after the `pause`.
+  struct released {
+    epoch_number epoch = 0;
+    duration pause = {};
   };
 
   /// `attempt` must differ from that of every other mover of this move. It begins at its first `tick`.
@@ -55,6 +65,8 @@ public:
 
   [[nodiscard]] const shard_move& move() const { return move_; }
   [[nodiscard]] bool is_under_way() const { return stage_ < stage::closing; }
+  /// Returns the bytes of commands that each node may send to the shard per second; 0 for any number.
+  [[nodiscard]] std::uint64_t pace() const { return progress_ && stage_ < stage::releasing ? progress_->pace() : 0; }
   /// Returns when a `tick` is due.
   [[nodiscard]] instant deadline() const { return due_; }
 
@@ -77,6 +89,7 @@ private:
   void handle(refused);
   void handle(tick);
   void handle(called_off order);
+  void handle(released news);
 
   void receive_from_source(const move_report& report);
   void receive_part(const move_report& report);
@@ -87,6 +100,7 @@ private:
   void enter(stage next, const move_step& step = {});
   void enter_after(stage next, duration pause);
   [[nodiscard]] bool is_copying_to_target() const;
+  [[nodiscard]] instant gives_up_at();
 
   shard_id shard_;
   shard_move move_;
@@ -98,7 +112,10 @@ private:
   std::uint64_t part_ = 0;
   part_kind last_part_ = part_kind::missing;
   std::uint64_t backlog_bytes_ = 0;
-  std::uint64_t moved_bytes_ = 0;
+  std::uint64_t last_part_bytes_ = 0;
+  std::optional<pace_control> progress_; ///< From `began_` on.
+  instant began_{};
+  std::optional<instant> silent_since_; ///< When the first request went that the target has not answered.
   std::optional<instant> frozen_at_;
   bool is_drained_ = false; ///< The last part was read behind the freeze, and left nothing.
   move_step frozen_;        ///< The epoch, count and hash of the frozen shard.

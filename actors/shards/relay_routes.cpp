@@ -25,6 +25,9 @@ void relay_routes::note_relayed(peer_id node, peer_id relay, instant now) {
 void relay_routes::note_senders(peer_id node, const std::set<peer_id>& senders) {
   if (auto& from = links_[node]; from.senders != senders) {
     from.senders = senders;
+    for (const auto each : senders)
+      if (each != self_)
+        links_.try_emplace(each); // Its link may have been cut since this node's start.
     choose_relays();
   }
 }

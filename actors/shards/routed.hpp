@@ -71,6 +71,7 @@ struct transmission {
   std::uint64_t number = 0;
   operation what = operation::command;
   entry_block block;
+  peer_id relay = {}; ///< Carries the batch around a cut link, unless it is `nobody`.
 };
 
 } // namespace troupe::sharding

@@ -4,6 +4,7 @@
 #include "actors/logging.hpp"
 #include "actors/placement.hpp"
 #include "actors/port/port.hpp"
+#include "actors/shards/relay_table.hpp"
 #include "actors/shards/replica_keeper.hpp"
 #include "actors/shards/root_machine.hpp"
 #include "actors/shards/shared_disk.hpp"
@@ -41,7 +42,7 @@ class shard_actor final : public on_loop<whole_shard_actor::base> {
 
 public:
   shard_actor(caf::actor_config& config, const coordinator_options& options)
-      : on_loop{config}, self_{options.self}, core_{options} {}
+      : on_loop{config}, self_{options.self}, core_{options}, relayed_{options.self, core_.first_relayed_number()} {}
 
   behavior_type make_behavior() override {
     set_down_handler([this](const caf::down_msg& m) { note_end(m); });
@@ -74,6 +75,7 @@ public:
         from_link<timeout_now>(),
         to_core<event::holdings_applied>(),
         to_core<room_changed>(),
+        to_core<transfer_order>(),
         [this](const event::map_applied& m) {
           caf::anon_send(keeper_, m);
           step(m);
@@ -161,6 +163,7 @@ private:
       deliver(make_forward(about, forwarded::keep_alive{}));
       deliver(keep_alive_reply(about));
     };
+    step(event::link_busy{about.from});
     notify(no_group);
     for (const auto& [group, replica] : replicas_)
       notify(group);
@@ -177,6 +180,8 @@ private:
       step(event::frame_received{about.from, status->frame});
     } else if (about.group == no_group) {
       send(root_, std::move(request));
+    } else if (const auto leader = relay_target(request); leader != nobody) {
+      send_to_link(relayed_.pass_on(std::move(request), leader));
     } else if (const auto report = report_in(about, meaning)) {
       step(*report);
     } else if (const auto found = replicas_.find(about.group); found != replicas_.end()) {
@@ -194,9 +199,16 @@ private:
   void receive(forward_reply reply) {
     if (is_keep_alive(reply))
       keep_alive(reply.about);
+    else if (reply.about.group != no_group && relayed_.pass_back(reply))
+      return send_to_link(std::move(reply));
     else if (reply.about.group != no_group && is_for_router(reply))
       return;
     deliver(std::move(reply));
+  }
+
+  void send_to_link(auto message) {
+    if (const auto link = links_.find(message.about.to); link != links_.end())
+      send(link->second, std::move(message));
   }
 
   [[nodiscard]] bool is_for_router(forward_reply& reply) {
@@ -356,7 +368,7 @@ private:
     for (const auto& line : out.log)
       logs().info("{}", line);
     for (const auto& [group, to] : out.hand_overs)
-      request(replicas_.at(group).peer, caf::infinite, hand_over{to})
+      request(group == no_group ? root_ : replicas_.at(group).peer, caf::infinite, hand_over{to})
           .then([](const std::string&) {}, [](const caf::error&) {});
     if (out.wants_descriptions) {
       describe_replicas();
@@ -374,6 +386,9 @@ private:
     if (batch.to == self_ && (batch.group == no_group || local != replicas_.end()))
       send(batch.group == no_group ? root_ : local->second.peer,
            submit{client_actor{this}, batch.number, batch.what, std::move(batch.block)});
+    else if (batch.relay != nobody)
+      send_to_link(through_relay({{batch.group, self_, batch.to, {}}, batch.number, batch.what, std::move(batch.block)},
+                                 batch.relay));
     else if (link != links_.end())
       send(link->second, forward{{batch.group, self_, batch.to, {}}, batch.number, batch.what, std::move(batch.block)});
     else
@@ -443,6 +458,7 @@ private:
 
   peer_id self_;
   coordinator core_;
+  relay_table relayed_;
   peer_actor root_;
   caf::actor keeper_;
   shard_client client_;

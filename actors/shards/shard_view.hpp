@@ -53,6 +53,13 @@ struct replica_figures {
 
 using shard_sizes = std::map<shard_id, state_size>;
 
+struct cancelled_move {
+  shard_id shard = 0;
+  shard_move move;
+  std::string why;
+  std::uint64_t seconds_ago = 0;
+};
+
 /// The cluster as one node knows it. All of it may be outdated.
 struct shard_view {
   struct leadership {
@@ -75,7 +82,9 @@ struct shard_view {
   std::map<group_id, peer_state> replicas; ///< This node's, at most a second old.
   /// Of the replicas at connected nodes. Release 0.3 reports none.
   std::map<std::pair<group_id, peer_id>, replica_figures> figures;
-  shard_sizes sizes; ///< See `cluster_picture::sizes`.
+  shard_sizes sizes;                            ///< See `cluster_picture::sizes`.
+  std::set<std::pair<group_id, peer_id>> ready; ///< The replicas that could serve at once as leader.
+  std::optional<cancelled_move> last_cancelled; ///< The newest that a connected node has cancelled within an hour.
 
   [[nodiscard]] peer_id leader_of(group_id group) const {
     const auto found = leaders.find(group);
@@ -105,6 +114,13 @@ struct shard_news {
 struct ask_controller {
   std::optional<shard_change> change = {};
   std::optional<std::uint64_t> number = {};
+};
+
+/// An operator's order to hand over. It goes to all nodes, because a preferred leader must not ask for its group back.
+struct transfer_order {
+  group_id group; ///< `no_group`: all that `from` leads, group 0 too.
+  peer_id from;   ///< Only this node hands over.
+  peer_id to;     ///< `nobody`: any member that is ready.
 };
 
 /// From a node's program. No shard moves to a group with a full member.

@@ -5,13 +5,17 @@ namespace troupe::sharding {
 namespace {
 
 /// Never renumbered.
-enum class status_code : std::uint8_t { report = 1, notice = 2 };
+enum class status_code : std::uint8_t { report = 1, notice = 2, relayed = 3, transfer = 4 };
 
 /// The tags of a report's further fields. Never renumbered.
 enum class report_field : std::uint64_t {
   figures = 1,
   sizes = 2,
   other_leaders = 3,
+  senders = 30,
+  unready = 31,
+  paces = 32,
+  last_cancelled = 33,
 };
 
 /// Appends the field that `put_content` writes, unless it writes nothing.
@@ -41,6 +45,24 @@ void put_report_fields(std::string& body, const node_report& own) {
         put_numbers(out, shard, size.bytes, size.keys);
     }
   });
+  put_report_field(body, report_field::senders, [&](std::string& out) {
+    for (const auto node : own.senders)
+      put_numbers(out, node);
+  });
+  put_report_field(body, report_field::unready, [&](std::string& out) {
+    for (const auto group : own.unready)
+      put_numbers(out, group);
+  });
+  put_report_field(body, report_field::paces, [&](std::string& out) {
+    for (const auto& [shard, pace] : own.paces)
+      put_numbers(out, shard, pace);
+  });
+  put_report_field(body, report_field::last_cancelled, [&](std::string& out) {
+    if (const auto& last = own.last_cancelled) {
+      put_numbers(out, last->shard, last->move.number, last->move.from, last->move.to, last->seconds_ago);
+      put_bytes(out, last->why);
+    }
+  });
 }
 
 /// Skips a field of a later release.
@@ -68,6 +90,25 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
       }
     }
     break;
+  case report_field::senders:
+    while (!in.rest().empty())
+      report.senders.insert(in.next<peer_id>());
+    break;
+  case report_field::unready:
+    while (!in.rest().empty())
+      report.unready.insert(in.next<group_id>());
+    break;
+  case report_field::paces:
+    while (!in.rest().empty())
+      in.take(report.paces[in.next<shard_id>()]);
+    break;
+  case report_field::last_cancelled: {
+    cancelled_move last;
+    in.take(last.shard, last.move.number, last.move.from, last.move.to, last.seconds_ago);
+    last.why = in.bytes();
+    report.last_cancelled = std::move(last);
+    break;
+  }
   }
 }
 
@@ -134,9 +175,40 @@ status_exchange::frame status_exchange::encode_notice(peer_id to, std::string_vi
   return made;
 }
 
+status_exchange::frame status_exchange::encode_transfer(peer_id to, const transfer_order& order) {
+  frame made{to, {}};
+  put_numbers(made.bytes, status_code::transfer, order.group, order.from, order.to);
+  return made;
+}
+
+status_exchange::frame status_exchange::wrap(peer_id origin, const frame& inner, peer_id relay) {
+  frame made{relay, {}};
+  put_numbers(made.bytes, status_code::relayed, origin, inner.to);
+  made.bytes += inner.bytes;
+  return made;
+}
+
+std::optional<status_exchange::relayed> status_exchange::unwrap(std::string_view bytes) {
+  number_reader in{bytes};
+  if (in.next<status_code>() != status_code::relayed)
+    return std::nullopt;
+  relayed found;
+  in.take(found.origin, found.receiver);
+  found.bytes = in.rest();
+  return in.sound() ? std::optional{found} : std::nullopt;
+}
+
 status_exchange::received status_exchange::decode(peer_id from, std::string_view bytes) {
   number_reader in{bytes};
   const auto code = in.next<status_code>();
+  received out;
+  if (code == status_code::transfer) {
+    transfer_order order;
+    in.take(order.group, order.from, order.to);
+    if (in.sound())
+      out.transfer = order;
+    return out;
+  }
   const auto start = in.next();
   const auto notices = in.next();
   auto& known = senders_[from];
@@ -144,7 +216,6 @@ status_exchange::received status_exchange::decode(peer_id from, std::string_view
     return {};
   if (start > known.start)
     known = {start};
-  received out;
   out.has_lost_notices = notices > known.notices + (code == status_code::notice ? 1 : 0);
   known.notices = std::max(known.notices, notices);
   if (code == status_code::notice) {

@@ -10,11 +10,15 @@
 ///         | count | per served shard: shard | epoch
 ///       | per further field: tag | length | content
 ///     2 | start | number | the notice
+///     3 | origin | receiver | one of the other frames, on its way around a cut link
+///     4 | group | from | to (a `transfer_order`)
 ///
-/// Release 0.3 ignores the further fields, and later releases skip unknown tags. A missing field keeps its default.
+/// Release 0.3 ignores frames 3 and 4 and the further fields, and later releases skip unknown tags. A missing field
+/// keeps its default.
 #pragma once
 
 #include "actors/shards/operations.hpp"
+#include "actors/shards/pace.hpp"
 #include "actors/shards/shard_view.hpp"
 
 namespace troupe::sharding {
@@ -38,6 +42,10 @@ struct node_report {
   std::map<group_id, replica_figures> figures = {};
   std::map<group_id, shard_sizes> sizes = {};
   std::map<group_id, shard_view::leadership> other_leaders = {}; ///< Those whose reports the sender receives.
+  std::set<peer_id> senders = {};                                ///< See `relay_routes::senders`.
+  std::set<group_id> unready = {}; ///< Its replicas that could not serve at once as leader.
+  shard_paces paces = {};          ///< Of the shards that it moves.
+  std::optional<cancelled_move> last_cancelled = {};
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.
@@ -53,12 +61,23 @@ public:
     std::optional<node_report> report;
     std::optional<std::string_view> notice;
     bool has_lost_notices = false;
+    std::optional<transfer_order> transfer = {};
+  };
+  struct relayed {
+    peer_id origin;
+    peer_id receiver;
+    std::string_view bytes;
   };
 
   explicit status_exchange(std::uint64_t start) : start_{start} {}
 
   [[nodiscard]] std::vector<frame> encode(const node_report& own, const std::vector<peer_id>& receivers);
   [[nodiscard]] frame encode_notice(peer_id to, std::string_view notice);
+  [[nodiscard]] static frame encode_transfer(peer_id to, const transfer_order& order);
+  /// Returns a frame for `relay`, which passes it on unchanged.
+  [[nodiscard]] static frame wrap(peer_id origin, const frame& inner, peer_id relay);
+  /// Returns nothing unless `wrap` has made the frame.
+  [[nodiscard]] static std::optional<relayed> unwrap(std::string_view bytes);
   /// Ignores what is malformed or outdated.
   [[nodiscard]] received decode(peer_id from, std::string_view bytes);
 

@@ -87,7 +87,7 @@ void troupe_help(node_call& c) {
                       "READS LINEARIZABLE | STALE MILLISECONDS",
                       "SHARD REBALANCE [NODE ...] | MOVE SHARD GROUP (in a sharded cluster)",
                       "STATUS",
-                      "TRANSFER [ID]",
+                      "TRANSFER [ID] | GROUP NUMBER [ID] | FROM ID",
                       "WAIT",
                       "HELP"};
   c.reply.array(lines.size());

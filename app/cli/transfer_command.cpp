@@ -2,19 +2,97 @@
 
 #include "app/cli/tool_client.hpp"
 
+#include <nlohmann/json.hpp>
+
 #include <chrono>
 #include <iostream>
+#include <map>
 #include <string>
 #include <thread>
 #include <vector>
 
 namespace troupe {
 
+namespace {
+
+/// By group; 0 if it has none.
+using group_leaders = std::map<std::uint64_t, std::uint64_t>;
+
+group_leaders group_leaders_in(const node_status& status) try {
+  group_leaders all{{0, status.leader.value()}};
+  const auto json = nlohmann::json::parse(status.json);
+  for (const auto& each : json.at("shards").at("groups"))
+    all[each.at("id").get<std::uint64_t>()] = each.at("leader").is_null() ? 0 : each.at("leader").get<std::uint64_t>();
+  return all;
+} catch (const nlohmann::json::exception&) {
+  return {}; // The cluster is not sharded, and its node refuses the command.
+}
+
+exit_code refuse_transfer(const tool_client& client, exit_code code, const std::string& words) {
+  std::cerr << "troupe transfer: " << to_string(client.address()) << ": " << words << '\n';
+  return code;
+}
+
+/// Prints the new leader of each group in `former`. A group that was deleted meanwhile needs none.
+exit_code await_new_leaders(tool_client& client, group_leaders former, const transfer_settings& settings) {
+  for (const auto until = std::chrono::steady_clock::now() + settings.timeout; !former.empty();
+       std::this_thread::sleep_for(std::chrono::milliseconds{5})) {
+    const auto status = status_in(client.call({"TROUPE", "STATUS"}));
+    if (const auto* none = std::get_if<no_status>(&status))
+      return refuse_transfer(client, exit_code::unreachable, "the new leaders are unknown: " + none->why);
+    const auto present = group_leaders_in(std::get<node_status>(status));
+    std::erase_if(former, [&](const auto& each) {
+      if (!present.contains(each.first))
+        return true;
+      const auto leader = present.at(each.first);
+      const bool is_done = settings.to != 0 ? leader == settings.to : leader != 0 && leader != each.second;
+      if (is_done)
+        std::cout << "node " << leader << " leads group " << each.first << '\n';
+      return is_done;
+    });
+    if (!former.empty() && std::chrono::steady_clock::now() >= until)
+      return refuse_transfer(client, exit_code::failed,
+                             "group " + std::to_string(former.begin()->first)
+                                 + " was not taken over in time; see troupe status. Nodes of release 0.3 ignore this");
+  }
+  return exit_code::ok;
+}
+
+exit_code transfer_data_groups(const transfer_settings& settings) {
+  if (settings.from != 0 && (settings.group != 0 || settings.to != 0)) {
+    std::cerr << "troupe transfer: --from hands over all groups of a node, so it takes neither --group nor --to\n";
+    return exit_code::usage;
+  }
+  tool_client client{settings.at, settings.access, settings.timeout};
+  const auto before = client.choose();
+  if (const auto* none = std::get_if<no_status>(&before))
+    return refuse_transfer(client, exit_code_of(*none), server_error(none->why));
+  auto former = group_leaders_in(std::get<node_status>(before));
+  std::erase_if(former, [&](const auto& each) {
+    return settings.from != 0 ? each.second != settings.from : each.first != settings.group;
+  });
+  std::vector<std::string> command{"TROUPE", "TRANSFER", settings.from != 0 ? "FROM" : "GROUP",
+                                   std::to_string(settings.from != 0 ? settings.from : settings.group)};
+  if (settings.to != 0)
+    command.push_back(std::to_string(settings.to));
+  if (const auto answer = client.call(command); !answer.is_ok()) {
+    const bool lacks_leader = !former.empty() && former.begin()->second == 0;
+    const auto refused = lacks_leader ? exit_code::no_leader : exit_code::failed;
+    return refuse_transfer(client, answer.is_lost() ? exit_code::unreachable : refused, server_error(answer.text));
+  }
+  if (former.empty() && settings.from != 0)
+    std::cout << "node " << settings.from << " leads no group\n";
+  return await_new_leaders(client, std::move(former), settings);
+}
+
+} // namespace
+
 exit_code run_transfer(const transfer_settings& settings) {
+  if (settings.group != 0 || settings.from != 0)
+    return transfer_data_groups(settings);
   tool_client client{settings.at, settings.access, settings.timeout};
   const auto refuse = [&client](exit_code code, const std::string& words) {
-    std::cerr << "troupe transfer: " << to_string(client.address()) << ": " << words << '\n';
-    return code;
+    return refuse_transfer(client, code, words);
   };
   // A follower forwards the request, but only if neither it nor the leader runs release 0.2.
   const auto before = client.choose([](const node_status& each) { return each.leader == each.id; });

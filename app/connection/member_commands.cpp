@@ -165,8 +165,31 @@ std::string why_no_handover(const peer_state& of, peer_id to) {
   return "ERR " + causes + "nothing was done";
 }
 
+/// TROUPE TRANSFER GROUP NUMBER [ID], and TROUPE TRANSFER FROM ID. Replies once the order is on its way.
+dispatch_result transfer_groups(connection_call& c) {
+  const bool is_of_node = c.is(2, "from");
+  const auto number = c.size() > 3 ? id_in(c[3]).value() : 0;
+  const auto to = c.size() > 4 ? id_in(c[4]) : nobody;
+  if (number == 0 || c.size() > (is_of_node ? 4U : 5U) || (c.size() == 5 && to == nobody)
+      || (!is_of_node && number > ~std::uint32_t{}))
+    return reply_at_once(c, not_done("TROUPE TRANSFER takes [ID], GROUP NUMBER [ID], or FROM ID"));
+  const auto& shards = c.connection.node.shards;
+  if (!shards)
+    return reply_at_once(c, not_done("this cluster is not sharded, so it has one leader; name no group or node"));
+  if (!shards->view)
+    return reply_at_once(c, not_done("this node is starting; try again in a moment"));
+  const auto group = is_of_node ? no_group : group_id{static_cast<std::uint32_t>(number)};
+  const sharding::transfer_order order{group, is_of_node ? peer_id{number} : shards->view->leader_of(group), to};
+  if (auto why = why_no_transfer(*shards->view, order); !why.empty())
+    return reply_at_once(c, not_done(std::move(why)));
+  c.connection.actions.emplace_back(client_action::hand_over{nobody, order});
+  return reply_at_once(c, reply::ok);
+}
+
 /// Replies once the handover has begun. A follower forwards it like a change of members.
 dispatch_result troupe_transfer(connection_call& c) {
+  if (c.size() > 2 && (c.is(2, "group") || c.is(2, "from")))
+    return transfer_groups(c);
   const auto to = c.size() > 2 ? id_in(c[2]) : nobody;
   if (c.size() > 2 && to == nobody)
     return reply_at_once(c, error_reply("ERR TROUPE TRANSFER takes the id of a member, or none for any that can lead"));

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -34,6 +35,7 @@ struct raise_level {
 /// The node leads, and is to hand over to this member, or to any if it is `nobody`.
 struct hand_over {
   peer_id to;
+  std::optional<sharding::transfer_order> of_groups = {}; ///< Takes the place of `to`. The node need not lead.
 };
 /// The leader is to kill the script that it has reported so.
 struct kill_script {

@@ -112,6 +112,12 @@ nlohmann::ordered_json shards_json(const sharding::shard_view& view) {
   for (const auto& [shard, move] : map.moves)
     if (move.from != no_group)
       json["moves"].push_back({{"shard", shard}, {"from", move.from.value()}, {"to", move.to.value()}});
+  if (const auto& last = view.last_cancelled)
+    json["last_cancelled"] = {{"shard", last->shard},
+                              {"from", last->move.from.value()},
+                              {"to", last->move.to.value()},
+                              {"seconds_ago", last->seconds_ago},
+                              {"why", last->why}};
   return json;
 }
 
@@ -178,6 +184,34 @@ std::string why_groups_lag(const sharding::shard_view* view, const membership& r
       if (view->behind.contains(each.id) || view->health.at({id, each.id}) == sharding::replica_health::lagging)
         return "the replicas of shards at node " + troupe::text(each.id) + " have not caught up";
     }
+  }
+  return {};
+}
+
+std::string why_no_transfer(const sharding::shard_view& view, const sharding::transfer_order& order) {
+  const auto& groups = view.map->groups;
+  const auto name = "group " + troupe::text(order.group);
+  if (order.group != no_group && !groups.contains(order.group))
+    return "there is no " + name + "; see troupe shard status";
+  if (!view.connected.contains(order.from))
+    return order.group != no_group ? name + " has no leader; see troupe status"
+                                   : "node " + troupe::text(order.from) + " is not connected";
+  if (order.to != nobody) {
+    const auto heir = "node " + troupe::text(order.to);
+    if (!view.health.contains({order.group, order.to}))
+      return heir + " is no member of " + name;
+    if (order.to != order.from && !view.ready.contains({order.group, order.to}))
+      return heir + " could not serve " + name + " at once: it is away, has not caught up, or its disk is full";
+    return {};
+  }
+  for (const auto& each : groups) {
+    const auto id = each.first;
+    const auto can_succeed = [&](const group_member& member) {
+      return member.id != order.from && view.ready.contains({id, member.id});
+    };
+    if ((order.group == no_group ? view.leader_of(id) == order.from : id == order.group)
+        && std::ranges::none_of(each.second.members, can_succeed))
+      return "no other member of group " + troupe::text(id) + " could serve at once; see troupe status";
   }
   return {};
 }

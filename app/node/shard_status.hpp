@@ -24,4 +24,7 @@ namespace troupe::resp {
 /// Returns what keeps a shard from serving with all its replicas; empty if nothing does. `view` may be null.
 [[nodiscard]] std::string why_groups_lag(const sharding::shard_view* view, const membership& roster);
 
+/// Returns why the order cannot be executed; empty if it can.
+[[nodiscard]] std::string why_no_transfer(const sharding::shard_view& view, const sharding::transfer_order& order);
+
 } // namespace troupe::resp

@@ -246,6 +246,8 @@ void gateway::execute(const kill_evaluation& order) {
 }
 
 void gateway::execute(action::hand_over order) {
+  if (order.of_groups)
+    return send(options_.shards, *order.of_groups);
   request(peer_, status_deadline, troupe::hand_over{order.to})
       .then(
           [](const std::string& why) {

@@ -135,6 +135,7 @@ struct ask_state {};
 struct configure_stores {}; ///< `node_state::replica_options` has changed.
 struct hand_over {
   peer_id to;
+  std::optional<sharding::transfer_order> of_groups = {};
 };
 /// `event::members_changed` is to follow.
 struct change_members {

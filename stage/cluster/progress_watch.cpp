@@ -68,7 +68,8 @@ bool progress_watch::must_serve(store_number store, peer_id at, instant since) c
     const auto is_voter = [&](group_id group) {
       return (group == no_group ? world_.members().committed() : world_.group(group).founders()).ids().is_voter(id);
     };
-    if (id != at && works(id, since) && are_connected({id, at}, since) && std::ranges::any_of(groups, is_voter))
+    const bool is_linked = are_connected({id, at}, since) || (store != 0 && is_cut(id, at, since));
+    if (id != at && works(id, since) && is_linked && std::ranges::any_of(groups, is_voter))
       others.push_back(id);
   }
   for (std::uint64_t chosen = std::uint64_t{1} << others.size(); chosen-- > 0;) {
@@ -77,10 +78,48 @@ bool progress_watch::must_serve(store_number store, peer_id at, instant since) c
       if ((chosen >> i & 1) != 0)
         nodes.push_back(others[i]);
     if (std::ranges::all_of(groups, [&](group_id group) { return is_settled_majority(nodes, group, since); })
-        && are_connected(nodes, since))
+        && (are_connected(nodes, since) || (store != 0 && survives_cut(nodes, groups, since))))
       return true;
   }
   return false;
+}
+
+bool progress_watch::is_cut(peer_id one, peer_id other, instant since) const {
+  const auto& network = world_.network();
+  const auto is_steady = [&](peer_id from, peer_id to) {
+    return std::min(network.cut_since(from, to), network.calm_since(from, to)) <= since;
+  };
+  return is_steady(one, other) && is_steady(other, one) && !are_connected({one, other}, since);
+}
+
+// A third node relays operations, but not Raft's messages. So each group needs a majority without one end of the link.
+bool progress_watch::survives_cut(const std::vector<peer_id>& nodes, const std::vector<group_id>& groups,
+                                  instant since) const {
+  const auto without = [&](peer_id id) {
+    auto rest = nodes;
+    std::erase(rest, id);
+    return rest;
+  };
+  for (const auto one : nodes)
+    for (const auto other : nodes) {
+      if (nodes.size() < 3 || one >= other || !is_cut(one, other, since))
+        continue;
+      const auto keeps_majority = [&](group_id group) {
+        return has_majority(without(one), group) || has_majority(without(other), group);
+      };
+      return are_connected(without(one), since) && are_connected(without(other), since)
+          && std::ranges::all_of(groups, keeps_majority);
+    }
+  return false;
+}
+
+bool progress_watch::has_majority(const std::vector<peer_id>& nodes, group_id group) const {
+  const auto& members = world_.group(group).founders();
+  const auto is_member = [&](peer_id id) {
+    const auto* member = members.find(id);
+    return member != nullptr && member->since == world_.members().committed().find(id)->since;
+  };
+  return 2 * static_cast<std::size_t>(std::ranges::count_if(nodes, is_member)) > members.members.size();
 }
 
 bool progress_watch::works(peer_id id, instant since) const {

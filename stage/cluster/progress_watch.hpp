@@ -38,6 +38,12 @@ private:
   [[nodiscard]] bool must_serve(store_number store, peer_id at, instant since) const;
   [[nodiscard]] bool works(peer_id id, instant since) const;
   [[nodiscard]] bool are_connected(const std::vector<peer_id>& nodes, instant since) const;
+  /// Returns whether one way between the two has been cut since then, and the other one cut or calm.
+  [[nodiscard]] bool is_cut(peer_id one, peer_id other, instant since) const;
+  /// Returns whether exactly one link among the nodes is cut, and each data group has a majority that it spares.
+  [[nodiscard]] bool survives_cut(const std::vector<peer_id>& nodes, const std::vector<group_id>& groups,
+                                  instant since) const;
+  [[nodiscard]] bool has_majority(const std::vector<peer_id>& nodes, group_id group) const;
   [[nodiscard]] bool is_settled_majority(const std::vector<peer_id>& nodes, group_id group, instant since) const;
 
   stage_world& world_;

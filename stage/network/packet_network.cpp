@@ -39,7 +39,7 @@ void packet_network::cut(peer_id from, peer_id to, bool is_cut) {
   note_trouble(over, runtime().now());
   if (!is_cut)
     cuts_.erase(over);
-  else if (cuts_.emplace(over, true).second)
+  else if (cuts_.emplace(over, runtime().now()).second)
     ++way_numbers_[over];
 }
 

@@ -56,6 +56,10 @@ public:
   [[nodiscard]] bool is_cut(peer_id from, peer_id to) const { return cuts_.contains({from, to}); }
   /// Since when a way is open and of the usual quality, with nothing on it from before; `instant::max()` if it is not.
   [[nodiscard]] instant calm_since(peer_id from, peer_id to) const;
+  /// Returns when the way was cut; `instant::max()` if it is not.
+  [[nodiscard]] instant cut_since(peer_id from, peer_id to) const {
+    return is_cut(from, to) ? cuts_.at({from, to}) : instant::max();
+  }
 
   /// Decides whether `to` takes anything from `from`, as an introduction would; everybody is believed if there is none.
   std::function<bool(peer_id from, peer_id to)> believes;
@@ -91,7 +95,7 @@ private:
   dice chance_;
   way_quality quality_;
   std::map<way, way_quality> qualities_;
-  std::map<way, bool> cuts_;
+  std::map<way, instant> cuts_; ///< With their beginnings.
   std::map<way, std::uint64_t> way_numbers_; ///< Another each time a way begins anew.
   std::map<way, instant> free_at_;           ///< When the wire has taken all that was sent.
   std::map<way, instant> last_after_;        ///< Nothing sent from now on arrives before, where order is kept.

@@ -59,6 +59,11 @@ std::optional<sharding::operation_kind> shard_ledger::note_entry(group_id group,
   const auto& own = host.shards()[header.shard];
   auto& record = shards_[header.shard];
   record.copies[group] = {own.served_epoch() != 0, own.copied_move() != 0, own.machine() ? own.report().count : 0};
+  if (own.machine())
+    record.built_move = std::max(record.built_move, own.copied_move());
+  if (header.kind == sharding::operation_kind::freeze && own.is_owned() && own.served_epoch() == 0
+      && record.built_move < own.report().move)
+    judge_.fail("L14: shard " + text(header.shard) + " is frozen before its copy is built");
   if (std::ranges::count_if(record.copies, [](const auto& each) { return each.second.is_served; }) > 1)
     judge_.fail("I29: two groups serve shard " + text(header.shard));
   if (std::ranges::none_of(record.copies, [&](const auto& each) { return each.second.count >= record.history.size(); }))

@@ -52,6 +52,7 @@ private:
     std::map<group_id, held_copy> copies;                                        ///< By each group's furthest replica.
     std::map<sender, operation_id> last_commands;
     std::map<sender, std::uint64_t> last_read_places;
+    std::uint64_t built_move = 0; ///< The highest move whose target has built its copy.
   };
 
   void check_times(group_id group, const command& applied, const sharding::host& host,

@@ -69,7 +69,8 @@ std::optional<served::client_kind> clients_for(mutant awake) {
 
 /// Returns whether a mutant needs shards with the simulator's own state machine.
 bool needs_lab(mutant awake) {
-  return (awake >= mutant::H1 && awake <= mutant::H10) || awake == mutant::V15;
+  return (awake >= mutant::H1 && awake <= mutant::H10) || awake == mutant::V15
+      || (awake >= mutant::H20 && awake <= mutant::H22);
 }
 
 /// Returns whether a mutant needs a sharded server.

@@ -121,6 +121,10 @@ std::string shard_table_text(const node_status& status) try {
   for (const auto& each : shards.at("moves"))
     text += fmt::format("moving shard {} from group {} to group {}\n", each.at("shard").dump(), each.at("from").dump(),
                         each.at("to").dump());
+  if (const auto last = shards.value("last_cancelled", nlohmann::json{}); last.is_object())
+    text += fmt::format("last cancelled move, {} s ago: shard {} from group {} to group {}, because {}\n",
+                        last.at("seconds_ago").dump(), last.at("shard").dump(), last.at("from").dump(),
+                        last.at("to").dump(), in_plain(last.at("why").get<std::string>(), 200));
   if (shards.at("groups").empty())
     return text + "the groups are not founded yet\n";
   return shards.at("to_move") == 0 ? text : text + "shards left to move: " + shards.at("to_move").dump() + '\n';

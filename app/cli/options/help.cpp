@@ -133,11 +133,16 @@ The node that leads finishes what it has taken, and hands over to a member that 
 some milliseconds, and see no error. If nobody takes over, it goes on. A node that is stopped by SIGTERM does the same first.
 Any node forwards the request to its leader. While a node runs release 0.2, --at must include the leader.
 
+In a sharded cluster, --group names a data group, and --from all groups of a node. Only a member that can serve at once
+takes over. A group's first member asks for it back after ten minutes, or when it restarts.
+
 Exit code 1 if it was refused or nobody took over, 3 if there is no leader, 4 if nothing answers.
 
 examples
   troupe transfer --at 127.0.0.1:7001
   troupe transfer --at 127.0.0.1:7001 --to 3
+  troupe transfer --at 127.0.0.1:7001 --group 2 --to 3
+  troupe transfer --at 127.0.0.1:7001 --from 2
 )";
 
 constexpr std::string_view upgrade_about = R"(troupe upgrade - finish an upgrade

@@ -181,6 +181,8 @@ struct transfer_settings {
   std::uint64_t to = 0; ///< 0: any member that can lead.
   duration timeout{};
   server_access access;
+  std::uint64_t group = 0;
+  std::uint64_t from = 0; ///< Unless it is 0, this node hands over all its groups.
 };
 
 /// `troupe upgrade finish`.

@@ -81,6 +81,15 @@ std::vector<setting> transfer_table() {
               ~std::uint64_t{0}, [](program_options& options) -> std::uint64_t& { return transfer_of(options).to; });
   to.required = false;
   table.push_back(std::move(to));
+  table.push_back(
+      a_count(named("group", section, "In a sharded cluster: the group whose leader hands over. By default group 0."),
+              std::nullopt, 0, ~std::uint32_t{0},
+              [](program_options& options) -> std::uint64_t& { return transfer_of(options).group; }));
+  table.back().required = false;
+  table.push_back(a_count(named("from", section, "In a sharded cluster: the node that hands over all its groups."),
+                          std::nullopt, 1, ~std::uint64_t{0},
+                          [](program_options& options) -> std::uint64_t& { return transfer_of(options).from; }));
+  table.back().required = false;
   table.push_back(a_duration(named("timeout", section, "How long to wait until another leads."), 10s, 1ms, 600s,
                              [](program_options& options) -> duration& { return transfer_of(options).timeout; }));
   add_server_access(table);
