@@ -33,6 +33,21 @@ TEST_CASE("shards: each bad change is refused by its cause, and nothing is lost"
   check_filled(all.node(4).client, 500);
 }
 
+TEST_CASE("shards: troupe transfer hands over one group, or all groups of a node") {
+  sharded_nodes all;
+  require_end(all.tool(1, {"transfer", "--group", "9"}), 1, "there is no group 9");
+  require_end(all.tool(1, {"transfer", "--from", "7"}), 1, "node 7 is not connected");
+  require_end(all.tool(1, {"transfer", "--from", "1", "--to", "2"}), 2, "neither --group nor --to");
+  const auto is_done = [&](const words& command) { return all.tool(1, command).err.empty(); };
+  REQUIRE(comes_true([&] { return is_done({"transfer", "--group", "2", "--to", "3"}); }));
+  CHECK(all.shards(1).at("groups").at(1).at("leader") == 3);
+  require_end(all.tool(1, {"transfer", "--group", "2", "--to", "4"}), 1, "node 4 is no member of group 2");
+  REQUIRE(comes_true([&] { return is_done({"transfer", "--from", "3"}); }));
+  const auto groups = all.shards(1).at("groups");
+  for (const auto& each : groups)
+    CHECK(each.at("leader") != 3);
+}
+
 TEST_CASE("shards: a node whose --sharded differs from its disk or its cluster is refused") {
   sharded_nodes all;
   all.fill(100);
