@@ -40,4 +40,10 @@ target_compile_definitions(troupe_actors PUBLIC CAF_ENABLE_TYPE_ID_CHECKS SPDLOG
 target_precompile_headers(troupe_actors PRIVATE <caf/all.hpp> <spdlog/spdlog.h>
                           ${PROJECT_SOURCE_DIR}/messages/protocol.hpp)
 # All files of each target share templates, and are compiled as one text.
-set_target_properties(troupe_cores troupe_client troupe_actors PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+set_target_properties(troupe_client troupe_actors PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+# The cores are two texts, so that a change of shards does not compile Raft again.
+set(shard_cores ${cores})
+list(FILTER shard_cores INCLUDE REGEX "^shards/")
+set_target_properties(troupe_cores PROPERTIES UNITY_BUILD_MODE GROUP)
+set_source_files_properties(${cores} PROPERTIES UNITY_GROUP raft)
+set_source_files_properties(${shard_cores} PROPERTIES UNITY_GROUP shards)
