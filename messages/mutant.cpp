@@ -144,6 +144,13 @@ constexpr std::array rows{
     mutant_row{mutant::H20, "H20", "no node relays around a cut link", "-"},
     mutant_row{mutant::H21, "H21", "a follower activates a shard that is frozen, but not released", "-"},
     mutant_row{mutant::H22, "H22", "a shard is frozen before its copy is built", "-"},
+    mutant_row{mutant::N1, "N1", "a write takes nothing from the room", "-"},
+    mutant_row{mutant::N2, "N2", "a command's effect may be of any size", "-"},
+    mutant_row{mutant::N3, "N3", "a transaction's growth is not bounded", "-"},
+    mutant_row{mutant::N4, "N4", "a leader grants more room than its voters have", "-"},
+    mutant_row{mutant::N5, "N5", "a leader does not renew the room of a full group", "-"},
+    mutant_row{mutant::N6, "N6", "a script's growth is not bounded", "-"},
+    mutant_row{mutant::N7, "N7", "a move replays its commands without their room", "-"},
     mutant_row{mutant::N21, "N21", "a client's command does not wait behind its repeatable read", "-"},
     mutant_row{mutant::N22, "N22", "a group answers a repeated read with the reply that it has not kept", "-"},
 };

@@ -154,6 +154,13 @@ enum class mutant : std::uint8_t {
   H20,
   H21,
   H22,
+  N1,
+  N2,
+  N3,
+  N4,
+  N5,
+  N6,
+  N7,
   N21,
   N22,
 };

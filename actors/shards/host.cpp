@@ -14,7 +14,8 @@ namespace {
 
 /// Format 2 has a level behind each shard's record, and ends with the time offset.
 /// A host writes it only once a shard has been above level 2.
-enum class host_format : std::uint64_t { without_levels = 1, with_levels = 2 };
+/// Format 3 has the group's memory account behind these.
+enum class host_format : std::uint64_t { without_levels = 1, with_levels = 2, with_account = 3 };
 
 constexpr std::size_t most_prefetched = 32;
 
@@ -115,7 +116,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
     is_repeatable = is_bounded && parts_.around.factory->is_repeatable(in.rest());
     shard->raise_level(header.level);
     note_level(*shard);
-    shard->execute(time_of(entry), in.rest(), scratch_, !is_fork_ && (entry.is_awaited || !is_repeatable));
+    shard->execute(time_of(entry), in.rest(), account_, scratch_, !is_fork_ && (entry.is_awaited || !is_repeatable));
     if (scratch_.shared.empty())
       reply += scratch_.bytes;
     else
@@ -264,6 +265,7 @@ std::unique_ptr<state_machine> host::fork() {
     forked->shards_.push_back(shard.fork(forked->parts_.around));
   forked->replies_ = replies_.without_replies();
   forked->offset_ = offset_;
+  forked->account_ = account_;
   forked->is_fork_ = true;
   has_activated_ = false;
   return forked;
@@ -293,7 +295,7 @@ evaluation host::evaluate(const command& request, const evaluation_limits& limit
   left.is_resent = by.is_resent;
   shard->raise_level(header.level);
   note_level(*shard);
-  auto result = shard->evaluate(time_of(request), in.rest(), left);
+  auto result = shard->evaluate(time_of(request), in.rest(), account_, left);
   if (result.wants_mark)
     replies_.retract(by);
   result.content.insert(0, head);
@@ -316,18 +318,20 @@ public:
     const auto bytes = read_all(sections.next_section());
     number_reader head{bytes};
     const auto format = head.next<host_format>();
-    if ((format != host_format::without_levels && format != host_format::with_levels)
-        || head.next() != of.parts_.shards)
+    if (format < host_format::without_levels || format > host_format::with_account || head.next() != of.parts_.shards)
       throw std::runtime_error{"the snapshot is of a newer release, or has another number of shards"};
     replies_.load(head);
     for (shard_id shard = 0; shard < of.parts_.shards; ++shard) {
       if (auto built = shards_.emplace_back(of.parts_.around, shard).load(head, sections))
         states_.push_back(std::move(built));
-      if (format == host_format::with_levels)
+      if (format >= host_format::with_levels)
         shards_.back().raise_level(head.next<feature_level>());
     }
-    if (format == host_format::with_levels && head.next<bool>())
+    if (format >= host_format::with_levels && head.next<bool>())
       offset_ = head.next<std::int64_t>();
+    account_.group = of.parts_.group.value();
+    if (format == host_format::with_account)
+      account_ = take_account(head, account_.group);
     if (!head.complete())
       throw std::runtime_error{"the snapshot's records of shards are malformed"};
     static_cast<void>(read_all(chunks)); // A source checks its checksum at its end.
@@ -339,6 +343,7 @@ public:
     host_.shards_.swap(shards_);
     std::swap(host_.replies_, replies_);
     host_.offset_ = offset_;
+    host_.account_ = account_;
     for (auto& shard : host_.shards_)
       shard.resume();
     host_.notify();
@@ -346,6 +351,7 @@ public:
 
 private:
   host& host_;
+  memory_account account_;
   reply_table replies_;
   std::optional<std::int64_t> offset_;
   std::vector<hosted_shard> shards_;
@@ -354,9 +360,10 @@ private:
 
 std::unique_ptr<state_view> host::save() {
   std::string head;
-  const bool has_levels =
-      offset_ || std::ranges::any_of(shards_, [](const auto& each) { return each.level() > first_shard_level; });
-  put_numbers(head, has_levels ? host_format::with_levels : host_format::without_levels, shards_.size());
+  const bool has_levels = offset_ || account_.is_set
+      || std::ranges::any_of(shards_, [](const auto& each) { return each.level() > first_shard_level; });
+  const auto format = has_levels ? host_format::with_levels : host_format::without_levels;
+  put_numbers(head, account_.is_set ? host_format::with_account : format, shards_.size());
   replies_.save(head);
   std::deque<std::unique_ptr<state_view>> sections;
   for (const auto& shard : shards_) {
@@ -369,6 +376,8 @@ std::unique_ptr<state_view> host::save() {
     put_numbers(head, offset_.has_value());
   if (offset_)
     put_numbers(head, *offset_);
+  if (account_.is_set)
+    put_account(head, account_);
   sections.push_front(view_of(std::move(head)));
   return view_of_sections(std::move(sections));
 }
@@ -378,7 +387,7 @@ std::unique_ptr<built_state> host::build(chunk_source& chunks) {
 }
 
 std::optional<std::uint64_t> host::state_hash() const {
-  auto sum = replies_.hash() + static_cast<std::uint64_t>(offset_.value_or(0));
+  auto sum = replies_.hash() + account_.state_hash() + static_cast<std::uint64_t>(offset_.value_or(0));
   for (const auto& shard : shards_)
     sum += shard.hash();
   return sum;

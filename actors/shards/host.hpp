@@ -41,7 +41,8 @@ class host final : public state_machine,
                    public fork_source,
                    public part_builder,
                    public request_namer,
-                   public composite_machine {
+                   public composite_machine,
+                   public account_holder {
 public:
   struct parts {
     std::uint32_t shards = 0;
@@ -51,6 +52,7 @@ public:
     std::uint64_t start = 0;
     /// Called like `apply`, when the holdings have changed.
     std::function<void(const holdings&)> notify = {};
+    group_id group = {}; ///< Memory limits for another group are ignored.
   };
 
   explicit host(parts made_of);
@@ -59,6 +61,7 @@ public:
 
   [[nodiscard]] const std::vector<hosted_shard>& shards() const { return shards_; }
   [[nodiscard]] host_figures figures() const;
+  [[nodiscard]] const memory_account& account() const override { return account_; }
 
   /// Sets the share of memory for kept replies. It is local to this replica: see `reply_table`.
   void limit_replies(std::size_t most_bytes) { most_reply_bytes_ = most_bytes; }
@@ -110,6 +113,7 @@ private:
   std::optional<std::int64_t> offset_;
   std::set<shard_id> skipped_; ///< Of a fork: the shards whose `activate` it has not executed.
   std::size_t most_reply_bytes_ = std::size_t{16} << 20;
+  memory_account account_{parts_.group.value()}; ///< All shards take their growth from it.
   answer_list scratch_;
   holdings notified_;
   replica_load load_;

@@ -3,6 +3,7 @@
 #include "messages/feature_level.hpp"
 #include "messages/mutant.hpp"
 
+#include <optional>
 #include <stdexcept>
 #include <tuple>
 #include <utility>
@@ -57,18 +58,32 @@ void hosted_shard::enter_level(feature_level level) {
     export_->record_level(level_);
 }
 
-void hosted_shard::execute(std::int64_t time, std::string_view content, answer_list& answers, bool is_awaited) {
+void hosted_shard::set_machine(std::shared_ptr<state_machine> machine) {
+  machine_ = std::move(machine);
+  account_user_ = dynamic_cast<account_user*>(machine_.get());
+}
+
+void hosted_shard::execute(std::int64_t time, std::string_view content, memory_account& account, answer_list& answers,
+                           bool is_awaited) {
+  const auto account_before = export_ && !TROUPE_MUTANT(N7) ? std::optional{account} : std::nullopt;
+  if (account_user_ != nullptr)
+    account_user_->use_account(account);
   auto next = next_command(time, content);
   next.is_awaited = is_awaited;
   const auto before = answers.count();
   const auto began = export_ ? around_->now() : instant{};
   const auto applied = machine_->apply({&next, 1}, answers);
   TROUPE_ASSERT(applied == 1 && answers.count() == before + 1, "a state machine answers each command it applies, once");
-  if (export_)
+  if (account_before && account_before->is_set)
+    export_->record(time_ - time_offset(), content, *account_before, around_->now() - began);
+  else if (export_)
     export_->record(time_ - time_offset(), content, around_->now() - began);
 }
 
-evaluation hosted_shard::evaluate(std::int64_t time, std::string_view content, const evaluation_limits& limits) {
+evaluation hosted_shard::evaluate(std::int64_t time, std::string_view content, memory_account& account,
+                                  const evaluation_limits& limits) {
+  if (account_user_ != nullptr)
+    account_user_->use_account(account);
   const auto before = std::pair{count_, time_};
   auto result = machine_->evaluate(next_command(time, content), limits);
   if (result.wants_mark)
@@ -137,7 +152,7 @@ void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
     move_ = asked.move;
     phase_ = is_first_move ? move_phase::sealed : move_phase::copying;
     if (is_first_move)
-      machine_ = around_->factory->make(id_);
+      set_machine(around_->factory->make(id_));
   }
   if (kind == operation_kind::add_part && asked.part == parts_) {
     add_part(asked);
@@ -187,7 +202,7 @@ void hosted_shard::take_copy() {
   if (!copy_->machine)
     build_order().run()->take_place();
   copy_->state->take_place();
-  machine_ = std::exchange(copy_, nullptr)->machine;
+  set_machine(std::exchange(copy_, nullptr)->machine);
   if (around_->let_go)
     around_->let_go(std::make_shared<std::vector<shared_bytes>>(std::move(view_)));
   view_.clear();
@@ -201,15 +216,28 @@ void hosted_shard::replay(std::string_view bytes) {
     const auto content = in.bytes();
     if (!in.sound())
       break;
-    answer_list dropped;
     if (time == shard_export::set_back_mark)
       static_cast<void>(set_time_back(number_reader{content}.next<std::int64_t>()));
-    else if (time < 0)
+    else if (time < 0 && time != shard_export::with_account)
       raise_level(decode_level(content).value_or(0));
     else
-      execute(time, content, dropped, false);
+      replay_command(time, content);
   }
   unfinished_.erase(0, unfinished_.size() - rest.size());
+}
+
+// The command gets the account that it had at the source, and so the same verdict.
+void hosted_shard::replay_command(std::int64_t time, std::string_view content) {
+  memory_account account;
+  if (time == shard_export::with_account) {
+    number_reader in{content};
+    time = in.next<std::int64_t>();
+    const auto group = in.next();
+    account = take_account(in, group);
+    content = in.rest();
+  }
+  answer_list dropped;
+  execute(time, content, account, dropped, false);
 }
 
 move_report hosted_shard::read(operation_kind kind, const move_step& asked) {
@@ -224,7 +252,7 @@ void hosted_shard::drop_state() {
   if (around_->let_go && (machine_ || !view_.empty()))
     around_->let_go(std::make_shared<std::tuple<decltype(machine_), decltype(view_), decltype(copy_)>>(
         std::move(machine_), std::move(view_), std::move(copy_)));
-  machine_.reset();
+  set_machine(nullptr);
   view_.clear();
   copy_.reset();
   unfinished_ = {};
@@ -245,7 +273,7 @@ hosted_shard hosted_shard::fork(const shard_surroundings& around) const {
   hosted_shard forked{around, id_};
   if (!is_owned())
     return forked;
-  forked.machine_ = machine_->fork();
+  forked.set_machine(machine_->fork());
   if (!forked.machine_)
     throw std::logic_error{"a shard's state machine has requests, but no fork"};
   forked.epoch_ = epoch_;
@@ -274,7 +302,7 @@ std::unique_ptr<built_state> hosted_shard::load(number_reader& head, section_rea
   if (!head.sound() || phase_ > move_phase::discarded || (needs_machine && !has_machine))
     throw std::runtime_error{"the snapshot's record of shard " + std::to_string(id_) + " is malformed"};
   if (has_machine) {
-    machine_ = around_->factory->make(id_);
+    set_machine(around_->factory->make(id_));
     return machine_->build(sections.next_section());
   }
   if (has_view)

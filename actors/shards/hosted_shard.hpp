@@ -4,6 +4,7 @@
 
 #include "actors/shards/sections.hpp"
 #include "actors/shards/transfer.hpp"
+#include "messages/memory_account.hpp"
 
 #include <functional>
 
@@ -46,8 +47,11 @@ public:
   }
   /// Applies a command of the shard's own, and adds its answer. `answers` must not be full.
   /// `time` is the group's, in microseconds. The command gets it plus the machine's own `time_offset`.
-  void execute(std::int64_t time, std::string_view content, answer_list& answers, bool is_awaited = true);
-  [[nodiscard]] evaluation evaluate(std::int64_t time, std::string_view content, const evaluation_limits& limits);
+  /// It takes its growth from `account`, which is the group's.
+  void execute(std::int64_t time, std::string_view content, memory_account& account, answer_list& answers,
+               bool is_awaited = true);
+  [[nodiscard]] evaluation evaluate(std::int64_t time, std::string_view content, memory_account& account,
+                                    const evaluation_limits& limits);
   /// Sets the machine's time back to `time` if it is ahead by over 500 ms. Returns false if that needs another call.
   [[nodiscard]] bool set_time_back(std::int64_t time);
 
@@ -72,6 +76,7 @@ private:
   [[nodiscard]] command next_command(std::int64_t time, std::string_view content);
   [[nodiscard]] std::int64_t time_offset() const { return machine_->time_offset().value_or(0); }
   void enter_level(feature_level level);
+  void set_machine(std::shared_ptr<state_machine> machine);
   void step_at_source(operation_kind kind, const move_step& asked, bool is_exporter);
   void step_at_target(operation_kind kind, const move_step& asked);
   void add_part(const move_step& part);
@@ -79,12 +84,14 @@ private:
   [[nodiscard]] bool is_being_built() const { return around_->build && copy_ && !copy_->machine; }
   void take_copy();
   void replay(std::string_view bytes);
+  void replay_command(std::int64_t time, std::string_view content);
   void drop_state();
   void drop_export();
 
   const shard_surroundings* around_;
   shard_id id_;
   std::shared_ptr<state_machine> machine_;
+  account_user* account_user_ = nullptr; ///< The same machine, if it is one.
   epoch_number epoch_ = 0;
   std::uint64_t count_ = 0;
   std::int64_t time_ = 0;

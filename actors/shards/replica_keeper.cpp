@@ -35,7 +35,8 @@ replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, 
                   start_of(node),
                   [to = parts.shard_actor, group](const holdings& held) {
                     caf::anon_send(to, event::holdings_applied{group, held});
-                  }});
+                  },
+                  group});
   std::vector<peer_id> voters;
   for (const auto& each : members)
     voters.push_back(each.id);

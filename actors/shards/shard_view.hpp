@@ -126,6 +126,7 @@ struct transfer_order {
 /// From a node's program. No shard moves to a group with a full member.
 struct room_changed {
   bool is_full = false;
+  std::optional<std::uint64_t> room = {}; ///< The bytes that the node can still take. Nothing: it has no limit.
 };
 
 } // namespace troupe::sharding

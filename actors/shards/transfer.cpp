@@ -42,6 +42,13 @@ void shard_export::record(std::int64_t time, std::string_view content, duration 
   last_part_took_ += took;
 }
 
+void shard_export::record(std::int64_t time, std::string_view content, const memory_account& account, duration took) {
+  std::string whole;
+  put_numbers(whole, time, account.group);
+  put_account(whole, account);
+  record(with_account, whole.append(content), took);
+}
+
 void shard_export::record_level(feature_level level) {
   if (level > first_shard_level)
     record(-1, encode_level(level), {});

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/shards/operations.hpp"
+#include "messages/memory_account.hpp"
 #include "troupe/shards.hpp"
 
 #include <deque>
@@ -22,6 +23,10 @@ public:
 
   /// A part ends once its commands `took` 20 ms here, because the target's other shards wait while it replays one.
   void record(std::int64_t time, std::string_view content, duration took);
+  /// Likewise for a group with memory limits. The record's time is `with_account`, and its content is
+  /// `time | group | account | command`.
+  void record(std::int64_t time, std::string_view content, const memory_account& account, duration took);
+  static constexpr std::int64_t with_account = -3;
   /// The level holds for the commands that are recorded later.
   void record_level(feature_level level);
   void record_set_back(std::int64_t time);

@@ -217,6 +217,7 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.limits = settings.client_limits;
   options.together.output_bytes = settings.max_output_all;
   options.gather = settings.gather;
+  options.has_memory_backstop = settings.has_memory_backstop;
   options.batch_wait = settings.batch_wait;
   options.max_clients = max_clients;
   options.together.input_bytes = settings.max_input_all;

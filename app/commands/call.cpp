@@ -1,9 +1,11 @@
 #include "app/commands/call.hpp"
 
+#include "app/commands/growth.hpp"
 #include "app/commands/row.hpp"
 #include "app/kv/stream.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/protocol/numbers.hpp"
+#include "messages/mutant.hpp"
 
 #include <algorithm>
 #include <unordered_set>
@@ -83,6 +85,12 @@ std::optional<std::string_view> call::string(std::string_view key) const {
   if (found->what() != kv::kind::string)
     refuse(wrong_type);
   return found->value();
+}
+
+void call::require_memory(std::uint64_t bytes, const kv::record* replaced) const {
+  const auto added = bytes - std::min(bytes, replaced != nullptr ? replaced->live_bytes() : 0);
+  if (!TROUPE_MUTANT(N2) && !has_room_for(all, added))
+    refuse(cannot_fit(all, added));
 }
 
 void call::spend_on(const kv::record& whole) const {

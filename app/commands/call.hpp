@@ -76,6 +76,10 @@ public:
   [[nodiscard]] double real(std::size_t i, std::string_view error = not_a_float) const;
   [[noreturn]] static void refuse(std::string_view text) { throw refused{std::string{text}}; }
 
+  /// Throws `refused` unless the entry has room for `bytes` more, in the place of `replaced` if that is not null.
+  /// A handler whose effect can be far larger than its arguments calls this, before it changes anything.
+  void require_memory(std::uint64_t bytes, const kv::record* replaced = nullptr) const;
+
   /// A string's bytes; nothing if there is no such key. Throws `refused` if it is of another type. Valid until the next
   /// change.
   [[nodiscard]] std::optional<std::string_view> string(std::string_view key) const;
@@ -104,6 +108,7 @@ public:
     }
     kv::record made{db.now(), key, T::of};
     made.template change<T>() = std::move(value);
+    require_memory(made.live_bytes(), db.find(key));
     db.overwrite(std::move(made));
     db.notify(of_class, event, key);
   }

@@ -29,6 +29,18 @@ public:
   [[nodiscard]] script_catalog& scripts() { return scripts_; }
   [[nodiscard]] const script_catalog& scripts() const { return scripts_; }
   [[nodiscard]] std::uint64_t state_hash() const;
+  /// Returns the sum of `record::live_bytes` over all keys.
+  [[nodiscard]] std::uint64_t live_bytes() const {
+    std::uint64_t sum = 0;
+#pragma GCC unroll 16
+    for (unsigned number = 0; number < count; ++number)
+      sum += all_[number].live_bytes();
+    return sum;
+  }
+  /// Returns whether the present entry has added more than `apply_context::most_live_bytes` allows, or has tried to.
+  [[nodiscard]] bool is_past_room() const {
+    return shared_->context.lacks_room || live_bytes() > shared_->context.most_live_bytes;
+  }
   /// Returns a copy that shares the values. Changes to either leave the other as it is. See `trie::fork`.
   [[nodiscard]] databases fork();
 

@@ -24,6 +24,7 @@
 
 namespace troupe {
 struct answer_list;
+struct memory_account;
 namespace commands {
 class script_runner;
 }
@@ -74,6 +75,12 @@ struct apply_context {
   bool is_shard = false; ///< A shard knows no subscribers, so its feed takes every message.
   /// Set by TROUPE IMPORT FUNCTION for the rest of its entry: whether that importer may change functions.
   std::optional<bool> importer_is_current = {};
+  /// The account of the store's group, as it was before the entry. Null unless the group has limits.
+  const memory_account* account = nullptr;
+  /// No command of the entry may take `databases::live_bytes` beyond this.
+  static constexpr std::uint64_t no_bound = ~std::uint64_t{};
+  std::uint64_t most_live_bytes = no_bound;
+  bool lacks_room = false; ///< That bound has refused a command of the entry.
 
   [[nodiscard]] bool needs_reply() const { return is_awaited || is_reply_replicated; }
 };
@@ -84,7 +91,7 @@ struct shared_state {
   apply_context context;
   channel_table channels;
   cluster_notes notes;
-  bool is_full = false;       ///< The leader's memory is full: commands that may take more of it are refused.
+  bool is_full = false;       ///< Commands that may take memory are refused. It holds for a whole entry.
   std::uint64_t expiring = 0; ///< Keys with a deadline, in all databases.
   std::uint64_t expired_keys = 0;
   std::uint64_t changes = 0; ///< Keys written to, as `rdb_changes_since_last_save` counts them.
@@ -132,6 +139,8 @@ public:
   /// Keys held, those that are past their deadline and not removed yet included.
   [[nodiscard]] std::uint64_t size() const { return keys_.size(); }
   [[nodiscard]] std::uint64_t state_hash() const { return keys_.state_hash(); }
+  /// Returns the sum of `record::live_bytes`.
+  [[nodiscard]] std::uint64_t live_bytes() const { return keys_.live_bytes(); }
   /// How many have a deadline.
   [[nodiscard]] std::uint64_t expiring() const { return deadlines_.size(); }
   /// The next deadline; 0 if there is none.

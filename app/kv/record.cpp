@@ -40,6 +40,12 @@ decltype(auto) with_type(kind what, F does) {
 /// A string that is larger has room for a deadline from the start: to move it would take longer than the room is worth.
 constexpr std::size_t small_string_bytes = 1024;
 
+/// Returns the room for a string that has grown to `size`. No live bytes count the spare part, so it stays small.
+std::size_t room_for_growing(std::size_t size) {
+  constexpr std::size_t page_bytes = 4096;
+  return size + std::max(std::min(size / 2, page_bytes), size / 8);
+}
+
 } // namespace
 
 void release(record_block* block) {
@@ -119,6 +125,11 @@ std::uint64_t record::size() const {
   return with_type(what(), [&]<class T>(T*) { return as<T>().size(); });
 }
 
+std::uint64_t record::live_bytes_of_elements() const {
+  const std::uint64_t head_bytes = what() == kind::stream ? 88 : 16;
+  return head_bytes + with_type(what(), [&]<class T>(T*) { return as<T>().live_bytes(); });
+}
+
 shared_bytes record::shared_value() const {
   return {std::make_shared<const record>(*this), value()};
 }
@@ -162,7 +173,7 @@ void record::assign(generation now, std::string_view value) {
 void record::append(generation now, std::string_view suffix) {
   const auto size = value().size() + suffix.size();
   if (!is_value_writable(now) || size > string().value_room)
-    *this = with_room(now, key(), size + size / 2);
+    *this = with_room(now, key(), room_for_growing(size));
   append_in_room(suffix);
   block_->is_raw = true;
 }
@@ -186,7 +197,7 @@ void record::write(generation now, std::size_t at, std::string_view part) {
   const auto old = value().size();
   const auto size = std::max(old, at + part.size());
   if (!is_value_writable(now) || size > string().value_room)
-    *this = with_room(now, key(), old == 0 || size == old ? size : size + size / 2);
+    *this = with_room(now, key(), old == 0 || size == old ? size : room_for_growing(size));
   const auto first = std::min(at, old) / 8 * 8; // Words change from here to `end`.
   const auto end = std::min((at + part.size() + 7) / 8 * 8, size);
   const auto words = [&] { return words_sum(value().substr(first, end - first), first / 8); };

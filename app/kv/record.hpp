@@ -52,6 +52,12 @@ public:
   [[nodiscard]] std::int64_t deadline() const { return block_->has_deadline ? deadline_place() : 0; }
   /// What it adds to the hash of the whole state, for its key's `key_hash`. See `entry_hash`.
   [[nodiscard]] std::uint64_t state_hash(std::uint64_t key_hash) const;
+  /// Estimates its memory in constant time, with its place in a database. It follows from the content alone.
+  /// Verdicts in logs depend on it, so a change of the estimate needs a feature level.
+  [[nodiscard]] std::uint64_t live_bytes() const {
+    return bytes_beside_key + block_->key_bytes + (deadline() != 0 ? bytes_of_deadline + block_->key_bytes : 0)
+        + (what() == kind::string ? string().value_bytes : live_bytes_of_elements());
+  }
 
   /// Has the processor begin to load the record: its head, its key and a short value.
   void prefetch() const { prefetch_bytes(block_.get(), 192); }
@@ -95,7 +101,7 @@ public:
   /// but not much too much.
   void assign(generation now, std::string_view value);
   /// Adds to a string, in time that the suffix's size decides, not the value's: a record that has to move makes room
-  /// for half as much again. (It also moves once per generation.)
+  /// for an eighth more, at least. (It also moves once per generation.)
   void append(generation now, std::string_view suffix);
   /// Adds to a string that no trie has yet, in place whatever its generation. If it must move, it gets `room` bytes.
   /// Another thread may hold it, and read the views of `key` and `value` that were taken before.
@@ -115,6 +121,10 @@ private:
     std::uint32_t value_room;
   };
 
+  static constexpr std::uint64_t bytes_beside_key = 76;
+  static constexpr std::uint64_t bytes_of_deadline = 20;
+
+  [[nodiscard]] std::uint64_t live_bytes_of_elements() const;
   [[nodiscard]] static std::size_t part_bytes(kind what);
   static held<record_block> make(generation now, kind what, std::string_view key, std::size_t value_room,
                                  bool has_deadline = false);

@@ -25,6 +25,7 @@ struct inner_node : node {
     std::uint64_t rank = 0; ///< Of its first item.
   };
   std::uint64_t size = 0;
+  std::uint64_t packed_bytes = 0; ///< The sum of all leaves' `used`. Only a root's is right.
   std::array<child_slot, fan_out + added_nodes::most> children;
 
   void insert(std::size_t at, child_slot added) {
@@ -71,6 +72,7 @@ inner_node& writable(link& of, generation now) {
     const auto& old = inner(*of);
     copy->count = old.count;
     copy->size = old.size;
+    copy->packed_bytes = old.packed_bytes;
     std::copy_n(old.children.begin(), old.count, copy->children.begin());
     of = link{copy};
   }
@@ -122,10 +124,23 @@ void merge(link& left, generation now, const node& right) {
   mine.size += inner(right).size;
 }
 
-/// Removes the items from `from` to `to`, at least one; the node may have none left then.
-void erase_in(link& of, generation now, std::uint64_t from, std::uint64_t to) {
-  if (of->is_leaf)
-    return erase_in_leaf(of, now, from, to);
+std::uint64_t packed_bytes_beneath(const node& of) {
+  if (of.is_leaf)
+    return of.used;
+  std::uint64_t sum = 0;
+  for (std::size_t i = 0; i < of.count; ++i)
+    sum += packed_bytes_beneath(*inner(of).children[i].child);
+  return sum;
+}
+
+/// Removes the items from `from` to `to`, at least one; the node may have none left then. Returns their packed bytes.
+std::uint64_t erase_in(link& of, generation now, std::uint64_t from, std::uint64_t to) {
+  if (of->is_leaf) {
+    const auto before = of->used;
+    erase_in_leaf(of, now, from, to);
+    return before - of->used;
+  }
+  std::uint64_t erased = 0;
   auto& mine = writable(of, now);
   mine.size -= to - from;
   std::uint64_t begin = 0;
@@ -136,10 +151,11 @@ void erase_in(link& of, generation now, std::uint64_t from, std::uint64_t to) {
     if (end <= from) {
       ++i;
     } else if (from <= begin && end <= to) {
+      erased += packed_bytes_beneath(*slot.child);
       mine.remove(i, i + 1);
       first_touched = std::min(first_touched, i);
     } else {
-      erase_in(slot.child, now, std::max(from, begin) - begin, std::min(to, end) - begin);
+      erased += erase_in(slot.child, now, std::max(from, begin) - begin, std::min(to, end) - begin);
       slot = slot_of(std::move(slot.child));
       first_touched = std::min(first_touched, i);
       ++i;
@@ -157,6 +173,7 @@ void erase_in(link& of, generation now, std::uint64_t from, std::uint64_t to) {
     left = slot_of(std::move(left.child));
     mine.remove(i + 1, i + 2);
   }
+  return erased;
 }
 
 bool walk_in(const node& of, std::uint64_t place, item_test see) {
@@ -196,6 +213,7 @@ link copy_of(const node& of, generation now) {
   auto* copy = new inner_node{now};
   link made{copy};
   copy->size = inner(of).size;
+  copy->packed_bytes = inner(of).packed_bytes;
   for (std::size_t i = 0; i < of.count; ++i) {
     const auto& slot = inner(of).children[i];
     copy->insert(i, {copy_of(*slot.child, now), slot.size, slot.rank});
@@ -250,6 +268,23 @@ std::size_t sequence::memory_bytes() const {
   return root_ ? memory_of(*root_) : 0;
 }
 
+// Nodes and spare room add about an eighth to short items, and a constant to long ones.
+std::uint64_t sequence::live_bytes() const {
+  constexpr std::uint64_t root_bytes = 40;
+  constexpr std::uint64_t most_bytes_beside_item = 128;
+  const auto bytes = packed_bytes();
+  return root_ ? root_bytes + bytes + std::min(bytes / 8, most_bytes_beside_item * size()) : 0;
+}
+
+std::uint64_t sequence::packed_bytes() const {
+  return !root_ ? 0 : root_->is_leaf ? root_->used : inner(*root_).packed_bytes;
+}
+
+void sequence::set_packed_bytes(generation now, std::uint64_t bytes) {
+  if (!root_->is_leaf)
+    writable(root_, now).packed_bytes = bytes;
+}
+
 std::string_view sequence::at(std::uint64_t place) const {
   TROUPE_ASSERT(place < size(), "there is an item at that place");
   const auto* of = root_.get();
@@ -267,10 +302,12 @@ void sequence::insert(generation now, std::uint64_t place, std::string_view item
   TROUPE_ASSERT(place <= size(), "an item is added between others, or at an end");
   if (!root_)
     root_ = empty_leaf(now);
+  const auto bytes = packed_bytes() + bytes_in_leaf(item);
   auto added = insert_in(root_, now, place, item, place == size());
   if (added.count == 0)
-    return;
+    return set_packed_bytes(now, bytes);
   auto* above = new inner_node{now};
+  above->packed_bytes = bytes;
   link root{above};
   above->insert(0, slot_of(std::move(root_)));
   for (std::size_t i = 0; i < added.count; ++i)
@@ -295,11 +332,13 @@ void sequence::replace(generation now, std::uint64_t place, std::string_view ite
     path[depth++] = &mine.children[i];
     of = &mine.children[i].child;
   }
+  const auto other_bytes = packed_bytes() - (*of)->used;
   if (!replace_in_leaf(*of, now, within, item)) {
     erase(now, place);
     insert(now, place, item);
     return;
   }
+  set_packed_bytes(now, other_bytes + (*of)->used);
   if (within == 0) // The ranks above are those of the first item.
     while (depth > 0) {
       auto& slot = *path[--depth];
@@ -313,9 +352,11 @@ void sequence::erase(generation now, std::uint64_t place, std::uint64_t count) {
     return;
   if (count == size())
     return clear();
-  erase_in(root_, now, place, place + count);
+  const auto before = packed_bytes();
+  const auto erased = erase_in(root_, now, place, place + count);
   while (!root_->is_leaf && root_->count == 1)
     root_ = link{inner(*root_).children[0].child};
+  set_packed_bytes(now, before - erased);
 }
 
 sequence sequence::copied(generation now) const {

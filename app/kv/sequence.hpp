@@ -58,6 +58,8 @@ public:
   [[nodiscard]] bool is_empty() const { return !root_; }
   /// What items and tree take. Walks all nodes.
   [[nodiscard]] std::size_t memory_bytes() const;
+  /// Estimates the same in constant time. It follows from the items alone, so all replicas agree on it.
+  [[nodiscard]] std::uint64_t live_bytes() const;
 
   /// The item at a place that there is. Valid until the next change.
   [[nodiscard]] std::string_view at(std::uint64_t place) const;
@@ -81,6 +83,9 @@ public:
   bool walk_back(std::uint64_t place, item_test see) const;
 
 private:
+  [[nodiscard]] std::uint64_t packed_bytes() const;
+  void set_packed_bytes(generation now, std::uint64_t bytes);
+
   held<sequence_node> root_;
 };
 

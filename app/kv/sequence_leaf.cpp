@@ -138,6 +138,10 @@ cut middle_of(const node& leaf) {
 
 } // namespace
 
+std::size_t bytes_in_leaf(std::string_view item) {
+  return packed_bytes(item);
+}
+
 link empty_leaf(generation now) {
   return make_leaf(now, 0);
 }

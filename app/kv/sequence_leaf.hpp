@@ -24,6 +24,9 @@ struct added_nodes {
   void add(sequence_link more) { nodes[count++] = std::move(more); }
 };
 
+/// Returns what the item adds to a leaf's `used`.
+[[nodiscard]] std::size_t bytes_in_leaf(std::string_view item);
+
 [[nodiscard]] sequence_link empty_leaf(generation now);
 /// A copy that shares nothing.
 [[nodiscard]] sequence_link copy_of_leaf(const sequence_node& leaf, generation now);

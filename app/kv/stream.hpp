@@ -67,6 +67,12 @@ public:
 
   [[nodiscard]] std::uint64_t size() const { return rows_[entries].size(); }
   [[nodiscard]] std::uint64_t sum() const;
+  [[nodiscard]] std::uint64_t live_bytes() const {
+    std::uint64_t bytes = 0;
+    for (const auto& each : rows_)
+      bytes += each.live_bytes();
+    return bytes;
+  }
 
   // Entries.
   [[nodiscard]] entry at(std::uint64_t place) const { return entry_of(rows_[entries].at(place)); }

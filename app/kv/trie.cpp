@@ -226,11 +226,13 @@ record trie::open(std::string_view key, std::uint64_t hash, kind what) {
            opened = entry;
          });
   state_hash_ -= opened.state_hash(hash);
+  live_bytes_ -= opened.live_bytes();
   return opened;
 }
 
 void trie::close(const record& opened, std::uint64_t hash) {
   state_hash_ += opened.state_hash(hash);
+  live_bytes_ += opened.live_bytes();
 }
 
 template <class Make, class How>
@@ -252,14 +254,17 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
   if (is_there) {
     auto& entry = leaf.slots[at].entry;
     state_hash_ -= entry.state_hash(hash);
+    live_bytes_ -= entry.live_bytes();
     how(entry);
     state_hash_ += entry.state_hash(hash);
+    live_bytes_ += entry.live_bytes();
     return;
   }
   leaf.make_room();
   const auto& added =
       *leaf.slots.insert(leaf.slots.begin() + static_cast<std::ptrdiff_t>(at), leaf_slot{hash, make()});
   state_hash_ += added.entry.state_hash(hash);
+  live_bytes_ += added.entry.live_bytes();
   for (std::size_t i = 0; i < depth; ++i)
     ++path[i]->count;
   if (leaf.slots.size() > leaf_entries && depth < max_depth)
@@ -269,6 +274,7 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
 void trie::clear() {
   root_ = std::make_shared<leaf_node>(now_);
   state_hash_ = 0;
+  live_bytes_ = 0;
 }
 
 namespace {
@@ -302,6 +308,7 @@ bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* drop
   if (!found) // Known before a path is copied for nothing.
     return false;
   state_hash_ -= found->entry.state_hash(hash);
+  live_bytes_ -= found->entry.live_bytes();
   note_dropped(found->entry, dropped);
   auto* link = &root_;
   for (std::size_t depth = 0;; ++depth) {
@@ -329,7 +336,7 @@ bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* drop
 }
 
 trie_view trie::view() {
-  TROUPE_ASSERT(now_ < fork_generation - 1, "generations last longer than nodes");
+  TROUPE_ASSERT(now_ < fork_generation - 2, "generations last longer than nodes");
   ++now_;
   return {root_, size(), state_hash_};
 }
@@ -338,8 +345,9 @@ trie trie::fork() {
   auto made = *this;
   if (TROUPE_MUTANT(V1))
     return made;
-  static_cast<void>(view());
-  made.now_ = fork_generation;
+  if (now_ != fork_generation)
+    static_cast<void>(view());
+  made.now_ = now_ != fork_generation ? fork_generation : fork_generation - 1;
   return made;
 }
 

@@ -75,6 +75,8 @@ public:
   }
 
   [[nodiscard]] std::size_t size() const;
+  /// Returns the sum of `record::live_bytes`, without a value that is open.
+  [[nodiscard]] std::uint64_t live_bytes() const { return live_bytes_; }
 
   /// A checksum of keys and values: the sum, modulo 2^64, of each entry's `entry_hash`. So it is at hand at any time,
   /// whatever the order in which entries came.
@@ -89,7 +91,8 @@ public:
 
   /// In constant time. The next write to each part of the trie copies that part, once.
   [[nodiscard]] trie_view view();
-  /// Likewise returns a copy that may be written to. It has no views or forks of its own.
+  /// Likewise returns a copy that may be written to. It has no views of its own.
+  /// A fork's fork must end before that fork is written to again, and cannot be forked.
   [[nodiscard]] trie fork();
 
 private:
@@ -103,6 +106,7 @@ private:
   generation now_ = 0; // Before the root, which is made in it.
   std::shared_ptr<trie_node> root_;
   std::uint64_t state_hash_ = 0;
+  std::uint64_t live_bytes_ = 0;
 };
 
 /// Brings the records of several keys into the processor's cache. One lookup waits for memory at each level of a large

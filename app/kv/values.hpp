@@ -4,7 +4,7 @@
 /// Each is cheap to copy and then shares its parts; for `now`, and what may share with what, see `sequence`. `sum` is a
 /// checksum that is equal for equal contents. `rows` and `about` are all that a value is made of, for snapshots and
 /// copies; `from_rows` makes it of them, and throws std::runtime_error if they are none. `rows_for` says how many rows
-/// there are, by `about`.
+/// there are, by `about`. For `live_bytes` see `sequence`.
 #pragma once
 
 #include "app/kv/field_map.hpp"
@@ -25,6 +25,7 @@ public:
   [[nodiscard]] std::uint64_t size() const { return items_.size(); }
   [[nodiscard]] std::uint64_t sum() const { return sum_; }
   [[nodiscard]] const sequence& items() const { return items_; }
+  [[nodiscard]] std::uint64_t live_bytes() const { return items_.live_bytes(); }
 
   void push_front(generation now, std::string_view item);
   void push_back(generation now, std::string_view item);
@@ -56,6 +57,7 @@ public:
 
   [[nodiscard]] std::uint64_t size() const { return fields.size(); }
   [[nodiscard]] std::uint64_t sum() const { return fields.sum(); }
+  [[nodiscard]] std::uint64_t live_bytes() const { return fields.row().live_bytes(); }
   [[nodiscard]] std::string about() const { return fields.is_small() ? "s" : "l"; }
   [[nodiscard]] static std::size_t rows_for(std::string_view) { return 1; }
   [[nodiscard]] std::vector<sequence> rows() const { return {fields.row()}; }
@@ -70,6 +72,7 @@ public:
 
   [[nodiscard]] std::uint64_t size() const { return is_integers_ ? integers_.size() : members_.size(); }
   [[nodiscard]] std::uint64_t sum() const { return is_integers_ ? sum_ : members_.sum(); }
+  [[nodiscard]] std::uint64_t live_bytes() const { return (is_integers_ ? integers_ : members_.row()).live_bytes(); }
   [[nodiscard]] bool is_integers() const { return is_integers_; }
   /// Whether it was given anything but integers since it was made or read, or since `look_for_text`.
   [[nodiscard]] bool has_had_text() const { return has_had_text_; }
@@ -137,6 +140,10 @@ public:
   [[nodiscard]] std::uint64_t size() const { return in_order_.size(); }
   [[nodiscard]] std::uint64_t sum() const { return sum_; }
   [[nodiscard]] bool is_small() const { return !scores_; }
+  /// A large one has its members twice. The form of the second row depends on its history, so it is estimated.
+  [[nodiscard]] std::uint64_t live_bytes() const {
+    return is_small() ? in_order_.live_bytes() : 2 * in_order_.live_bytes() + 10 * size();
+  }
 
   [[nodiscard]] std::optional<double> score(std::string_view member) const;
   /// How many members come before it; nothing if it is not there.

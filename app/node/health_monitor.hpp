@@ -34,6 +34,7 @@ public:
   /// Makes the next report ask for those of all others.
   void want_reports() { own_.wants_reports = true; }
   void note_disk_room(std::optional<std::uint64_t> free_bytes) { own_.disk_free_bytes = free_bytes; }
+  void note_memory(const memory_report& report) { own_.memory = report; }
   void note_client_limit(bool is_reached) { own_.is_at_client_limit = is_reached; }
 
   /// Composes the next report. `wall_time` is in microseconds since 1970.

@@ -33,6 +33,9 @@ void visit_members(Visitor& visit, Part& of) {
     all(of.peer, of.is_outbound_up, of.is_inbound_up, of.unchanged_for, of.messages, of.bytes, of.trouble, of.echo);
   else if constexpr (std::is_same_v<plain, replica_progress>)
     all(of.group, of.last, of.applied);
+  else if constexpr (std::is_same_v<plain, memory_report>)
+    all(of.limit, of.is_backstop, of.used, of.used_without_views, of.live_bytes, of.is_view_held, of.margin,
+        of.most_room, of.groups, of.growth);
   else if constexpr (std::is_same_v<plain, follower_report>)
     all(of.id, of.match, of.is_connected, of.behind_for);
   else
@@ -44,6 +47,7 @@ void visit_appended(auto& visit, auto& report) {
   visit(report.supported_level);
   visit(report.wants_reports);
   visit(report.replicas);
+  visit(report.memory);
 }
 
 struct report_writer {

@@ -5,10 +5,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
+#include <limits>
 #include <memory>
+#include <utility>
 
 #ifdef __GLIBC__
 #include <gnu/libc-version.h>
@@ -24,6 +27,46 @@ std::uint64_t resident_bytes() {
   std::uint64_t resident_pages = 0;
   std::ifstream{"/proc/self/statm"} >> all_pages >> resident_pages;
   return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+/// Returns the lowest limit in `file` of the cgroup at `path`, and of those above it.
+std::uint64_t limit_of_cgroups(const std::string& root, std::string path, const std::string& file) {
+  auto least = std::numeric_limits<std::uint64_t>::max();
+  for (;; path.resize(path.rfind('/'))) {
+    if (std::uint64_t bytes = 0; std::ifstream{(root + path).append("/").append(file)} >> bytes) // `max` is no number.
+      least = std::min(least, bytes);
+    if (path.find('/') == std::string::npos)
+      return least;
+  }
+}
+
+std::uint64_t limit_of_cgroups() {
+  constexpr std::string_view version_1 = ":memory:";
+  auto least = std::numeric_limits<std::uint64_t>::max();
+  std::ifstream own{"/proc/self/cgroup"};
+  for (std::string line; std::getline(own, line);)
+    if (line.starts_with("0::"))
+      least = std::min(least, limit_of_cgroups("/sys/fs/cgroup", line.substr(3), "memory.max"));
+    else if (const auto at = line.find(version_1); at != std::string::npos)
+      least = std::min(least, limit_of_cgroups("/sys/fs/cgroup/memory", line.substr(at + version_1.size()),
+                                               "memory.limit_in_bytes"));
+  return least;
+}
+
+/// Returns what the resource limits leave for malloc. They count whole stacks and other mappings, too.
+std::uint64_t limit_of_resources() {
+  std::array<std::uint64_t, 6> pages{}; // The first are all that are mapped, and the last are data and stacks.
+  std::ifstream figures{"/proc/self/statm"};
+  for (auto& each : pages)
+    figures >> each;
+  auto least = std::numeric_limits<std::uint64_t>::max();
+  for (const auto& [resource, count] : {std::pair{RLIMIT_AS, pages.front()}, std::pair{RLIMIT_DATA, pages.back()}})
+    if (rlimit limit{}; ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+      const auto mapped = count * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+      const auto others = mapped - std::min(mapped, read_process_memory().held);
+      least = std::min<std::uint64_t>(least, limit.rlim_cur - std::min<std::uint64_t>(limit.rlim_cur, others));
+    }
+  return least;
 }
 
 void advise_whole_pages(std::string_view within, int advice) {
@@ -46,6 +89,13 @@ std::uint64_t memory_in_use(std::uint64_t bound) {
 #else
   return resident;
 #endif
+}
+
+std::uint64_t memory_allowed() {
+  constexpr std::uint64_t step = std::uint64_t{8} << 20;
+  const auto machine =
+      static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  return std::max(std::min({machine, limit_of_cgroups(), limit_of_resources()}) / step * step, step);
 }
 
 process_memory read_process_memory() {

@@ -23,6 +23,10 @@ struct process_memory {
 /// `bound`, returns that size instead, which is faster.
 [[nodiscard]] std::uint64_t memory_in_use(std::uint64_t bound);
 
+/// Returns the bytes that malloc may allocate before the system ends the process or refuses.
+/// That is the least of what its cgroups, its resource limits and the machine allow, in steps of 8 MiB.
+[[nodiscard]] std::uint64_t memory_allowed();
+
 /// Returns a name such as `glibc-2.36`, or `libc` for other allocators.
 [[nodiscard]] std::string allocator_name();
 

@@ -122,6 +122,8 @@ void script_commands::execute_in_store(const commands::command& row, command_wor
   const auto began = row.is_write() ? std::optional{options_.clock()} : std::nullopt;
   rest();
   request_.effects.execute(row, header, arguments, reply);
+  if (outer_.all.context().account != nullptr && outer_.all.is_past_room())
+    size_error_ = commands::script_lacks_room;
   pulse();
   if (began)
     request_.times->in_writes += options_.clock() - *began;

@@ -2,6 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "app/node/health_report.hpp"
 #include "app/store/store.hpp"
 #include "messages/machine_visit.hpp"
 
@@ -25,6 +26,8 @@ public:
       store->set_options(options_, notify_keys_);
       store->add_statistics(found);
     } else if (auto* composite = dynamic_cast<composite_machine*>(&machine)) {
+      if (const auto* holder = dynamic_cast<const account_holder*>(&machine))
+        found.accounts.push_back(holder->account());
       composite->visit_parts(*this);
     }
   }
@@ -240,6 +243,11 @@ void gateway::end_question(std::uint64_t question, const peer_state* state) {
   state != nullptr ? run(status_of(*state)) : run(event::no_status{});
 }
 
+void gateway::execute(const action::report_memory& order) {
+  if (health_actor_)
+    send(health_actor_, order);
+}
+
 void gateway::execute(const kill_evaluation& order) {
   if (whole_node_ != nullptr)
     send(whole_node_, order);
@@ -332,6 +340,11 @@ void gateway::note_health(const health_updated& update) {
     send(health_actor_, client_limit{is_reached});
   server_.node().why_writes_are_busy = update.why_writes_are_busy;
   server_.node().why_reads_are_busy = update.why_reads_are_busy;
+  event::memory_reported others;
+  for (const auto& [id, each] : health_->others) // A node that installs a snapshot holds two states for a while.
+    if (each.report && each.report->memory && each.report->last >= health_->own.log_start)
+      others.reports.emplace(id, *each.report->memory);
+  run(others);
 }
 
 void gateway::begin_reports(const report_order& order) {

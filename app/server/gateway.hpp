@@ -47,6 +47,7 @@ struct gateway_options {
   std::size_t most_clients = 10000;
   /// Has the system make room for so many; may be empty.
   std::function<void(std::size_t)> make_room;
+  bool has_memory_backstop = true; ///< See `gauges::memory_allowed`.
   std::string cluster; ///< Its name, for tickets.
   std::string sentinel_name = "mymaster";
   endpoint announced;   ///< Where Sentinel clients are sent. Without a host: the address that is bound.
@@ -112,6 +113,8 @@ protected:
   virtual void execute(action::last_reply to) = 0;
   virtual void execute(action::end_output of) = 0;
   virtual void execute(action::close order) = 0;
+  /// Passes the report to the other nodes. Theirs come as `event::memory_reported`.
+  virtual void execute(const action::report_memory& order);
   /// Answers `part_from_clients`. The server has stopped reading.
   virtual void await_parting(caf::typed_response_promise<bool> is_over) { is_over.deliver(true); }
   virtual void renew(const tls::shared_credentials& /*credentials*/) {}

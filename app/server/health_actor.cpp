@@ -44,7 +44,8 @@ disk_gauge::behavior_type measure_disk(const std::string& directory) {
 }
 
 using health_handle = health_listener::extend<caf::reacts_to<health_due>, caf::reacts_to<client_limit>,
-                                              caf::reacts_to<reports_wanted>, caf::reacts_to<peer_news>>;
+                                              caf::reacts_to<reports_wanted>, caf::reacts_to<peer_news>,
+                                              caf::reacts_to<action::report_memory>>;
 
 /// One round: it polls the links, then asks the peer, and then reports. At most one round is under way.
 class health_actor : public on_loop<health_handle::base> {
@@ -77,6 +78,11 @@ private:
           begin_round();
         },
         [this](client_limit m) { monitor_.note_client_limit(m.is_reached); },
+        [this](const action::report_memory& m) {
+          monitor_.note_memory(*m.report);
+          if (m.is_urgent)
+            begin_round();
+        },
         [this](health_changed) { begin_round(); },
         [this](const peer_news&) { begin_round(); },
         [this](health_due m) {

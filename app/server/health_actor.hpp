@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link/dialer.hpp"
+#include "app/server/server_events.hpp"
 
 #include <caf/all.hpp>
 
@@ -28,7 +29,8 @@ struct client_limit {
 /// A client waits for the members, so all of them are to report at once.
 struct reports_wanted {};
 
-using health_reporter = caf::typed_actor<caf::reacts_to<client_limit>, caf::reacts_to<reports_wanted>>;
+using health_reporter = caf::typed_actor<caf::reacts_to<client_limit>, caf::reacts_to<reports_wanted>,
+                                         caf::reacts_to<action::report_memory>>;
 using health_subscriber = caf::typed_actor<caf::reacts_to<health_updated>>;
 
 /// Starts the actor on the event loop. It ends when `subscriber` does. It measures the room in `directory`.
@@ -39,4 +41,5 @@ health_reporter spawn_health_actor(caf::actor_system& system, const node_actor& 
 
 TROUPE_LOCAL_MESSAGE(resp::client_limit)
 TROUPE_LOCAL_MESSAGE(resp::reports_wanted)
+TROUPE_LOCAL_MESSAGE(resp::action::report_memory)
 TROUPE_LOCAL_MESSAGE(resp::health_updated)

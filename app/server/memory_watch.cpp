@@ -1,6 +1,9 @@
 #include "app/server/memory_watch.hpp"
 
+#include "app/node/memory_plan.hpp"
 #include "app/node/shard_status.hpp"
+#include "app/store/memory_entry.hpp"
+#include "messages/mutant.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -9,48 +12,221 @@
 
 namespace troupe::resp {
 
+namespace {
+
+constexpr auto between_system_limits = std::chrono::seconds{5};
+/// Limits that the replica has not applied after this long count as lost.
+constexpr auto patience_with_limits = std::chrono::milliseconds{500};
+/// For this long after a node's start, a voter without a report may still send one.
+constexpr auto patience_with_reports = std::chrono::seconds{3};
+
+std::int64_t as_memory_size(std::uint64_t bytes) {
+  return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, memory_limits::unbounded));
+}
+
+} // namespace
+
+// -- measuring -------------------------------------------------------------------------------------------------------
+
 void memory_watch::begin_check(std::size_t input_bytes) {
   is_limit_new_ = is_limit_new_ || has_new_limit();
   limit_ = node_.settings.now().max_memory;
-  if (is_limit_new_)
+  if (node_.now >= asks_system_at_) {
+    allowed_ = as_memory_size(gauges_.memory_allowed());
+    asks_system_at_ = node_.now + std::max<duration>(between_system_limits, 50 * took_);
+  }
+  const bool is_first = !began_at_;
+  began_at_ = began_at_.value_or(node_.now);
+  if (is_limit_new_ || is_first)
     measure(input_bytes); // By the last status, so that a new limit counts for the next command.
-  is_checking_ = true;
+  awaits_statistics_ = awaits_status_ = true;
   // A node without a limit checks for a mark that an earlier leader has left.
-  const duration usual = std::chrono::milliseconds{limit_ != 0 || node_.is_memory_full() ? 100 : 1000};
+  const auto own = node_.memory.find(peer_id{node_.home.node});
+  const bool nears_backstop = own != node_.memory.end() && own->second.limit != 0
+      && own->second.limit - own->second.used < (1 << 30) && own->second.live_bytes > own->second.limit / 16;
+  const duration usual =
+      std::chrono::milliseconds{limit_ != 0 || nears_backstop || node_.is_memory_full() ? 100 : 1000};
   // Measuring takes longer the more memory is used. It must not take much of the node's time.
   const auto after = std::max(usual, 50 * took_);
   timers_.set(timer_kind::memory, node_.now + after);
   out_.add(action::set_timer{{server_due::alarm}, after, {.late = after / 4}});
 }
 
-void memory_watch::end_check(std::size_t input_bytes) {
-  if (std::exchange(is_checking_, false))
+void memory_watch::note_statistics(std::size_t input_bytes) {
+  if (std::exchange(awaits_statistics_, false) && !awaits_status_)
+    measure(input_bytes);
+}
+
+// Room needs the growth that goes with the measurement. A mark does not, so it does not wait for a busy applier.
+void memory_watch::note_status(std::size_t input_bytes) {
+  awaits_statistics_ = awaits_statistics_ && node_.level >= commands::memory_room_level;
+  if (std::exchange(awaits_status_, false) && !awaits_statistics_)
     measure(input_bytes);
 }
 
 void memory_watch::measure(std::size_t input_bytes) {
-  auto* shards = node_.shards.get();
-  const bool was_full = node_.is_memory_full();
-  if ((shards == nullptr && (!upkeep_.leads(root_store) || node_.level < 1))
-      || (limit_ == 0 && !was_full && !is_limit_new_))
+  const peer_id self{node_.home.node};
+  const bool is_limit_new = std::exchange(is_limit_new_, false);
+  const auto limit = limit_ != 0 ? as_memory_size(limit_) : backstop_within(allowed_);
+  const auto own = limit != 0 ? make_report(limit, input_bytes) : memory_report{};
+  if (is_limit_new && limit_ != 0 && least_other_bytes_ > limit)
+    out_.add(action::log{action::log::warn,
+                         "event=memory_limit_too_low max_bytes=" + std::to_string(limit)
+                             + " needed_bytes=" + std::to_string(least_other_bytes_.value_or(0))
+                             + " why=\"the node needs more without any keys, so writes get OOM; raise maxmemory\""});
+  const bool was_full = is_full_;
+  update_fullness(own, is_limit_new);
+  if (limit != 0 || node_.memory.contains(self)) {
+    node_.memory[self] = own;
+    out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_limit_new || is_full_ != was_full});
+  }
+  if (node_.level < commands::memory_room_level)
     return;
-  const auto [all, took] = gauges_.memory_in_use(limit_);
+  renew();
+  // The leader has anticipated its limits, and they may have been lost.
+  if (const auto root = account_of(0); root.is_set)
+    upkeep_.note_mark(root_store, root.room() <= 0);
+}
+
+memory_report memory_watch::make_report(std::int64_t limit, std::size_t input_bytes) {
+  const auto [all, took] = gauges_.memory_in_use(static_cast<std::uint64_t>(limit));
   took_ = took;
   // A large value counts once its command has run. Before that it is held twice, and would keep itself out.
-  const auto not_counted = node_.log_window_bytes + log_windows_of(shards != nullptr ? shards->view.get() : nullptr)
-      + input_bytes + static_cast<std::uint64_t>(node_.upload_bytes) + node_.dropped.bytes();
-  const auto used = all - std::min<std::uint64_t>(all, not_counted);
+  // The backstop guards the system's limit, which makes no exceptions.
+  const auto not_counted = limit_ == 0
+      ? 0
+      : node_.log_window_bytes + log_windows_of(node_.shards ? node_.shards->view.get() : nullptr) + input_bytes
+          + static_cast<std::uint64_t>(node_.upload_bytes) + node_.dropped.bytes();
+  memory_report own;
+  own.limit = limit;
+  own.is_backstop = limit_ == 0;
+  own.used = as_memory_size(all - std::min<std::uint64_t>(all, not_counted));
+  own.live_bytes = as_memory_size(node_.stores.live_bytes);
+  own.is_view_held = node_.stores.is_view_held;
+  if (const auto other = own.used - own.live_bytes; !own.is_view_held || other < other_bytes_)
+    other_bytes_ = other;
+  own.used_without_views = own.live_bytes + other_bytes_;
+  least_other_bytes_ = std::min(least_other_bytes_.value_or(other_bytes_), other_bytes_);
+  own.margin = margin_within(allowed_, limit);
+  // A leader that runs scripts holds new data twice, and the log may hold it once more.
+  own.most_room = allowed_ == 0 ? 0 : std::max<std::int64_t>((allowed_ - as_memory_size(all)) / 3, 1);
+  const auto& accounts = node_.stores.accounts;
+  own.groups = std::max<std::int64_t>(std::ranges::count_if(accounts, &memory_account::group), 1);
+  for (const auto& each : accounts)
+    if (each.is_set)
+      own.growth.emplace_back(each.group, each.growth);
+  return own;
+}
+
+void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) {
+  const bool has_room_level = node_.level >= commands::memory_room_level;
+  const bool is_limited = own.limit != 0 && (has_room_level || !own.is_backstop);
+  const bool sets_mark = !node_.shards && !has_room_level;
+  if (sets_mark && (!upkeep_.leads(root_store) || node_.level < 1))
+    return;
+  const bool was_full = sets_mark ? node_.is_memory_full() : is_full_;
+  const bool is_refusing =
+      std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.room() <= 0; });
   // Memory stops being full only when a 64th of the limit is free. Otherwise the mark could flip with each command.
-  const auto kept_free = !std::exchange(is_limit_new_, false) && was_full ? limit_ / 64 : 0;
-  const bool is_full = limit_ != 0 && used > limit_ - kept_free;
-  if (shards == nullptr)
-    upkeep_.set_full(root_store, is_full);
-  else if (is_full != was_full)
-    out_.add(sharding::room_changed{shards->is_memory_full = is_full});
-  if (is_full != was_full)
-    out_.add(action::log{is_full ? action::log::warn : action::log::info,
-                         std::string{is_full ? "event=memory_full" : "event=memory_has_room"}
-                             + " used_bytes=" + std::to_string(used) + " max_bytes=" + std::to_string(limit_)});
+  const auto kept_free = !is_limit_new && (was_full || is_refusing) ? own.limit / 64 : 0;
+  is_full_ = is_limited && own.used > own.limit - kept_free;
+  if (sets_mark || (!node_.shards && !is_limited && !account_of(0).is_set))
+    upkeep_.set_full(root_store, is_full_);
+  if (is_full_ != was_full)
+    out_.add(action::log{is_full_ ? action::log::warn : action::log::info,
+                         std::string{is_full_ ? "event=memory_full" : "event=memory_has_room"}
+                             + " used_bytes=" + std::to_string(own.used) + " max_bytes=" + std::to_string(own.limit)
+                             + (own.is_backstop ? " limit=backstop" : "")});
+  if (!node_.shards)
+    return;
+  node_.shards->is_memory_full = is_full_;
+  std::optional<std::uint64_t> room;
+  if (is_limited) // In whole MiB, so that an idle node reports no changes.
+    room = static_cast<std::uint64_t>(std::max<std::int64_t>(own.limit - own.used, 0)) >> 20 << 20;
+  if (std::exchange(shards_room_, room) != room || is_full_ != was_full)
+    out_.add(sharding::room_changed{is_full_, room});
+}
+
+// -- renewing --------------------------------------------------------------------------------------------------------
+
+void memory_watch::receive(const event::memory_reported& others) {
+  std::erase_if(node_.memory, [this](const auto& each) { return each.first.value() != node_.home.node; });
+  node_.memory.insert(others.reports.begin(), others.reports.end());
+  renew();
+}
+
+void memory_watch::renew() {
+  if (!began_at_ || node_.level < commands::memory_room_level)
+    return;
+  const auto all = groups();
+  std::erase_if(sent_, [&](const auto& each) { return std::ranges::count(all, each.first, &known_group::id) == 0; });
+  for (const auto& each : all)
+    renew(each);
+}
+
+std::vector<memory_watch::known_group> memory_watch::groups() const {
+  const peer_id self{node_.home.node};
+  if (!node_.shards) {
+    auto voters = node_.members.ids().incoming;
+    return {
+        known_group{0, root_store, upkeep_.leads(root_store), voters.empty() ? std::vector{self} : std::move(voters)}};
+  }
+  std::vector<known_group> all; // Group 0 has no keys.
+  const auto* view = node_.shards->view.get();
+  if (view == nullptr)
+    return all;
+  for (const auto& [id, group] : view->map->groups) {
+    // A shard that is moving may be frozen, and its commands wait.
+    std::optional<store_id> store;
+    for (store_id shard = 0; shard < view->groups.size() && (!store || view->map->moves.contains(*store)); ++shard)
+      if (view->groups[shard] == id)
+        store = shard;
+    if (!store)
+      continue;
+    auto& made = all.emplace_back(known_group{id.value(), *store, view->leader_of(id) == self});
+    for (const auto& member : group.members) { // A replica that installs a snapshot holds two states for a while.
+      const auto health = view->health.find({id, member.id});
+      if (member.id == self || health == view->health.end() || health->second != sharding::replica_health::lagging)
+        made.voters.push_back(member.id);
+    }
+  }
+  return all;
+}
+
+/// Returns the account of this node's replica, with the limits that are on their way to it.
+memory_account memory_watch::account_of(std::uint64_t group) const {
+  const auto found = std::ranges::find(node_.stores.accounts, group, &memory_account::group);
+  auto account = found != node_.stores.accounts.end() ? *found : memory_account{group};
+  if (const auto sent = sent_.find(group); sent != sent_.end() && node_.now < sent->second.at + patience_with_limits) {
+    account.is_set = true;
+    account.limits = sent->second.limits;
+  }
+  return account;
+}
+
+void memory_watch::renew(const known_group& group) {
+  const auto account = account_of(group.id);
+  // This node's clients may reach a new group before its leader's first limits do. So a voter proposes some, once.
+  const bool is_proposal = !group.is_led;
+  if (is_proposal
+      && (limit_ == 0 || account.is_set || sent_.contains(group.id)
+          || std::ranges::count(group.voters, peer_id{node_.home.node}) == 0))
+    return;
+  std::vector<const memory_report*> reports;
+  for (const auto voter : group.voters)
+    if (const auto found = node_.memory.find(voter); found != node_.memory.end())
+      reports.push_back(&found->second);
+  const auto planned = plan_limits(account, reports);
+  const bool lacks_reports = reports.size() < group.voters.size() && node_.now < *began_at_ + patience_with_reports;
+  const bool may_forget_voter = lacks_reports && account.is_set && planned.limit != account.limits.limit
+      && planned.most_growth > account.limits.most_growth;
+  if (may_forget_voter || !needs_renewal(account, planned)
+      || (TROUPE_MUTANT(N5) && account.is_set && account.room() <= 0))
+    return;
+  upkeep_.submit_limits(group.store, commands::memory_entry(group.id, planned, is_proposal));
+  sent_[group.id] = {planned, is_proposal ? node_.now - patience_with_limits : node_.now};
+  if (group.store == root_store && !is_proposal)
+    upkeep_.note_mark(root_store, planned.most_growth <= account.growth);
 }
 
 } // namespace troupe::resp

@@ -1,17 +1,22 @@
 /// \file
-/// Decides whether a node is over its memory limit.
+/// Measures a node's memory, and renews the room of the groups that it leads.
 #pragma once
 
 #include "app/node/node_state.hpp"
 #include "app/server/server_events.hpp"
 #include "app/server/store_upkeep.hpp"
 #include "app/server/timers.hpp"
+#include "messages/memory_account.hpp"
 
 #include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
 
 namespace troupe::resp {
 
-/// An unsharded leader marks its store by its own memory. A sharded node reports to the leaders of its groups.
+/// Below feature level 3 there is no room, only a mark. An unsharded leader sets it by its own memory, and a sharded
+/// node reports to the leaders of its groups.
 class memory_watch {
 public:
   /// All arguments must outlive it.
@@ -20,23 +25,56 @@ public:
 
   /// Returns whether `maxmemory` has changed since the last `begin_check`.
   [[nodiscard]] bool has_new_limit() const { return node_.settings.now().max_memory != limit_; }
-  /// Sets the timer for the next check. This one ends with the peer's status, which says what the log takes up.
-  /// `input_bytes` is what the input of all clients takes up.
+  /// Sets the timer for the next check. `input_bytes` is what the input of all clients takes up.
+  /// The check ends once the stores' statistics and the peer's status have both arrived.
   void begin_check(std::size_t input_bytes);
-  void end_check(std::size_t input_bytes);
+  void note_statistics(std::size_t input_bytes);
+  void note_status(std::size_t input_bytes);
+
+  /// Replaces the other nodes' reports.
+  void receive(const event::memory_reported& others);
+  /// Logs new limits for each group that needs them. Call it when leaders, the level or reports have changed.
+  void renew();
 
 private:
+  struct known_group {
+    std::uint64_t id = 0;
+    store_id store = root_store; ///< Takes the group's `memory` entries.
+    bool is_led = false;
+    std::vector<peer_id> voters = {}; ///< Those whose memory counts.
+  };
+  struct sent_limits {
+    memory_limits limits;
+    instant at;
+  };
+
   void measure(std::size_t input_bytes);
+  [[nodiscard]] memory_report make_report(std::int64_t limit, std::size_t input_bytes);
+  void update_fullness(const memory_report& own, bool is_limit_new);
+  [[nodiscard]] std::vector<known_group> groups() const;
+  [[nodiscard]] memory_account account_of(std::uint64_t group) const;
+  void renew(const known_group& group);
 
   const gauges& gauges_;
   node_state& node_;
   timers& timers_;
   store_upkeep& upkeep_;
   server_output& out_;
-  std::uint64_t limit_ = 0;   ///< In bytes; 0: none.
+
+  std::uint64_t limit_ = 0;   ///< `maxmemory`, in bytes; 0: none.
   bool is_limit_new_ = false; ///< Nothing was measured against it yet.
-  bool is_checking_ = false;
-  duration took_{}; ///< How long the last measurement took.
+  std::int64_t allowed_ = 0;  ///< See `gauges::memory_allowed`.
+  instant asks_system_at_ = instant::min();
+  std::optional<instant> began_at_; ///< The first check.
+
+  bool awaits_statistics_ = false;
+  bool awaits_status_ = false;
+  duration took_{};                               ///< How long the last measurement took.
+  std::int64_t other_bytes_ = 0;                  ///< Used beside the keys, as last measured without a view.
+  std::optional<std::int64_t> least_other_bytes_; ///< What the node needs without keys.
+  bool is_full_ = false;                          ///< By its own memory.
+  std::optional<std::uint64_t> shards_room_;      ///< The last `sharding::room_changed::room`.
+  std::map<std::uint64_t, sent_limits> sent_;     ///< By group.
 };
 
 } // namespace troupe::resp

@@ -215,6 +215,12 @@ void server::handle(event::watch_memory) {
   check_memory();
 }
 
+void server::handle(const event::memory_reported& others) {
+  memory_.receive(others);
+  if (submissions_.holds_any())
+    submit_soon();
+}
+
 void server::check_memory() {
   if (!node_.has_peer)
     return;
@@ -367,6 +373,9 @@ void server::resume_receiver() {
 void server::handle(const commands::store_statistics& found) {
   node_.stores = found;
   node_.expired_keys += found.expired_keys;
+  memory_.note_statistics(clients_.input_bytes());
+  if (submissions_.holds_any())
+    submit_soon();
 }
 
 void server::deliver_status(const node_status* status) {
@@ -376,7 +385,7 @@ void server::deliver_status(const node_status* status) {
       upkeep_.submit_ticks();
     }
     node_.log_window_bytes = status->peer.log_window_bytes;
-    memory_.end_check(clients_.input_bytes());
+    memory_.note_status(clients_.input_bytes());
   }
   std::shared_ptr<const node_status> kept;
   for (const auto id : group_.end_status_request()) {
@@ -490,8 +499,10 @@ void server::notify_waiters(store_id store) {
 
 void server::handle(const sharding::shard_news& news) {
   shards_.receive(news);
-  if (news.view)
+  if (news.view) {
     submissions_.follow(*news.view);
+    memory_.renew();
+  }
   if (news.evaluation)
     handle(*news.evaluation);
   for (const auto& notice : news.notices)

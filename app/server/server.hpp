@@ -84,6 +84,7 @@ private:
 
   // From the node.
   void handle(event::watch_memory);
+  void handle(const event::memory_reported& others);
   void handle(event::poll_users);
   void handle(event::probe);
   void handle(event::update_clocks) {}

@@ -96,6 +96,7 @@ void server::end_subscribers() {
 
 void server::handle(event::leader_changed change) {
   upkeep_.set_leading(root_store, change.leader != nobody && change.leader.value() == node_.home.node);
+  memory_.renew();
   node_.sentinel.set_leader(change.leader);
   update_master();
 }

@@ -7,10 +7,13 @@
 #include "actors/shards/routed.hpp"
 #include "actors/shards/shard_view.hpp"
 #include "app/node/client_state.hpp"
+#include "app/node/memory_report.hpp"
 #include "app/protocol/limits.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/timer_slack.hpp"
 
+#include <map>
+#include <memory>
 #include <variant>
 
 namespace troupe::resp {
@@ -86,6 +89,10 @@ struct probe {};         ///< Somebody wants to know whether the node can serve 
 struct update_clocks {}; ///< Brings `node_state`'s times up to date, as every event does.
 struct no_status {};     ///< The peer did not report its status in time.
 struct peer_lost {};
+/// The recent reports of the other nodes. Those that are silent, or install a snapshot of group 0, are missing.
+struct memory_reported {
+  std::map<peer_id, memory_report> reports;
+};
 struct leader_changed {
   peer_id leader; ///< `nobody` if none is known.
 };
@@ -152,6 +159,11 @@ struct change_shards {
   std::uint64_t client;
   shard_change change;
 };
+/// The other nodes are to receive this report, with the next of their usual ones unless it is urgent.
+struct report_memory {
+  std::shared_ptr<const memory_report> report;
+  bool is_urgent = false;
+};
 struct apply_settings {}; ///< CONFIG SET has changed something.
 struct log {
   /// `audit` is written at every level that CONFIG SET can choose.
@@ -167,7 +179,7 @@ struct server_output {
                            action::last_reply, action::end_output, action::close, action::ask_state, action::hand_over,
                            action::change_members, action::raise_level, action::apply_settings,
                            action::configure_stores, action::log, action::change_shards, sharding::shard_batch,
-                           sharding::shard_notice, sharding::room_changed, kill_evaluation>>
+                           sharding::shard_notice, sharding::room_changed, action::report_memory, kill_evaluation>>
       actions;
   std::vector<char> bytes;
 
@@ -188,6 +200,8 @@ public:
   /// Returns the bytes that the process takes up, to be compared with `bound`, and how long the measurement took.
   /// Leaves out the sockets and TLS sessions of clients that have not logged in.
   [[nodiscard]] virtual std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const { return {}; }
+  /// Returns how many such bytes the system allows; 0 if there is to be no backstop.
+  [[nodiscard]] virtual std::uint64_t memory_allowed() const { return 0; }
 };
 
 } // namespace troupe::resp

@@ -1,5 +1,6 @@
 #include "app/server/shard_watch.hpp"
 
+#include "app/store/memory_entry.hpp"
 #include "messages/numbers.hpp"
 
 #include <algorithm>
@@ -25,10 +26,10 @@ void shard_watch::receive(const sharding::shard_news& news) {
   }
   if (!view || (!news.view && news.unsure.empty()))
     return;
-  std::map<group_id, bool> led; // The groups that this node leads, and whether each is full.
+  std::map<group_id, bool> led; // The groups that this node leads, and whether each needs a mark.
   for (const auto& [group, known] : view->leaders)
     if (known.leader.value() == node_.home.node)
-      led[group] = has_full_member(*view, group);
+      led[group] = node_.level < commands::memory_room_level && has_full_member(*view, group);
   for (store_id shard = 0; shard < shard_count; ++shard) {
     const auto group = led.find(view->groups[shard]);
     const bool leads = group != led.end();

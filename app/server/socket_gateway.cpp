@@ -231,6 +231,10 @@ private:
     return {all - std::min<std::uint64_t>(all, loop().its_sockets().stranger_bytes()), now() - begin};
   }
 
+  [[nodiscard]] std::uint64_t memory_allowed() const override {
+    return options_.has_memory_backstop ? resp::memory_allowed() : 0;
+  }
+
   // --- To the connections --------------------------------------------------------------------------------------------
 
   void write(std::uint64_t id, std::string_view bytes) override {

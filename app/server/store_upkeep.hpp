@@ -20,7 +20,7 @@ namespace troupe::resp {
 /// There are three such entries:
 ///
 /// * `tick`, by the store's leader. Only an entry can expire keys or put held elements back, and no client may write.
-/// * `memory`, by the store's leader. While it marks the store as full, every replica refuses the same commands.
+/// * `memory`, by the store's leader. By its limits or its mark, every replica refuses the same commands.
 /// * The end of a departed client's blocking commands, by that client's node.
 class store_upkeep {
 public:
@@ -40,6 +40,8 @@ public:
   void set_full(store_id store, bool is_full);
   /// This node's replica has applied that mark.
   void note_mark(store_id store, bool is_full);
+  /// Submits a `memory` entry with limits. Its sender finds out by itself whether it was lost.
+  void submit_limits(store_id store, std::string_view entry) { submit(store, {}, entry); }
 
   /// See `commands::entry_due`.
   void set_due(store_id store, std::int64_t unix_time);

@@ -3,6 +3,7 @@
 #include "app/commands/scripts/script_runner.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/store/transaction.hpp"
+#include "messages/memory_account.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -39,6 +40,8 @@ std::string guard_of(const effect_target& store) {
   std::string guard;
   kv::append_ordered(guard, store.state_hash);
   kv::append_ordered(guard, static_cast<std::uint64_t>(store.all.clock().now));
+  if (store.all.context().account != nullptr && store.all.shared().is_full)
+    guard += 'f'; // A shard's state hash lacks its group's account.
   return guard;
 }
 
@@ -342,11 +345,19 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   request.most_bytes = is_long_level ? std::max(limits.bytes, limits.split_bytes) : limits.bytes;
   if (is_long_level && limits.mark != request_mark::impossible)
     request.limits.is_resent = limits.mark == request_mark::earlier;
+  // The fork and the store will each hold what the script adds.
+  auto& most_live_bytes = fork.all.context().most_live_bytes;
+  const auto* account = fork.all.context().account;
+  const scoped_value half_the_room{most_live_bytes, TROUPE_MUTANT(N6) ? kv::apply_context::no_bound
+                                       : account != nullptr ? most_live_bytes - account->entry_room() / 2
+                                                            : most_live_bytes};
   recording_runner runner{engine, request};
   const scoped_value in_use{fork.all.context().scripts, &runner};
   try {
     std::string answer;
     fork.execute(entry, answer);
+    if (fork.all.is_past_room())
+      throw script_aborted{std::string{script_lacks_room}};
     // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.
     const bool keeps_entry = is_wrapper(entry) || request.effects.steps().empty();
     const auto held_up = is_long_level ? time_held_up(request, true) : 0;
@@ -393,6 +404,8 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
     kv::append_argument(out.append(shown_mark), shown);
   if (!denial->empty())
     kv::append_argument(out.append(denial_mark), *denial);
+  // The leader has found that the effects fit.
+  const scoped_value unbounded{store.all.context().most_live_bytes, kv::apply_context::no_bound};
   repeating_runner runner{parts, store.keys};
   const scoped_value in_use{store.all.context().scripts, &runner};
   if (wrapper->empty())

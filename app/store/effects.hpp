@@ -49,6 +49,10 @@ inline constexpr feature_level long_scripts_level = 3;
 inline constexpr std::string_view not_evaluated = "ERR the leader gave up on this script, because it or one "
                                                   "before it took too long; nothing was done";
 
+/// Answers a script whose writes do not fit into the room of its entry.
+inline constexpr std::string_view script_lacks_room =
+    "OOM command not allowed when used memory > 'maxmemory'. The script's writes do not fit; nothing was done";
+
 /// A command that ACL rules have denied to a script.
 struct script_denial {
   std::string_view reason; ///< `command`, `key` or `channel`.

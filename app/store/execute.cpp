@@ -1,6 +1,7 @@
 #include "app/store/execute.hpp"
 
 #include "app/commands/call.hpp"
+#include "app/commands/growth.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/sequence.hpp"
 
@@ -136,6 +137,9 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
              std::string& out, std::size_t most_bytes, bool may_wait) {
   if (is_entry && all.shared().is_full && row.takes_memory())
     return reply::append_error(out, out_of_memory);
+  if (is_entry && all.context().account != nullptr)
+    if (const auto bytes = room_to_begin(row, arguments); bytes != 0 && !has_room_for(all, bytes)) [[unlikely]]
+      return reply::append_error(out, cannot_fit(all, bytes));
   if (const auto& is_current = all.context().importer_is_current;
       row.has(write) && (is_current ? !*is_current : all.shared().notes.is_importing())) [[unlikely]]
     return reply::append_error(out, kv::import_refuses_writes);

@@ -53,7 +53,7 @@ private:
   std::shared_ptr<const shard_listeners> listeners_;
 };
 
-class shard_store final : public state_machine, public composite_machine {
+class shard_store final : public state_machine, public composite_machine, public account_user {
 public:
   shard_store(shard_id id, const std::shared_ptr<const shard_listeners>& listeners)
       : id_{static_cast<store_id>(id)},
@@ -76,6 +76,7 @@ public:
 
   [[nodiscard]] store& contents() const { return *store_; }
   void visit_parts(machine_visitor& by) override { by.visit(*store_); }
+  void use_account(memory_account& account) override { store_->use_account(account); }
 
   // A group's host hands over one command at a time, and an empty list.
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {

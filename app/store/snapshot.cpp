@@ -25,6 +25,9 @@
 // place: u16 | u64. A string's value is one argument; any other's is what it says of itself (`about`), and for each of
 // its rows the number of items, and the items. Entries come database by database, in the order of their keys'
 // `key_hash`, and, where that is equal, of the keys. So a state is written in one way only, by all.
+//
+// A store that has memory limits sets bit 1 of "whether memory is full". Its account (messages/memory_account.hpp) then
+// follows the numbers of `clock`, as an argument.
 #include "app/kv/hash.hpp"
 #include "app/kv/piece_buffer.hpp"
 #include "app/kv/stream.hpp"
@@ -65,15 +68,23 @@ std::uint64_t number_at(std::string_view bytes) {
   throw std::runtime_error{std::string{"key-value snapshot: "} + why};
 }
 
-std::string clock_words(const shared_state& shared, bool has_offset) {
+constexpr std::uint64_t has_account_bit = 2;
+
+std::string clock_words(const store_state& state, bool has_offset) {
+  const auto& shared = state.all.shared();
   std::string words;
   append_ordered(words, shared.clock.index);
   append_ordered(words, static_cast<std::uint64_t>(shared.clock.now));
   append_ordered(words, shared.expired_keys);
   append_ordered(words, shared.changes);
-  append_ordered(words, shared.is_full ? 1 : 0);
+  append_ordered(words, (shared.is_full ? 1U : 0U) | (state.account.is_set ? has_account_bit : 0U));
   if (has_offset)
     append_ordered(words, static_cast<std::uint64_t>(shared.clock.offset));
+  if (state.account.is_set) {
+    std::string account;
+    put_account(account, state.account);
+    append_argument(words, account);
+  }
   for (std::size_t bucket = 0; bucket < shared_state::buckets; ++bucket)
     if (shared.changed_at[bucket] != 0) {
       words += static_cast<char>(bucket >> 8);
@@ -88,21 +99,38 @@ std::uint64_t checksum_of(std::uint64_t state_hash, std::string_view clock_words
   return entry_hash(state_hash, words_sum(clock_words), clock_words.size());
 }
 
-void read_clock(shared_state& shared, std::string_view words, bool has_offset) {
+/// Removes the account from the front of `words`, and returns it.
+memory_account read_account(std::string_view& words) {
+  command_reader parts{words};
+  number_reader in{parts.next().value_or("")};
+  const auto account = take_account(in, 0);
+  if (!in.complete())
+    refuse("its memory limits make no sense");
+  words = parts.rest();
+  return account;
+}
+
+void read_clock(store_state& state, std::string_view words, bool has_offset) {
+  auto& shared = state.all.shared();
   const std::size_t numbers = has_offset ? 6 : 5;
   constexpr std::size_t place_bytes = 2 + number_bytes;
-  if (words.size() < numbers * number_bytes || (words.size() - numbers * number_bytes) % place_bytes != 0)
+  if (words.size() < numbers * number_bytes)
     refuse("its clock makes no sense");
   shared.clock.index = ordered_at(words);
   shared.clock.now = static_cast<std::int64_t>(ordered_at(words.substr(number_bytes)));
   shared.expired_keys = ordered_at(words.substr(2 * number_bytes));
   shared.changes = ordered_at(words.substr(3 * number_bytes));
-  shared.is_full = ordered_at(words.substr(4 * number_bytes)) != 0;
+  const auto memory = ordered_at(words.substr(4 * number_bytes));
+  shared.is_full = (memory & ~has_account_bit) != 0;
   shared.clock.offset = has_offset ? static_cast<std::int64_t>(ordered_at(words.substr(5 * number_bytes))) : 0;
   if (shared.clock.offset < 0 || shared.clock.offset >= std::int64_t{1} << 62)
     refuse("its time offset makes no sense");
-  std::size_t next = 0;
-  for (words.remove_prefix(numbers * number_bytes); !words.empty(); words.remove_prefix(place_bytes)) {
+  words.remove_prefix(numbers * number_bytes);
+  if ((memory & has_account_bit) != 0)
+    state.account = read_account(words);
+  if (words.size() % place_bytes != 0)
+    refuse("its clock makes no sense");
+  for (std::size_t next = 0; !words.empty(); words.remove_prefix(place_bytes)) {
     const auto bucket =
         static_cast<std::size_t>(static_cast<unsigned char>(words[0])) << 8 | static_cast<unsigned char>(words[1]);
     const auto changed_at = ordered_at(words.substr(2));
@@ -166,7 +194,8 @@ constexpr snapshot_section snapshot_sections[] = {
 /// Writes a view out, as much at a time as a chunk takes, however large a value is.
 class store_view final : public state_view {
 public:
-  explicit store_view(store_state& state) : is_old_{!state.all.has_new_forms()}, users_{state.users} {
+  store_view(store_state& state, std::shared_ptr<const void> token)
+      : token_{std::move(token)}, is_old_{!state.all.has_new_forms()}, users_{state.users} {
     auto& all = state.all;
     if (is_old_) {
       views_.push_back(all.at(0).view());
@@ -184,7 +213,7 @@ public:
           : all.clock().offset != 0      ? offset_magic
                                          : snapshot_magic;
       out() = magic;
-      const auto clock = clock_words(all.shared(), magic != snapshot_magic);
+      const auto clock = clock_words(state, magic != snapshot_magic);
       append_number(out(), checksum_of(state.state_hash(), clock));
       append_argument(out(), clock);
       if (magic == sessions_magic || magic == sections_magic)
@@ -326,6 +355,7 @@ private:
     begin_row();
   }
 
+  std::shared_ptr<const void> token_; ///< See `store::view_token_`.
   bool is_old_;
   users::shared_table users_;
   /// The sections and sessions that are left to write, each with the bytes before its rows.
@@ -536,7 +566,7 @@ void read_new(parts_of& parts, store_state& state, std::string_view magic) {
   }
   made.forget_changes();
   made.shared().watches = std::move(watches);
-  read_clock(made.shared(), clock, magic != snapshot_magic);
+  read_clock(state, clock, magic != snapshot_magic);
   if (magic == offset_magic && made.clock().offset == 0)
     refuse("its time offset makes no sense");
   for (auto row = parts.argument(); !row.empty(); row = parts.argument())
@@ -582,7 +612,7 @@ private:
 } // namespace
 
 std::unique_ptr<state_view> store::save() {
-  return std::make_unique<store_view>(state_);
+  return std::make_unique<store_view>(state_, view_token_);
 }
 
 void store::load(chunk_source& chunks) {

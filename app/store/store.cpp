@@ -1,3 +1,4 @@
+#include "app/store/memory_entry.hpp"
 #include "app/store/store.hpp"
 #include "app/store/short_entries.hpp"
 
@@ -43,7 +44,31 @@ void store::begin_entries() {
   all_.context().is_shard = listeners_.role == store_listeners::shard;
 }
 
+inline void store::open_account() {
+  auto& context = all_.context();
+  context.lacks_room = false;
+  if (!account_->is_set) {
+    live_bytes_before_.reset();
+    context.account = nullptr;
+    context.most_live_bytes = apply_context::no_bound;
+    return;
+  }
+  live_bytes_before_ = all_.live_bytes();
+  context.account = account_;
+  context.most_live_bytes = *live_bytes_before_ + account_->entry_room();
+  all_.shared().is_full = account_->room() <= 0;
+}
+
+inline void store::settle_account() {
+  if (live_bytes_before_ && !TROUPE_MUTANT(N1))
+    account_->growth += static_cast<std::int64_t>(all_.live_bytes() - *live_bytes_before_);
+  live_bytes_before_.reset();
+  if (account_->is_set)
+    all_.shared().is_full = account_->room() <= 0;
+}
+
 inline void store::begin_entry(const command& entry) {
+  open_account();
   all_.begin_entry(entry.index.value(), all_.clock().at(entry.leader_time));
   all_.context().level = entry.level;
   all_.context().is_awaited = entry.is_awaited;
@@ -61,6 +86,7 @@ inline void store::end_entry() {
     state_.uploads.set_time_back(step);
     all_.shared().channels.set_time_back(step);
   }
+  settle_account();
 }
 
 std::size_t store::apply(std::span<const command> commands, answer_list& answers) {
@@ -104,6 +130,7 @@ void store::set_time_back(const command& at, std::int64_t offset) {
     state_.sessions.set_time_back(all_.clock().now);
     backups_.set_time_back(step);
   }
+  settle_account();
   end_entries();
 }
 
@@ -114,13 +141,14 @@ bool store::needs_evaluation(std::string_view content) const {
 
 store_state store_state::fork() {
   return {all.fork(), TROUPE_MUTANT(V2) ? commands::waiting_clients{} : waiting, users, uploads.fork(),
-          sessions.fork()};
+          sessions.fork(), account};
 }
 
 std::unique_ptr<state_machine> store::fork() {
   auto made = std::make_unique<store>(store_listeners{{}, false, listeners_.scripts, listeners_.role});
   made->state_ = state_.fork();
   made->is_fork_ = true;
+  made->view_token_ = view_token_;
   return made;
 }
 
@@ -160,6 +188,9 @@ commands::effect_target store::as_effect_target() {
 }
 
 void store::end_entries() {
+  account_ = &state_.account;
+  all_.context().account = nullptr;
+  all_.context().most_live_bytes = apply_context::no_bound;
   all_.context().dropped = nullptr;
   all_.context().feed = nullptr;
   all_.context().keys = nullptr;
@@ -184,6 +215,7 @@ void store::prefetch_queries(std::span<const std::string_view> contents) const {
 
 state_size store::measure_state() const {
   state_size size;
+  size.bytes = all_.live_bytes();
   for (unsigned number = 0; number < databases::count; ++number)
     size.keys += all_.at(number).size();
   return size;
@@ -208,6 +240,10 @@ void store::add_statistics(commands::store_statistics& to) {
   to.scripts += catalog.source_count();
   to.functions += catalog.function_count();
   to.libraries += catalog.library_count();
+  to.live_bytes += all_.live_bytes();
+  to.is_view_held = to.is_view_held || view_token_.use_count() > 1 || !backups_.is_empty();
+  if (listeners_.role != store_listeners::shard)
+    to.accounts.push_back(state_.account);
 }
 
 void store::report_new_state() {
@@ -367,10 +403,9 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
     out += reply::ok;
     return true;
   case opcode::memory: {
-    const auto state = arguments.next();
-    if (!state || state->size() != 1 || !arguments.ended())
+    const auto argument = arguments.next();
+    if (!argument || !arguments.ended() || !commands::apply_memory_entry(all_, *account_, *argument))
       return false;
-    all_.shared().is_full = state->front() != 0;
     out += reply::ok;
     return true;
   }

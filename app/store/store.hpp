@@ -14,6 +14,7 @@
 #include "app/store/waiting.hpp"
 #include "app/users/confirmations.hpp"
 #include "app/users/user_table.hpp"
+#include "messages/memory_account.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <cstdint>
@@ -32,9 +33,11 @@ struct store_state {
   users::shared_table users = users::user_table::initial();
   commands::uploads uploads;
   commands::sessions sessions;
+  memory_account account = {}; ///< A shard uses its group's instead.
 
   [[nodiscard]] std::uint64_t state_hash() const {
-    return all.state_hash() + waiting.state_hash() + users->state_hash() + uploads.state_hash() + sessions.state_hash();
+    return all.state_hash() + waiting.state_hash() + users->state_hash() + uploads.state_hash() + sessions.state_hash()
+        + account.state_hash();
   }
   /// Returns a copy for the leader's tip. Keys and sessions are shared; blocked clients and uploads are copied.
   [[nodiscard]] store_state fork();
@@ -60,7 +63,7 @@ struct store_listeners {
 /// does not know, `apply` throws `commands::unknown_entry`, which stops the node.
 ///
 /// Reads may come through the log (`apply`) as well as by `query`.
-class store final : public state_machine {
+class store final : public state_machine, public account_user {
 public:
   store() = default;
   explicit store(store_listeners listeners) : listeners_{std::move(listeners)} {}
@@ -96,6 +99,8 @@ public:
   [[nodiscard]] std::unique_ptr<state_machine> fork() override;
   [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override;
 
+  void use_account(memory_account& account) override { account_ = &account; }
+
   /// All three are for the same thread as `apply`. No `build` may be under way when options change.
   /// `notify_keys` receives `keys_changed`. It must reach the gateway before the answers that follow it.
   void set_options(const commands::replica_options& options, commands::event_listener notify_keys = {});
@@ -112,6 +117,8 @@ private:
   void begin_entries();
   void begin_entry(const command& entry);
   void end_entry();
+  void open_account();
+  void settle_account();
   void end_entries();
   [[nodiscard]] commands::effect_target as_effect_target();
   void prefetch(std::span<const command> next) const;
@@ -131,6 +138,10 @@ private:
 
   store_state state_;
   databases& all_ = state_.all;
+  memory_account* account_ = &state_.account;
+  std::optional<std::uint64_t> live_bytes_before_; ///< At the entry's beginning, if the account was set.
+  /// Each view and fork owns it, too. Its count only tells measurements that one is held, and orders nothing.
+  std::shared_ptr<const void> view_token_ = std::make_shared<char>();
   store_listeners listeners_;
   commands::replica_options options_;
   commands::event_listener notify_keys_; ///< Empty unless the node has caching clients.

@@ -3,9 +3,11 @@
 #pragma once
 
 #include "app/kv/databases.hpp"
+#include "messages/memory_account.hpp"
 
 #include <array>
 #include <cstdint>
+#include <vector>
 
 namespace troupe::commands {
 
@@ -24,6 +26,9 @@ struct store_statistics {
   std::uint64_t scripts = 0;
   std::uint64_t functions = 0;
   std::uint64_t libraries = 0;
+  std::uint64_t live_bytes = 0;              ///< See `kv::record::live_bytes`.
+  bool is_view_held = false;                 ///< A snapshot, backup, fork or move shares the values of some store.
+  std::vector<memory_account> accounts = {}; ///< Of each of the node's replicas.
 };
 
 /// Nothing that is replicated depends on these.

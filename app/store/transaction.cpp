@@ -1,6 +1,7 @@
 #include "app/store/transaction.hpp"
 
 #include "app/commands/call.hpp"
+#include "app/commands/growth.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/protocol/reply_writer.hpp"
@@ -9,6 +10,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <vector>
 
 namespace troupe::commands {
@@ -62,6 +64,28 @@ bool makes_sense(std::string_view words) {
 
 std::size_t room_beside(std::size_t reply_bytes) {
   return kv::max_answer_bytes - std::min(kv::max_answer_bytes, reply_bytes);
+}
+
+/// Returns whether the entry has room for all commands. The leader has decided that for a transaction with scripts.
+bool transaction_fits(kv::databases& all, std::span<const std::string_view> commands) {
+  if (all.context().account == nullptr || all.context().scripts != nullptr || TROUPE_MUTANT(N3))
+    return true;
+  std::vector<read_call> calls;
+  for (const auto each : commands)
+    if (auto call = each.front() == of_call ? call_of(each.substr(1)) : std::nullopt)
+      calls.push_back(std::move(*call));
+  std::vector<planned_write> writes;
+  for (const auto& each : calls)
+    if (const auto& row = command_of(each.arguments); row.is_write() && check_arguments(row, each.arguments).empty())
+      writes.push_back({&row, each.header.database, each.arguments});
+  return fit_together(all, writes, [&](kv::databases& trial) {
+    std::uint64_t work = 0;
+    trial.context().transaction_work = &work;
+    std::string unused;
+    for (auto each = calls.begin(); each != calls.end() && !trial.is_past_room(); ++each, unused.clear())
+      execute(trial, each->header, each->arguments, true, unused);
+    trial.context().transaction_work = nullptr;
+  });
 }
 
 /// Where the replies of a transaction's reads are. The writes ignore their size, since most replicas skip them.
@@ -150,7 +174,8 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
   const auto needs_memory = [](auto each) {
     return each[0] == of_call && command_of(call_of(each.substr(1))->arguments).takes_memory();
   };
-  if (all.shared().is_full && std::any_of(commands, steps.end(), needs_memory)) {
+  if ((all.shared().is_full && std::any_of(commands, steps.end(), needs_memory))
+      || !transaction_fits(all, std::span<const std::string_view>{commands, steps.end()})) {
     reply.error(std::string{"EXECABORT Transaction discarded because of: "}.append(out_of_memory));
     return true;
   }

@@ -206,7 +206,9 @@ void waiting_clients::put_back(kv::databases& all, const client_key& who, client
     return;
   std::string unused; // If the key has changed its type, the elements count as overwritten.
   const auto is_full = std::exchange(all.shared().is_full, false); // The elements were stored before.
+  const auto most = std::exchange(all.context().most_live_bytes, kv::apply_context::no_bound);
   static_cast<void>(execute(all, one.undo, true, unused));
+  all.context().most_live_bytes = most;
   all.shared().is_full = is_full;
 }
 

@@ -258,8 +258,8 @@ void add_sentinel(std::vector<setting>& table) {
 /// The default is no bound, which no size could say.
 setting max_memory(const std::string& section) {
   auto made = a_size(named("max-memory", section,
-                           "What the process may take up beside --log-window; beyond it commands that may need more memory are refused, and "
-                           "nothing is evicted. The leader's counts: set it on every node. Without it there is no bound."),
+                           "What the process may take up beside --log-window; beyond it commands that may need "
+                           "more memory are refused. The fullest voter's counts. Without it, only the backstop holds."),
                      1_GiB, 64_KiB, 16384_GiB,
                      [](program_options& options) -> std::uint64_t& { return node_of(options).max_memory; });
   made.fallback.clear();
@@ -274,6 +274,12 @@ void add_client_access(std::vector<setting>& table) {
                              node_of(options).debug_command = word;
                            }));
   table.push_back(max_memory(section));
+  table.push_back(a_choice(named("memory-backstop", section,
+                                 "Whether a node without --max-memory refuses writes at nine tenths of what its cgroup, "
+                                 "its resource limits or its machine allow."),
+                           {"yes", "no"}, "yes", [](program_options& options, std::string_view word) {
+                             node_of(options).has_memory_backstop = word == "yes";
+                           }));
 }
 
 void add_timing(std::vector<setting>& table) {

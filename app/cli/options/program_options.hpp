@@ -62,6 +62,7 @@ struct node_settings {
   std::string client_password;      ///< Empty: there is none.
   std::string debug_command = "no"; ///< Who may say DEBUG: `yes`, `no` or `local`.
   std::uint64_t max_memory = 0;     ///< Bytes that the process may take up; 0: no bound.
+  bool has_memory_backstop = true;
   std::uint64_t max_input_all = 0;  ///< Commands of all of them that are not whole or wait for earlier ones, in bytes.
   std::uint64_t max_output_all = 0; ///< Replies that all of them have not taken, in bytes.
   gather_limits gather;

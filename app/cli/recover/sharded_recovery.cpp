@@ -111,7 +111,8 @@ private:
   std::shared_ptr<sharding::host> replayed(group_id id) {
     progress_.show(std::chrono::steady_clock::now(), "replaying group " + std::to_string(id.value()));
     const auto& group = groups_.at(id);
-    auto host = std::make_shared<sharding::host>(sharding::host::parts{shard_count, {kv::make_shard_factory({})}});
+    auto host = std::make_shared<sharding::host>(
+        sharding::host::parts{.shards = shard_count, .around = {kv::make_shard_factory({})}, .group = id});
     replay_log({files_, replica_directory::path_of(group.best->directory, id), group.best->owner, id}, group.last.index,
                host);
     return host;

@@ -179,6 +179,7 @@ void copy(call& c) {
   const auto* found = c.db.find(c[1]);
   if (found == nullptr || (!replaces && to.find(c[2]) != nullptr))
     return c.reply.integer(0);
+  c.require_memory(found->live_bytes(), to.find(c[2]));
   c.spend_on(*found);
   to.put_record(to.copy_of(*found, c[2]));
   to.notify(event_class::generic, "copy_to", c[2]);

@@ -58,6 +58,7 @@ void restore(call& c) {
   if (is_past) {
     c.erase(c[1]);
   } else {
+    c.require_memory(made.live_bytes(), c.db.find(c[1]));
     made.note_limits(c.all.context().limits);
     made.set_deadline(c.db.now(), deadline);
     c.db.put_record(std::move(made));

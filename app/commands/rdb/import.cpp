@@ -3,6 +3,7 @@
 #include "app/commands/rdb/import.hpp"
 
 #include "app/commands/call.hpp"
+#include "app/commands/growth.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/values.hpp"
@@ -20,12 +21,6 @@ constexpr std::string_view import_is_superseded = "SUPERSEDED another run of tro
 constexpr std::size_t most_position_bytes = 256;
 /// From level 3 on, a command counts at most so much. The importer cannot know how large the values of its scans are.
 constexpr std::uint64_t most_work_of_one = most_import_work / 32;
-
-struct imported_command {
-  const command* row;
-  unsigned database;
-  command_words arguments;
-};
 
 /// Holds the words of a step's staged command.
 class staged_command {
@@ -116,8 +111,8 @@ void end_import(call& c) {
 }
 
 /// Returns the commands of a step. Throws `refused` if any of them cannot run.
-std::vector<imported_command> imported_commands(const call& c, staged_command& staged) {
-  std::vector<imported_command> all;
+std::vector<planned_write> imported_commands(const call& c, staged_command& staged) {
+  std::vector<planned_write> all;
   for (std::size_t at = 6; at < c.size();) {
     if (c.size() - at < 3)
       call::refuse(syntax_error);
@@ -142,7 +137,7 @@ std::vector<imported_command> imported_commands(const call& c, staged_command& s
 }
 
 /// Executes the commands up to the first that fails. Returns its name, first argument and error; else nothing.
-std::string execute_imported(kv::databases& all, const std::vector<imported_command>& commands) {
+std::string execute_imported(kv::databases& all, const std::vector<planned_write>& commands) {
   std::uint64_t work = 0;
   std::string reply;
   for (const auto& each : commands) {
@@ -173,7 +168,10 @@ void apply_import_step(call& c) {
     call::refuse("ERR the step is out of turn, or its position is too long; nothing was done");
   if (step != state.step && state.failure.empty()) {
     staged_command staged;
-    state.failure = execute_imported(c.all, imported_commands(c, staged));
+    const auto writes = imported_commands(c, staged);
+    if (!fit_together(c.all, writes, [&](kv::databases& trial) { static_cast<void>(execute_imported(trial, writes)); }))
+      call::refuse(out_of_memory);
+    state.failure = execute_imported(c.all, writes);
     state.step = step;
     state.position = c[5];
     c.all.shared().notes.set_import(state);

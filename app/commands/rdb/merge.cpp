@@ -39,9 +39,11 @@ void merge_collection(call& c, const kv::record& part) {
   merge_elements(value.now(), *value, part.as<T>());
 }
 
-void merge_into_key(call& c, std::string_view payload) {
+/// `pieces` is the key that the command removes afterwards, or null.
+void merge_into_key(call& c, std::string_view payload, const kv::record* pieces = nullptr) {
   dump::reader from{dump::body_of(payload), dump::origin::merge};
   const auto part = dump::value_from(from, c.db.now(), {});
+  c.require_memory(part.live_bytes(), pieces);
   switch (part.what()) {
   case kv::kind::string:
     static_cast<void>(c.string(c[2])); // Refuses another type.
@@ -74,7 +76,7 @@ void merge_pieces(call& c) {
     payload += piece;
     return true;
   });
-  merge_into_key(c, payload);
+  merge_into_key(c, payload, c.db.find(c[3]));
   c.db.erase(c[3]);
   c.reply.ok();
 }

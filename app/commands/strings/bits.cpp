@@ -36,6 +36,8 @@ void require_room_in_string(const call& c, std::size_t size, std::uint64_t end) 
                  + " MiB of a string in place; spread the data over several keys");
   if (end > std::max(size, kv::max_value_bytes))
     c.spend(end - size);
+  if (end > size)
+    c.require_memory(end - size);
 }
 
 namespace {
@@ -195,6 +197,7 @@ void bitop(call& c) {
     c.erase(c[2]);
     return c.reply.integer(0);
   }
+  c.require_memory(result.size(), c.db.find(c[2]));
   auto* const feed = c.all.context().feed;
   if (c.db.erase(c[2]))
     c.all.context().feed = nullptr; // The key is not new.

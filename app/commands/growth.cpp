@@ -1,0 +1,131 @@
+#include "app/commands/growth.hpp"
+
+#include "app/commands/call.hpp"
+#include "app/kv/command.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <algorithm>
+#include <vector>
+
+namespace troupe::commands {
+
+namespace {
+
+/// No argument costs more beside its bytes: it may make a key, a stream, or a dense HyperLogLog's first part.
+constexpr std::uint64_t most_bytes_beside_argument = 512;
+/// No argument is stored more often, and no element grows more by changing its type or its form.
+constexpr std::uint64_t most_copies_of_argument = 4;
+constexpr std::uint64_t most_growth_of_copy = 32;
+constexpr std::uint64_t most_growth_of_payload = 128;
+/// A small value that changes its form adds no more, and neither does a HyperLogLog.
+constexpr std::uint64_t most_bytes_of_new_form = std::uint64_t{32} << 10;
+
+std::uint64_t bytes_of_arguments(command_words arguments) {
+  std::uint64_t sum = 0;
+  for (const auto each : arguments)
+    sum += each.size();
+  return sum;
+}
+
+/// Returns whether a command that Redis allows with full memory adds deliveries to a stream.
+bool adds_deliveries(std::string_view name) {
+  return name.starts_with('x') && (name == "xreadgroup" || name == "xclaim" || name == "xautoclaim");
+}
+
+bool copies_values(std::string_view name) {
+  return (name.ends_with("store") && name != "restore") || name == "copy" || name == "bitop"
+      || name.starts_with("georadius") || name == "troupe|merge-from" || adds_deliveries(name);
+}
+
+/// Returns the most that a write adds, beside what it copies from other values.
+std::uint64_t most_added_by(const planned_write& write) {
+  const auto name = write.row->name;
+  const auto bytes = bytes_of_arguments(write.arguments);
+  const auto plain = most_bytes_of_new_form + most_bytes_beside_argument * write.arguments.size()
+      + (name == "restore" || name == "troupe|merge" ? most_growth_of_payload : most_copies_of_argument) * bytes;
+  if (name == "bitfield" || name == "sort")
+    return plain + 2 * kv::max_answer_bytes;
+  if (name != "setbit" && name != "setrange")
+    return plain;
+  const auto offset = static_cast<std::uint64_t>(strict_integer(write.arguments[2]).value_or(0));
+  return plain + std::min<std::uint64_t>(name == "setbit" ? offset / 8 : offset, kv::max_answer_bytes);
+}
+
+std::uint64_t live_bytes_named_by(const kv::databases& all, const planned_write& write) {
+  if (write.row->name == "swapdb")
+    return all.live_bytes();
+  std::uint64_t sum = 0;
+  for (const auto& each : find_keys(write.row->key_specs(), write.arguments).value_or(std::vector<found_key>{}))
+    if (const auto* found = all.at(write.database).find(each.key))
+      sum += found->live_bytes();
+  return sum;
+}
+
+// A copy is made of the keys that were named so far, and of all that was added so far.
+bool surely_fit(const kv::databases& all, std::span<const planned_write> writes, std::uint64_t room) {
+  const auto copies = [](const planned_write& each) {
+    return copies_values(each.row->name) || each.row->name == "sort";
+  };
+  const bool has_copies = std::ranges::any_of(writes, copies);
+  std::uint64_t added = 0;
+  std::uint64_t named = 0;
+  for (const auto& each : writes) {
+    if (has_copies)
+      named += live_bytes_named_by(all, each);
+    if (copies(each))
+      added += most_growth_of_copy * std::min(named + added, room / most_growth_of_copy + 1);
+    added += most_added_by(each);
+    if (added > room)
+      return false;
+  }
+  return true;
+}
+
+std::uint64_t room_left_in(kv::databases& all) {
+  const auto most = all.context().most_live_bytes;
+  return most - std::min(most, all.live_bytes());
+}
+
+} // namespace
+
+bool has_room_for(kv::databases& all, std::uint64_t bytes) {
+  if (bytes <= room_left_in(all))
+    return true;
+  all.context().lacks_room = true;
+  return false;
+}
+
+std::string cannot_fit(kv::databases& all, std::uint64_t bytes) {
+  return std::string{out_of_memory} + " This write needs " + std::to_string(bytes) + " bytes, and at most "
+      + std::to_string(room_left_in(all)) + " fit; nothing was done";
+}
+
+std::uint64_t room_to_begin(const command& row, command_words arguments) {
+  constexpr std::uint64_t negligible_bytes = std::uint64_t{16} << 10;
+  const auto bytes = bytes_of_arguments(arguments);
+  if (bytes > negligible_bytes && (row.takes_memory() || row.name.starts_with("rename")))
+    return bytes;
+  return adds_deliveries(row.name) ? bytes : 0;
+}
+
+bool fit_together(kv::databases& all, std::span<const planned_write> writes,
+                  const std::function<void(kv::databases&)>& run) {
+  const auto& context = all.context();
+  if (context.most_live_bytes == kv::apply_context::no_bound || surely_fit(all, writes, room_left_in(all)))
+    return true;
+  // Deletions run whatever the room, and trying them would only cost memory.
+  if (std::ranges::none_of(writes, [](const planned_write& each) {
+        return each.row->takes_memory() || room_to_begin(*each.row, each.arguments) != 0;
+      }))
+    return true;
+  auto trial = all.fork();
+  trial.context().level = context.level;
+  trial.context().is_awaited = false;
+  trial.context().is_shard = context.is_shard;
+  trial.context().account = context.account;
+  trial.context().most_live_bytes = context.most_live_bytes;
+  run(trial);
+  return !trial.is_past_room();
+}
+
+} // namespace troupe::commands

@@ -1,0 +1,36 @@
+/// \file
+/// Decides whether commands fit into the room of their entry, before they change anything.
+#pragma once
+
+#include "app/commands/row.hpp"
+#include "app/kv/databases.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+
+namespace troupe::commands {
+
+/// Returns whether the present entry may add `bytes` to the live bytes. If not, it sets `apply_context::lacks_room`.
+[[nodiscard]] bool has_room_for(kv::databases& all, std::uint64_t bytes);
+
+/// Returns the error for a write of `bytes` that does not fit.
+[[nodiscard]] std::string cannot_fit(kv::databases& all, std::uint64_t bytes);
+
+/// Returns the bytes that a write must have room for before it begins; 0 if the margin covers it.
+/// A handler whose effect can be far larger than its arguments calls `call::require_memory`, too.
+[[nodiscard]] std::uint64_t room_to_begin(const command& row, command_words arguments);
+
+/// A write whose arguments its row accepts.
+struct planned_write {
+  const command* row = nullptr;
+  unsigned database = 0;
+  command_words arguments;
+};
+
+/// Returns whether all `writes` fit together. If an estimate leaves doubt, `run` executes them on a fork of `all`.
+[[nodiscard]] bool fit_together(kv::databases& all, std::span<const planned_write> writes,
+                                const std::function<void(kv::databases&)>& run);
+
+} // namespace troupe::commands

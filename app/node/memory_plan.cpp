@@ -1,0 +1,69 @@
+#include "app/node/memory_plan.hpp"
+
+#include "messages/mutant.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace troupe::resp {
+
+namespace {
+
+/// Scripts that may run with full memory keep this much, however low the limit is.
+constexpr std::int64_t least_entry_room = std::int64_t{1} << 20;
+constexpr std::int64_t least_renewal_bytes = std::int64_t{64} << 10;
+
+// An even share would stop the writers of one busy group early. So the groups together get half the margin on top.
+std::int64_t share_of_room(const memory_report& of) {
+  return TROUPE_MUTANT(N4) ? of.room() + of.limit : std::min(of.room(), (of.room() + of.margin / 2) / of.groups);
+}
+
+} // namespace
+
+std::int64_t backstop_within(std::int64_t allowed) {
+  return std::max(std::min(allowed / 10 * 9, allowed - 2 * usual_memory_margin), allowed / 2);
+}
+
+std::int64_t margin_within(std::int64_t allowed, std::int64_t limit) {
+  return allowed == 0 ? usual_memory_margin : std::clamp((allowed - limit) / 4, least_entry_room, usual_memory_margin);
+}
+
+// Each voter's room is added to its own growth at that time. So an old report grants nothing twice.
+memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters) {
+  memory_limits planned;
+  for (const auto* each : voters) {
+    if (each->limit <= 0 || each->groups <= 0)
+      continue;
+    const auto its = std::ranges::find(each->growth, own.group, &std::pair<std::uint64_t, std::int64_t>::first);
+    const auto growth = its != each->growth.end() ? its->second : own.growth;
+    const auto margin = each->margin / each->groups;
+    const bool is_first = planned.limit == 0;
+    planned.most_growth = std::min(planned.most_growth, growth + share_of_room(*each));
+    planned.margin = is_first ? margin : std::min(planned.margin, margin);
+    planned.capacity = std::min(planned.capacity,
+                                std::max(each->limit - each->used_without_views + each->live_bytes, least_entry_room));
+    planned.limit = is_first ? each->limit : std::min(planned.limit, each->limit);
+  }
+  return planned;
+}
+
+bool needs_renewal(const memory_account& account, const memory_limits& planned) {
+  if (!account.is_set)
+    return planned.limit != 0;
+  const auto& present = account.limits;
+  auto alike = planned; // But for the two sizes that vary with each measurement.
+  alike.most_growth = present.most_growth;
+  alike.capacity = present.capacity;
+  if (alike != present || std::abs(planned.capacity - present.capacity) > present.capacity / 16)
+    return true;
+  const auto before = account.room();
+  const auto after = planned.most_growth - account.growth;
+  // A full group opens only when a 64th of the limit is free, or its whole margin. Otherwise it would flip all the
+  // time.
+  if ((before > 0) != (after > 0))
+    return after <= 0 || after >= std::min(planned.limit / 64, planned.margin);
+  const auto tolerance = std::min(std::min(std::abs(before), std::abs(after)) / 8, planned.margin / 4);
+  return std::abs(after - before) > std::max(tolerance, least_renewal_bytes);
+}
+
+} // namespace troupe::resp

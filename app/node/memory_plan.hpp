@@ -1,0 +1,27 @@
+/// \file
+/// Turns measurements of memory into the limits that a group's leader logs.
+#pragma once
+
+#include "app/node/memory_report.hpp"
+#include "messages/memory_account.hpp"
+
+#include <cstdint>
+#include <span>
+
+namespace troupe::resp {
+
+/// By so many bytes a node's data may pass its room, if the system allows that much.
+inline constexpr std::int64_t usual_memory_margin = std::int64_t{64} << 20;
+
+/// Returns the limit of a node without `maxmemory`, if the system allows it `allowed` bytes.
+[[nodiscard]] std::int64_t backstop_within(std::int64_t allowed);
+/// Returns the margin of a node with that limit. `allowed` is 0 if the system sets no limit.
+[[nodiscard]] std::int64_t margin_within(std::int64_t allowed, std::int64_t limit);
+
+/// Returns the limits that the fullest of `voters` sets for a group. `own` is the account of the leader's replica.
+[[nodiscard]] memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters);
+
+/// Returns whether `planned` differs enough from the account's limits to be worth an entry.
+[[nodiscard]] bool needs_renewal(const memory_account& account, const memory_limits& planned);
+
+} // namespace troupe::resp

@@ -1,0 +1,30 @@
+/// \file
+/// What a node measures of its memory. It reports that to all other members.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace troupe::resp {
+
+/// All sizes are in bytes, and were measured together.
+struct memory_report {
+  std::int64_t limit = 0;              ///< `maxmemory`, or else the backstop. 0: neither.
+  bool is_backstop = false;            ///< Nothing is evicted for it.
+  std::int64_t used = 0;               ///< What counts towards `limit`.
+  std::int64_t used_without_views = 0; ///< `live_bytes`, and the other memory as last measured without a view.
+  std::int64_t live_bytes = 0;         ///< Of the keys in all its stores.
+  bool is_view_held = false;           ///< A snapshot, backup, script or move keeps old values in memory.
+  std::int64_t margin = 0;             ///< By how much its groups together may pass their room.
+  std::int64_t most_room = 0;          ///< The system's limit bears no more room at once. 0: there is no such limit.
+  std::int64_t groups = 1;             ///< How many groups share its room.
+  /// The `memory_account::growth` of each of its replicas that has limits, by group.
+  std::vector<std::pair<std::uint64_t, std::int64_t>> growth = {};
+
+  /// Returns the bytes that the node can still take; negative if it is over its limit. It must have a limit.
+  [[nodiscard]] std::int64_t room() const { return most_room != 0 ? std::min(limit - used, most_room) : limit - used; }
+};
+
+} // namespace troupe::resp

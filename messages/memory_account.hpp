@@ -1,0 +1,86 @@
+/// \file
+/// How far the state of one Raft group may grow. It is replicated: see docs/decisions/0037-memory-room.md.
+#pragma once
+
+#include "messages/numbers.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <tuple>
+
+namespace troupe {
+
+/// What a group's leader has derived from its voters' measurements. All sizes are in bytes.
+struct memory_limits {
+  /// No size exceeds this, so sums of a few cannot overflow.
+  static constexpr std::int64_t unbounded = std::int64_t{1} << 60;
+
+  std::int64_t most_growth = unbounded; ///< The group is full when `memory_account::growth` reaches this.
+  std::int64_t margin = 0;              ///< The last entry may pass `most_growth` by this much.
+  std::int64_t capacity = unbounded;    ///< What the fullest voter could hold if it had no keys.
+  std::int64_t limit = 0;               ///< The lowest limit or backstop of a voter. 0: none has one.
+
+  /// Returns the members of `of`, in their order in entries and snapshots.
+  [[nodiscard]] static auto fields(auto& of) { return std::tie(of.most_growth, of.margin, of.capacity, of.limit); }
+  friend bool operator==(const memory_limits&, const memory_limits&) = default;
+};
+
+struct memory_account {
+  std::uint64_t group = 0; ///< 0 for group 0, and for a replica that does not know its group.
+  bool is_set = false;     ///< The group has applied limits. Until then nothing is counted.
+  std::int64_t growth = 0; ///< The live bytes that commands have added since, less those that they have removed.
+  memory_limits limits = {};
+
+  /// Returns the bytes that commands may still add. The group is full unless that is positive.
+  [[nodiscard]] std::int64_t room() const { return limits.most_growth - growth; }
+  /// Returns the most bytes that the next entry may add.
+  [[nodiscard]] std::uint64_t entry_room() const {
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(std::min(room() + limits.margin, limits.capacity), 0));
+  }
+  /// Returns 0 unless the account is set.
+  [[nodiscard]] std::uint64_t state_hash() const {
+    return 0x9e3779b97f4a7c15 * static_cast<std::uint64_t>(is_set ? room() : 0);
+  }
+};
+
+inline void put_limits(std::string& out, const memory_limits& limits) {
+  std::apply([&](auto... each) { put_numbers(out, each...); }, memory_limits::fields(limits));
+}
+
+/// Reads what `put_limits` wrote. Any bytes give sizes within `memory_limits::unbounded`.
+[[nodiscard]] inline memory_limits take_limits(number_reader& in) {
+  memory_limits limits;
+  std::apply([&](auto&... each) { in.take(each...); }, memory_limits::fields(limits));
+  for (auto* size : {&limits.most_growth, &limits.margin, &limits.capacity, &limits.limit})
+    *size = std::clamp(*size, -memory_limits::unbounded, memory_limits::unbounded);
+  return limits;
+}
+
+/// Appends an account that is set, without its group.
+inline void put_account(std::string& out, const memory_account& account) {
+  put_numbers(out, account.growth);
+  put_limits(out, account.limits);
+}
+
+[[nodiscard]] inline memory_account take_account(number_reader& in, std::uint64_t group) {
+  const auto growth = std::clamp(in.next<std::int64_t>(), -memory_limits::unbounded, memory_limits::unbounded);
+  return {group, true, growth, take_limits(in)};
+}
+
+/// A shard's state machine that takes its growth from its group's account.
+class account_user {
+public:
+  virtual ~account_user() = default;
+  /// The next call of `apply` or `evaluate` reads and changes `account`.
+  virtual void use_account(memory_account& account) = 0;
+};
+
+/// A data group's state machine.
+class account_holder {
+public:
+  virtual ~account_holder() = default;
+  [[nodiscard]] virtual const memory_account& account() const = 0;
+};
+
+} // namespace troupe
