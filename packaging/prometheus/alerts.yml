@@ -15,7 +15,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: No node of {{ $labels.job }} knows a leader, so the cluster serves nothing.
+          summary: No node of {{ $labels.job }} knows a leader. With shards, that is the leader of group 0.
           description: Run troupe status at any node. It names the members that are missing for a quorum.
       - alert: TroupeGroupHasNoLeader
         expr: max by (job, group) (troupe_group_has_leader) == 0 and max by (job, group) (troupe_group_shards) > 0
@@ -32,11 +32,15 @@ groups:
           summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }}."
           description: Check that node, the firewall and the certificates. The log's link_waiting lines give the cause.
       - alert: TroupeLeaderChangesOften
-        expr: max by (job) (increase(troupe_raft_leader_changes_total[15m])) > 4
+        expr: >-
+          max by (job) (increase(troupe_raft_leader_changes_total[15m])) > 4
+          or max by (job, group) (increase(troupe_group_leader_changes_total[15m])) > 4
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The leader of {{ $labels.job }} has changed over 4 times in 15 minutes.
+          summary: >-
+            The leader of {{ with $labels.group }}group {{ . }} of {{ end }}{{ $labels.job }}
+            has changed over 4 times in 15 minutes.
           description: Look for a slow disk, a paused process or a lossy network. Consider a longer --election-timeout.
       - alert: TroupeFollowerLags
         expr: troupe_raft_follower_lag_entries > 100000
@@ -45,6 +49,13 @@ groups:
         annotations:
           summary: Node {{ $labels.peer }} of {{ $labels.job }} is {{ $value }} entries behind.
           description: Check its disk and its link to the leader.
+      - alert: TroupeGroupLags
+        expr: max by (job, group) (troupe_group_follower_lag_entries) > 100000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A follower in group {{ $labels.group }} of {{ $labels.job }} is {{ $value }} entries behind.
+          description: Run troupe status, which names the node. Check its disk and its link to the leader.
       - alert: TroupeNodeCannotVote
         expr: troupe_raft_can_vote == 0 or troupe_group_can_vote == 0
         for: 5m
@@ -80,11 +91,15 @@ groups:
           summary: A sync on {{ $labels.instance }} has not returned for {{ $value | humanizeDuration }}.
           description: Check the disk and the kernel's log.
       - alert: TroupeCommitsAreSlow
-        expr: histogram_quantile(0.9, sum by (job, le) (rate(troupe_raft_commit_duration_seconds_bucket[5m]))) > 0.25
+        expr: >-
+          histogram_quantile(0.9, sum by (job, le) (rate(troupe_raft_commit_duration_seconds_bucket[5m]))) > 0.25
+          or histogram_quantile(0.9,
+            sum by (job, group, le) (rate(troupe_group_commit_duration_seconds_bucket[5m]))) > 0.25
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: One commit in ten takes over 250 ms in {{ $labels.job }}.
+          summary: >-
+            One commit in ten takes over 250 ms in {{ with $labels.group }}group {{ . }} of {{ end }}{{ $labels.job }}.
           description: Compare the nodes' sync times. If they are short, check the network.
       - alert: TroupeClockIsOff
         expr: max by (job, peer) (abs(troupe_raft_clock_offset_seconds)) > 0.5

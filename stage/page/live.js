@@ -33,6 +33,10 @@ class LiveView {
     return Number((bytes / 1024 ** power).toFixed(1)) + ' ' + ['B', 'KiB', 'MiB', 'GiB', 'TiB'][power];
   }
 
+  static known(value, inWords) {
+    return (value ?? null) === null ? '\u2013' : inWords(value);
+  }
+
   start() {
     this.poll();
     if (!matchMedia('(prefers-reduced-motion: reduce)').matches) this.animate();
@@ -137,7 +141,7 @@ class LiveView {
   }
 
   showMembers(rows) {
-    const {spanInWords, bytesInWords} = LiveView, known = (value, inWords) => (value ?? null) === null ? '\u2013' : inWords(value);
+    const {spanInWords, bytesInWords, known} = LiveView;
     const columns = {
       address: row => known(row.address, String),
       role: LiveView.roleOf,
@@ -156,16 +160,32 @@ class LiveView {
     ]);
   }
 
+  /// Returns a reader of a counter of the group's leader. Another term may have another leader, with other counts.
+  static counterOf({id, term}, name) {
+    return status => status.shards?.groups.find(group => group.id === id && group.term === term)?.[name];
+  }
+
   /// `shards` is undefined unless the cluster is sharded.
   showGroups(shards) {
     $('groups').hidden = !shards;
     if (!shards) return;
+    const {known} = LiveView;
+    const grown = (group, name) => LiveView.growth(LiveView.counterOf(group, name), this.samples[0], this.samples.at(-1));
+    const perSecond = name => group => known(this.rate(LiveView.counterOf(group, name)), rounded);
     const columns = {
       nodes: group => group.members.join(', '),
       leader: group => group.leader ?? 'none',
       shards: group => group.shards,
       wanted: group => group.wanted,
       which: group => group.ranges || (group.joined ? '\u2013' : 'replaced'),
+      keys: group => known(group.keys, rounded),
+      size: group => known(group.bytes, LiveView.bytesInWords),
+      'commands/s': perSecond('commands'),
+      'queries/s': perSecond('queries'),
+      'commit latency': group => known(grown(group, 'commit_count') ? grown(group, 'commit_sum_us') / grown(group, 'commit_count') : null,
+                                       LiveView.spanInWords),
+      lag: group => known(group.lag, String),
+      'leader changes': group => known(group.leader_changes, String),
     };
     refresh($('group-table'), [
       element('thead', '', element('tr', '', ...['group', ...Object.keys(columns)].map(name => element('th', '', name)))),
@@ -173,8 +193,9 @@ class LiveView {
                                                                  ...Object.values(columns).map(read => element('td', '', read(group)))))),
     ]);
     const moves = shards.moves.map(({shard, from, to}) => `shard ${shard}: group ${from} \u2192 ${to}`).join('; ');
-    refresh($('moves'), [new Text((shards.to_move ? `${shards.to_move} shards left to move. ${moves}` : 'No shard is moving.')
-                                  + ' The logs and messages above are those of group 0, which holds the shard map.')]);
+    refresh($('moves'), [new Text((shards.down ? `${shards.down} of ${shards.count} shards are down. ` : '')
+                                  + (shards.to_move ? `${shards.to_move} shards left to move. ${moves}` : 'No shard is moving.')
+                                  + ' The logs and roles above are those of group 0, which holds the shard map.')]);
   }
 
   showPlots(now) {
@@ -183,7 +204,10 @@ class LiveView {
         sum + LiveView.growth(status => LiveView.rowOf(status, id)?.[name], this.samples[0], now), 0);
     const commits = grown('commit_count');
     this.plots.commands.add(now.time, this.rate(status => status.traffic.commands));
-    this.plots.entries.add(now.time, this.rate(status => Math.max(...status.cluster.map(row => row.commit)) || null));
+    const entries = [status => Math.max(...status.cluster.map(row => row.commit)) || null,
+                     ...(now.status.shards?.groups ?? []).map(group => LiveView.counterOf(group, 'commit'))]
+        .map(read => this.rate(read)).filter(rate => rate !== null);
+    this.plots.entries.add(now.time, entries.length ? entries.reduce((sum, rate) => sum + rate) : null);
     this.plots.latency.add(now.time, commits > 0 ? grown('commit_sum_us') / commits : null);
   }
 

@@ -111,7 +111,12 @@ test('The page of a sharded cluster shows its groups, and names one without a le
   await shows(page, '#group-table', /2\s+2, 3, 1\s+2\s+85\s+85\s+86-170/);
   await cluster.troupe('shard', 'move', '0', '2');
   await shows(page, '#group-table', /86\s+86\s+0,86-170/);
+  const load = cluster.keepWriting();
+  await shows(page, '#plots', /entries\s+[1-9][\d.k]*\/s.*latency\s+[\d.]+ m?s/is);
+  await shows(page, '#group-table', /\s1\s+[\d.]+ (B|KiB)\s+[1-9][\d.]*\s+0\s+[\d.]+ m?s/);
+  await load.kill();
   await checkSizes(page, 'sharded');
   await Promise.all([cluster.nodes[2].kill(), cluster.nodes[3].kill()]);
   await shows(page, '#problems', /group 2 has no leader/);
+  await shows(page, '#moves', /256 of 256 shards are down/);
 });

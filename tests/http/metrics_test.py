@@ -19,9 +19,9 @@ def promtool(*words, text=None):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def slow_histogram(name):
-    return {name + '_bucket{job="troupe",le="0.25"}': "0x200", name + '_bucket{job="troupe",le="0.5"}': "0+9x200",
-            name + '_bucket{job="troupe",le="+Inf"}': "0+9x200"}
+def slow_histogram(name, labels='job="troupe"'):
+    return {f'{name}_bucket{{{labels},le="{bound}"}}': values
+            for bound, values in [("0.25", "0x200"), ("0.5", "0+9x200"), ("+Inf", "0+9x200")]}
 
 
 # For each alert, series that fire it and no other. They have one value a minute.
@@ -33,6 +33,7 @@ FIRING = {
     "TroupeLinkIsDown": {"troupe_link_up": "0x200"},
     "TroupeLeaderChangesOften": {"troupe_raft_leader_changes_total": "0+1x200"},
     "TroupeFollowerLags": {"troupe_raft_follower_lag_entries": "200000x200"},
+    "TroupeGroupLags": {'troupe_group_follower_lag_entries{group="2"}': "200000x200"},
     "TroupeNodeCannotVote": {"troupe_raft_can_vote": "0x200"},
     "TroupeDiskIsFull": {"troupe_disk_full": "1x200"},
     "TroupeDiskFillsUp": {"troupe_disk_free_bytes": "2500-10x200"},
@@ -45,6 +46,12 @@ FIRING = {
     "TroupeCertificateExpires": {"troupe_tls_certificate_expiry_timestamp_seconds": "500000x200"},
     "TroupeImportLasts": {"troupe_importing": "1x200"},
     "TroupeBackupIsOld": {"troupe_last_backup_timestamp_seconds": "-100000+0x200"},
+}
+
+# One data group fires these by itself.
+FIRING_IN_GROUP = {
+    "TroupeLeaderChangesOften": {'troupe_group_leader_changes_total{group="2"}': "0+1x200"},
+    "TroupeCommitsAreSlow": slow_histogram("troupe_group_commit_duration_seconds", 'job="troupe",group="2"'),
 }
 
 
@@ -100,9 +107,24 @@ class Metrics(NodesTest):
         metrics = nodes[0].metrics()
         self.assertEqual([metrics[f'troupe_group_shards{{group="{group}"}}'] for group in (1, 2, 3)], [85, 86, 85])
         self.assertEqual((metrics["troupe_shards_held"], metrics["troupe_shards_to_move"]), (256, 0))
+
+        for number in range(60):
+            nodes[0].call("SET", f"key{number}", "x" * 1000)
+            nodes[0].call("GET", f"key{number}")
+
+        def total(name, of=nodes):
+            return sum(value for node in of for key, value in node.metrics().items()
+                       if key.split("{")[0] == "troupe_" + name)
+        self.assertGreaterEqual(total("raft_commit_duration_seconds_count"), 60)
+        for name in "group_commit_duration_seconds_count", "group_commands_total", "group_queries_total":
+            eventually(lambda: self.assertGreaterEqual(total(name), 60, name))
+        eventually(lambda: self.assertEqual(total("group_keys", nodes[:1]), 60))
+        self.assertGreater(total("group_bytes", nodes[:1]), 60_000)
+        self.assertEqual(total("shards_down"), 0)
         nodes[1].kill()
         nodes[2].kill()
         eventually(lambda: self.assertEqual(nodes[0].metrics()['troupe_group_has_leader{group="1"}'], 0))
+        eventually(lambda: self.assertEqual(nodes[0].metrics()["troupe_shards_down"], 256))
 
     def test_the_manual_lists_every_metric_and_alert_and_the_rules_use_no_other_metric(self):
         node, = self.cluster(1)
@@ -110,7 +132,8 @@ class Metrics(NodesTest):
         tables = MANUAL.read_text().split("## Metrics")[1].split("\n## ")[0]
         listed = {name for cell in re.findall(r"^\| (`[^|]*)\|", tables, re.M) for name in re.findall(r"`(\w+)", cell)}
         self.assertEqual(listed, served)
-        used = {name.removesuffix("_bucket") for name in re.findall(r"troupe_(\w+)", RULES.read_text())}
+        queries = RULES.read_text() + DASHBOARD.read_text()
+        used = {name.removesuffix("_bucket") for name in re.findall(r"troupe_(\w+)", queries)}
         self.assertEqual(used - served, set())
         self.assertEqual(set(re.findall(r"`(Troupe[A-Z]\w+)`", MANUAL.read_text())), FIRING.keys())
 
@@ -121,7 +144,7 @@ class Metrics(NodesTest):
                   "input_series": [{"series": name, "values": values} for name, values in series.items()],
                   "promql_expr_test": [{"expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "2h",
                                         "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": 1}]}]}
-                 for alert, series in FIRING.items()]
+                 for alert, series in [*FIRING.items(), *FIRING_IN_GROUP.items()]]
         file = self.directory / "cases.yml"
         file.write_text(json.dumps({"rule_files": [str(RULES)], "tests": cases}))
         promtool("test", "rules", file)

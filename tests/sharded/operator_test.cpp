@@ -80,6 +80,8 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
   CHECK(comes_true(
       [&] { return has(all.tool(5, {"status"}).out, "group 2 has no leader, so its 51 shards do not serve"); }));
   require_end(all.tool(5, {"shard", "status"}), 3, "it needs 2 of the nodes 2, 3, 4");
+  CHECK(comes_true([&] { return all.shards(5).at("down") == 103; }));
+  CHECK(comes_true([&] { return has(all.tool(5, {"status"}).err, "warning: 103 of 256 shards are down"); }));
   CHECK(comes_true([&] {
     return has(all.tool(5, {"backup", all.scratch / "part.rdb", "--timeout", "1s"}).err, "shard 0");
   }));
