@@ -20,9 +20,16 @@ struct memory_limits {
   std::int64_t margin = 0;              ///< The last entry may pass `most_growth` by this much.
   std::int64_t capacity = unbounded;    ///< What the fullest voter could hold if it had no keys.
   std::int64_t limit = 0;               ///< The lowest limit or backstop of a voter. 0: none has one.
+  /// Client sessions have used their share when `memory_account::session_growth` reaches this.
+  std::int64_t most_session_growth = unbounded;
+
+  /// Returns the share of `limit` for the replies that client sessions store.
+  [[nodiscard]] std::int64_t session_share() const { return std::max(limit / 8, std::int64_t{2} << 20); }
 
   /// Returns the members of `of`, in their order in entries and snapshots.
-  [[nodiscard]] static auto fields(auto& of) { return std::tie(of.most_growth, of.margin, of.capacity, of.limit); }
+  [[nodiscard]] static auto fields(auto& of) {
+    return std::tie(of.most_growth, of.margin, of.capacity, of.limit, of.most_session_growth);
+  }
   friend bool operator==(const memory_limits&, const memory_limits&) = default;
 };
 
@@ -31,16 +38,21 @@ struct memory_account {
   bool is_set = false;     ///< The group has applied limits. Until then nothing is counted.
   std::int64_t growth = 0; ///< The live bytes that commands have added since, less those that they have removed.
   memory_limits limits = {};
+  std::int64_t session_growth = 0; ///< Like `growth`, for the bytes of client sessions.
 
   /// Returns the bytes that commands may still add. The group is full unless that is positive.
   [[nodiscard]] std::int64_t room() const { return limits.most_growth - growth; }
+  /// Returns what is left of the sessions' share; negative beyond it.
+  [[nodiscard]] std::int64_t session_room() const { return limits.most_session_growth - session_growth; }
+  /// Returns whether sessions take twice their share, so that none may begin.
+  [[nodiscard]] bool are_sessions_full() const { return session_room() <= -limits.session_share(); }
   /// Returns the most bytes that the next entry may add.
   [[nodiscard]] std::uint64_t entry_room() const {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(std::min(room() + limits.margin, limits.capacity), 0));
   }
   /// Returns 0 unless the account is set.
   [[nodiscard]] std::uint64_t state_hash() const {
-    return 0x9e3779b97f4a7c15 * static_cast<std::uint64_t>(is_set ? room() : 0);
+    return 0x9e3779b97f4a7c15 * static_cast<std::uint64_t>(is_set ? room() + 2 * session_room() : 0);
   }
 };
 
@@ -52,20 +64,24 @@ inline void put_limits(std::string& out, const memory_limits& limits) {
 [[nodiscard]] inline memory_limits take_limits(number_reader& in) {
   memory_limits limits;
   std::apply([&](auto&... each) { in.take(each...); }, memory_limits::fields(limits));
-  for (auto* size : {&limits.most_growth, &limits.margin, &limits.capacity, &limits.limit})
+  for (auto* size : {&limits.most_growth, &limits.margin, &limits.capacity, &limits.limit, &limits.most_session_growth})
     *size = std::clamp(*size, -memory_limits::unbounded, memory_limits::unbounded);
   return limits;
 }
 
 /// Appends an account that is set, without its group.
 inline void put_account(std::string& out, const memory_account& account) {
-  put_numbers(out, account.growth);
+  put_numbers(out, account.growth, account.session_growth);
   put_limits(out, account.limits);
 }
 
 [[nodiscard]] inline memory_account take_account(number_reader& in, std::uint64_t group) {
-  const auto growth = std::clamp(in.next<std::int64_t>(), -memory_limits::unbounded, memory_limits::unbounded);
-  return {group, true, growth, take_limits(in)};
+  const auto next_size = [&in] {
+    return std::clamp(in.next<std::int64_t>(), -memory_limits::unbounded, memory_limits::unbounded);
+  };
+  const auto growth = next_size();
+  const auto session_growth = next_size();
+  return {group, true, growth, take_limits(in), session_growth};
 }
 
 /// A shard's state machine that takes its growth from its group's account.

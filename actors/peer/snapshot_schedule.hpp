@@ -60,7 +60,7 @@ private:
   std::size_t viewed_bytes_ = 0; ///< Of `since_`: what the snapshot that is being written stands for, or a little more.
   duration viewed_overtime_{};
   bool is_busy_ = false;
-  bool omits_state_ = false; ///< The snapshot that is being written.
+  bool omits_state_ = false;                 ///< The snapshot that is being written.
   std::optional<std::uint64_t> state_bytes_; ///< As last measured.
   /// The state's highest size since it last shrank. The newest snapshot stands for the time before this start.
   std::uint64_t peak_bytes_ = known_.empty() ? 0 : known_.back().size_bytes;

@@ -140,7 +140,8 @@ void lane::go_back() {
 }
 
 void lane::note_overtaken(std::uint64_t number) {
-  if (std::ranges::any_of(batches_, [number](const auto& each) { return each.first < number && !each.second.is_withdrawn; }))
+  if (std::ranges::any_of(batches_,
+                          [number](const auto& each) { return each.first < number && !each.second.is_withdrawn; }))
     go_back();
 }
 

@@ -52,7 +52,9 @@ public:
   /// The leader has answered a batch with a later `number`. Goes back if an earlier one is still under way.
   void note_overtaken(std::uint64_t number);
   /// Returns since when the lane has awaited an answer; `instant::max()` if it awaits none.
-  [[nodiscard]] instant silent_since() const { return first_unsent_ != first_ ? retry_.silent_since() : instant::max(); }
+  [[nodiscard]] instant silent_since() const {
+    return first_unsent_ != first_ ? retry_.silent_since() : instant::max();
+  }
   /// The leader has been busy for so long. That time counts neither for deadlines nor for resends.
   void postpone(duration by);
   /// Ends overdue operations. `may_lose` says that the leader is another node.

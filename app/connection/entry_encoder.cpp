@@ -31,7 +31,8 @@ void entry_encoder::append_request(std::string& out) const {
 
 operation_plan entry_encoder::plan_call(const commands::command& row, command_words arguments) const {
   // Such as GETEX and LPOP. A few small requests could bring gigabytes, as with reads.
-  const bool is_paced_write = row.accesses_values() && !row.has_short_form() && !row.has(commands::evaluated | commands::blocking);
+  const bool is_paced_write =
+      row.accesses_values() && !row.has_short_form() && !row.has(commands::evaluated | commands::blocking);
   return {.is_read = !row.is_write(),
           .bytes = encoded_bytes(arguments) + commands::most_header_bytes
               + (row.has(commands::evaluated) ? request_bytes() : 0),

@@ -134,7 +134,7 @@ private:
   std::size_t queries_ = 0; ///< Slots that await a query.
   std::size_t entries_ = 0; ///< Slots that await an entry.
   store_id store_ = root_store;
-  store_id last_store_ = root_store; ///< That of the last slot with an operation.
+  store_id last_store_ = root_store;    ///< That of the last slot with an operation.
   std::bitset<shard_count> repeatable_; ///< The shards whose last slot awaits a repeatable read.
   bool repeats_queries_ = false;
 };

@@ -47,6 +47,18 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
   return planned;
 }
 
+std::int64_t plan_session_growth(const memory_account& own, const memory_limits& planned, std::int64_t session_bytes,
+                                 std::int64_t groups) {
+  if (planned.limit == 0)
+    return memory_limits::unbounded;
+  const auto left = planned.session_share() - session_bytes;
+  // Each group may take what is left of half the share, so that a large reply fits. The rest is divided.
+  const auto room = left <= 0 ? left : std::max(left / groups, left - planned.session_share() / 2);
+  const bool is_alike = own.is_set && (room > 0) == (own.session_room() > 0)
+      && std::abs(room - own.session_room()) < planned.session_share() / 16;
+  return is_alike ? own.limits.most_session_growth : own.session_growth + room;
+}
+
 bool needs_renewal(const memory_account& account, const memory_limits& planned) {
   if (!account.is_set)
     return planned.limit != 0;

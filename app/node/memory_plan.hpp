@@ -21,6 +21,11 @@ inline constexpr std::int64_t usual_memory_margin = std::int64_t{64} << 20;
 /// Returns the limits that the fullest of `voters` sets for a group. `own` is the account of the leader's replica.
 [[nodiscard]] memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters);
 
+/// Returns `memory_limits::most_session_growth` for `planned`. It stays as it is unless it changes much.
+/// The leader's node has `session_bytes` in all its `groups` together, measured with `own`.
+[[nodiscard]] std::int64_t plan_session_growth(const memory_account& own, const memory_limits& planned,
+                                               std::int64_t session_bytes, std::int64_t groups);
+
 /// Returns whether `planned` differs enough from the account's limits to be worth an entry.
 [[nodiscard]] bool needs_renewal(const memory_account& account, const memory_limits& planned);
 

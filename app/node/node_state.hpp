@@ -59,6 +59,12 @@ struct node_state {
   [[nodiscard]] const std::string& requirepass() const { return settings.now().password; }
   /// Returns whether the node counts as full: by its own memory if it is sharded, and otherwise by the log's mark.
   [[nodiscard]] bool is_memory_full() const { return shards ? shards->is_memory_full : is_marked_full; }
+  /// Returns `maxmemory`, or else the backstop; 0 if there is neither.
+  [[nodiscard]] std::uint64_t memory_limit() const {
+    const auto own = memory.find(peer_id{home.node});
+    const bool has_backstop = settings.now().max_memory == 0 && own != memory.end() && own->second.is_backstop;
+    return has_backstop ? static_cast<std::uint64_t>(own->second.limit) : settings.now().max_memory;
+  }
   /// Returns whether large values may go in pieces. Release 0.1 cannot read those, so a cluster that could still go
   /// back to it writes none. A value waits in its client's input meanwhile, which must leave room for others.
   [[nodiscard]] bool allows_uploads() const {
@@ -136,7 +142,7 @@ struct node_state {
   bool is_input_scarce = false; ///< The input of all clients takes over half of its bound.
 
   // Memory.
-  bool is_marked_full = false; ///< Group 0 refuses commands that may take memory, or is about to.
+  bool is_marked_full = false;             ///< Group 0 refuses commands that may take memory, or is about to.
   std::map<peer_id, memory_report> memory; ///< The recent reports, this node's included.
   release_queue dropped;
   std::int64_t upload_bytes = 0;      ///< Of large values under way, in all stores.

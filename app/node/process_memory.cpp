@@ -1,5 +1,7 @@
 #include "app/node/process_memory.hpp"
 
+#include "app/node/heap_trimmer.hpp"
+
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -20,14 +22,14 @@
 
 namespace troupe::resp {
 
-namespace {
-
 std::uint64_t resident_bytes() {
   std::uint64_t all_pages = 0;
   std::uint64_t resident_pages = 0;
   std::ifstream{"/proc/self/statm"} >> all_pages >> resident_pages;
   return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
+
+namespace {
 
 /// Returns the lowest limit in `file` of the cgroup at `path`, and of those above it.
 std::uint64_t limit_of_cgroups(const std::string& root, std::string path, const std::string& file) {
@@ -48,8 +50,9 @@ std::uint64_t limit_of_cgroups() {
     if (line.starts_with("0::"))
       least = std::min(least, limit_of_cgroups("/sys/fs/cgroup", line.substr(3), "memory.max"));
     else if (const auto at = line.find(version_1); at != std::string::npos)
-      least = std::min(least, limit_of_cgroups("/sys/fs/cgroup/memory", line.substr(at + version_1.size()),
-                                               "memory.limit_in_bytes"));
+      least = std::min(
+          least,
+          limit_of_cgroups("/sys/fs/cgroup/memory", line.substr(at + version_1.size()), "memory.limit_in_bytes"));
   return least;
 }
 
@@ -69,6 +72,13 @@ std::uint64_t limit_of_resources() {
   return least;
 }
 
+#ifdef __GLIBC__
+std::uint64_t allocated_by(const struct mallinfo2& figures) {
+  const std::uint64_t all = figures.uordblks + figures.hblkhd;
+  return all - std::min(all, heap_trimmer::borrowed_bytes());
+}
+#endif
+
 void advise_whole_pages(std::string_view within, int advice) {
   const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
   void* first = const_cast<char*>(within.data());
@@ -85,7 +95,7 @@ std::uint64_t memory_in_use(std::uint64_t bound) {
     return resident;
 #ifdef __GLIBC__
   const auto figures = ::mallinfo2();
-  return figures.uordblks + figures.hblkhd;
+  return allocated_by(figures);
 #else
   return resident;
 #endif
@@ -108,7 +118,7 @@ process_memory read_process_memory() {
   memory.peak = std::max(static_cast<std::uint64_t>(usage.ru_maxrss) << 10, memory.resident);
 #ifdef __GLIBC__
   const auto figures = ::mallinfo2();
-  memory.used = figures.uordblks + figures.hblkhd;
+  memory.used = allocated_by(figures);
   memory.held = figures.arena + figures.hblkhd;
 #else
   memory.used = memory.held = memory.resident;

@@ -19,6 +19,8 @@ struct process_memory {
 
 [[nodiscard]] process_memory read_process_memory();
 
+[[nodiscard]] std::uint64_t resident_bytes();
+
 /// Returns the bytes that malloc has allocated, for comparison with `bound`. If the resident size is below half of
 /// `bound`, returns that size instead, which is faster.
 [[nodiscard]] std::uint64_t memory_in_use(std::uint64_t bound);

@@ -7,6 +7,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <functional>
+
 namespace troupe::resp {
 
 namespace {
@@ -65,6 +68,23 @@ nlohmann::ordered_json member_json(const member_health& one, const node_status& 
   return json;
 }
 
+/// Returns words such as "; at node 1, keys hold 50 MiB, unread replies 9 MiB", with the largest holder first.
+std::string name_holders(const node_status& status) {
+  auto all = status.holders.listed();
+  std::ranges::stable_sort(all, std::greater{}, &memory_holders::holder::bytes);
+  auto words = "; at node " + std::to_string(status.peer.id.value());
+  for (const auto& each : all) {
+    const bool is_first = &each == &all.front();
+    if (is_first || each.bytes >= std::uint64_t{1} << 20)
+      words.append(", ")
+          .append(each.words)
+          .append(is_first ? " hold " : " ")
+          .append(std::to_string(each.bytes >> 20))
+          .append(" MiB");
+  }
+  return words;
+}
+
 void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const node_status& status) {
   for (const auto& each : found.members())
     json["cluster"].push_back(member_json(each, status));
@@ -72,6 +92,9 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
   auto problems = found.problems();
   if (status.shards)
     std::ranges::move(shard_problems(*status.shards, status.peer), std::back_inserter(problems));
+  for (auto& each : problems)
+    if (each.code == "memory_full" && (!status.shards || each.node == status.peer.id))
+      each.text += name_holders(status);
   for (const auto& each : problems)
     json["problems"].push_back(
         {{"code", each.code},
@@ -108,6 +131,8 @@ std::string status_json(const node_status& status) {
   json["can_vote"] = peer.has_say;
   json["has_say"] = peer.has_say;
   json["longest_leader_silence_us"] = microseconds(peer.longest_leader_silence);
+  for (const auto& each : status.holders.listed())
+    json["memory_held_by"][std::string{each.field}] = each.bytes;
   json["followers"] = nlohmann::ordered_json::array();
   for (const auto& follower : peer.followers)
     json["followers"].push_back({{"id", follower.id.value()},

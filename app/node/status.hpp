@@ -4,6 +4,7 @@
 
 #include "actors/link/traffic.hpp"
 #include "actors/shards/shard_view.hpp"
+#include "app/node/memory_holders.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <chrono>
@@ -43,6 +44,7 @@ struct node_status {
   std::vector<link_traffic> links = {};
   std::shared_ptr<const health_records> health = {};
   std::shared_ptr<const sharding::shard_view> shards = {}; ///< Null unless the node is sharded.
+  memory_holders holders = {};
   instant now = {}; ///< When `peer` had arrived.
 
   /// Sets these three. `records` may be null.

@@ -1,5 +1,6 @@
 #include "app/server/client_registry.hpp"
 
+#include "app/node/memory_holders.hpp"
 #include "app/node/process_memory.hpp"
 #include "troupe/assert.hpp"
 
@@ -47,6 +48,7 @@ void client_registry::receive(client_connection& from, const event::received& in
 void client_registry::written(client_connection& to, std::size_t bytes) {
   node_.traffic.output_bytes += bytes;
   to.has_read = true;
+  to.read_at = node_.now;
   to.core.written(bytes);
 }
 
@@ -109,12 +111,33 @@ void client_registry::recount(client_connection& one) {
   if (!one.is_evicted)
     count(one, core.input_bytes() + core.remembered_bytes(), core.output_bytes() + core.output().lingering_bytes(),
           core.client().usage.waits_for_elements);
-  while (output_.sum() > limits_.together.output_bytes) {
-    auto& victim = holder_of_most(output_, &client_connection::output_bytes);
-    evicted_.push_back(victim.id());
-    victim.is_evicted = true;
-    victim.core.drop_output();
-    output_.count(victim.id(), victim.output_bytes, 0);
+  while (output_.sum() > bounds_.output_bytes)
+    evict(holder_of_most(output_, &client_connection::output_bytes));
+}
+
+void client_registry::evict(client_connection& victim) {
+  evicted_.push_back(victim.id());
+  victim.is_evicted = true;
+  victim.core.drop_output();
+  output_.count(victim.id(), victim.output_bytes, 0);
+}
+
+// One reply may exceed the share. So a client that reads is evicted only at the margin.
+void client_registry::check_shares(std::uint64_t memory_limit) {
+  const auto share = buffer_share(memory_limit);
+  bounds_ = limits_.together;
+  if (memory_limit != 0)
+    for (auto* each : {&bounds_.input_bytes, &bounds_.output_bytes})
+      *each = std::min<std::uint64_t>(*each, share + buffer_margin_bytes);
+  if (memory_limit == 0 || output_.sum() <= share)
+    return over_share_since_.reset();
+  over_share_since_ = over_share_since_.value_or(node_.now);
+  constexpr std::size_t most_at_once = 64;
+  for (std::size_t count = 0; count < most_at_once && output_.sum() > share; ++count) {
+    const auto id = output_.largest();
+    if (!id || node_.now - std::max(find(*id)->read_at, *over_share_since_) < patience_over_share)
+      return;
+    evict(*find(*id));
   }
 }
 
@@ -132,7 +155,7 @@ void client_registry::count(client_connection& one, std::size_t input_bytes, std
   input_.count(one.id(), one.input_bytes, input_bytes);
   output_.count(one.id(), one.output_bytes, output_bytes);
   blocked_ = blocked_ + (is_blocked ? 1 : 0) - (std::exchange(one.is_blocked, is_blocked) ? 1 : 0);
-  node_.is_input_scarce = input_.sum() > limits_.together.input_bytes / 2;
+  node_.is_input_scarce = input_.sum() > bounds_.input_bytes / 2;
 }
 
 void client_registry::make_room(std::size_t most_clients) {
@@ -169,7 +192,7 @@ void client_registry::check_slow_readers() {
       continue;
     one->is_slow_reader = false;
     if (one->has_last_reply || !one->core.waits_for_reader() || one->has_read || one->is_reading
-        || kept_bytes >= limits_.together.output_bytes / 2 || !gauges_.has_unread_input(one->socket))
+        || kept_bytes >= bounds_.output_bytes / 2 || !gauges_.has_unread_input(one->socket))
       continue;
     const auto before = one->core.output_bytes();
     one->core.keep_more_replies();

@@ -23,6 +23,9 @@ namespace troupe::resp {
 /// A client that reads nothing for this long, while its commands wait for that, is taken to send all of them first.
 inline constexpr auto patience_with_readers = std::chrono::milliseconds{100};
 
+/// While all output is over its share of the memory limit, the greediest client may read nothing for this long.
+inline constexpr auto patience_over_share = std::chrono::seconds{1};
+
 /// A connection, and the state of its socket.
 struct client_connection {
   client_connection(const event::connected& client, node_state& node, const client_limits& limits, submissions& to)
@@ -35,6 +38,7 @@ struct client_connection {
   transfer_pace pace;
   const char* room_end = nullptr; ///< Of its input buffer, when its input was last paced.
   std::optional<instant> timer;
+  instant read_at; ///< When its socket last took output.
   // What the registry's sums count for this client.
   std::size_t input_bytes = 0;
   std::size_t output_bytes = 0;
@@ -84,14 +88,16 @@ public:
   /// Counts what the connection holds now. Evicts the clients with the most output while all output is over its bound.
   /// Their output is freed at once. They stay until their flush or `close_evicted`, so callers' references hold.
   void recount(client_connection& one);
+  /// Bounds input and output by the node's memory limit; 0 is none. Evicts stalled clients while output is over its
+  /// share. Call it regularly.
+  void check_shares(std::uint64_t memory_limit);
   [[nodiscard]] bool has_evicted() const { return !evicted_.empty(); }
   void close_evicted();
   /// See `event::make_room`.
   void make_room(std::size_t most_clients);
   /// Returns the client that holds the most input, if all input together is over its bound. Else null.
   [[nodiscard]] client_connection* excess_input_holder() {
-    return input_.sum() > limits_.together.input_bytes ? &holder_of_most(input_, &client_connection::input_bytes)
-                                                       : nullptr;
+    return input_.sum() > bounds_.input_bytes ? &holder_of_most(input_, &client_connection::input_bytes) : nullptr;
   }
   /// Keeps more replies for slow readers that cannot send any more. Touches them.
   void check_slow_readers();
@@ -110,8 +116,11 @@ public:
   [[nodiscard]] std::size_t input_bytes() const {
     return input_.sum() + stranger_bytes_ + strangers_.size() * sizeof(client_connection);
   }
+  /// Returns the size of all unread replies. A message for several clients counts for each.
+  [[nodiscard]] std::size_t output_bytes() const { return output_.sum(); }
 
 private:
+  void evict(client_connection& victim);
   void write_output(client_connection& one);
   [[nodiscard]] bool is_paced(const client_connection& one) const;
   void set_timer(client_connection& one, std::optional<instant> at);
@@ -127,6 +136,8 @@ private:
   timers& timers_;
   client_log& log_;
   server_output& out_;
+  gateway_limits bounds_ = limits_.together; ///< Lowered by the memory limit.
+  std::optional<instant> over_share_since_;
   std::unordered_map<std::uint64_t, client_connection> connections_; ///< By id.
   std::vector<std::uint64_t> touched_;
   std::vector<std::uint64_t> slow_readers_;

@@ -2,6 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/shards/host.hpp"
 #include "app/node/health_report.hpp"
 #include "app/store/store.hpp"
 #include "messages/machine_visit.hpp"
@@ -28,10 +29,15 @@ public:
     } else if (auto* composite = dynamic_cast<composite_machine*>(&machine)) {
       if (const auto* holder = dynamic_cast<const account_holder*>(&machine))
         found.accounts.push_back(holder->account());
+      if (auto* group = dynamic_cast<sharding::host*>(&machine)) {
+        group->limit_replies(kept_reply_share(memory_limit));
+        found.kept_reply_bytes += group->reply_bytes();
+      }
       composite->visit_parts(*this);
     }
   }
 
+  std::uint64_t memory_limit = 0;
   commands::store_statistics found;
 
 private:
@@ -207,6 +213,7 @@ void gateway::visit_stores(std::function<void()> then) {
   const auto options = server_.node().replica_options();
   const auto visitor =
       std::make_shared<store_visitor>(options, options.reports_changes ? direct_listener(address()) : nullptr);
+  visitor->memory_limit = server_.node().memory_limit();
   const auto end = [this, visit] {
     end_wait(visit);
     visits_.erase(visit);
@@ -369,6 +376,7 @@ node_status gateway::status_of(peer_state state) {
   describe_process(status);
   status.is_importing = server_.node().stores.is_importing;
   status.is_memory_full = server_.node().is_marked_full;
+  status.holders = server_.holders();
   status.set_health(health_);
   status.now = now();
   status.shards = server_.node().shards ? server_.node().shards->view : nullptr;

@@ -28,7 +28,7 @@ std::int64_t as_memory_size(std::uint64_t bytes) {
 
 // -- measuring -------------------------------------------------------------------------------------------------------
 
-void memory_watch::begin_check(std::size_t input_bytes) {
+void memory_watch::begin_check(std::size_t buffer_bytes) {
   is_limit_new_ = is_limit_new_ || has_new_limit();
   limit_ = node_.settings.now().max_memory;
   if (node_.now >= asks_system_at_) {
@@ -38,7 +38,7 @@ void memory_watch::begin_check(std::size_t input_bytes) {
   const bool is_first = !began_at_;
   began_at_ = began_at_.value_or(node_.now);
   if (is_limit_new_ || is_first)
-    measure(input_bytes); // By the last status, so that a new limit counts for the next command.
+    measure(buffer_bytes); // By the last status, so that a new limit counts for the next command.
   awaits_statistics_ = awaits_status_ = true;
   // A node without a limit checks for a mark that an earlier leader has left.
   const auto own = node_.memory.find(peer_id{node_.home.node});
@@ -52,23 +52,23 @@ void memory_watch::begin_check(std::size_t input_bytes) {
   out_.add(action::set_timer{{server_due::alarm}, after, {.late = after / 4}});
 }
 
-void memory_watch::note_statistics(std::size_t input_bytes) {
+void memory_watch::note_statistics(std::size_t buffer_bytes) {
   if (std::exchange(awaits_statistics_, false) && !awaits_status_)
-    measure(input_bytes);
+    measure(buffer_bytes);
 }
 
 // Room needs the growth that goes with the measurement. A mark does not, so it does not wait for a busy applier.
-void memory_watch::note_status(std::size_t input_bytes) {
+void memory_watch::note_status(std::size_t buffer_bytes) {
   awaits_statistics_ = awaits_statistics_ && node_.level >= commands::memory_room_level;
   if (std::exchange(awaits_status_, false) && !awaits_statistics_)
-    measure(input_bytes);
+    measure(buffer_bytes);
 }
 
-void memory_watch::measure(std::size_t input_bytes) {
+void memory_watch::measure(std::size_t buffer_bytes) {
   const peer_id self{node_.home.node};
   const bool is_limit_new = std::exchange(is_limit_new_, false);
   const auto limit = limit_ != 0 ? as_memory_size(limit_) : backstop_within(allowed_);
-  const auto own = limit != 0 ? make_report(limit, input_bytes) : memory_report{};
+  const auto own = limit != 0 ? make_report(limit, buffer_bytes) : memory_report{};
   if (is_limit_new && limit_ != 0 && least_other_bytes_ > limit)
     out_.add(action::log{action::log::warn,
                          "event=memory_limit_too_low max_bytes=" + std::to_string(limit)
@@ -88,14 +88,14 @@ void memory_watch::measure(std::size_t input_bytes) {
     upkeep_.note_mark(root_store, root.room() <= 0);
 }
 
-memory_report memory_watch::make_report(std::int64_t limit, std::size_t input_bytes) {
+memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_bytes) {
   const auto [all, took] = gauges_.memory_in_use(static_cast<std::uint64_t>(limit));
   took_ = took;
   // A large value counts once its command has run. Before that it is held twice, and would keep itself out.
   // The backstop guards the system's limit, which makes no exceptions.
   const auto not_counted = limit_ == 0
       ? 0
-      : node_.log_window_bytes + log_windows_of(node_.shards ? node_.shards->view.get() : nullptr) + input_bytes
+      : node_.log_window_bytes + log_windows_of(node_.shards ? node_.shards->view.get() : nullptr) + buffer_bytes
           + static_cast<std::uint64_t>(node_.upload_bytes) + node_.dropped.bytes();
   memory_report own;
   own.limit = limit;
@@ -216,7 +216,10 @@ void memory_watch::renew(const known_group& group) {
   for (const auto voter : group.voters)
     if (const auto found = node_.memory.find(voter); found != node_.memory.end())
       reports.push_back(&found->second);
-  const auto planned = plan_limits(account, reports);
+  auto planned = plan_limits(account, reports);
+  planned.most_session_growth = plan_session_growth(
+      account, planned, as_memory_size(node_.stores.session_bytes),
+      std::max<std::int64_t>(std::ranges::count_if(node_.stores.accounts, &memory_account::group), 1));
   const bool lacks_reports = reports.size() < group.voters.size() && node_.now < *began_at_ + patience_with_reports;
   const bool may_forget_voter = lacks_reports && account.is_set && planned.limit != account.limits.limit
       && planned.most_growth > account.limits.most_growth;

@@ -25,11 +25,11 @@ public:
 
   /// Returns whether `maxmemory` has changed since the last `begin_check`.
   [[nodiscard]] bool has_new_limit() const { return node_.settings.now().max_memory != limit_; }
-  /// Sets the timer for the next check. `input_bytes` is what the input of all clients takes up.
+  /// Sets the timer for the next check. `buffer_bytes` is `memory_holders::buffers`.
   /// The check ends once the stores' statistics and the peer's status have both arrived.
-  void begin_check(std::size_t input_bytes);
-  void note_statistics(std::size_t input_bytes);
-  void note_status(std::size_t input_bytes);
+  void begin_check(std::size_t buffer_bytes);
+  void note_statistics(std::size_t buffer_bytes);
+  void note_status(std::size_t buffer_bytes);
 
   /// Replaces the other nodes' reports.
   void receive(const event::memory_reported& others);
@@ -48,8 +48,8 @@ private:
     instant at;
   };
 
-  void measure(std::size_t input_bytes);
-  [[nodiscard]] memory_report make_report(std::int64_t limit, std::size_t input_bytes);
+  void measure(std::size_t buffer_bytes);
+  [[nodiscard]] memory_report make_report(std::int64_t limit, std::size_t buffer_bytes);
   void update_fullness(const memory_report& own, bool is_limit_new);
   [[nodiscard]] std::vector<known_group> groups() const;
   [[nodiscard]] memory_account account_of(std::uint64_t group) const;

@@ -222,10 +222,25 @@ void server::handle(const event::memory_reported& others) {
 }
 
 void server::check_memory() {
+  clients_.check_shares(node_.memory_limit());
   if (!node_.has_peer)
     return;
-  memory_.begin_check(clients_.input_bytes());
+  memory_.begin_check(holders().buffers());
   group_.request_status();
+}
+
+memory_holders server::holders() const {
+  const auto& stores = node_.stores;
+  return {stores.live_bytes, stores.session_bytes, stores.kept_reply_bytes, clients_.output_bytes(),
+          clients_.input_bytes()};
+}
+
+void server::trim_heap() {
+  const auto took = gauges_.trim_heap(holders().sum());
+  if (!took)
+    timers_.set(timer_kind::trim, node_.now + trim_schedule::between_steps);
+  else if (const auto next = trims_.end_round(*took, node_.now))
+    timers_.set(timer_kind::trim, *next);
 }
 
 void server::handle(event::poll_users) {
@@ -267,6 +282,7 @@ void server::fire(const timers::timer& due) {
   case timer_kind::departure: return upkeep_.repeat_departures();
   case timer_kind::users: return group_.poll_users();
   case timer_kind::memory: return check_memory();
+  case timer_kind::trim: return trim_heap();
   case timer_kind::idle: return sweeps_.close_idle();
   case timer_kind::no_master:
     timers_.set(timer_kind::no_master, node_.now + sentinel::patience);
@@ -373,9 +389,11 @@ void server::resume_receiver() {
 void server::handle(const commands::store_statistics& found) {
   node_.stores = found;
   node_.expired_keys += found.expired_keys;
-  memory_.note_statistics(clients_.input_bytes());
+  memory_.note_statistics(holders().buffers());
   if (submissions_.holds_any())
     submit_soon();
+  if (const auto due = trims_.note(holders().sum(), node_.now))
+    timers_.set(timer_kind::trim, *due);
 }
 
 void server::deliver_status(const node_status* status) {
@@ -385,7 +403,7 @@ void server::deliver_status(const node_status* status) {
       upkeep_.submit_ticks();
     }
     node_.log_window_bytes = status->peer.log_window_bytes;
-    memory_.note_status(clients_.input_bytes());
+    memory_.note_status(holders().buffers());
   }
   std::shared_ptr<const node_status> kept;
   for (const auto id : group_.end_status_request()) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/connection/dispatch.hpp"
+#include "app/node/memory_holders.hpp"
 #include "app/server/client_log.hpp"
 #include "app/server/client_registry.hpp"
 #include "app/server/client_sweeps.hpp"
@@ -13,6 +14,7 @@
 #include "app/server/shard_watch.hpp"
 #include "app/server/store_upkeep.hpp"
 #include "app/server/timers.hpp"
+#include "app/server/trim_schedule.hpp"
 #include "app/store/replica_events.hpp"
 
 #include <cstdint>
@@ -58,6 +60,8 @@ public:
   [[nodiscard]] std::size_t size() const { return clients_.size(); }
   /// Returns how many clients wait for elements.
   [[nodiscard]] std::size_t blocked() const { return clients_.blocked(); }
+  /// Returns what holds the node's memory. The stores' part is as of the last status.
+  [[nodiscard]] memory_holders holders() const;
   /// Returns how many batches the peer has and has not wholly answered.
   [[nodiscard]] std::size_t open_batches() const { return submissions_.open_batches(); }
   /// Returns whether the read of an `event::probe` has succeeded within the second before `now`.
@@ -174,6 +178,7 @@ private:
   void update_logins();
   void fire(const timers::timer& due);
   void check_memory();
+  void trim_heap();
   void resume_paused();
 
   server_limits limits_;
@@ -193,6 +198,7 @@ private:
   client_connection* receiver_ = nullptr;    ///< Of the last outcome, until it is resumed.
   commands::replica_options stores_options_; ///< As last sent.
   instant rate_counted_at_;                  ///< When calls per second were last counted.
+  trim_schedule trims_;
   std::deque<waiting_turn> turns_;
   kv::cluster_settings cluster_settings_; ///< As the replica has reported them.
   bool are_channels_sliced_ = false;      ///< The hub has work left for the next turn.

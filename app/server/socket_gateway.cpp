@@ -1,6 +1,7 @@
 #include "app/server/socket_gateway.hpp"
 
 #include "actors/link/socket.hpp"
+#include "app/node/heap_trimmer.hpp"
 #include "app/node/process_memory.hpp"
 #include "app/server/unix_socket.hpp"
 
@@ -235,6 +236,11 @@ private:
     return options_.has_memory_backstop ? resp::memory_allowed() : 0;
   }
 
+  [[nodiscard]] std::optional<duration> trim_heap(std::uint64_t needed_bytes) const override {
+    const auto begin = now();
+    return trimmer_.step(needed_bytes) ? std::nullopt : std::optional<duration>{now() - begin};
+  }
+
   // --- To the connections --------------------------------------------------------------------------------------------
 
   void write(std::uint64_t id, std::string_view bytes) override {
@@ -272,6 +278,7 @@ private:
   std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
   instant parts_until_;
   std::unordered_map<std::uint64_t, line> lines_; ///< By the id of the stream.
+  mutable heap_trimmer trimmer_;
   std::size_t tls_lines_ = 0;
   std::uint64_t last_client_ = 0;
 };

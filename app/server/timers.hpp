@@ -23,6 +23,7 @@ enum class timer_kind : std::uint8_t {
   no_master,     ///< The node has had no leader for `sentinel::patience`.
   subscriptions, ///< The node's entry of subscriptions is repeated, or its lease renewed.
   memory,        ///< The memory in use is measured.
+  trim,          ///< Free memory goes back to the system.
   idle,          ///< Idle clients are closed.
   pause,         ///< CLIENT PAUSE may be over.
 };

@@ -42,6 +42,8 @@ std::string guard_of(const effect_target& store) {
   kv::append_ordered(guard, static_cast<std::uint64_t>(store.all.clock().now));
   if (store.all.context().account != nullptr && store.all.shared().is_full)
     guard += 'f'; // A shard's state hash lacks its group's account.
+  if (const auto* account = store.all.context().account; account != nullptr && account->session_room() <= 0)
+    guard += account->are_sessions_full() ? 'S' : 's';
   return guard;
 }
 
@@ -348,7 +350,8 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   // The fork and the store will each hold what the script adds.
   auto& most_live_bytes = fork.all.context().most_live_bytes;
   const auto* account = fork.all.context().account;
-  const scoped_value half_the_room{most_live_bytes, TROUPE_MUTANT(N6) ? kv::apply_context::no_bound
+  const scoped_value half_the_room{most_live_bytes,
+                                   TROUPE_MUTANT(N6)        ? kv::apply_context::no_bound
                                        : account != nullptr ? most_live_bytes - account->entry_room() / 2
                                                             : most_live_bytes};
   recording_runner runner{engine, request};

@@ -7,6 +7,7 @@
 #include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/waiting_calls.hpp"
+#include "messages/memory_account.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -23,6 +24,18 @@ constexpr std::size_t session_head_bytes = 2 * u64_bytes;
 constexpr std::string_view only_this_try = "; this try did not run, but an earlier one may have";
 constexpr std::string_view reply_lost =
     "REPLYLOST the command ran, but its reply was over 1 MiB and is not stored; do not run it again";
+
+constexpr std::string_view session_share_is_used =
+    "OOM the replies stored for TROUPE.ONCE have used their share of 'maxmemory'. The command has not run; retry it "
+    "unchanged when sessions have ended, or raise maxmemory";
+
+/// Returns whether the reply may hold stored values. That of a counter is short.
+bool may_return_values(const command& row, command_words arguments) {
+  const auto& key = row.keys.front();
+  const auto flags = key.flags_for != nullptr && row.takes(arguments.size()) ? key.flags_for(arguments) : key.flags;
+  const bool is_counter = row.short_form == kv::opcode::add || row.name.find("incrby") != std::string_view::npos;
+  return row.has(evaluated) || key.flags == 0 || ((flags & key_flag::access) != 0 && !is_counter);
+}
 
 std::int64_t end_of_session(std::string_view key) {
   return static_cast<std::int64_t>(kv::ordered_at(key));
@@ -70,6 +83,8 @@ public:
   /// Returns a hash of all that a retry repeats: words, database and protocol, but no seed.
   [[nodiscard]] std::uint64_t hash() const { return hash_; }
   [[nodiscard]] bool takes_memory() const { return takes_memory_; }
+  [[nodiscard]] bool is_pure_read() const { return is_pure_read_; }
+  [[nodiscard]] bool may_be_large() const { return may_be_large_; }
 
   /// Reads run on every replica, because each stores the reply.
   void execute(kv::databases& all, std::string& out) const {
@@ -87,6 +102,8 @@ private:
     if (error_.empty())
       error_ = why_not_once(row, call.arguments);
     takes_memory_ = takes_memory_ || row.takes_memory();
+    is_pure_read_ = is_pure_read_ && row.is_pure_read();
+    may_be_large_ = may_be_large_ || !row.is_write() || may_return_values(row, call.arguments);
     hash_ = kv::entry_hash(hash_, 2U * call.header.database + (call.header.resp3 ? 1U : 0U), call.arguments.size());
     add(lower_case(call.arguments.front()));
     for (const auto each : std::span{call.arguments}.subspan(1))
@@ -99,6 +116,8 @@ private:
   std::string error_;
   std::uint64_t hash_ = 0;
   bool takes_memory_ = false;
+  bool is_pure_read_ = true;
+  bool may_be_large_ = false; ///< The reply.
 };
 
 /// Answers a number that is not above the last one in `row`.
@@ -170,8 +189,20 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   const auto reserve = all.context().is_shard ? reserve_bytes / shard_count : reserve_bytes;
   if (all.shared().is_full && (wrapped->takes_memory() || bytes_ >= reserve))
     return refuse(std::string{out_of_memory} + " The command has not run; retry it unchanged later");
+  // A write is judged before it runs, and a read by its reply. The session's last reply is about to make room.
+  const auto* account = all.context().account;
+  const auto room = account == nullptr ? memory_limits::unbounded
+                                       : account->session_room() + static_cast<std::int64_t>(known ? known->size() : 0);
+  if ((!known && account != nullptr && account->are_sessions_full())
+      || (room <= 0 && wrapped->may_be_large() && !wrapped->is_pure_read()))
+    return refuse(session_share_is_used);
   const auto before = out.size();
   wrapped->execute(all, out);
+  if (const auto bytes = out.size() - before; wrapped->is_pure_read() && bytes > small_reply_bytes
+      && bytes <= most_reply_bytes && static_cast<std::int64_t>(bytes) > room) {
+    out.resize(before);
+    return refuse(session_share_is_used);
+  }
   std::string row;
   kv::append_ordered(row, number);
   kv::append_ordered(row, wrapped->hash());

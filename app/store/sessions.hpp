@@ -41,6 +41,8 @@ public:
   static constexpr std::int64_t longest_life = 3'600'000;
   /// A longer reply is sent once, and not stored.
   static constexpr std::size_t most_reply_bytes = std::size_t{1} << 20;
+  /// A read with a reply up to this size still runs when sessions have used their share of the memory limit.
+  static constexpr std::size_t small_reply_bytes = 256;
   /// While memory is full, commands that take none still run until all rows take this much.
   static constexpr std::uint64_t reserve_bytes = std::uint64_t{16} << 20;
 

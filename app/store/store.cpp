@@ -1,5 +1,5 @@
-#include "app/store/memory_entry.hpp"
 #include "app/store/store.hpp"
+#include "app/store/memory_entry.hpp"
 #include "app/store/short_entries.hpp"
 
 #include "app/protocol/reply.hpp"
@@ -54,6 +54,7 @@ inline void store::open_account() {
     return;
   }
   live_bytes_before_ = all_.live_bytes();
+  session_bytes_before_ = state_.sessions.bytes();
   context.account = account_;
   context.most_live_bytes = *live_bytes_before_ + account_->entry_room();
   all_.shared().is_full = account_->room() <= 0;
@@ -62,6 +63,8 @@ inline void store::open_account() {
 inline void store::settle_account() {
   if (live_bytes_before_ && !TROUPE_MUTANT(N1))
     account_->growth += static_cast<std::int64_t>(all_.live_bytes() - *live_bytes_before_);
+  if (live_bytes_before_)
+    account_->session_growth += static_cast<std::int64_t>(state_.sessions.bytes() - session_bytes_before_);
   live_bytes_before_.reset();
   if (account_->is_set)
     all_.shared().is_full = account_->room() <= 0;
@@ -140,8 +143,8 @@ bool store::needs_evaluation(std::string_view content) const {
 }
 
 store_state store_state::fork() {
-  return {all.fork(), TROUPE_MUTANT(V2) ? commands::waiting_clients{} : waiting, users, uploads.fork(),
-          sessions.fork(), account};
+  return {all.fork(), TROUPE_MUTANT(V2) ? commands::waiting_clients{} : waiting, users, uploads.fork(), sessions.fork(),
+          account};
 }
 
 std::unique_ptr<state_machine> store::fork() {

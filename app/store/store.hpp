@@ -140,6 +140,7 @@ private:
   databases& all_ = state_.all;
   memory_account* account_ = &state_.account;
   std::optional<std::uint64_t> live_bytes_before_; ///< At the entry's beginning, if the account was set.
+  std::uint64_t session_bytes_before_ = 0;
   /// Each view and fork owns it, too. Its count only tells measurements that one is held, and orders nothing.
   std::shared_ptr<const void> view_token_ = std::make_shared<char>();
   store_listeners listeners_;

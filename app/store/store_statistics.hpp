@@ -16,13 +16,14 @@ struct store_statistics {
   std::array<std::uint64_t, kv::databases::count> keys{};
   std::array<std::uint64_t, kv::databases::count> expiring{}; ///< Keys with a deadline.
   std::uint64_t expired_keys = 0;                             ///< Since the stores were last asked.
-  std::uint64_t changes = 0;       ///< Keys written to, as `rdb_changes_since_last_save` counts them.
-  bool has_new_forms = false;      ///< `changes` begins anew with these: see `store::forget_old_changes`.
-  std::int64_t last_backup = 0;    ///< When it was completed, in milliseconds since 1970; 0 if none was.
-  bool is_importing = false;       ///< An import is under way, so clients cannot write.
-  std::uint64_t watched_keys = 0;  ///< The rows of `kv::watch_table`.
-  std::uint64_t session_bytes = 0; ///< An estimate for client sessions (sessions.hpp).
-  std::uint64_t script_bytes = 0;  ///< Of scripts and libraries.
+  std::uint64_t changes = 0;          ///< Keys written to, as `rdb_changes_since_last_save` counts them.
+  bool has_new_forms = false;         ///< `changes` begins anew with these: see `store::forget_old_changes`.
+  std::int64_t last_backup = 0;       ///< When it was completed, in milliseconds since 1970; 0 if none was.
+  bool is_importing = false;          ///< An import is under way, so clients cannot write.
+  std::uint64_t watched_keys = 0;     ///< The rows of `kv::watch_table`.
+  std::uint64_t session_bytes = 0;    ///< An estimate for client sessions (sessions.hpp).
+  std::uint64_t script_bytes = 0;     ///< Of scripts and libraries.
+  std::uint64_t kept_reply_bytes = 0; ///< Of the large replies that data groups keep.
   std::uint64_t scripts = 0;
   std::uint64_t functions = 0;
   std::uint64_t libraries = 0;

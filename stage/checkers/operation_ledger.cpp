@@ -110,8 +110,9 @@ std::string_view operation_ledger::is_answered(operation_id id, std::string_view
     else if (there->answer_hash != std::hash<std::string_view>{}(words))
       broken(who + " is answered differently than it was when it was applied first", {id});
     if (position <= floor.seen)
-      broken(who + " takes effect at place " + place_text(position) + " of the history, and an answer from behind place "
-                 + place_text(floor.seen) + " had come before it was asked",
+      broken(who + " takes effect at place " + place_text(position)
+                 + " of the history, and an answer from behind place " + place_text(floor.seen)
+                 + " had come before it was asked",
              {id, floor.by});
   } else {
     if (position < floor.seen)
@@ -146,7 +147,8 @@ void operation_ledger::is_refused(operation_id id, refusal why, instant now) {
   asked.end = may_be_applied ? fate::uncertain : fate::refused;
   ++(may_be_applied ? tally_.uncertain : tally_.refused);
   if (asked.what == operation::command && !may_be_applied && asked.position != 0)
-    broken(who + " is refused as certainly not carried out, and is number " + place_text(asked.position) + " of the history",
+    broken(who + " is refused as certainly not carried out, and is number " + place_text(asked.position)
+               + " of the history",
            {id});
 }
 
@@ -222,8 +224,8 @@ void operation_ledger::give_place(operation_id id, std::uint64_t position, const
     return broken("a command is applied at index " + text(what.index.value()) + " that nobody has asked for");
   auto& asked = operations_[id.value() - 1];
   if (asked.position != 0)
-    return broken(name(asked.what, id) + " is applied twice: as number " + place_text(asked.position) + " of the history and "
-                      + place_text(position) + " (index " + text(what.index.value()) + ")",
+    return broken(name(asked.what, id) + " is applied twice: as number " + place_text(asked.position)
+                      + " of the history and " + place_text(position) + " (index " + text(what.index.value()) + ")",
                   {id});
   if (asked.end == fate::refused && asked.what == operation::command)
     return broken(name(asked.what, id) + " is applied, and its client was told that it certainly is not carried out",
@@ -255,8 +257,8 @@ void operation_ledger::applies(peer_id node, std::uint64_t position, const comma
   const auto& known = *place_at(position);
   if (known.id != id || known.index != what.index || known.term != what.term)
     return broken(who + " applies command " + text(id) + " of index " + text(what.index.value()) + " as number "
-                      + place_text(position) + " of its history, and another applied command " + text(known.id) + " of index "
-                      + text(known.index.value()) + " there",
+                      + place_text(position) + " of its history, and another applied command " + text(known.id)
+                      + " of index " + text(known.index.value()) + " there",
                   {known.id});
   if (known.answer_hash != std::hash<std::string_view>{}(answer))
     return broken(who + " answers command " + text(id) + " (index " + text(what.index.value())

@@ -1,4 +1,5 @@
 // Client sessions in the store: numbers, ends, memory, snapshots, and the time that is set back.
+#include "app/store/memory_entry.hpp"
 #include "app/store/transaction.hpp"
 #include "tests/app/kv_world.hpp"
 #include "tests/mutants/ended_session.hpp"
@@ -39,7 +40,7 @@ bool is_error(const std::string& reply, std::string_view code, std::string_view 
 
 struct replica {
   command next(std::string_view content = {}) {
-    command made{index = index.next(), term_number{1}, now * 1000, 0, content, 2};
+    command made{index = index.next(), term_number{1}, now * 1000, 0, content, level};
     made.is_awaited = is_awaited;
     return made;
   }
@@ -63,6 +64,7 @@ struct replica {
   std::int64_t now = start; ///< Log time in milliseconds.
   std::int64_t end = start + 10 * minute;
   bool is_awaited = true;
+  feature_level level = 2;
 };
 
 const auto incr = call({"INCR", "n"});
@@ -185,6 +187,36 @@ TEST_CASE("ONCE: the fork of a shard has that shard's reserve") {
     REQUIRE(each->apply({&deletion, 1}, answers) == 1);
     CHECK(is_error(answers.bytes, "-OOM", "has not run"));
   }
+}
+
+TEST_CASE("ONCE: beyond their share, large replies are refused before they count, and short ones go on") {
+  replica one{.level = 3};
+  memory_limits limits;
+  limits.limit = std::int64_t{16} << 20;
+  limits.most_session_growth = limits.session_share();
+  one.apply(commands::memory_entry(0, limits, false));
+  one.apply(call({"SET", "n", std::string(900'000, 'v')}));
+  const auto id = [](int number) { return std::to_string(1'000'000'000'000'000 + number); };
+  const auto is_refused = [](const std::string& reply) { return is_error(reply, "-OOM the replies", "has not run"); };
+  CHECK(one.once(1, get, id(1)).starts_with('$'));
+  CHECK(one.once(1, get, id(2)).starts_with('$'));
+  CHECK(is_refused(one.once(1, get, id(3))));
+  CHECK(one.once(2, get, id(2)).starts_with('$')); // It replaces that session's reply.
+  CHECK(one.once(1, call({"GETEX", "n"}), id(3)).starts_with('$'));
+  one.reload();
+  CHECK(is_refused(one.once(1, call({"GETDEL", "n"}), id(4))));
+  CHECK(one.apply(call({"EXISTS", "n"})) == ":1\r\n");
+  CHECK(one.once(1, call({"INCR", "count"}), id(4)) == ":1\r\n");
+  CHECK(one.once(2, call({"SET", "other", "1"}), id(4)) == "+OK\r\n");
+  CHECK(one.once(1, get, id(1)).starts_with('$'));
+  int begun = 0;
+  while (!is_refused(one.once(1, call({"INCR", "count"}), id(100 + begun))))
+    REQUIRE(++begun < 20'000);
+  CHECK(one.once(3, call({"DEL", "other"}), id(4)) == ":1\r\n");
+  one.now = std::exchange(one.end, one.end + minute);
+  for (int round = 0; round < 10; ++round)
+    one.tick();
+  CHECK(one.once(1, call({"GETDEL", "n"}), id(5)).starts_with('$'));
 }
 
 TEST_CASE("ONCE: every replica stores the replies of reads") {

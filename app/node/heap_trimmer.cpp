@@ -1,0 +1,74 @@
+#include "app/node/heap_trimmer.hpp"
+
+#include "app/node/process_memory.hpp"
+
+#include <atomic>
+#include <cstdlib>
+#include <fstream>
+#include <utility>
+
+namespace troupe::resp {
+
+namespace {
+
+constexpr std::size_t large_borrowed_block = std::size_t{1} << 20;
+constexpr std::size_t small_borrowed_block = std::size_t{64} << 10;
+constexpr std::size_t trim_step_bytes = std::size_t{8} << 20;
+
+/// A statistic that other threads read. Nothing is ordered by it.
+std::atomic<std::uint64_t> all_borrowed_bytes{0};
+
+/// Returns a number that rises when malloc takes more memory from the system.
+std::uint64_t mapped_pages() {
+  std::uint64_t all = 0;
+  std::uint64_t skipped = 0;
+  std::uint64_t writable = 0;
+  std::ifstream{"/proc/self/statm"} >> all >> skipped >> skipped >> skipped >> skipped >> writable;
+  return all + writable;
+}
+
+} // namespace
+
+std::uint64_t heap_trimmer::borrowed_bytes() {
+  return all_borrowed_bytes.load(std::memory_order_relaxed);
+}
+
+bool heap_trimmer::step(std::uint64_t needed_bytes) {
+  if (block_bytes_ == 0) {
+    const auto resident = resident_bytes();
+    if (resident < needed_bytes + trim_step_bytes)
+      return false;
+    most_bytes_ = resident - needed_bytes;
+    block_bytes_ = large_borrowed_block;
+  }
+  if (own_bytes_ < most_bytes_
+      && (borrow() || std::exchange(block_bytes_, small_borrowed_block) == large_borrowed_block))
+    return true;
+  give_back_memory();
+  return_blocks();
+  return false;
+}
+
+/// Returns false once malloc has no free block of that size left.
+bool heap_trimmer::borrow() {
+  const auto before = mapped_pages();
+  for (std::size_t bytes = 0; bytes < trim_step_bytes; bytes += block_bytes_) {
+    auto& block = blocks_.emplace_back();
+    block = std::malloc(block_bytes_);
+    if (block == nullptr)
+      return false;
+    own_bytes_ += block_bytes_;
+    all_borrowed_bytes.fetch_add(block_bytes_, std::memory_order_relaxed);
+    give_back_pages({static_cast<const char*>(block), block_bytes_});
+  }
+  return mapped_pages() <= before;
+}
+
+void heap_trimmer::return_blocks() {
+  for (auto* block : std::exchange(blocks_, {}))
+    std::free(block);
+  all_borrowed_bytes.fetch_sub(std::exchange(own_bytes_, 0), std::memory_order_relaxed);
+  block_bytes_ = 0;
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,38 @@
+/// \file
+/// Returns malloc's free memory to the system, in steps.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+namespace troupe::resp {
+
+/// `malloc_trim` locks an arena while it releases all its free pages, and all clients would wait for that.
+/// So the trimmer first borrows the large free blocks, and releases their pages a few at a time.
+/// Call it on the thread that has allocated the data.
+class heap_trimmer {
+public:
+  heap_trimmer() = default;
+  heap_trimmer(const heap_trimmer&) = delete;
+  heap_trimmer& operator=(const heap_trimmer&) = delete;
+  ~heap_trimmer() { return_blocks(); }
+
+  /// Releases up to 8 MiB, or ends the round. Returns whether another step is to follow.
+  /// `needed_bytes` is an estimate of the memory in use.
+  bool step(std::uint64_t needed_bytes);
+
+  /// Returns what all trimmers of the process have borrowed. malloc counts it as in use.
+  [[nodiscard]] static std::uint64_t borrowed_bytes();
+
+private:
+  [[nodiscard]] bool borrow();
+  void return_blocks();
+
+  std::vector<void*> blocks_;
+  std::size_t block_bytes_ = 0; ///< 0 between rounds.
+  std::uint64_t own_bytes_ = 0;
+  std::uint64_t most_bytes_ = 0;
+};
+
+} // namespace troupe::resp

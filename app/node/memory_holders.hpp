@@ -1,0 +1,51 @@
+/// \file
+/// What holds a node's memory, and the shares of its limit that clients get. See docs/memory.md.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+namespace troupe::resp {
+
+/// In bytes, as the node counts them. The allocator's overhead comes on top.
+struct memory_holders {
+  std::uint64_t keys = 0;
+  std::uint64_t sessions = 0;
+  std::uint64_t kept_replies = 0;
+  std::uint64_t output = 0;
+  std::uint64_t input = 0;
+
+  struct holder {
+    std::string_view field; ///< In TROUPE STATUS.
+    std::string_view words;
+    std::uint64_t bytes;
+  };
+  [[nodiscard]] std::array<holder, 5> listed() const {
+    return {{{"keys", "keys", keys},
+             {"sessions", "replies stored for TROUPE.ONCE", sessions},
+             {"kept_replies", "replies that data groups keep", kept_replies},
+             {"client_output", "unread replies", output},
+             {"client_input", "unexecuted commands", input}}};
+  }
+  /// Returns what takes no room from the keys. Its own shares bound it.
+  [[nodiscard]] std::uint64_t buffers() const { return kept_replies + output + input; }
+  [[nodiscard]] std::uint64_t sum() const { return keys + sessions + buffers(); }
+};
+
+/// Returns the share for the output of all clients, and that for their input. `limit` is not 0.
+[[nodiscard]] constexpr std::uint64_t buffer_share(std::uint64_t limit) {
+  return std::max<std::uint64_t>(limit / 4, std::uint64_t{4} << 20);
+}
+
+/// Buffers may pass their share by so much, so that the largest command and the largest reply always fit.
+inline constexpr std::uint64_t buffer_margin_bytes = std::uint64_t{64} << 20;
+
+/// Returns the share for the replies that one data group keeps. A `limit` of 0 is none.
+[[nodiscard]] constexpr std::uint64_t kept_reply_share(std::uint64_t limit) {
+  constexpr std::uint64_t most = std::uint64_t{256} << 20;
+  return limit == 0 ? most / 4 : std::clamp(limit / 16, std::uint64_t{4} << 20, most);
+}
+
+} // namespace troupe::resp
