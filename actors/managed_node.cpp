@@ -60,6 +60,10 @@ node_config with_shards(node_config config, const sharding::setup& shards) {
           "shards must be from 1 to " + std::to_string(most_shards));
   require(options.replicas >= 1 && (!config.ticket.empty() || options.replicas <= config.peers.size()),
           "replicas (" + std::to_string(options.replicas) + ") must be from 1 to the number of peers");
+  require(options.zone.size() <= longest_zone_name,
+          "zone must have at most " + std::to_string(longest_zone_name) + " bytes");
+  require(!options.repair_after || *options.repair_after > duration::zero(),
+          "repair_after must be positive; std::nullopt turns repairs off");
   require(config.options.limits.proposal_bytes >= 2 * shards.part_bytes,
           "options.limits.proposal_bytes must be at least 2 MiB, so that shards can move");
   require(!config.cluster.empty(), "cluster is empty");

@@ -151,6 +151,11 @@ constexpr std::array rows{
     mutant_row{mutant::N5, "N5", "a leader does not renew the room of a full group", "-"},
     mutant_row{mutant::N6, "N6", "a script's growth is not bounded", "-"},
     mutant_row{mutant::N7, "N7", "a move replays its commands without their room", "-"},
+    mutant_row{mutant::H25, "H25", "a repair ignores the zones", "-"},
+    mutant_row{mutant::H26, "H26", "a repair begins while nodes of several zones are silent", "-"},
+    mutant_row{mutant::H27, "H27", "a node that returns after a repair gets no shards", "-"},
+    mutant_row{mutant::H28, "H28", "the shards of a silent node get no new copy", "-"},
+    mutant_row{mutant::H29, "H29", "a rebalance takes back a move by hand", "-"},
     mutant_row{mutant::N21, "N21", "a client's command does not wait behind its repeatable read", "-"},
     mutant_row{mutant::N22, "N22", "a group answers a repeated read with the reply that it has not kept", "-"},
 };

@@ -161,6 +161,11 @@ enum class mutant : std::uint8_t {
   N5,
   N6,
   N7,
+  H25,
+  H26,
+  H27,
+  H28,
+  H29,
   N21,
   N22,
 };

@@ -10,10 +10,10 @@ namespace {
 constexpr std::string_view before_shard_count = " with ";
 constexpr std::string_view behind_shard_count = " shards";
 
-void put_groups(std::string& out, const auto& groups) {
-  put_numbers(out, groups.size());
-  for (const auto group : groups)
-    put_numbers(out, group);
+void put_id_list(std::string& out, const auto& ids) {
+  put_numbers(out, ids.size());
+  for (const auto id : ids)
+    put_numbers(out, id);
 }
 
 std::vector<group_id> take_groups(number_reader& in) {
@@ -54,14 +54,41 @@ std::vector<group_member> take_members(number_reader& in) {
 
 void put_configuration(std::string& out, const shard_configuration& configuration) {
   put_numbers(out, configuration.number);
-  put_groups(out, configuration.joined);
-  put_groups(out, configuration.wanted);
+  put_id_list(out, configuration.joined);
+  put_id_list(out, configuration.wanted);
 }
 
 shard_configuration take_configuration(number_reader& in) {
   const auto number = in.next();
   const auto joined = take_groups(in);
   return {number, {joined.begin(), joined.end()}, take_groups(in)};
+}
+
+void put_notes(std::string& out, const placement_notes& notes) {
+  if (notes == placement_notes{})
+    return;
+  put_numbers(out, notes.zones.size());
+  for (const auto& [node, zone] : notes.zones) {
+    put_numbers(out, node);
+    put_bytes(out, zone);
+  }
+  put_id_list(out, notes.pinned);
+  put_id_list(out, notes.absent);
+}
+
+placement_notes take_notes(number_reader& in) {
+  placement_notes notes;
+  if (in.rest().empty())
+    return notes;
+  for (auto left = in.count(); left > 0; --left) {
+    const auto node = in.next<peer_id>();
+    notes.zones[node] = in.bytes();
+  }
+  for (auto left = in.count(); left > 0; --left)
+    notes.pinned.insert(in.next<shard_id>());
+  for (auto left = in.count(); left > 0; --left)
+    notes.absent.insert(in.next<peer_id>());
+  return notes;
 }
 
 void put_map(std::string& out, const shard_map& map) {
@@ -71,7 +98,7 @@ void put_map(std::string& out, const shard_map& map) {
     put_numbers(out, id, group.is_replaced);
     put_members(out, group.members);
   }
-  put_groups(out, map.owners);
+  put_id_list(out, map.owners);
   put_numbers(out, map.moves.size());
   for (const auto& [shard, move] : map.moves)
     put_numbers(out, shard, move.number, move.from, move.to);

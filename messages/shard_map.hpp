@@ -15,6 +15,11 @@ void put_members(std::string& out, const std::vector<group_member>& members);
 void put_configuration(std::string& out, const shard_configuration& configuration);
 [[nodiscard]] shard_configuration take_configuration(number_reader& in);
 
+/// Writes nothing for empty notes, as release 0.3 does. So they must stand last.
+void put_notes(std::string& out, const placement_notes& notes);
+[[nodiscard]] placement_notes take_notes(number_reader& in);
+
+/// Leaves the notes out.
 void put_map(std::string& out, const shard_map& map);
 /// Returns nothing if the bytes are malformed.
 [[nodiscard]] std::optional<shard_map> take_map(number_reader& in);

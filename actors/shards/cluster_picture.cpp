@@ -120,6 +120,27 @@ std::map<group_id, shard_view::leadership> cluster_picture::other_leaders() cons
 }
 
 // A connected node reports by itself what it leads. A lower term than the highest known one is outdated.
+cluster_facts cluster_picture::facts(const shard_map& map, const membership& roster) const {
+  cluster_facts known;
+  for (const auto& [id, member] : roster.members) {
+    const auto* report = member.is_invited() ? nullptr : report_of(id);
+    if (report != nullptr && !report->zone.empty())
+      known.zones[id] = report->zone;
+    else if (report == nullptr && map.notes.zones.contains(id))
+      known.zones[id] = map.notes.zones.at(id);
+    if (member.is_invited())
+      continue;
+    auto& own = known.nodes[id];
+    own = {{id, member.since}, report != nullptr};
+    if (report != nullptr)
+      own.room = report->is_full || report->is_disk_full ? 0 : report->room.value_or(own.room);
+  }
+  known.bytes.resize(shards_);
+  for (const auto& [shard, size] : sizes_)
+    known.bytes[shard] = size.bytes;
+  return known;
+}
+
 void cluster_picture::describe_service(shard_view& view) const {
   for (const auto& [id, node] : connected_)
     for (const auto& [group, other] : node.other_leaders) {

@@ -2,9 +2,11 @@
 /// What a node makes of all nodes' reports, its own included.
 #pragma once
 
+#include "actors/shards/planner.hpp"
 #include "actors/shards/router.hpp"
 #include "actors/shards/shard_view.hpp"
 #include "actors/shards/status_exchange.hpp"
+#include "messages/membership.hpp"
 
 namespace troupe::sharding {
 
@@ -37,6 +39,9 @@ public:
   [[nodiscard]] const shard_sizes& sizes() const { return sizes_; }
   /// The memory of the members of `source` does not count: they hold the shard anyway.
   [[nodiscard]] bool is_full(const data_group& group, const data_group& source = {}) const;
+
+  /// Returns what the planner needs, for the members that have joined. A silent member keeps its zone from `map`.
+  [[nodiscard]] cluster_facts facts(const shard_map& map, const membership& roster) const;
 
   /// Returns whether `describe` has changed since the last call.
   [[nodiscard]] bool take_change() { return std::exchange(has_changed_, false); }

@@ -10,7 +10,7 @@ namespace troupe::sharding {
 namespace {
 
 /// Follows `controller_mark`. Never renumbered.
-enum class controller_code : std::uint8_t { change = 1, close = 2, query = 3 };
+enum class controller_code : std::uint8_t { change = 1, close = 2, query = 3, plan = 4 };
 
 std::string marked(controller_code code) {
   std::string content{controller_mark};
@@ -36,6 +36,7 @@ change_command take_change(number_reader& in) {
   change.groups.resize(in.count());
   for (auto& group : change.groups)
     in.take(group);
+  change.pins = !in.rest().empty() && in.next<bool>();
   return change;
 }
 
@@ -48,6 +49,7 @@ std::string refused_because(std::string_view why) {
 std::string answer_with(const shard_map& map) {
   auto answer = refused_because({});
   put_map(answer, map);
+  put_notes(answer, map.notes);
   return answer;
 }
 
@@ -66,6 +68,36 @@ std::string encode(const change_command& change) {
   put_numbers(content, change.groups.size());
   for (const auto group : change.groups)
     put_numbers(content, group);
+  if (change.pins)
+    put_numbers(content, true);
+  return content;
+}
+
+void put_plan(std::string& out, const shard_plan& plan) {
+  put_numbers(out, plan.based_on, plan.replicas, plan.groups.size());
+  for (const auto& members : plan.groups)
+    put_members(out, members);
+  put_numbers(out, plan.wanted.size());
+  for (const auto index : plan.wanted)
+    put_numbers(out, index);
+  put_notes(out, plan.notes);
+}
+
+shard_plan take_plan(number_reader& in) {
+  shard_plan plan;
+  in.take(plan.based_on, plan.replicas);
+  for (auto left = in.count(); left > 0; --left)
+    plan.groups.push_back(take_members(in));
+  plan.wanted.resize(in.count());
+  for (auto& index : plan.wanted)
+    in.take(index);
+  plan.notes = take_notes(in);
+  return plan;
+}
+
+std::string encode(const shard_plan& plan) {
+  auto content = marked(controller_code::plan);
+  put_plan(content, plan);
   return content;
 }
 
@@ -85,9 +117,21 @@ shard_result read_result(std::string_view answer) {
   number_reader in{answer};
   if (const auto why = in.bytes(); !why.empty())
     return {change_result::kind::not_done, std::string{why}};
-  if (auto map = take_map(in))
+  if (auto map = take_map(in)) {
+    map->notes = take_notes(in);
     return {change_result::kind::done, {}, std::move(*map)};
+  }
   return {change_result::kind::unknown, "the controller's answer is malformed"};
+}
+
+std::string too_few_nodes(std::uint32_t replicas, std::size_t nodes) {
+  return "each shard needs " + text(replicas) + " nodes, and only " + text(nodes)
+      + " would hold shards; add a node first";
+}
+
+std::string rebalance_under_way(const shard_map& map) {
+  return "a rebalance is under way, with " + text(map.shards_to_move())
+      + " shards left to move; troupe shard status shows its progress";
 }
 
 std::vector<group_id> balanced(std::vector<group_id> wanted, const std::set<group_id>& joined) {
@@ -135,11 +179,15 @@ std::string controller::apply(std::string_view content) {
       close(shard, move, has_moved);
     return {};
   }
-  const auto change = take_change(in);
-  if (code != controller_code::change || !in.complete())
-    return refused_because("the change is malformed");
   auto before = map_.configuration;
-  if (const auto why = execute(change); !why.empty())
+  std::string why = "the change is malformed";
+  if (code == controller_code::plan) {
+    if (const auto plan = take_plan(in); in.complete())
+      why = place(plan);
+  } else if (const auto change = take_change(in); code == controller_code::change && in.complete()) {
+    why = execute(change);
+  }
+  if (!why.empty())
     return refused_because(why);
   earlier_.push_back(std::move(before));
   if (earlier_.size() == kept_configurations)
@@ -169,7 +217,7 @@ std::string controller::execute(const change_command& change) {
   using kind = shard_change::kind;
   auto& [number, joined, wanted] = map_.configuration;
   if (change.based_on.value_or(number) != number)
-    return "the shard map has changed meanwhile";
+    return std::string{map_has_changed};
   if (names_a_node_twice(change.nodes))
     return "a node is named twice";
   if (change.what == kind::rebalance)
@@ -198,14 +246,45 @@ std::string controller::execute(const change_command& change) {
   return {};
 }
 
-// The nodes form a ring, and each leads a group with its next neighbours.
+std::string controller::place(const shard_plan& plan) {
+  auto& configuration = map_.configuration;
+  if (plan.based_on != configuration.number)
+    return std::string{map_has_changed};
+  const auto is_bad = [](const member_list& members) { return members.empty() || names_a_node_twice(members); };
+  if (plan.wanted.size() != configuration.wanted.size() || std::ranges::any_of(plan.groups, is_bad)
+      || std::ranges::any_of(plan.wanted, [&](std::size_t index) { return index >= plan.groups.size(); }))
+    return "the plan is malformed";
+  for (const auto id : configuration.joined)
+    map_.groups.at(id).is_replaced = true;
+  std::vector<group_id> ids;
+  for (const auto& members : plan.groups) {
+    ids.push_back(group_with(members));
+    map_.groups.at(ids.back()).is_replaced = false;
+  }
+  configuration.joined = {ids.begin(), ids.end()};
+  std::ranges::transform(plan.wanted, configuration.wanted.begin(), [&](std::size_t index) { return ids[index]; });
+  map_.replicas = plan.replicas;
+  map_.notes = plan.notes;
+  return {};
+}
+
+group_id controller::group_with(const member_list& members) {
+  const auto found =
+      std::ranges::find_if(map_.groups, [&](const auto& each) { return each.second.members == members; });
+  if (found != map_.groups.end())
+    return found->first;
+  map_.last_group = map_.last_group.next();
+  map_.groups[map_.last_group] = {members};
+  return map_.last_group;
+}
+
+// The rebalance of release 0.3. The nodes form a ring, and each leads a group with its next neighbours.
 std::string controller::rebalance(const change_command& change) {
   const auto replicas = map_.replicas != 0 ? map_.replicas : change.replicas;
   auto ring = change.nodes;
   std::ranges::sort(ring);
   if (replicas == 0 || ring.size() < replicas)
-    return "each shard needs " + text(replicas) + " nodes, and only " + text(ring.size())
-        + " would hold shards; add a node first";
+    return too_few_nodes(replicas, ring.size());
   std::set<group_id> joined;
   std::vector<data_group> missing;
   for (std::size_t first = 0; first < ring.size(); ++first) {
@@ -220,8 +299,7 @@ std::string controller::rebalance(const change_command& change) {
       missing.push_back(std::move(group));
   }
   if (missing.empty() && joined == map_.configuration.joined && map_.shards_to_move() > 0)
-    return "a rebalance is under way, with " + text(map_.shards_to_move())
-        + " shards left to move; troupe shard status shows its progress";
+    return rebalance_under_way(map_);
   for (auto& group : missing) {
     map_.last_group = map_.last_group.next();
     map_.groups[map_.last_group] = std::move(group);
@@ -255,6 +333,8 @@ std::string controller::move(const change_command& change) {
   if (!map_.configuration.joined.contains(to))
     return "group " + text(to) + " is not joined, so it takes no shards";
   map_.configuration.wanted[change.shard] = to;
+  if (change.pins)
+    map_.notes.pinned.insert(change.shard);
   return {};
 }
 
@@ -314,6 +394,7 @@ std::string controller::save() const {
   put_numbers(bytes, earlier_.size());
   for (const auto& each : earlier_)
     put_configuration(bytes, each);
+  put_notes(bytes, map_.notes);
   return bytes;
 }
 
@@ -325,9 +406,11 @@ controller controller::load(std::string_view bytes) {
     in.take(loaded.last_moved_[in.next<group_id>()]);
   for (auto left = in.count(); left > 0; --left)
     loaded.earlier_.push_back(take_configuration(in));
+  auto notes = take_notes(in);
   if (!map || !in.complete())
     throw std::runtime_error{"the snapshot's shard map is malformed"};
   loaded.map_ = std::move(*map);
+  loaded.map_.notes = std::move(notes);
   return loaded;
 }
 

@@ -71,6 +71,8 @@ coordinator::output coordinator::finish_step() {
     auto view = std::make_shared<shard_view>();
     view->map = map_;
     picture_.describe(*view);
+    view->zones = facts().zones;
+    view->repair_obstacle = repair_obstacle_;
     for (const auto& [group, each] : replicas_)
       view->replicas[group] = each.state;
     out_.news.view = std::move(view);
@@ -136,7 +138,7 @@ void coordinator::handle(const event::batch_answered& reply) {
   if (!request)
     out_.is_unknown_batch = !router_.receive(reply.number, reply.offset, reply.answers, now_);
   else if (request.mapped().asker != 0)
-    out_.results.emplace_back(request.mapped().asker, result_of(request.mapped(), reply.answers.at(0)));
+    answer_asker(request.mapped(), reply.answers.at(0));
   else
     answer_mover(request.mapped().mover_tag, std::string_view{});
   wants_flush_ = true;
@@ -216,14 +218,61 @@ std::string coordinator::why_not_now(const shard_change& change) const {
 void coordinator::handle(const event::controller_asked& asked) {
   if (!asked.change)
     return send_to_controller(operation::query, map_query(asked.number), {asked.asker, {}, asked.member});
-  auto resolved = resolve(*asked.change, roster_, options_.shards.replicas);
-  if (auto why = why_not_now(*asked.change); !why.empty() && std::holds_alternative<change_command>(resolved))
-    resolved = std::move(why);
-  if (const auto* command = std::get_if<change_command>(&resolved))
-    send_to_controller(operation::command, encode(*command), {asked.asker, {}});
+  if (is_planned(*asked.change) || asked.change->is_dry_run) // This node's map may lag behind the asker's last change.
+    return send_to_controller(operation::query, map_query(), {.asker = asked.asker, .change = asked.change});
+  auto command = command_for(*asked.change, *map_);
+  if (auto* refused = std::get_if<shard_result>(&command))
+    out_.results.emplace_back(asked.asker, std::move(*refused));
   else
-    out_.results.emplace_back(asked.asker,
-                              shard_result{change_result::kind::not_done, std::get<std::string>(resolved)});
+    send_to_controller(operation::command, std::get<std::string>(command), {asked.asker, {}});
+}
+
+bool coordinator::is_planned(const shard_change& change) const {
+  return levels_.in_force >= planning_level
+      && (change.what == shard_change::kind::rebalance || change.what == shard_change::kind::drain);
+}
+
+std::variant<std::string, shard_result> coordinator::command_for(const shard_change& change,
+                                                                 const shard_map& map) const {
+  const auto refuse = [](std::string why) { return shard_result{change_result::kind::not_done, std::move(why)}; };
+  const bool drains = change.what == shard_change::kind::drain;
+  if (drains && !is_planned(change))
+    return refuse("a drain needs feature level 3; run troupe upgrade finish, or rebalance on the other nodes");
+  // A drained node may have lost its disk.
+  auto resolved = resolve(drains ? shard_change{} : change, roster_, options_.shards.replicas);
+  auto* command = std::get_if<change_command>(&resolved);
+  if (auto why = command != nullptr ? why_not_now(change) : std::get<std::string>(resolved); !why.empty())
+    return refuse(std::move(why));
+  if (!is_planned(change)) {
+    command->pins = change.what == shard_change::kind::move && levels_.in_force >= planning_level;
+    return encode(*command);
+  }
+  const auto plan = plan_change(change, map, picture_.facts(map, roster_), options_.shards.replicas);
+  if (const auto* why = std::get_if<std::string>(&plan))
+    return refuse(*why);
+  return encode(std::get<shard_plan>(plan));
+}
+
+// A change that is planned reads the map, and logs its plan. It begins anew if another change came in between.
+void coordinator::answer_asker(controller_request request, std::string_view answer) {
+  auto result = result_of(request, answer);
+  if (request.logs_plan && result.why == map_has_changed) {
+    request.logs_plan = false;
+    return send_to_controller(operation::query, map_query(), request);
+  }
+  if (request.change && !request.logs_plan && result.what == change_result::kind::done) {
+    auto command = command_for(*request.change, result.map);
+    if (auto* refused = std::get_if<shard_result>(&command)) {
+      result = std::move(*refused);
+    } else if (request.change->is_dry_run) {
+      result = read_result(controller{std::move(result.map)}.apply(std::get<std::string>(command)));
+      result.bytes = facts().bytes;
+    } else {
+      request.logs_plan = true;
+      return send_to_controller(operation::command, std::get<std::string>(command), request);
+    }
+  }
+  out_.results.emplace_back(request.asker, std::move(result));
 }
 
 shard_result coordinator::result_of(const controller_request& request, std::string_view answer) const {
@@ -249,9 +298,19 @@ void coordinator::handle(const membership& roster) {
   roster_ = roster;
 }
 
+void coordinator::handle(const level_state& levels) {
+  levels_ = levels;
+  router_.set_level(levels.in_force);
+}
+
 void coordinator::place_groups() {
-  if (const auto change = placer_.step(*map_, roster_, now_); change && leads_root_ && !roster_.members.empty())
-    send_to_controller(operation::command, encode(*change), {});
+  auto [command, log, blocked] = placer_.step(*map_, roster_, facts(), levels_, now_);
+  repair_obstacle_ = std::move(blocked);
+  if (command.empty() || !leads_root_ || roster_.members.empty())
+    return;
+  send_to_controller(operation::command, command, {});
+  if (!log.empty())
+    out_.log.push_back(std::move(log));
 }
 
 // -- this node's replicas --------------------------------------------------------------------------------------------
@@ -440,6 +499,8 @@ void coordinator::report() {
   own.other_leaders = picture_.other_leaders();
   own.senders = relays_.senders();
   report_moves(own);
+  own.room = room_;
+  own.zone = options_.shards.zone;
   picture_.receive(options_.self, own, now_);
   auto others = roster_.ids().members();
   std::erase(others, options_.self);
@@ -526,6 +587,7 @@ void coordinator::handle(const link_sighting& seen) {
 }
 
 void coordinator::handle(room_changed change) {
+  room_ = change.room;
   is_report_due_ = std::exchange(is_full_, change.is_full) != change.is_full || is_report_due_;
 }
 

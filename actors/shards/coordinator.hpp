@@ -9,6 +9,7 @@
 #include "actors/shards/leadership.hpp"
 #include "actors/shards/mover.hpp"
 #include "actors/shards/placement_rules.hpp"
+#include "actors/shards/placer.hpp"
 #include "actors/shards/relay_routes.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/long_answers.hpp"
@@ -156,6 +157,8 @@ private:
     std::uint64_t asker = 0; ///< 0: a mover, or the placer.
     operation_tag mover_tag = {};
     std::optional<member_change> member = {};
+    std::optional<shard_change> change = {}; ///< One that is planned. The request reads the map, or logs the plan.
+    bool logs_plan = false;
   };
 
   void handle(shard_batch&& batch);
@@ -178,7 +181,7 @@ private:
   void handle(event::link_busy link);
   void handle(const link_sighting& seen);
   void handle(room_changed change);
-  void handle(const level_state& levels) { router_.set_level(levels.in_force); }
+  void handle(const level_state& levels);
   void handle(event::flush);
   void handle(event::tick);
   void handle(event::leave);
@@ -207,6 +210,12 @@ private:
   void report_moves(node_report& own);
   void cancel_orphans();
   [[nodiscard]] std::string why_not_now(const shard_change& change) const;
+  [[nodiscard]] cluster_facts facts() const { return picture_.facts(*map_, roster_); }
+  [[nodiscard]] bool is_planned(const shard_change& change) const;
+  /// Returns the controller's command for a change of `map`, or the result of one that is refused.
+  [[nodiscard]] std::variant<std::string, shard_result> command_for(const shard_change& change,
+                                                                    const shard_map& map) const;
+  void answer_asker(controller_request request, std::string_view answer);
   void place_groups();
   void discard_copies();
   void send_to_controller(operation what, std::string_view content, const controller_request& by);
@@ -223,6 +232,8 @@ private:
   relay_routes relays_{options_.self};
   write_pacer pacer_{options_.peer.client_deadline / 3, options_.gather.waiting_bytes};
   placer placer_{options_.shards};
+  obstacle repair_obstacle_;
+  level_state levels_;
   membership roster_;
   std::shared_ptr<const shard_map> map_;
   std::map<group_id, replica> replicas_; ///< Of data groups.
@@ -240,6 +251,7 @@ private:
   instant cancelled_at_{};
   bool leads_root_ = false;
   bool had_better_root_ = false; ///< In the last round, another node was better connected.
+  std::optional<std::uint64_t> room_;
   bool is_full_ = false;
   bool was_behind_ = true; ///< By the last report.
   bool is_leaving_ = false;

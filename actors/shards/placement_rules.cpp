@@ -55,7 +55,7 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
       continue;
     if (removes)
       return "node " + text(change.id) + " holds shards in group " + text(id)
-          + "; rebalance without it first, as troupe member remove does";
+          + "; move them away first, as troupe member remove does";
     auto left = group.members.size() - 1;
     std::string cause = "; a group needs three members to replace one";
     for (const auto& each : group.members) {
@@ -74,36 +74,34 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
   return {};
 }
 
-std::optional<change_command> placer::step(const shard_map& map, const membership& roster, instant now) {
-  auto change = options_.places_groups ? found_or_mend(map, roster) : std::nullopt;
-  std::map<group_id, instant> empty;
+std::variant<shard_plan, std::string> plan_change(const shard_change& change, shard_map map, cluster_facts facts,
+                                                  std::uint32_t replicas) {
+  const bool drains = change.what == shard_change::kind::drain;
+  const std::set<peer_id> named{change.nodes.begin(), change.nodes.end()};
+  if (named.size() < change.nodes.size())
+    return "a node is named twice";
+  if (drains && (named.empty() || map.configuration.joined.empty()))
+    return named.empty() ? "no node is named" : "the groups are not founded yet";
+  if (!named.empty())
+    std::erase_if(facts.nodes, [&](const auto& each) { return named.contains(each.first) == drains; });
+  replicas = map.replicas != 0 ? map.replicas : replicas;
+  if (facts.nodes.size() < replicas)
+    return too_few_nodes(replicas, facts.nodes.size());
+  std::erase_if(map.notes.absent, [&](peer_id id) { return !drains || named.contains(id); });
+  if (change.unpins)
+    map.notes.pinned.clear();
+  std::set<group_member> leaving;
   for (const auto& [id, group] : map.groups)
-    if (group.is_replaced && !map.is_in_use(id)) {
-      empty[id] = empty_since_.contains(id) ? empty_since_.at(id) : now;
-      if (!change && now - empty[id] >= options_.deletes_after)
-        change = change_command{shard_change::kind::remove, {id}};
-    }
-  empty_since_ = std::move(empty);
-  if (change)
-    change->based_on = map.configuration.number;
-  return change;
-}
-
-// A new disk takes its predecessor's place in the ring once it has joined.
-std::optional<change_command> placer::found_or_mend(const shard_map& map, const membership& roster) const {
-  std::set<peer_id> ring;
-  bool has_new_disk = false;
-  for (const auto id : map.configuration.joined)
-    for (const auto& member : map.groups.at(id).members)
-      if (const auto* now = roster.find(member.id); now != nullptr) {
-        ring.insert(member.id);
-        has_new_disk = has_new_disk || now->since > member.since;
-      }
-  if (map.configuration.number != 0 && !has_new_disk)
-    return std::nullopt;
-  auto change = resolve({.nodes = {ring.begin(), ring.end()}}, roster, options_.replicas);
-  auto* command = std::get_if<change_command>(&change);
-  return command != nullptr ? std::optional{std::move(*command)} : std::nullopt;
+    for (const auto& each : group.members)
+      if (named.contains(each.id))
+        leaving.insert(each);
+  auto [plan, unplaced] = drains ? plan_successors(map, facts, leaving) : plan_rebalance(map, facts, replicas);
+  if (unplaced > 0)
+    return text(unplaced) + " shards find no connected nodes with room in suitable zones; "
+        + "start the nodes that are down, add one, or raise a memory limit";
+  if (!drains && !change.is_dry_run && !changes_placement(plan, map) && map.shards_to_move() > 0)
+    return rebalance_under_way(map);
+  return std::move(plan);
 }
 
 } // namespace troupe::sharding

@@ -1,8 +1,8 @@
 /// \file
-/// How data groups follow the cluster's members.
+/// Checks an operator's changes of shards and members, and makes the controller's command of them.
 #pragma once
 
-#include "actors/shards/controller.hpp"
+#include "actors/shards/planner.hpp"
 #include "actors/shards/shard_view.hpp"
 #include "messages/membership.hpp"
 #include "troupe/shards.hpp"
@@ -23,18 +23,8 @@ namespace troupe::sharding {
 [[nodiscard]] std::string why_unsafe(const member_change& change, const shard_map& map, const membership& roster,
                                      const std::function<replica_health(group_id, peer_id)>& health_of);
 
-/// The changes that group 0's leader makes by itself. Each names the configuration that it is based on.
-class placer {
-public:
-  explicit placer(const shard_options& options) : options_{options} {}
-
-  [[nodiscard]] std::optional<change_command> step(const shard_map& map, const membership& roster, instant now);
-
-private:
-  [[nodiscard]] std::optional<change_command> found_or_mend(const shard_map& map, const membership& roster) const;
-
-  shard_options options_;
-  std::map<group_id, instant> empty_since_; ///< Of replaced groups.
-};
+/// Plans a rebalance or a drain. Otherwise returns why it cannot. `replicas` counts before the first rebalance.
+[[nodiscard]] std::variant<shard_plan, std::string> plan_change(const shard_change& change, shard_map map,
+                                                                cluster_facts facts, std::uint32_t replicas);
 
 } // namespace troupe::sharding

@@ -84,6 +84,7 @@ std::unique_ptr<built_state> root_machine::build(chunk_source& chunks) {
 std::optional<std::uint64_t> root_machine::state_hash() const {
   std::string bytes;
   put_map(bytes, map());
+  put_notes(bytes, map().notes);
   return program_->state_hash().value_or(0) + crc32c(bytes);
 }
 

@@ -60,6 +60,12 @@ struct cancelled_move {
   std::uint64_t seconds_ago = 0;
 };
 
+/// Why shards that lack a copy do not get one. Both are empty if nothing is in the way.
+struct obstacle {
+  std::string why = {};
+  std::string remedy = {};
+};
+
 /// The cluster as one node knows it. All of it may be outdated.
 struct shard_view {
   struct leadership {
@@ -85,6 +91,8 @@ struct shard_view {
   shard_sizes sizes;                            ///< See `cluster_picture::sizes`.
   std::set<std::pair<group_id, peer_id>> ready; ///< The replicas that could serve at once as leader.
   std::optional<cancelled_move> last_cancelled; ///< The newest that a connected node has cancelled within an hour.
+  zone_names zones;
+  obstacle repair_obstacle;
 
   [[nodiscard]] peer_id leader_of(group_id group) const {
     const auto found = leaders.find(group);

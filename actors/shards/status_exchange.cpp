@@ -1,5 +1,7 @@
 #include "actors/shards/status_exchange.hpp"
 
+#include "troupe/shards.hpp"
+
 namespace troupe::sharding {
 
 namespace {
@@ -11,6 +13,8 @@ enum class status_code : std::uint8_t { report = 1, notice = 2, relayed = 3, tra
 enum class report_field : std::uint64_t {
   figures = 1,
   sizes = 2,
+  zone = 10,
+  room = 11,
   other_leaders = 3,
   senders = 30,
   unready = 31,
@@ -38,6 +42,11 @@ void put_report_fields(std::string& body, const node_report& own) {
     for (const auto& [group, known] : own.other_leaders)
       put_numbers(out, group, known.leader, known.term);
   });
+  put_report_field(body, report_field::room, [&](std::string& out) {
+    if (own.room)
+      put_numbers(out, *own.room);
+  });
+  put_report_field(body, report_field::zone, [&](std::string& out) { out = own.zone; });
   put_report_field(body, report_field::sizes, [&](std::string& out) {
     for (const auto& [group, sizes] : own.sizes) {
       put_numbers(out, group, sizes.size());
@@ -81,6 +90,8 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
       in.take(known.leader, known.term);
     }
     break;
+  case report_field::room: report.room = in.next(); break;
+  case report_field::zone: report.zone = in.rest().substr(0, longest_zone_name); break;
   case report_field::sizes:
     while (!in.rest().empty()) {
       auto& sizes = report.sizes[in.next<group_id>()];

@@ -46,6 +46,8 @@ struct node_report {
   std::set<group_id> unready = {}; ///< Its replicas that could not serve at once as leader.
   shard_paces paces = {};          ///< Of the shards that it moves.
   std::optional<cancelled_move> last_cancelled = {};
+  std::string zone = {};
+  std::optional<std::uint64_t> room = {}; ///< See `room_changed`.
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.

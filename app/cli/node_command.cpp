@@ -285,7 +285,10 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
       placement::io,
       {.log = log_for_script, .processor_time = scripts::thread_processor_time, .is_sharded = settings.is_sharded}};
   if (settings.is_sharded)
-    options.shards = sharding::setup{{.shards = shard_count, .replicas = static_cast<std::uint32_t>(settings.replicas)},
+    options.shards = sharding::setup{{.shards = shard_count,
+                                      .replicas = static_cast<std::uint32_t>(settings.replicas),
+                                      .zone = settings.zone,
+                                      .repair_after = settings.repair_after},
                                      stores.shards(),
                                      settings.gather};
   const auto on_end = [format = settings.logs_as](const node_end& end) { end_node(end, format); };

@@ -211,16 +211,25 @@ dispatch_result troupe_shard(connection_call& c) {
   shard_change change;
   std::vector<std::uint32_t> numbers;
   for (const auto word : c.arguments.subspan(3))
-    if (const auto read = std::from_chars(word.begin(), word.end(), numbers.emplace_back());
-        read.ec != std::errc{} || read.ptr != word.end())
+    if (is_word(word, "dryrun"))
+      change.is_dry_run = true;
+    else if (is_word(word, "unpin") && c.is(2, "rebalance"))
+      change.unpins = true;
+    else if (const auto read = std::from_chars(word.begin(), word.end(), numbers.emplace_back());
+             read.ec != std::errc{} || read.ptr != word.end())
       return reply_at_once(c, not_done("nodes, shards and groups are whole numbers"));
-  if (c.is(2, "move") && numbers.size() == 2)
-    change = {.what = shard_change::kind::move, .groups = {group_id{numbers[1]}}, .shard = numbers[0]};
-  else if (c.is(2, "rebalance"))
-    for (const auto each : c.arguments.subspan(3))
-      change.nodes.push_back(id_in(each));
-  else
-    return reply_at_once(c, not_done("TROUPE SHARD takes REBALANCE [NODE ...], or MOVE SHARD GROUP"));
+  if (c.is(2, "move") && numbers.size() == 2) {
+    change.what = shard_change::kind::move;
+    change.groups = {group_id{numbers[1]}};
+    change.shard = numbers[0];
+  } else if (c.is(2, "rebalance") || c.is(2, "drain")) {
+    change.what = c.is(2, "drain") ? shard_change::kind::drain : shard_change::kind::rebalance;
+    for (const auto each : numbers)
+      change.nodes.emplace_back(each);
+  } else {
+    return reply_at_once(
+        c, not_done("TROUPE SHARD takes REBALANCE [DRYRUN] [UNPIN] [NODE ...], DRAIN NODE ..., or MOVE SHARD GROUP"));
+  }
   if (!c.connection.requests.is_idle())
     return dispatch_result::postponed();
   c.connection.actions.emplace_back(client_action::change_shards{std::move(change)});

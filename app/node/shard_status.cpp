@@ -2,6 +2,7 @@
 
 #include "actors/shards/placement_rules.hpp"
 #include "app/node/group_health.hpp"
+#include "app/node/placement_status.hpp"
 #include "messages/text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -21,39 +22,11 @@ bool has_left(const shard_map& map, const peer_state& root, const group_member& 
                              [&](const auto& each) { return std::ranges::any_of(each.second.members, is_successor); });
 }
 
-/// As "0-84,90".
 std::string ranges_owned_by(const shard_map& map, group_id group) {
-  std::string ranges;
-  for (std::size_t first = 0; first < map.owners.size(); ++first) {
-    if (map.owners[first] != group)
-      continue;
-    auto last = first;
-    while (last + 1 < map.owners.size() && map.owners[last + 1] == group)
-      ++last;
-    ranges += (ranges.empty() ? "" : ",") + troupe::text(first) + (last > first ? "-" + troupe::text(last) : "");
-    first = last;
-  }
-  return ranges;
-}
-
-/// Adds the sizes, and the figures of the leader's replica. What is not known is null.
-void add_group_figures(nlohmann::ordered_json& json, const sharding::shard_view& view, group_id id) {
-  const auto size = size_of_group(view, id);
-  json["keys"] = size ? nlohmann::ordered_json(size->keys) : nlohmann::ordered_json{};
-  json["bytes"] = size ? nlohmann::ordered_json(size->bytes) : nlohmann::ordered_json{};
-  const auto* reported = figures_at(view, id, live_leader_of(view, id));
-  const auto figures = reported != nullptr ? *reported : sharding::replica_figures{};
-  const auto add = [&](const char* name, std::uint64_t value) {
-    json[name] = reported != nullptr ? nlohmann::ordered_json(value) : nlohmann::ordered_json{};
-  };
-  add("term", figures.term.value());
-  add("commit", figures.commit.value());
-  add("lag", figures.lag);
-  add("leader_changes", figures.leader_changes);
-  add("commit_count", figures.commit_count);
-  add("commit_sum_us", figures.commit_sum_us);
-  add("commands", figures.load.commands);
-  add("queries", figures.load.queries);
+  std::vector<bool> is_owned;
+  for (const auto owner : map.owners)
+    is_owned.push_back(owner == group);
+  return shard_ranges(is_owned);
 }
 
 nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id, const data_group& group) {
@@ -107,6 +80,8 @@ nlohmann::ordered_json shards_json(const sharding::shard_view& view) {
                               {"down", down_shards(view)},
                               {"groups", nlohmann::ordered_json::array()},
                               {"moves", nlohmann::ordered_json::array()}};
+  json["zones"] = zones_json(view);
+  json["pinned"] = map.notes.pinned;
   for (const auto& [id, group] : map.groups)
     json["groups"].push_back(group_json(view, id, group));
   for (const auto& [shard, move] : map.moves)
@@ -155,7 +130,10 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
   for (const auto& each : root.members)
     if (!map.groups.empty() && view.connected.contains(each.id) && !used.contains(each.id))
       problems.push_back({"no_shards", each.id, "node " + troupe::text(each.id) + " holds no shards",
-                          "run troupe shard rebalance, or remove the node"});
+                          map.notes.absent.contains(each.id) ? "wait: it was silent, and gets shards again by itself"
+                                                             : "run troupe shard rebalance, or remove the node"});
+  for (auto& each : placement_problems(view))
+    problems.push_back(std::move(each));
   return problems;
 }
 

@@ -4,6 +4,7 @@
 #include "actors/logging.hpp"
 #include "actors/shards/host.hpp"
 #include "app/node/health_report.hpp"
+#include "app/node/placement_status.hpp"
 #include "app/store/store.hpp"
 #include "messages/machine_visit.hpp"
 
@@ -288,9 +289,13 @@ void gateway::execute(const action::change_shards& order) {
   };
   request(options_.shards, caf::infinite, sharding::ask_controller{.change = order.change})
       .then(
-          [end](const shard_result& result) {
-            const bool is_done = result.what == change_result::kind::done;
-            end({result.what, result.why, is_done ? std::to_string(result.map.configuration.number) : ""});
+          [end, is_dry_run = order.change.is_dry_run](const shard_result& result) {
+            if (result.what != change_result::kind::done)
+              end({result.what, result.why});
+            else
+              end({result.what,
+                   {},
+                   is_dry_run ? dry_run_json(result) : std::to_string(result.map.configuration.number)});
           },
           [end](const caf::error&) {
             end({change_result::kind::unknown, "the node has stopped"});

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "troupe/members.hpp"
+#include "troupe/released_fields.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -49,6 +50,17 @@ struct shard_configuration {
   friend bool operator==(const shard_configuration&, const shard_configuration&) = default;
 };
 
+/// The zone of each node that has one.
+using zone_names = std::map<peer_id, std::string>;
+
+/// What later placements must remember. It is empty below feature level 3.
+struct placement_notes {
+  zone_names zones = {};
+  std::set<shard_id> pinned = {}; ///< They were moved by hand, so a rebalance leaves them in their group.
+  std::set<peer_id> absent = {};  ///< Their shards were repaired without them. They get shards again when they return.
+  friend bool operator==(const placement_notes&, const placement_notes&) = default;
+};
+
 /// A configuration, and where the shards are now.
 struct shard_map {
   shard_configuration configuration;
@@ -58,35 +70,50 @@ struct shard_map {
   group_id last_group;         ///< The highest id that was ever issued. Ids are never reused.
   std::uint64_t last_move = 0; ///< The same for moves.
   std::uint32_t replicas = 0;  ///< The members of each group that a rebalance creates. 0 before the first.
+  placement_notes notes = {};
 
   /// Returns how many shards are under way, or have yet to move.
   [[nodiscard]] std::size_t shards_to_move() const;
   /// Returns whether the group owns a shard, or an open move names it.
   [[nodiscard]] bool is_in_use(group_id group) const;
   friend bool operator==(const shard_map&, const shard_map&) = default;
+
+  TROUPE_RELEASED_FIELDS(configuration, groups, owners, moves, last_group, last_move, replicas)
 };
 
 struct shard_change {
   enum class kind : std::uint8_t {
-    rebalance, ///< Gives each of `nodes` one group to lead, and spreads the shards evenly. No nodes: all members.
+    rebalance, ///< Gives each of `nodes` one group to lead, and evens out the groups' bytes. No nodes: all members.
     move,      ///< Assigns `shard` to the one of `groups`, which must be joined.
     create,    ///< Creates a group of `nodes`. Its id is the one of `groups`, or else the next.
     join,      ///< The `groups` get their share of the shards. As few shards as possible move.
     leave,     ///< The other joined groups take the shards of `groups`. With none left, shards stay where they are.
     remove,    ///< Deletes `groups`, which must be empty and not joined.
+    drain,     ///< Other nodes take the replicas of `nodes`. No other shard moves. It needs feature level 3.
   };
 
   kind what = kind::rebalance;
   std::vector<group_id> groups = {};
   std::vector<peer_id> nodes = {};
   shard_id shard = 0;
+  bool is_dry_run = false; ///< Nothing changes. The result has the map as it would be.
+  bool unpins = false;     ///< A rebalance also moves the shards that were moved by hand.
+
+  TROUPE_RELEASED_FIELDS(what, groups, nodes, shard)
 };
 
 struct shard_result {
   /// `done`: the change is committed, and the shards begin to move.
   change_result::kind what = change_result::kind::not_done;
-  std::string why = {}; ///< For the operator, unless it is done.
-  shard_map map = {};   ///< If it is done.
+  std::string why = {};                  ///< For the operator, unless it is done.
+  shard_map map = {};                    ///< If it is done.
+  std::vector<std::uint64_t> bytes = {}; ///< Of a dry run: each shard's last reported size.
+
+  TROUPE_RELEASED_FIELDS(what, why, map)
 };
 
 } // namespace troupe
+
+TROUPE_BIND_RELEASED_FIELDS(shard_map);
+TROUPE_BIND_RELEASED_FIELDS(shard_change);
+TROUPE_BIND_RELEASED_FIELDS(shard_result);

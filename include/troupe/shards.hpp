@@ -39,21 +39,30 @@ public:
 };
 
 inline constexpr std::uint32_t most_shards = 4096;
+inline constexpr std::size_t longest_zone_name = 63;
 
-/// The same on all nodes of a cluster.
+/// The same on all nodes of a cluster, but for `zone`.
 struct shard_options {
   /// From 1 to `most_shards`. It is fixed at founding, and a node with another number is refused.
   std::uint32_t shards = 256;
   /// The members of each group that a rebalance creates. It is fixed by the first rebalance.
   std::uint32_t replicas = 3;
-  /// The cluster rebalances by itself when it is founded, and when a disk was replaced.
+  /// The cluster places its shards by itself: when it is founded, when a disk was replaced, and in repairs.
   bool places_groups = true;
   /// A replaced group is deleted once it has been empty for so long. Until then it answers late retries.
   duration deletes_after = std::chrono::minutes{1};
+  /// The nodes of one zone may fail together, so a group's members come from different zones. If it is empty, this node
+  /// is a zone of its own. It has at most `longest_zone_name` bytes, and counts from feature level 3 on.
+  std::string zone = {};
+  /// Other nodes take the replicas of a node that has been silent for so long. Nothing: never.
+  /// It is positive, and counts from feature level 3 on. The value at group 0's leader decides.
+  std::optional<duration> repair_after = std::chrono::minutes{10};
+
+  TROUPE_RELEASED_FIELDS(shards, replicas, places_groups, deletes_after)
 };
 
 /// Every node is a member of group 0, which holds the shard map. All members of `node` concern that group.
-/// `change_members` refuses to remove a node that holds shards: rebalance without it first.
+/// `change_members` refuses to remove a node that holds shards: drain it first.
 class sharded_node : public node {
 public:
   /// Starts a node as `node` does, with the system's wall clock and a `max_feature_level` of at least 2. Each replica
@@ -82,3 +91,5 @@ public:
 };
 
 } // namespace troupe
+
+TROUPE_BIND_RELEASED_FIELDS(shard_options);

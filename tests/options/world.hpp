@@ -63,6 +63,7 @@ struct made_up_world {
   static const std::map<std::string, std::vector<std::string>> special{
       {"peers", {"1=127.0.0.1:1", "1=127.0.0.1:2", "1=[::1]:3"}},
       {"election-timeout", {"301ms..900ms", "302ms..900ms", "303ms..900ms"}},
+      {"repair-after", {"11s", "12m", "off"}},
       {"log-level", {"debug", "warn", "trace"}},
       {"log-format", {"json", "text", "json"}},
       {"unix-socket-mode", {"660", "666", "770"}},

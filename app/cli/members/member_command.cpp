@@ -137,7 +137,7 @@ void print_invitation(std::ostream& out, const member_settings& settings, const 
       << start_command(settings, asked, members) << std::endl;
   std::cerr << lone_founder_warning(asked, members);
   if (asked.is_sharded)
-    std::cerr << "note: give it a --cluster-client if the others have one. "
+    std::cerr << "note: give it a --zone and a --cluster-client if the others have them. "
               << (settings.action == "replace" ? "Then troupe status --wait waits for its shards.\n"
                                                : "Once it runs, troupe shard rebalance gives it shards.\n");
 }

@@ -1,5 +1,6 @@
 #include "app/cli/members/shard_command.hpp"
 
+#include "actors/shards/controller.hpp"
 #include "app/cli/cluster_table.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
@@ -32,6 +33,29 @@ std::string group_count(const nlohmann::json& group, const char* key) {
   return group_figure(group, key, [](std::uint64_t count) { return std::to_string(count); });
 }
 
+std::string shard_plan_text(const nlohmann::json& plan) {
+  const auto row = [](const auto&... cells) { return fmt::format("{:<6} {:<15} {:<7} {:<7} {:<13} {}\n", cells...); };
+  auto text = row("group", "nodes", "shards", "wanted", "bytes", "wanted bytes");
+  for (const auto& each : plan.at("groups"))
+    text += row(
+        each.at("id").dump(), fmt::format("{}", fmt::join(each.at("members").get<std::vector<std::uint64_t>>(), ",")),
+        each.at("shards").dump(), each.at("wanted").dump(), each.at("bytes").dump(), each.at("wanted_bytes").dump());
+  if (plan.at("pinned") > 0)
+    text += "pinned shards: " + plan.at("pinned").dump() + "; --unpin lets them move\n";
+  return text + "dry run: " + plan.at("to_move").dump() + " shards with " + plan.at("bytes_to_move").dump()
+      + " bytes would move; nothing was changed\n";
+}
+
+std::string zone_lines(const nlohmann::json& shards) {
+  std::string text;
+  for (const auto& each : shards.value("zones", nlohmann::json::array()))
+    text += fmt::format(
+        "zone {} has nodes {}; its loss would stop {}\n", in_plain(each.at("name").get<std::string>(), 63),
+        fmt::join(each.at("nodes").get<std::vector<std::uint64_t>>(), ","),
+        each.at("loss_stops") == 0 ? "no shard" : "shards " + in_plain(each.at("ranges").get<std::string>(), 60));
+  return text;
+}
+
 class shard_tool {
 public:
   shard_tool(tool_client& client, std::string_view verb, duration patience)
@@ -52,6 +76,18 @@ public:
     if (answer.what == resp_reply::kind::error)
       return fail(exit_code::failed, text.starts_with("ERR not done") ? text.substr(4) : "not done: " + text);
     return await_moves(std::strtoull(answer.text.c_str(), nullptr, 10));
+  }
+
+  /// Sends a command that changes nothing, and prints its plan.
+  [[nodiscard]] exit_code dry_run(const std::vector<std::string>& command, output_format format) {
+    const auto answer = client_.call(command);
+    if (answer.is_lost() || answer.what == resp_reply::kind::error) {
+      const auto text = server_error(answer.text);
+      return fail(exit_code::failed, text.starts_with("ERR not done") ? text.substr(4) : "not done: " + text);
+    }
+    const auto plan = nlohmann::json::parse(answer.text);
+    std::cout << (format == output_format::json ? plan.dump() + '\n' : shard_plan_text(plan));
+    return exit_code::ok;
   }
 
   /// Returns once a node has that configuration or a later one, and no shard is left to move.
@@ -118,6 +154,7 @@ std::string shard_table_text(const node_status& status) try {
                 each.at("wanted").dump(), group_count(each, "keys"), group_figure(each, "bytes", size_in_words),
                 group_count(each, "lag"), ranges.empty() && each.at("joined") == false ? "(replaced)" : ranges);
   }
+  text += zone_lines(shards);
   for (const auto& each : shards.at("moves"))
     text += fmt::format("moving shard {} from group {} to group {}\n", each.at("shard").dump(), each.at("from").dump(),
                         each.at("to").dump());
@@ -153,10 +190,17 @@ exit_code drain_node(tool_client& client, const node_status& status, peer_id nod
   shard_tool tool{client, "member", patience};
   if (!ring.contains(node.value()))
     return tool.await_moves(0);
+  const auto whole = nlohmann::json::parse(status.json);
+  if (whole.value("feature_level", feature_level{}) >= sharding::planning_level)
+    return tool.change({"TROUPE", "SHARD", "DRAIN", std::to_string(node.value())});
+  // A node of the ring stays in it. If it is down, the rebalance is refused.
+  for (const auto& each : whole.value("cluster", nlohmann::json::array()))
+    if (each.at("reachable") == true)
+      ring.insert(each.at("id").get<std::uint64_t>());
+  ring.erase(node.value());
   std::vector<std::string> command{"TROUPE", "SHARD", "REBALANCE"};
-  for (const auto& each : nlohmann::json::parse(status.json).value("cluster", nlohmann::json::array()))
-    if (each.at("id") != node.value() && each.at("reachable") == true)
-      command.push_back(each.at("id").dump());
+  for (const auto id : ring)
+    command.push_back(std::to_string(id));
   return tool.change(command);
 } catch (const nlohmann::json::exception&) {
   return exit_code::ok; // The node itself refuses to remove a member that holds shards.
@@ -176,6 +220,12 @@ exit_code run_shard(const shard_settings& settings) try {
   std::vector<std::string> command{"TROUPE", "SHARD", settings.action};
   if (settings.action == "move")
     command.insert(command.end(), {std::to_string(settings.shard), std::to_string(settings.group)});
+  if (settings.unpins)
+    command.emplace_back("UNPIN");
+  if (settings.is_dry_run) {
+    command.emplace_back("DRYRUN");
+    return tool.dry_run(command, settings.output);
+  }
   const auto code = tool.change(command);
   if (code == exit_code::ok)
     std::cout << "done: every shard is where it is wanted\n";

@@ -9,7 +9,7 @@ namespace troupe {
 
 [[nodiscard]] exit_code run_shard(const shard_settings& settings);
 
-/// Rebalances without `node`, and waits until it holds no shards. Does nothing in a cluster that is not sharded.
+/// Moves the replicas of `node` to other nodes, and waits for that. Does nothing in a cluster that is not sharded.
 /// Prints why it fails.
 [[nodiscard]] exit_code drain_node(tool_client& client, const node_status& status, peer_id node, duration patience);
 

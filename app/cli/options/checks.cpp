@@ -80,7 +80,8 @@ void check_shards(const node_settings& node, const std::vector<resolved_value>& 
   if (!node.is_sharded) {
     // --print-config may show a part of the settings. Without --data, no node starts.
     for (const auto& [name, is_set] :
-         {std::pair{"cluster-client", !node.cluster_client.host.empty()}, {"replicas", node.replicas != 3}})
+         {std::pair{"cluster-client", !node.cluster_client.host.empty()}, {"replicas", node.replicas != 3},
+          {"zone", !node.zone.empty()}, {"repair-after", node.repair_after && node.repair_after != std::chrono::minutes{10}}})
       if (is_set && is_given(values, "data"))
         wrong.push_back(said(values, name) + " needs --sharded, which is chosen when a cluster is founded");
     return;

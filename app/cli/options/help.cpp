@@ -184,8 +184,8 @@ examples
 constexpr std::string_view shard_about = R"(troupe shard - show or move the shards of a sharded cluster, while it serves
 
 usage: troupe shard status             each group with its nodes, its leader and its shards, and the open moves
-       troupe shard rebalance          gives each node a group to lead, and each group its share of the shards
-       troupe shard move SHARD GROUP   moves one shard
+       troupe shard rebalance          gives each node a group to lead, and evens out the groups' bytes
+       troupe shard move SHARD GROUP   moves one shard, and pins it: a rebalance leaves it there
 
 Each needs --at. A cluster that was founded with --sharded has 256 shards of 64 slots each. Each shard is in one Raft
 group. Rebalance after troupe member add. troupe member remove and replace move the shards by themselves.
@@ -196,6 +196,7 @@ status exits with 3 if a group with shards has no leader.
 
 examples
   troupe shard status --at 127.0.0.1:7001
+  troupe shard rebalance --dry-run --at 127.0.0.1:7001
   troupe shard rebalance --at 127.0.0.1:7001
   troupe shard move 17 2 --at 127.0.0.1:7001
 )";

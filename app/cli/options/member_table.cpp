@@ -97,7 +97,11 @@ std::vector<setting> shard_table() {
                              false));
   table.push_back(
       node_addresses(section, [own](program_options& options) -> endpoint_list& { return own(options).at; }));
-  table.push_back(an_output<shard_settings>(section, "status: how to print it."));
+  table.push_back(a_toggle(named("dry-run", section, "rebalance: show what would move, and change nothing."),
+                           [own](program_options& options) -> bool& { return own(options).is_dry_run; }));
+  table.push_back(a_toggle(named("unpin", section, "rebalance: also move the shards that were moved by hand."),
+                           [own](program_options& options) -> bool& { return own(options).unpins; }));
+  table.push_back(an_output<shard_settings>(section, "status and --dry-run: how to print it."));
   table.push_back(
       a_duration(named("timeout", section, "How long to wait for an answer, and for the next shard to arrive."), 120s,
                  1ms, 600s, [own](program_options& options) -> duration& { return own(options).timeout; }));
@@ -111,6 +115,9 @@ std::vector<std::string> validate(const shard_settings& shard, const std::vector
     if (const bool is_given = value_of(values, name).from == source::flag; is_given != (shard.action == "move"))
       wrong.push_back(is_given ? "--" + name + ": troupe shard " + shard.action + " does not take it"
                                : name + ": not set; usage: troupe shard move SHARD GROUP");
+  for (const auto& [name, is_set] : {std::pair{"--dry-run", shard.is_dry_run}, {"--unpin", shard.unpins}})
+    if (is_set && shard.action != "rebalance")
+      wrong.push_back(std::string{name} + ": troupe shard " + shard.action + " does not take it");
   return wrong;
 }
 

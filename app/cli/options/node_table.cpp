@@ -4,10 +4,12 @@
 #include "app/cli/options/settings.hpp"
 #include "app/cli/options/units.hpp"
 #include "app/cli/options/value_kinds.hpp"
+#include "troupe/shards.hpp"
 
 #include <sys/un.h>
 
 #include <algorithm>
+#include <cctype>
 #include <set>
 
 namespace troupe {
@@ -34,7 +36,7 @@ const std::set<std::string_view> everyday_settings{
     "id", "peers", "ticket", "join", "listen", "client", "http", "data", "cluster", "announce-client",
     "insecure", "password-file", "tls", "tls-cert", "tls-key", "tls-ca",
     "heartbeat", "election-timeout", "max-memory", "max-clients",
-    "sharded", "replicas", "cluster-client", "log-level", "log-format"};
+    "sharded", "replicas", "zone", "repair-after", "cluster-client", "log-level", "log-format"};
 
 /// A value of `resp::client_limits::argument_bytes` passes, encoded; and several clients may write such values at once.
 bounds usual_bounds() {
@@ -195,6 +197,28 @@ void add_identity(std::vector<setting>& table) {
                           [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
 
+problem take_zone(program_options& options, std::string_view text) {
+  const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.'; };
+  if (text.empty() || text.size() > longest_zone_name || !std::ranges::all_of(text, is_plain))
+    return "is not a zone's name";
+  node_of(options).zone = text;
+  return std::nullopt;
+}
+
+problem take_repair_after(program_options& options, std::string_view text) {
+  auto& target = node_of(options).repair_after;
+  target.reset();
+  if (text == "off")
+    return std::nullopt;
+  const auto time = parse_long_duration(text);
+  if (!time)
+    return "is neither a time with a unit nor off";
+  if (*time < 1s || *time > 720h)
+    return *time < 1s ? "is too short" : "is too long";
+  target = *time;
+  return std::nullopt;
+}
+
 void add_shards(std::vector<setting>& table) {
   const std::string section = "Shards";
   table.push_back(a_toggle(named("sharded", section,
@@ -206,6 +230,20 @@ void add_shards(std::vector<setting>& table) {
                            [](program_options& options, std::string_view word) { node_of(options).replicas = word == "5" ? 5 : 3; });
   replicas.form = setting::shape::count;
   table.push_back(std::move(replicas));
+  auto zone = named("zone", section,
+                    "What may fail together with this node, such as its rack or data centre. A shard's replicas are in "
+                    "different zones. By default the node is a zone of its own.");
+  zone.value_name = "NAME";
+  zone.accepted = "up to 63 letters, digits, '-', '_' and '.', such as eu-west-1a";
+  zone.take = take_zone;
+  table.push_back(std::move(zone));
+  auto repair = named("repair-after", section,
+                      "Other nodes take the replicas of a node that has been silent for so long. Give all nodes the same.");
+  repair.value_name = "TIME|off";
+  repair.accepted = "a whole number of s, m or h from 1s to 720h, such as 10m; or off";
+  repair.fallback = "10m";
+  repair.take = take_repair_after;
+  table.push_back(std::move(repair));
   table.push_back(an_endpoint(named("cluster-client", section,
                                     "Where to accept clients in their mode for Redis Cluster. By default nowhere. Port 0 "
                                     "picks a free one."),

@@ -33,6 +33,8 @@ struct node_settings {
   endpoint cluster_client;         ///< Where clients of Redis Cluster are accepted. Without a host: nowhere.
   bool is_sharded = false;
   std::uint64_t replicas = 0;    ///< Of each shard.
+  std::string zone;              ///< May be empty.
+  std::optional<duration> repair_after; ///< Nothing: off.
   endpoint announced_client;     ///< Where Sentinel clients are sent. Without a host: `client`.
   endpoint http;                 ///< Where HTTP is served. Without a host: nowhere.
   std::string unix_socket;       ///< A path at which clients are accepted, too. May be empty.
@@ -110,6 +112,8 @@ struct shard_settings {
   std::string action;
   std::uint64_t shard = 0;
   std::uint64_t group = 0;
+  bool is_dry_run = false;
+  bool unpins = false;
   endpoint_list at;
   output_format output = output_format::table;
   duration timeout{};

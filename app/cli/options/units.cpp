@@ -59,6 +59,13 @@ std::optional<duration> parse_duration(std::string_view text) {
   return duration{static_cast<duration::rep>(*nanoseconds)};
 }
 
+std::optional<duration> parse_long_duration(std::string_view text) {
+  constexpr std::array<unit, 3> long_units{{{"min", 60'000'000'000}, {"m", 60'000'000'000}, {"h", 3'600'000'000'000}}};
+  if (const auto nanoseconds = parse_with_unit(text, long_units, std::numeric_limits<std::int64_t>::max()))
+    return duration{static_cast<duration::rep>(*nanoseconds)};
+  return parse_duration(text);
+}
+
 std::optional<std::uint64_t> parse_size(std::string_view text) {
   return parse_with_unit(text, size_units, std::numeric_limits<std::uint64_t>::max());
 }

@@ -15,6 +15,9 @@ namespace troupe {
 /// count in nanoseconds.
 [[nodiscard]] std::optional<duration> parse_duration(std::string_view text);
 
+/// Like `parse_duration`, but also reads "10m", "10min" and "2h".
+[[nodiscard]] std::optional<duration> parse_long_duration(std::string_view text);
+
 /// Reads "512B", "4KiB", "64MiB", "2GiB". Nothing if it is anything else; powers of ten are not offered, so that nobody
 /// has to guess which kind a "MB" is.
 [[nodiscard]] std::optional<std::uint64_t> parse_size(std::string_view text);

@@ -1,0 +1,193 @@
+#include "actors/shards/placer.hpp"
+
+#include "actors/shards/placement_rules.hpp"
+#include "messages/mutant.hpp"
+#include "messages/text.hpp"
+
+#include <algorithm>
+
+namespace troupe::sharding {
+
+namespace {
+
+/// Returns the members of the groups that have shards, or are to get some.
+std::set<group_member> members_with_shards(const shard_map& map) {
+  std::set<group_member> members;
+  for (const auto& [id, group] : map.groups)
+    if (map.configuration.joined.contains(id) || map.is_in_use(id))
+      members.insert(group.members.begin(), group.members.end());
+  return members;
+}
+
+std::string ids_with_commas(const std::set<peer_id>& nodes) {
+  std::string all;
+  for (const auto id : nodes)
+    all += (all.empty() ? "" : ",") + text(id);
+  return all;
+}
+
+/// Returns the controller's own rebalance, which makes a ring of `nodes`. No nodes: all members.
+placer::output ring_of(const std::set<peer_id>& nodes, const shard_map& map, const membership& roster,
+                       std::uint32_t replicas) {
+  auto change = resolve({.nodes = {nodes.begin(), nodes.end()}}, roster, replicas);
+  auto* command = std::get_if<change_command>(&change);
+  if (command == nullptr)
+    return {};
+  command->based_on = map.configuration.number;
+  return {encode(*command)};
+}
+
+} // namespace
+
+placer::output placer::step(const shard_map& map, const membership& roster, const cluster_facts& facts,
+                            const level_state& levels, instant now) {
+  now_ = now;
+  follow_nodes(roster, facts);
+  auto deletion = delete_empty_group(map);
+  if (!options_.places_groups || roster.members.empty())
+    return deletion;
+  if (map.configuration.number == 0)
+    return found(map, roster, facts, levels);
+  if (map.configuration.joined.empty())
+    return deletion;
+  const bool plans = levels.in_force >= planning_level;
+  auto out = plans ? repair(map, facts) : mend_ring(map, roster);
+  const auto otherwise = [&out](output next) {
+    if (out.command.empty())
+      out = {std::move(next.command), std::move(next.log), std::move(out.blocked)};
+  };
+  if (plans)
+    otherwise(take_back(map, facts));
+  if (plans && facts.zones != map.notes.zones) // A later leader needs the zones of nodes that it never hears from.
+    otherwise({encode(plan_successors(map, facts, {}).plan)});
+  otherwise(std::move(deletion));
+  return out;
+}
+
+void placer::follow_nodes(const membership& roster, const cluster_facts& facts) {
+  std::map<peer_id, presence> nodes;
+  for (const auto& [id, member] : roster.members) {
+    const bool is_connected = facts.is_connected({id, member.since});
+    const auto before = nodes_.find(id);
+    const bool is_same = before != nodes_.end() && before->second.is_connected == is_connected;
+    nodes[id] = {is_connected, is_same ? before->second.since : now_};
+  }
+  nodes_ = std::move(nodes);
+}
+
+bool placer::has_been(peer_id node, bool is_connected, duration span) const {
+  const auto found = nodes_.find(node);
+  return found != nodes_.end() && found->second.is_connected == is_connected && now_ - found->second.since >= span;
+}
+
+placer::output placer::found(const shard_map& map, const membership& roster, const cluster_facts& facts,
+                             const level_state& levels) {
+  const bool plans = levels.in_force >= planning_level;
+  if (!facts.zones.empty() && levels.own.supported >= planning_level) {
+    const auto since = unfounded_since_.value_or(now_);
+    unfounded_since_ = since;
+    const bool knows_all = std::ranges::all_of(facts.nodes, [](const auto& each) { return each.second.is_connected; });
+    if (!(plans && knows_all) && now_ - since < founding_patience)
+      return {};
+    if (plans && facts.nodes.size() >= options_.replicas)
+      return {encode(plan_rebalance(map, facts, options_.replicas).plan)};
+  }
+  return ring_of({}, map, roster, options_.replicas);
+}
+
+// Below `planning_level`, a new disk takes its predecessor's place in the ring once it has joined.
+placer::output placer::mend_ring(const shard_map& map, const membership& roster) const {
+  std::set<peer_id> ring;
+  bool has_new_disk = false;
+  for (const auto id : map.configuration.joined)
+    for (const auto& member : map.groups.at(id).members)
+      if (const auto* now = roster.find(member.id); now != nullptr) {
+        ring.insert(member.id);
+        has_new_disk = has_new_disk || now->since > member.since;
+      }
+  auto out = has_new_disk ? ring_of(ring, map, roster, options_.replicas) : output{};
+  const auto is_overdue = [this](peer_id id) {
+    return has_been(id, false, options_.repair_after.value_or(duration{}));
+  };
+  if (options_.repair_after && std::ranges::any_of(ring, is_overdue))
+    out.blocked = {"repairs need feature level 3",
+                   "start the silent node or remove it; then run troupe upgrade finish"};
+  return out;
+}
+
+// A member leaves its groups at once if it was removed, or if its new disk is connected. A silent one gets time.
+placer::output placer::repair(const shard_map& map, const cluster_facts& facts) const {
+  const auto members = members_with_shards(map);
+  std::set<peer_id> silent;
+  for (const auto& each : members)
+    if (has_been(each.id, false, {}))
+      silent.insert(each.id);
+  const bool is_one_zone = TROUPE_MUTANT(H26)
+      || std::ranges::all_of(silent, [&](peer_id id) { return share_zone(facts.zones, id, *silent.begin()); });
+  output out;
+  std::set<group_member> leaving;
+  std::set<peer_id> absent;
+  for (const auto& each : members) {
+    const bool is_overdue = options_.repair_after && has_been(each.id, false, *options_.repair_after);
+    if (is_overdue && !is_one_zone)
+      out.blocked = {"the silent nodes " + ids_with_commas(silent) + " share no zone, so this may be a partition",
+                     "start them, or run troupe member remove for each that is lost"};
+    else if (is_overdue)
+      absent.insert(each.id);
+    if (absent.contains(each.id) || (!facts.has(each) && !silent.contains(each.id)))
+      leaving.insert(each);
+  }
+  if (leaving.empty() || (TROUPE_MUTANT(H28) && !absent.empty()))
+    return out;
+  auto [plan, unplaced] = plan_successors(map, facts, leaving);
+  if (unplaced > 0)
+    out.blocked = {text(unplaced) + " shards find no connected node with room in a suitable zone",
+                   "start the lost node, add one to its zone, or raise a memory limit"};
+  if (changes_placement(plan, map)) {
+    std::set<peer_id> ids;
+    for (const auto& each : leaving)
+      ids.insert(each.id);
+    plan.notes.absent.merge(absent);
+    out.command = encode(plan);
+    out.log = "event=shard_repair lost_nodes=" + ids_with_commas(ids) + " unplaced_shards=" + text(unplaced);
+  }
+  return out;
+}
+
+placer::output placer::take_back(const shard_map& map, const cluster_facts& facts) const {
+  const auto wait = std::min(return_after, options_.repair_after.value_or(return_after));
+  std::set<peer_id> returned;
+  for (const auto id : map.notes.absent)
+    if (has_been(id, true, wait) && !TROUPE_MUTANT(H27))
+      returned.insert(id);
+  if (returned.empty())
+    return {};
+  auto holders = returned;
+  for (const auto id : map.configuration.joined)
+    for (const auto& each : map.groups.at(id).members)
+      holders.insert(each.id);
+  if (holders.size() < map.replicas
+      || !std::ranges::all_of(holders, [this](auto id) { return has_been(id, true, {}); }))
+    return {};
+  auto among = facts;
+  std::erase_if(among.nodes, [&](const auto& each) { return !holders.contains(each.first); });
+  auto plan = plan_rebalance(map, among, map.replicas).plan;
+  std::erase_if(plan.notes.absent, [&](peer_id id) { return returned.contains(id) || !nodes_.contains(id); });
+  return {encode(plan), "event=shard_return nodes=" + ids_with_commas(returned)};
+}
+
+placer::output placer::delete_empty_group(const shard_map& map) {
+  output out;
+  std::map<group_id, instant> empty;
+  for (const auto& [id, group] : map.groups)
+    if (group.is_replaced && !map.is_in_use(id)) {
+      empty[id] = empty_since_.contains(id) ? empty_since_.at(id) : now_;
+      if (out.command.empty() && now_ - empty[id] >= options_.deletes_after)
+        out.command = encode(
+            change_command{.what = shard_change::kind::remove, .groups = {id}, .based_on = map.configuration.number});
+    }
+  empty_since_ = std::move(empty);
+  return out;
+}
+
+} // namespace troupe::sharding

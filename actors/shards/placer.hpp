@@ -1,0 +1,56 @@
+/// \file
+/// The changes that group 0's leader makes by itself: it founds the groups, repairs them, and deletes replaced ones.
+#pragma once
+
+#include "actors/shards/planner.hpp"
+#include "actors/shards/shard_view.hpp"
+#include "messages/feature_level.hpp"
+#include "messages/membership.hpp"
+#include "troupe/shards.hpp"
+
+namespace troupe::sharding {
+
+/// Every node runs one, so that a new leader knows since when a node is silent.
+class placer {
+public:
+  /// The founding waits this long for the founders' zones, and for the level that can use them.
+  static constexpr duration founding_patience = std::chrono::seconds{10};
+  /// A node that has returned gets shards after this time, or after `repair_after` if that is shorter.
+  static constexpr duration return_after = std::chrono::seconds{30};
+
+  struct output {
+    std::string command; ///< For the controller; empty if there is none. It names the configuration that it is for.
+    std::string log = {};
+    obstacle blocked = {};
+  };
+
+  explicit placer(shard_options options) : options_{std::move(options)} {}
+
+  /// `facts` has all members of `roster` that have joined.
+  [[nodiscard]] output step(const shard_map& map, const membership& roster, const cluster_facts& facts,
+                            const level_state& levels, instant now);
+
+private:
+  /// Since when a node is connected, or is not.
+  struct presence {
+    bool is_connected = false;
+    instant since;
+  };
+
+  void follow_nodes(const membership& roster, const cluster_facts& facts);
+  [[nodiscard]] bool has_been(peer_id node, bool is_connected, duration span) const;
+  [[nodiscard]] output found(const shard_map& map, const membership& roster, const cluster_facts& facts,
+                             const level_state& levels);
+  [[nodiscard]] output mend_ring(const shard_map& map, const membership& roster) const;
+  [[nodiscard]] output repair(const shard_map& map, const cluster_facts& facts) const;
+  [[nodiscard]] output take_back(const shard_map& map, const cluster_facts& facts) const;
+  [[nodiscard]] output delete_empty_group(const shard_map& map);
+
+  shard_options options_;
+  std::map<peer_id, presence> nodes_;       ///< Of all members.
+  std::map<group_id, instant> empty_since_; ///< Of replaced groups.
+  std::optional<instant> unfounded_since_;
+  instant now_{};
+};
+
+} // namespace troupe::sharding

@@ -1,0 +1,130 @@
+#include "app/node/placement_status.hpp"
+
+#include "actors/shards/planner.hpp"
+#include "messages/text.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+
+namespace troupe::resp {
+
+namespace {
+
+std::map<std::string, std::set<peer_id>> nodes_by_zone(const sharding::shard_view& view) {
+  std::map<std::string, std::set<peer_id>> zones;
+  for (const auto& [node, zone] : view.zones)
+    zones[zone].insert(node);
+  return zones;
+}
+
+/// Returns for each shard whether its owner lacks a majority without these nodes.
+std::vector<bool> shards_stopped_without(const shard_map& map, const std::set<peer_id>& nodes) {
+  std::set<group_id> stopped;
+  for (const auto& [id, group] : map.groups) {
+    const auto lost = std::ranges::count_if(group.members, [&](const auto& each) { return nodes.contains(each.id); });
+    if (2 * lost >= std::ssize(group.members))
+      stopped.insert(id);
+  }
+  std::vector<bool> shards;
+  for (const auto owner : map.owners)
+    shards.push_back(stopped.contains(owner));
+  return shards;
+}
+
+std::string remedy_for_zones(const sharding::shard_view& view) {
+  sharding::cluster_facts facts{.nodes = {}, .zones = view.zones};
+  for (const auto id : view.connected)
+    facts.nodes[id] = {{id}};
+  for (const auto& [id, zone] : view.zones)
+    facts.nodes[id] = {{id}};
+  if (2 * sharding::zone_limit(facts, view.map->replicas) >= view.map->replicas)
+    return "there are too few zones for " + troupe::text(view.map->replicas)
+        + " replicas; add nodes in another zone, and run troupe shard rebalance";
+  if (view.map->notes.zones.empty())
+    return "zones count from feature level 3 on; run troupe upgrade finish, and then troupe shard rebalance";
+  return view.map->shards_to_move() > 0 ? "wait until the shards have moved" : "run troupe shard rebalance";
+}
+
+} // namespace
+
+std::string shard_ranges(const std::vector<bool>& is_named) {
+  std::string ranges;
+  for (std::size_t first = 0; first < is_named.size(); ++first) {
+    if (!is_named[first])
+      continue;
+    auto last = first;
+    while (last + 1 < is_named.size() && is_named[last + 1])
+      ++last;
+    ranges += (ranges.empty() ? "" : ",") + troupe::text(first) + (last > first ? "-" + troupe::text(last) : "");
+    first = last;
+  }
+  return ranges;
+}
+
+nlohmann::ordered_json zones_json(const sharding::shard_view& view) {
+  auto all = nlohmann::ordered_json::array();
+  for (const auto& [name, nodes] : nodes_by_zone(view)) {
+    const auto stopped = shards_stopped_without(*view.map, nodes);
+    nlohmann::ordered_json zone{{"name", name},
+                                {"nodes", nlohmann::ordered_json::array()},
+                                {"loss_stops", std::count(stopped.begin(), stopped.end(), true)},
+                                {"ranges", shard_ranges(stopped)}};
+    for (const auto id : nodes)
+      zone["nodes"].push_back(id.value());
+    all.push_back(std::move(zone));
+  }
+  return all;
+}
+
+std::vector<cluster_problem> placement_problems(const sharding::shard_view& view) {
+  std::vector<cluster_problem> problems;
+  if (!view.repair_obstacle.why.empty())
+    problems.push_back({"repair_blocked", nobody, "shards lack a copy, and get none: " + view.repair_obstacle.why,
+                        view.repair_obstacle.remedy});
+  for (const auto& [name, nodes] : nodes_by_zone(view)) {
+    const auto stopped = shards_stopped_without(*view.map, nodes);
+    if (const auto count = static_cast<std::uint64_t>(std::count(stopped.begin(), stopped.end(), true)); count > 0)
+      problems.push_back(
+          {"zone_risk", nobody,
+           "the loss of zone " + name + " would stop " + troupe::text(count) + " shards: " + shard_ranges(stopped),
+           remedy_for_zones(view)});
+  }
+  for (const auto id : view.connected)
+    if (!view.zones.empty() && !view.zones.contains(id))
+      problems.push_back({"no_zone", id, "node " + troupe::text(id) + " has no zone, so it counts as a zone of its own",
+                          "restart it with --zone NAME, and run troupe shard rebalance"});
+  return problems;
+}
+
+std::string dry_run_json(const shard_result& result) {
+  const auto& map = result.map;
+  const auto& wanted = map.configuration.wanted;
+  const auto bytes_where = [&](const auto& holds) {
+    std::uint64_t sum = 0;
+    for (shard_id shard = 0; shard < result.bytes.size(); ++shard)
+      sum += holds(shard) ? result.bytes[shard] : 0;
+    return sum;
+  };
+  nlohmann::ordered_json json{{"to_move", map.shards_to_move()},
+                              {"bytes_to_move", bytes_where([&](shard_id i) { return map.owners[i] != wanted[i]; })},
+                              {"pinned", map.notes.pinned.size()},
+                              {"groups", nlohmann::ordered_json::array()}};
+  for (const auto& each : map.groups) {
+    const auto id = each.first;
+    if (!map.configuration.joined.contains(id) && !map.is_in_use(id))
+      continue;
+    nlohmann::ordered_json group{{"id", id.value()},
+                                 {"members", nlohmann::ordered_json::array()},
+                                 {"shards", std::ranges::count(map.owners, id)},
+                                 {"bytes", bytes_where([&](shard_id i) { return map.owners[i] == id; })},
+                                 {"wanted", std::ranges::count(wanted, id)},
+                                 {"wanted_bytes", bytes_where([&](shard_id i) { return wanted[i] == id; })}};
+    for (const auto& member : each.second.members)
+      group["members"].push_back(member.id.value());
+    json["groups"].push_back(std::move(group));
+  }
+  return json.dump();
+}
+
+} // namespace troupe::resp

@@ -1,0 +1,24 @@
+/// \file
+/// What the operator learns of zones, repairs and a planned rebalance.
+#pragma once
+
+#include "actors/shards/shard_view.hpp"
+#include "app/node/diagnosis.hpp"
+
+#include <nlohmann/json_fwd.hpp>
+
+namespace troupe::resp {
+
+/// Returns the shards for which `is_named` holds, as "0-84,90".
+[[nodiscard]] std::string shard_ranges(const std::vector<bool>& is_named);
+
+/// Lists each zone with its nodes, and the shards that its loss would stop.
+[[nodiscard]] nlohmann::ordered_json zones_json(const sharding::shard_view& view);
+
+/// Returns the warnings about zones, and what keeps a repair from beginning.
+[[nodiscard]] std::vector<cluster_problem> placement_problems(const sharding::shard_view& view);
+
+/// Returns the result of a dry run as JSON: each group's shards and bytes now and afterwards, and what would move.
+[[nodiscard]] std::string dry_run_json(const shard_result& result);
+
+} // namespace troupe::resp
