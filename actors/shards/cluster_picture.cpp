@@ -7,7 +7,7 @@ namespace troupe::sharding {
 void cluster_picture::receive(peer_id from, const node_report& report, instant now) {
   const auto before = connected_.find(from);
   has_changed_ = has_changed_ || before == connected_.end() || before->second.is_full != report.is_full
-      || before->second.other_leaders != report.other_leaders || before->second.is_behind != report.is_behind
+      || before->second.senders != report.senders || before->second.is_behind != report.is_behind
       || before->second.unready != report.unready;
   connected_[from] = {report, now};
   for (auto& [group, known] : leaders_)
@@ -111,15 +111,6 @@ bool cluster_picture::is_full(const data_group& group, const data_group& source)
   });
 }
 
-std::map<group_id, shard_view::leadership> cluster_picture::other_leaders() const {
-  std::map<group_id, shard_view::leadership> others;
-  for (const auto& [group, known] : leaders_)
-    if (known.leader != self_ && leaders_report(group) != nullptr)
-      others[group] = known;
-  return others;
-}
-
-// A connected node reports by itself what it leads. A lower term than the highest known one is outdated.
 cluster_facts cluster_picture::facts(const shard_map& map, const membership& roster) const {
   cluster_facts known;
   for (const auto& [id, member] : roster.members) {
@@ -141,14 +132,17 @@ cluster_facts cluster_picture::facts(const shard_map& map, const membership& ros
   return known;
 }
 
+// No relay brings the reports of release 0.3, or those behind one-way links. A follower then vouches for its leader,
+// while it receives from that node. A connected node reports by itself what it leads.
 void cluster_picture::describe_service(shard_view& view) const {
   for (const auto& [id, node] : connected_)
-    for (const auto& [group, other] : node.other_leaders) {
-      const auto own = leaders_.find(group);
-      if (id == self_ || is_connected(other.leader) || (own != leaders_.end() && other.term < own->second.term))
+    for (const auto& [group, replica] : node.figures) {
+      const auto known = leaders_.find(group);
+      if (is_connected(replica.leader) || !node.senders.contains(replica.leader)
+          || (known != leaders_.end() && replica.term < known->second.term))
         continue;
-      if (auto& remote = view.remote_leaders[group]; other.term >= remote.term)
-        remote = other;
+      if (auto& remote = view.remote_leaders[group]; replica.term >= remote.term)
+        remote = {replica.leader, replica.term};
     }
   for (shard_id shard = 0; shard < shards_; ++shard)
     if (const auto* led = leaders_report(router_.group_of(shard)); led == nullptr || !led->served.contains(shard))

@@ -33,8 +33,6 @@ public:
   [[nodiscard]] bool is_ready(group_id group, peer_id node) const;
   /// Returns the node's last report; null unless it is connected.
   [[nodiscard]] const node_report* report_of(peer_id node) const;
-  /// Returns the connected leaders, except this node.
-  [[nodiscard]] std::map<group_id, shard_view::leadership> other_leaders() const;
   /// Returns each shard's last reported size. It stays while its group is down. A shard is missing until one arrives.
   [[nodiscard]] const shard_sizes& sizes() const { return sizes_; }
   /// The memory of the members of `source` does not count: they hold the shard anyway.

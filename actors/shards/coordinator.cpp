@@ -496,7 +496,6 @@ void coordinator::report() {
     if (leads(group))
       own.leads[group] = {each.leading_term, each.held.served, each.state.time_ahead > 0, each.lagging};
   }
-  own.other_leaders = picture_.other_leaders();
   own.senders = relays_.senders();
   report_moves(own);
   own.room = room_;
@@ -576,7 +575,6 @@ void coordinator::handle(const shard_notice& notice) {
 void coordinator::handle(const link_sighting& seen) {
   if (seen.what == link_sight::inward_closed) {
     picture_.disconnect(seen.peer);
-    is_report_due_ = true; // The others must not take that node for a leader that only they cannot reach.
     relays_.disconnect(seen.peer);
     follow_relays();
   }

@@ -77,7 +77,7 @@ struct shard_view {
   std::shared_ptr<const shard_map> map; ///< By this node's replica of group 0. Never null.
   std::vector<group_id> groups;         ///< By shard: where it was last reported to be served.
   std::map<group_id, leadership> leaders;
-  /// The leaders that are not connected, and whose reports reach a node that is.
+  /// The leaders that are not connected, but have a follower that is.
   std::map<group_id, leadership> remote_leaders;
   std::set<shard_id> unserved; ///< The shards that no connected leader serves.
   std::set<peer_id> connected; ///< The nodes whose reports arrive, and this one.

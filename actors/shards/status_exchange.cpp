@@ -15,7 +15,6 @@ enum class report_field : std::uint64_t {
   sizes = 2,
   zone = 10,
   room = 11,
-  other_leaders = 3,
   senders = 30,
   unready = 31,
   paces = 32,
@@ -37,10 +36,6 @@ void put_report_fields(std::string& body, const node_report& own) {
     for (const auto& [group, each] : own.figures)
       put_numbers(out, group, each.term, each.leader, each.commit, each.applied, each.leader_changes, each.commit_count,
                   each.commit_sum_us, each.load.commands, each.load.queries, each.lag);
-  });
-  put_report_field(body, report_field::other_leaders, [&](std::string& out) {
-    for (const auto& [group, known] : own.other_leaders)
-      put_numbers(out, group, known.leader, known.term);
   });
   put_report_field(body, report_field::room, [&](std::string& out) {
     if (own.room)
@@ -82,12 +77,6 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
       auto& each = report.figures[in.next<group_id>()];
       in.take(each.term, each.leader, each.commit, each.applied, each.leader_changes, each.commit_count,
               each.commit_sum_us, each.load.commands, each.load.queries, each.lag);
-    }
-    break;
-  case report_field::other_leaders:
-    while (!in.rest().empty()) {
-      auto& known = report.other_leaders[in.next<group_id>()];
-      in.take(known.leader, known.term);
     }
     break;
   case report_field::room: report.room = in.next(); break;

@@ -41,8 +41,7 @@ struct node_report {
   // The further fields:
   std::map<group_id, replica_figures> figures = {};
   std::map<group_id, shard_sizes> sizes = {};
-  std::map<group_id, shard_view::leadership> other_leaders = {}; ///< Those whose reports the sender receives.
-  std::set<peer_id> senders = {};                                ///< See `relay_routes::senders`.
+  std::set<peer_id> senders = {};  ///< See `relay_routes::senders`.
   std::set<group_id> unready = {}; ///< Its replicas that could not serve at once as leader.
   shard_paces paces = {};          ///< Of the shards that it moves.
   std::optional<cancelled_move> last_cancelled = {};

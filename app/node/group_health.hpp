@@ -7,7 +7,7 @@
 
 namespace troupe::resp {
 
-/// Returns the group's leader, also if only another node receives its reports. Returns `nobody` if no node does.
+/// Returns the group's leader, also if only a follower reports of it. Returns `nobody` if none is known.
 [[nodiscard]] peer_id live_leader_of(const sharding::shard_view& view, group_id group);
 
 /// Returns the group that the shard's operations wait for. That is its move's target once the source has let it go.

@@ -1,4 +1,5 @@
 // Nodes exchange their reports of data groups over links that a test may cut, and each node's status is read.
+// Nothing relays the reports.
 #include "actors/shards/cluster_picture.hpp"
 #include "app/node/group_health.hpp"
 #include "app/node/shard_status.hpp"
@@ -27,6 +28,7 @@ struct ring {
         map->groups[group].members.push_back({member, {}});
         reports[member].replicas[group] = replica_health::sound;
         reports[member].sizes[group][id - 1] = {i == 0 ? 1000U : 900U, id}; // The followers lag.
+        reports[member].figures[group] = {term_number{2}, peer_id{id}, {}, {}};
       }
       auto& leader = reports[peer_id{id}];
       leader.leads[group] = {term_number{2}, {{id - 1, 1}}};
@@ -35,12 +37,24 @@ struct ring {
   }
 
   [[nodiscard]] shard_view seen_by(std::uint64_t node) const {
-    return with_picture(peer_id{node}, true, [&](const cluster_picture& picture) {
-      shard_view view;
-      view.map = map;
-      picture.describe(view);
-      return view;
-    });
+    const peer_id at{node};
+    router_options options;
+    options.shards = size;
+    router routes{options};
+    cluster_picture picture{at, size, routes};
+    for (auto [from, report] : reports) {
+      if (cuts.contains({from, at}))
+        continue;
+      for (const auto& other : reports)
+        if (!cuts.contains({other.first, from}))
+          report.senders.insert(other.first);
+      const auto frame = status_exchange{1}.encode(report, {at}).front();
+      picture.receive(from, status_exchange{1}.decode(from, frame.bytes).report.value(), {});
+    }
+    shard_view view;
+    view.map = map;
+    picture.describe(view);
+    return view;
   }
 
   /// Returns each problem as "text; remedy".
@@ -60,29 +74,6 @@ struct ring {
   std::shared_ptr<shard_map> map = std::make_shared<shard_map>();
   std::map<peer_id, node_report> reports; ///< Of the nodes that run.
   std::set<std::pair<peer_id, peer_id>> cuts;
-
-private:
-  template <class Read>
-  [[nodiscard]] std::invoke_result_t<Read, const cluster_picture&> with_picture(peer_id at, bool is_relayed,
-                                                                                const Read& read) const {
-    router_options options;
-    options.shards = size;
-    router routes{options};
-    cluster_picture picture{at, size, routes};
-    for (auto [from, report] : reports) {
-      if (cuts.contains({from, at}))
-        continue;
-      if (is_relayed)
-        report.other_leaders = leaders_known_at(from);
-      const auto frame = status_exchange{1}.encode(report, {at}).front();
-      picture.receive(from, status_exchange{1}.decode(from, frame.bytes).report.value(), {});
-    }
-    return read(picture);
-  }
-
-  [[nodiscard]] std::map<group_id, shard_view::leadership> leaders_known_at(peer_id node) const {
-    return with_picture(node, false, [](const cluster_picture& picture) { return picture.other_leaders(); });
-  }
 };
 
 } // namespace
