@@ -1,5 +1,7 @@
 #include "actors/shards/cluster_picture.hpp"
 
+#include "messages/text.hpp"
+
 #include <algorithm>
 
 namespace troupe::sharding {
@@ -109,6 +111,30 @@ bool cluster_picture::is_full(const data_group& group, const data_group& source)
     return found != connected_.end()
         && (found->second.is_disk_full || (found->second.is_full && std::ranges::count(source.members, each) == 0));
   });
+}
+
+// A member of the source shares its copy. Any other holds the view's bytes beside the copy, until that is built.
+std::string cluster_picture::why_no_room(const shard_map& map, shard_id shard, const shard_move& move) const {
+  constexpr std::uint64_t within_margin = std::uint64_t{32} << 20; // A node may pass its limit by more than this.
+  const auto need_of = [&](const group_member& node, shard_id which, const shard_move& by) -> std::uint64_t {
+    const auto is_in = [&](group_id group) {
+      return map.groups.contains(group) && std::ranges::count(map.groups.at(group).members, node) > 0;
+    };
+    const auto bytes = sizes_.contains(which) && is_in(by.to) && !is_in(by.from) ? sizes_.at(which).bytes : 0;
+    return 2 * bytes - std::min<std::uint64_t>(bytes, within_margin);
+  };
+  for (const auto& node : map.groups.at(move.to).members) {
+    const auto* report = report_of(node.id);
+    auto need = need_of(node, shard, move);
+    if (need == 0 || report == nullptr || !report->room)
+      continue;
+    for (const auto& [other, earlier] : map.moves)
+      need += earlier.number < move.number ? need_of(node, other, earlier) : 0;
+    if (need > *report->room)
+      return "node " + text(node.id) + " needs " + text((need >> 20) + 1) + " MiB of memory for the move, and has "
+          + text(*report->room >> 20) + "; raise its --max-memory, or choose another group";
+  }
+  return {};
 }
 
 cluster_facts cluster_picture::facts(const shard_map& map, const membership& roster) const {

@@ -37,6 +37,8 @@ public:
   [[nodiscard]] const shard_sizes& sizes() const { return sizes_; }
   /// The memory of the members of `source` does not count: they hold the shard anyway.
   [[nodiscard]] bool is_full(const data_group& group, const data_group& source = {}) const;
+  /// Returns which node lacks the memory to receive the shard, beside the earlier open moves; empty if none does.
+  [[nodiscard]] std::string why_no_room(const shard_map& map, shard_id shard, const shard_move& move) const;
 
   /// Returns what the planner needs, for the members that have joined. A silent member keeps its zone from `map`.
   [[nodiscard]] cluster_facts facts(const shard_map& map, const membership& roster) const;

@@ -206,6 +206,9 @@ std::string coordinator::why_not_now(const shard_change& change) const {
     if (const auto to = map_->groups.find(id); change.what == shard_change::kind::move && to != map_->groups.end()) {
       if (picture_.is_full(to->second))
         return "group " + text(id) + " has a member whose memory or disk is full; troupe status names it";
+      if (change.shard < map_->owners.size())
+        if (auto why = picture_.why_no_room(*map_, change.shard, {0, map_->owners[change.shard], id}); !why.empty())
+          return why;
       for (const auto& member : to->second.members)
         targets.push_back(member.id);
     }
@@ -496,9 +499,9 @@ void coordinator::report() {
     if (leads(group))
       own.leads[group] = {each.leading_term, each.held.served, each.state.time_ahead > 0, each.lagging};
   }
+  own.room = room_;
   own.senders = relays_.senders();
   report_moves(own);
-  own.room = room_;
   own.zone = options_.shards.zone;
   picture_.receive(options_.self, own, now_);
   auto others = roster_.ids().members();
@@ -619,6 +622,8 @@ void coordinator::match_movers() {
       run_mover(shard, mover::called_off{"the shard is no longer wanted there"});
     else if (move.from != no_group && picture_.is_full(map_->groups.at(move.to), map_->groups.at(move.from)))
       run_mover(shard, mover::called_off{"the target has a member whose memory or disk is full", pause_for_room});
+    else if (const auto why = is_new ? picture_.why_no_room(*map_, shard, move) : ""; !why.empty())
+      run_mover(shard, mover::called_off{why, pause_for_room});
     run_mover(shard, mover::tick{});
   }
 }

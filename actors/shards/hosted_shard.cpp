@@ -124,6 +124,7 @@ void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, b
     move_ = asked.move;
     phase_ = move_phase::exported;
     attempt_ = asked.attempt;
+    lend_copy();
     if (is_exporter) {
       export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes);
       export_->record_level(level_);
@@ -168,9 +169,31 @@ void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
   }
 }
 
+void hosted_shard::lend_copy() {
+  if (!around_->lend)
+    return;
+  auto copy = std::make_shared<shard_copy>();
+  copy->machine = around_->factory->make(id_);
+  copy->state = machine_->share_state(*copy->machine);
+  if (copy->state)
+    around_->lend(id_, move_, std::move(copy));
+}
+
+void hosted_shard::borrow_copy() {
+  auto* offers = around_->borrowed.get();
+  if (offers == nullptr || !offers->contains(id_) || offers->at(id_).move != move_)
+    return;
+  if (const auto lent = offers->extract(id_).mapped().copy.lock()) {
+    std::exchange(lent->state, nullptr)->take_place();
+    view_.compare_with(std::move(lent->machine));
+  }
+}
+
 void hosted_shard::add_part(const move_step& part) {
+  if (phase_ == move_phase::copying)
+    borrow_copy();
   if (phase_ == move_phase::copying && part.kind == part_kind::view && !part.bytes.empty()) {
-    view_.emplace_back(std::string{part.bytes});
+    view_.add(std::string{part.bytes});
   } else if (phase_ == move_phase::copying && part.kind == part_kind::view_end) {
     number_reader{part.bytes}.take(count_, time_);
     phase_ = move_phase::building;
@@ -189,7 +212,8 @@ void hosted_shard::resume() {
   if (phase_ != move_phase::building)
     return;
   copy_ = std::make_shared<shard_copy>();
-  if (around_->build)
+  copy_->machine = view_.finish();
+  if (is_being_built())
     around_->build(build_order());
 }
 
@@ -201,11 +225,12 @@ bool hosted_shard::awaits_copy(const move_step& part) const {
 void hosted_shard::take_copy() {
   if (!copy_->machine)
     build_order().run()->take_place();
-  copy_->state->take_place();
+  if (copy_->state)
+    copy_->state->take_place();
   set_machine(std::exchange(copy_, nullptr)->machine);
   if (around_->let_go)
-    around_->let_go(std::make_shared<std::vector<shared_bytes>>(std::move(view_)));
-  view_.clear();
+    around_->let_go(std::make_shared<arriving_view>(std::move(view_)));
+  view_ = {};
 }
 
 void hosted_shard::replay(std::string_view bytes) {
@@ -253,7 +278,7 @@ void hosted_shard::drop_state() {
     around_->let_go(std::make_shared<std::tuple<decltype(machine_), decltype(view_), decltype(copy_)>>(
         std::move(machine_), std::move(view_), std::move(copy_)));
   set_machine(nullptr);
-  view_.clear();
+  view_ = {};
   copy_.reset();
   unfinished_ = {};
   count_ = parts_ = 0;
@@ -290,7 +315,7 @@ std::unique_ptr<state_view> hosted_shard::save(std::string& head) const {
   put_bytes(head, unfinished_);
   if (machine_)
     return std::make_unique<owning_view>(machine_);
-  return view_.empty() ? nullptr : view_of_pieces(view_);
+  return view_.empty() ? nullptr : view_.save();
 }
 
 std::unique_ptr<built_state> hosted_shard::load(number_reader& head, section_reader& sections) {
@@ -307,7 +332,7 @@ std::unique_ptr<built_state> hosted_shard::load(number_reader& head, section_rea
   }
   if (has_view)
     for (auto chunk = sections.next_section().next_chunk(); !chunk.empty(); chunk = sections.next_chunk())
-      view_.emplace_back(std::move(chunk));
+      view_.add(std::move(chunk));
   return nullptr;
 }
 

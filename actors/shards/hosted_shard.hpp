@@ -2,6 +2,7 @@
 /// One shard in one data group: its state machine, and where the group stands in its latest move.
 #pragma once
 
+#include "actors/shards/arriving_view.hpp"
 #include "actors/shards/sections.hpp"
 #include "actors/shards/transfer.hpp"
 #include "messages/memory_account.hpp"
@@ -20,6 +21,9 @@ struct shard_surroundings {
   std::function<void(std::shared_ptr<const void>)> let_go = {};
   /// Times the commands of a shard that is being exported.
   std::function<instant()> now = [] { return instant{}; };
+  /// Offers a copy that shares a leaving shard's memory to this node's replica of the move's target.
+  std::function<void(shard_id, std::uint64_t move, std::shared_ptr<shard_copy>)> lend = {};
+  std::shared_ptr<lent_copies> borrowed = {}; ///< What the node's other replicas have offered.
 };
 
 /// A step of a lower move is refused, and a repeated step changes nothing.
@@ -80,8 +84,10 @@ private:
   void step_at_source(operation_kind kind, const move_step& asked, bool is_exporter);
   void step_at_target(operation_kind kind, const move_step& asked);
   void add_part(const move_step& part);
-  [[nodiscard]] shard_build build_order() const { return {around_->factory, id_, view_, copy_}; }
+  [[nodiscard]] shard_build build_order() const { return {around_->factory, id_, view_.pieces(), copy_}; }
   [[nodiscard]] bool is_being_built() const { return around_->build && copy_ && !copy_->machine; }
+  void lend_copy();
+  void borrow_copy();
   void take_copy();
   void replay(std::string_view bytes);
   void replay_command(std::int64_t time, std::string_view content);
@@ -101,8 +107,8 @@ private:
   move_phase phase_ = move_phase::none;
   std::uint64_t attempt_ = 0;
   std::uint64_t parts_ = 0;
-  std::vector<shared_bytes> view_; ///< Until the first commands come.
-  std::string unfinished_;         ///< The beginning of a command whose rest is in later parts.
+  arriving_view view_;     ///< Until the first commands come.
+  std::string unfinished_; ///< The beginning of a command whose rest is in later parts.
 
   std::shared_ptr<shard_export> export_;
   std::shared_ptr<shard_copy> copy_; ///< In the phase `building`. It is empty until its build has arrived.

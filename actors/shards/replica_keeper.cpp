@@ -23,6 +23,7 @@ replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, 
                           group_id group, std::shared_ptr<storage> store) {
   const auto& node = parts.node;
   const auto& members = parts.directory->list().replicas.at(group);
+  const auto borrowed = std::make_shared<lent_copies>();
   auto machine = std::make_shared<host>(
       host::parts{node.shards.options.shards,
                   {node.shards.factory, node.shards.part_bytes,
@@ -30,7 +31,11 @@ replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, 
                      caf::anon_send(keeper, build_shard{group, std::move(order)});
                    },
                    [keeper](std::shared_ptr<const void> what) { caf::anon_send(keeper, let_go{std::move(what)}); },
-                   [&system] { return system.clock().now(); }},
+                   [&system] { return system.clock().now(); },
+                   [keeper](shard_id shard, std::uint64_t move, std::shared_ptr<shard_copy> copy) {
+                     caf::anon_send(keeper, lend_shard{shard, move, std::move(copy)});
+                   },
+                   borrowed},
                   node.self.id,
                   start_of(node),
                   [to = parts.shard_actor, group](const holdings& held) {
@@ -53,7 +58,7 @@ replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, 
     on_fatal("group " + std::to_string(group.value()) + ": " + why);
   };
   const auto made = make_peer(system, std::move(peer), {}, {.options = {{2, 2}, 2, 2}});
-  return {group, members, made.peer, made.applier};
+  return {group, members, made.peer, made.applier, borrowed};
 }
 
 class replica_keeper final : public caf::event_based_actor {
@@ -67,6 +72,7 @@ public:
         [this](const event::map_applied& m) {
           map_ = m.map;
           match_replicas();
+          match_loans();
         },
         [this](room_due) {
           waits_for_room_ = false;
@@ -74,6 +80,10 @@ public:
         },
         [this](const replica_made& m) { adopt(m); },
         [this](const build_shard& m) { return build(m); },
+        [this](const lend_shard& m) {
+          loans_[m.shard] = {m};
+          match_loans();
+        },
         [](const let_go&) {},
         [this](stop_peer) {
           is_stopping_ = true;
@@ -87,10 +97,16 @@ public:
 
   void on_exit() override {
     replicas_.clear();
+    loans_.clear();
     parts_ = {};
   }
 
 private:
+  struct loan {
+    lend_shard offer;
+    bool is_passed_on = false;
+  };
+
   void adopt(const replica_made& made) {
     replicas_[made.group] = made;
     monitor(made.peer);
@@ -110,6 +126,29 @@ private:
       parts_.node.on_fatal(failure.what());
     }
     return caf::unit;
+  }
+
+  /// This node's map may not show a loan's move yet.
+  void match_loans() {
+    const auto is_needless = [this](const auto& each) {
+      const auto open = map_->moves.find(each.first);
+      return each.second.offer.move <= map_->last_move
+          && (open == map_->moves.end() || open->second.number != each.second.offer.move
+              || !is_member(map_->groups.at(open->second.to)));
+    };
+    if (!map_)
+      return;
+    std::erase_if(loans_, is_needless);
+    for (auto& [shard, each] : loans_) {
+      if (each.is_passed_on || each.offer.move > map_->last_move)
+        continue;
+      const auto target = replicas_.find(map_->moves.at(shard).to);
+      if (target == replicas_.end())
+        continue;
+      each.is_passed_on = true;
+      const auto part = as_part(shard, {each.offer.move, each.offer.copy}, target->second.borrowed);
+      send(target->second.applier, state_built{.state = part, .trouble = {}, .is_part = true});
+    }
   }
 
   [[nodiscard]] bool is_deleted(group_id group) const {
@@ -178,6 +217,7 @@ private:
   keeper_parts parts_;
   std::shared_ptr<const shard_map> map_;
   std::map<group_id, replica_made> replicas_;
+  std::map<shard_id, loan> loans_;
   log_throttle logged_;
   bool waits_for_room_ = false;
   bool is_stopping_ = false;

@@ -1,6 +1,6 @@
 /// \file
-/// The actor that creates and deletes a node's replicas of data groups. It blocks on the disk, and also builds and
-/// frees shards.
+/// The actor that creates and deletes a node's replicas of data groups. It blocks on the disk, and also builds,
+/// lends and frees shards.
 #pragma once
 
 #include "actors/shards/coordinator.hpp"
@@ -14,6 +14,14 @@ struct replica_made {
   std::vector<group_member> members;
   peer_actor peer;
   applier_actor applier;
+  std::shared_ptr<lent_copies> borrowed; ///< Of its host. Only the applier follows it.
+};
+
+/// From a source's host to the keeper, which passes the copy to the target's applier if the node has one.
+struct lend_shard {
+  shard_id shard = 0;
+  std::uint64_t move = 0;
+  std::shared_ptr<shard_copy> copy;
 };
 
 /// From a host to the keeper, which sends the copy to the group's applier.
@@ -37,5 +45,6 @@ void start_replicas(caf::actor_system& system, const shard_node_parts& parts,
 
 TROUPE_LOCAL_MESSAGE(sharding::replica_made)
 TROUPE_LOCAL_MESSAGE(sharding::build_shard)
+TROUPE_LOCAL_MESSAGE(sharding::lend_shard)
 TROUPE_LOCAL_MESSAGE(sharding::event::map_applied)
 TROUPE_LOCAL_MESSAGE(sharding::event::holdings_applied)

@@ -17,6 +17,14 @@ struct arriving_copy final : built_state {
   std::weak_ptr<shard_copy> into;
 };
 
+struct arriving_loan final : built_state {
+  void take_place() override { (*into)[shard] = lent; }
+
+  shard_id shard = 0;
+  lent_copy lent;
+  std::shared_ptr<lent_copies> into;
+};
+
 } // namespace
 
 shard_export::shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time,
@@ -95,6 +103,14 @@ void shard_export::make_next_part() {
   const auto left = chunk_.size() - chunk_at_;
   part_.assign(chunk_, chunk_at_, left <= part_bytes_ + part_bytes_ / 4 ? left : part_bytes_);
   chunk_at_ += part_.size();
+}
+
+std::shared_ptr<built_state> as_part(shard_id shard, lent_copy lent, std::shared_ptr<lent_copies> into) {
+  auto part = std::make_shared<arriving_loan>();
+  part->shard = shard;
+  part->lent = std::move(lent);
+  part->into = std::move(into);
+  return part;
 }
 
 std::shared_ptr<built_state> shard_build::run() const {

@@ -7,6 +7,7 @@
 #include "troupe/shards.hpp"
 
 #include <deque>
+#include <map>
 
 namespace troupe::sharding {
 
@@ -49,11 +50,22 @@ private:
   std::string part_;
 };
 
-/// A shard's state machine at the target. `state` has not taken its place yet.
+/// A shard's state machine at the target. `state` has not taken its place yet, unless it is null.
 struct shard_copy {
   std::shared_ptr<state_machine> machine;
   std::unique_ptr<built_state> state;
 };
+
+/// A copy that shares the memory of the source's replica at this node. See `arriving_view`.
+/// The keeper owns it while the move is open, and never reads it. Only the target's applier follows the pointer.
+struct lent_copy {
+  std::uint64_t move = 0;
+  std::weak_ptr<shard_copy> copy;
+};
+using lent_copies = std::map<shard_id, lent_copy>;
+
+/// Returns a part for the target's applier, whose `take_place` adds the copy to `into`.
+[[nodiscard]] std::shared_ptr<built_state> as_part(shard_id shard, lent_copy lent, std::shared_ptr<lent_copies> into);
 
 /// An order to make a copy of a whole view. It goes to another thread, so that the group serves meanwhile.
 struct shard_build {

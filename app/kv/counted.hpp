@@ -13,9 +13,6 @@ namespace troupe::kv {
 /// use them up.
 using generation = std::uint32_t;
 
-/// The generation of every fork. No store reaches it, and two forks share only what their store has made.
-inline constexpr generation fork_generation = ~generation{};
-
 /// What many may hold at once.
 ///
 /// The count is the one thing here that several threads write: the store's own, and those that drop a view. It is

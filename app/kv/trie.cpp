@@ -336,7 +336,7 @@ bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* drop
 }
 
 trie_view trie::view() {
-  TROUPE_ASSERT(now_ < fork_generation - 2, "generations last longer than nodes");
+  TROUPE_ASSERT(now_ < ~generation{}, "generations last longer than nodes");
   ++now_;
   return {root_, size(), state_hash_};
 }
@@ -345,9 +345,8 @@ trie trie::fork() {
   auto made = *this;
   if (TROUPE_MUTANT(V1))
     return made;
-  if (now_ != fork_generation)
-    static_cast<void>(view());
-  made.now_ = now_ != fork_generation ? fork_generation : fork_generation - 1;
+  static_cast<void>(view());
+  made.now_ = now_;
   return made;
 }
 

@@ -91,8 +91,7 @@ public:
 
   /// In constant time. The next write to each part of the trie copies that part, once.
   [[nodiscard]] trie_view view();
-  /// Likewise returns a copy that may be written to. It has no views of its own.
-  /// A fork's fork must end before that fork is written to again, and cannot be forked.
+  /// Likewise returns a copy that may be written to. Both go on in one generation, and share only older parts.
   [[nodiscard]] trie fork();
 
 private:

@@ -102,6 +102,9 @@ public:
   std::unique_ptr<state_view> save() override { return store_->save(); }
   void load(chunk_source& chunks) override { store_->load(chunks); }
   std::unique_ptr<built_state> build(chunk_source& chunks) override { return store_->build(chunks); }
+  std::unique_ptr<built_state> share_state(state_machine& other) override {
+    return store_->share_state(store_of(other));
+  }
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return store_->state_hash(); }
   [[nodiscard]] state_size measure_state() const override { return store_->measure_state(); }
   [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return store_->time_offset(); }

@@ -84,6 +84,9 @@ public:
   /// As `load`, but aside. Taking the place is a swap; the state whose place was taken is freed with the `built_state`.
   [[nodiscard]] std::unique_ptr<built_state> build(chunk_source& chunks) override;
 
+  /// `other` must be a store. Takes as long as `fork`.
+  [[nodiscard]] std::unique_ptr<built_state> share_state(state_machine& other) override;
+
   /// The tries'; see there what it tells.
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return state_.state_hash(); }
 

@@ -146,7 +146,7 @@ uploads uploads::fork() const {
   auto made = *this;
   for (auto& [owner, one] : made.all_)
     if (!TROUPE_MUTANT(V10))
-      one.arrived = one.arrived.copied(kv::fork_generation, one.arrived.key());
+      one.arrived = one.arrived.copied(kv::generation{}, one.arrived.key());
   return made;
 }
 

@@ -251,6 +251,11 @@ public:
   /// newest transactions. Called like `apply`, after a run of entries or a loaded snapshot, and right before `save`.
   virtual void store_checkpoint(const state_checkpoint& /*checkpoint*/, bool /*must_sync*/) {}
 
+  /// For a shard. Returns the present state as one that was built for `other`, a new machine of the same factory.
+  /// Both share its memory, and changes to either leave the other as it is, on any thread. Called like `apply`, and
+  /// must be quick. With null, a node that is in both groups of a move holds the shard three times for a while.
+  [[nodiscard]] virtual std::unique_ptr<built_state> share_state(state_machine& /*other*/) { return nullptr; }
+
   /// Returns the size of the state, in constant time. A sharded node asks each shard once a second, like `query`.
   /// The cluster shows the sizes, and places shards by them. With the default, all shards count as equally large.
   [[nodiscard]] virtual state_size measure_state() const { return {}; }

@@ -406,6 +406,12 @@ public:
     return std::make_unique<watched_state>(*this, rest.number(), inner_->build(rest));
   }
 
+  std::unique_ptr<built_state> share_state(state_machine& other) override {
+    auto& to = dynamic_cast<watched_machine&>(other);
+    auto shared = inner_->share_state(*to.inner_);
+    return shared ? std::make_unique<watched_state>(to, position_, std::move(shared)) : nullptr;
+  }
+
   std::optional<std::uint64_t> state_hash() const override { return inner_->state_hash(); }
   std::optional<std::int64_t> time_offset() const override { return inner_->time_offset(); }
   void set_time_back(const command& at, std::int64_t offset) override {

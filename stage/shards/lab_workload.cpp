@@ -52,6 +52,7 @@ public:
   }
 
   std::unique_ptr<state_view> save() override { return view_of(encoded()); }
+  std::unique_ptr<built_state> share_state(state_machine& other) override { return other.build(*save()); }
 
   void load(chunk_source& chunks) override {
     const auto bytes = read_all(chunks);

@@ -48,6 +48,22 @@ TEST_CASE("shards: troupe transfer hands over one group, or all groups of a node
     CHECK(each.at("leader") != 3);
 }
 
+TEST_CASE("shards: a node in both groups of a move keeps no second copy of the shard") {
+  sharded_nodes all;
+  auto client = all.client(1);
+  for (int i = 0; i < 8; ++i)
+    REQUIRE(client({"SETRANGE", "{large}" + std::to_string(i), "16000000", "x"}) == "16000001");
+  const auto peak_bytes = [&] {
+    const auto info = client({"INFO", "memory"});
+    return std::stoll(info.substr(info.find(':', info.find("used_memory_peak:")) + 1));
+  };
+  const auto before = peak_bytes();
+  const auto shard = shard_of(slot_of("large"));
+  require_end(all.tool(1, {"shard", "move", std::to_string(shard), shard < 86 ? "2" : "1"}), 0, "done");
+  CHECK(peak_bytes() - before < 200'000'000); // The view's bytes and a copy would take 256 MB beside the log's window.
+  CHECK(client({"APPEND", "{large}0", "y"}) == "16000002");
+}
+
 TEST_CASE("shards: a node whose --sharded differs from its disk or its cluster is refused") {
   sharded_nodes all;
   all.fill(100);

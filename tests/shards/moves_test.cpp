@@ -1,4 +1,5 @@
 // Relays around a cut link, the choice of a leader, and the pace of a move.
+#include "actors/shards/cluster_picture.hpp"
 #include "actors/shards/leadership.hpp"
 #include "actors/shards/mover.hpp"
 #include "actors/shards/relay_routes.hpp"
@@ -7,6 +8,7 @@
 #include "messages/forwards.hpp"
 #include "messages/long_answers.hpp"
 #include "tests/shards/lab_cluster.hpp"
+#include "tests/shards/plain_group.hpp"
 
 #include <algorithm>
 
@@ -308,6 +310,83 @@ TEST_CASE("A pace delays only its shard's commands, in their order and not for l
   pacer.follow(two, {}, instant{1600ms});
   CHECK(due_at(1600ms) == std::vector<std::uint64_t>{5});
   CHECK_FALSE(pacer.delays(write(4, 6)));
+}
+
+TEST_CASE("An arriving view keeps no bytes that its twin has, and all of them if the twin differs") {
+  const auto twin = std::make_shared<plain::timed_text>();
+  twin->text = "abcdefgh";
+  const auto whole = twin->encoded();
+  bool is_equal = false;
+  SUBCASE("it is equal") {
+    is_equal = true;
+  }
+  SUBCASE("it differs") {
+    twin->text = "abcdefgX";
+  }
+  SUBCASE("it is shorter") {
+    twin->text = "abcdefg";
+  }
+  SUBCASE("it is longer") {
+    twin->text = "abcdefghi";
+  }
+  arriving_view view;
+  for (std::size_t at = 0; at < whole.size(); at += 3) {
+    if (at == 3)
+      view.compare_with(twin);
+    view.add(whole.substr(at, 3));
+    CHECK(read_all(*view.save()) == whole.substr(0, at + 3));
+  }
+  CHECK((view.finish() != nullptr) == is_equal);
+  CHECK(read_all(*view_of_pieces(view.pieces())) == (is_equal ? "" : whole));
+  CHECK(read_all(*view.save()) == whole);
+}
+
+TEST_CASE("A lent copy becomes the shard without a build, and changes no snapshot") {
+  auto source = plain::first_owner();
+  source.write("a");
+  const auto lent = std::make_shared<shard_copy>();
+  lent->machine = std::make_shared<plain::timed_text>();
+  lent->state = lent->machine->build(*source.shard().machine()->save());
+  const auto twin = lent->machine;
+  shard_surroundings around{std::make_shared<plain::timed_texts>()};
+  around.build = [](const shard_build&) { FAIL("the copy is built"); };
+  around.borrowed = std::make_shared<lent_copies>();
+  as_part(0, {2, lent}, around.borrowed)->take_place();
+  plain::group target;
+  target.machine = std::make_shared<host>(host::parts{1, around});
+  plain::group other_replica;
+  CHECK(plain::move_shard(source, target, 2, [&](plain::group& at, operation_kind kind, const move_step& asked) {
+    CHECK(read_all(*target.machine->save()) == read_all(*other_replica.machine->save()));
+    if (&at == &target)
+      other_replica.step(kind, asked);
+    return true;
+  }));
+  CHECK(target.shard().machine() == twin);
+  CHECK(target.text() == "a");
+}
+
+TEST_CASE("A move needs room only at the nodes that lack its shard, beside the earlier moves") {
+  router_options options;
+  options.shards = 2;
+  router routes{options};
+  cluster_picture picture{one, 2, routes};
+  shard_map map;
+  map.groups[group_id{1}].members = {{one}, {two}};
+  map.groups[group_id{2}].members = {{two}, {three}};
+  const shard_move move{5, group_id{1}, group_id{2}};
+  const auto why_with = [&](peer_id node, std::uint64_t room) {
+    node_report report;
+    report.sizes[group_id{1}][0].bytes = 100 * mib;
+    report.sizes[group_id{1}][1].bytes = 10 * mib;
+    report.room = room;
+    picture.receive(node, report, {});
+    return picture.why_no_room(map, 0, move);
+  };
+  CHECK(why_with(two, 0) == "");
+  CHECK(why_with(three, 150 * mib).starts_with("node 3 needs 169 MiB"));
+  CHECK(why_with(three, 170 * mib) == "");
+  map.moves[1] = {4, group_id{1}, group_id{2}};
+  CHECK(why_with(three, 170 * mib).starts_with("node 3 needs 179 MiB"));
 }
 
 TEST_CASE("A report carries paces and the last cancellation, also through a relay") {
