@@ -254,3 +254,21 @@ TEST_CASE("many clients that ask for large values are given them some at a time,
   CHECK_EQ(node.hears(teacher), "+OK\r\n");
   CHECK_FALSE(node.book.holds_any());
 }
+
+TEST_CASE("the operations for a group that does not answer leave the others their room") {
+  gather_limits limits;
+  limits.unanswered_bytes = 4000;
+  submissions book{limits};
+  const auto map = std::make_shared<shard_map>();
+  map->owners.resize(shard_count, group_id{2});
+  map->owners[0] = map->owners[1] = group_id{1};
+  sharding::shard_view view;
+  view.map = map;
+  book.follow(view);
+  book.add(0, operation::command, {}, std::string(3800, 'x'));
+  CHECK(book.has_room(2, 1000));
+  CHECK_FALSE(book.has_room(2, 3800));
+  static_cast<void>(book.take(instant{sharding::wait_budget::silent_after}, [](const auto&) {}));
+  CHECK(book.has_room(2, 3800));
+  CHECK_FALSE(book.has_room(1, 100));
+}
