@@ -53,14 +53,22 @@ TEST_CASE("shards: a node in both groups of a move keeps no second copy of the s
   auto client = all.client(1);
   for (int i = 0; i < 8; ++i)
     REQUIRE(client({"SETRANGE", "{large}" + std::to_string(i), "16000000", "x"}) == "16000001");
-  const auto peak_bytes = [&] {
-    const auto info = client({"INFO", "memory"});
-    return std::stoll(info.substr(info.find(':', info.find("used_memory_peak:")) + 1));
+  const auto peak_kib = [&] {
+    std::ifstream status{"/proc/" + std::to_string(all.node(1).process->id()) + "/status"};
+    std::string word;
+    while (status >> word && word != "VmHWM:") {
+    }
+    std::int64_t kib = 0;
+    REQUIRE(static_cast<bool>(status >> kib));
+    return kib;
   };
-  const auto before = peak_bytes();
+  const auto before = peak_kib();
   const auto shard = shard_of(slot_of("large"));
   require_end(all.tool(1, {"shard", "move", std::to_string(shard), shard < 86 ? "2" : "1"}), 0, "done");
-  CHECK(peak_bytes() - before < 200'000'000); // The view's bytes and a copy would take 256 MB beside the log's window.
+  MESSAGE("the peak has grown by ", peak_kib() - before, " KiB");
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+  CHECK(peak_kib() - before < 200'000); // The view's bytes and a copy would take 256 MB beside the log's window.
+#endif
   CHECK(client({"APPEND", "{large}0", "y"}) == "16000002");
 }
 

@@ -258,6 +258,31 @@ TEST_CASE("WATCH: snapshots and forks have the table") {
   CHECK((loaded.state_hash() == at.machine.state_hash()));
 }
 
+TEST_CASE("A shared state has the same memory, watches and snapshot, and neither store sees the other's writes") {
+  watched_store at;
+  at.run("MSET k v o v");
+  at.run("RPUSH list a b");
+  const auto watch = at.watch("o");
+  const auto snapshot = testing::dump(at.machine);
+  kv::store twin;
+  at.machine.share_state(twin)->take_place();
+  const auto place_in = [](kv::store& of) -> const void* { return of.state().all.at(0).keys().find("k")->data(); };
+  CHECK(place_in(twin) == place_in(at.machine));
+  at.run("RPUSH list c");
+  at.run("APPEND k w");
+  const auto later = testing::dump(at.machine);
+  CHECK(testing::dump(twin) == snapshot);
+  ++at.index;
+  CHECK(at.apply(watched_store::transaction_on(watch), twin) == "*0\r\n");
+  ++at.index;
+  CHECK(at.apply(watched_store::entry_of("RPUSH list d"), twin) == ":3\r\n");
+  const auto tip = twin.fork();
+  ++at.index;
+  CHECK(at.apply(watched_store::entry_of("RPUSH list e"), *tip) == ":4\r\n");
+  CHECK(at.apply(watched_store::entry_of("LLEN list"), twin) == ":3\r\n");
+  CHECK(testing::dump(at.machine) == later);
+}
+
 TEST_CASE("WATCH: a malformed entry, or a query, registers nothing") {
   watched_store at;
   const std::string hash(8, 'h');
