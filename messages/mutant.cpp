@@ -150,7 +150,6 @@ constexpr std::array rows{
     mutant_row{mutant::N4, "N4", "a leader grants more room than its voters have", "-"},
     mutant_row{mutant::N5, "N5", "a leader does not renew the room of a full group", "-"},
     mutant_row{mutant::N6, "N6", "a script's growth is not bounded", "-"},
-    mutant_row{mutant::N7, "N7", "a move replays its commands without their room", "-"},
     mutant_row{mutant::H25, "H25", "a repair ignores the zones", "-"},
     mutant_row{mutant::H26, "H26", "a repair begins while nodes of several zones are silent", "-"},
     mutant_row{mutant::H27, "H27", "a node that returns after a repair gets no shards", "-"},

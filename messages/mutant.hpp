@@ -160,7 +160,6 @@ enum class mutant : std::uint8_t {
   N4,
   N5,
   N6,
-  N7,
   H25,
   H26,
   H27,

@@ -65,7 +65,7 @@ void hosted_shard::set_machine(std::shared_ptr<state_machine> machine) {
 
 void hosted_shard::execute(std::int64_t time, std::string_view content, memory_account& account, answer_list& answers,
                            bool is_awaited) {
-  const auto account_before = export_ && !TROUPE_MUTANT(N7) ? std::optional{account} : std::nullopt;
+  const auto account_before = export_ ? std::optional{account} : std::nullopt;
   if (account_user_ != nullptr)
     account_user_->use_account(account);
   auto next = next_command(time, content);

@@ -75,7 +75,7 @@ bool needs_renewal(const memory_account& account, const memory_limits& planned) 
   if ((before > 0) != (after > 0))
     return after <= 0 || after >= std::min(planned.limit / 64, planned.margin);
   const auto tolerance = std::min(std::min(std::abs(before), std::abs(after)) / 8, planned.margin / 4);
-  return std::abs(after - before) > std::max(tolerance, least_renewal_bytes);
+  return std::abs(after - before) > std::max(tolerance, std::min(least_renewal_bytes, planned.limit / 64));
 }
 
 } // namespace troupe::resp

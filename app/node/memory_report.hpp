@@ -20,7 +20,7 @@ struct memory_report {
   std::int64_t margin = 0;             ///< By how much its groups together may pass their room.
   std::int64_t most_room = 0;          ///< The system's limit bears no more room at once. 0: there is no such limit.
   std::int64_t groups = 1;             ///< How many groups share its room.
-  /// The `memory_account::growth` of each of its replicas that has limits, by group.
+  /// The `memory_account::growth` of its replicas, by group.
   std::vector<std::pair<std::uint64_t, std::int64_t>> growth = {};
 
   /// Returns the bytes that the node can still take; negative if it is over its limit. It must have a limit.

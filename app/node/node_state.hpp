@@ -10,7 +10,7 @@
 #include "app/node/denial_log.hpp"
 #include "app/node/latency_events.hpp"
 #include "app/node/long_scripts.hpp"
-#include "app/node/memory_report.hpp"
+#include "app/node/memory_plan.hpp"
 #include "app/node/recent_requests.hpp"
 #include "app/node/release_queue.hpp"
 #include "app/node/sentinel.hpp"
@@ -144,6 +144,7 @@ struct node_state {
   // Memory.
   bool is_marked_full = false;             ///< Group 0 refuses commands that may take memory, or is about to.
   std::map<peer_id, memory_report> memory; ///< The recent reports, this node's included.
+  std::int64_t memory_margin = usual_memory_margin; ///< The simulator's is smaller.
   release_queue dropped;
   std::int64_t upload_bytes = 0;      ///< Of large values under way, in all stores.
   std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as last reported. It does not count as used memory.

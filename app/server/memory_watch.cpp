@@ -93,7 +93,7 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
   took_ = took;
   // A large value counts once its command has run. Before that it is held twice, and would keep itself out.
   // The backstop guards the system's limit, which makes no exceptions.
-  const auto not_counted = limit_ == 0
+  const auto not_counted = limit_ == 0 || !gauges_.measures_buffers()
       ? 0
       : node_.log_window_bytes + log_windows_of(node_.shards ? node_.shards->view.get() : nullptr) + buffer_bytes
           + static_cast<std::uint64_t>(node_.upload_bytes) + node_.dropped.bytes();
@@ -107,13 +107,13 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
     other_bytes_ = other;
   own.used_without_views = own.live_bytes + other_bytes_;
   least_other_bytes_ = std::min(least_other_bytes_.value_or(other_bytes_), other_bytes_);
-  own.margin = margin_within(allowed_, limit);
+  own.margin = std::min(node_.memory_margin, margin_within(allowed_, limit));
   // A leader that runs scripts holds new data twice, and the log may hold it once more.
   own.most_room = allowed_ == 0 ? 0 : std::max<std::int64_t>((allowed_ - as_memory_size(all)) / 3, 1);
   const auto& accounts = node_.stores.accounts;
   own.groups = std::max<std::int64_t>(std::ranges::count_if(accounts, &memory_account::group), 1);
   for (const auto& each : accounts)
-    if (each.is_set)
+    if (each.is_set || each.group == 0) // A new replica of a data group knows nothing of its growth yet.
       own.growth.emplace_back(each.group, each.growth);
   return own;
 }
@@ -204,10 +204,21 @@ memory_account memory_watch::account_of(std::uint64_t group) const {
   return account;
 }
 
+/// Returns whether this node's report goes with the account of its replica.
+bool memory_watch::has_measured(std::uint64_t group) const {
+  const auto account = std::ranges::find(node_.stores.accounts, group, &memory_account::group);
+  if (account == node_.stores.accounts.end())
+    return false;
+  const auto own = node_.memory.find(peer_id{node_.home.node});
+  return !account->is_set || own == node_.memory.end() || own->second.limit == 0
+      || std::ranges::any_of(own->second.growth, [group](const auto& each) { return each.first == group; });
+}
+
 void memory_watch::renew(const known_group& group) {
   const auto account = account_of(group.id);
   // This node's clients may reach a new group before its leader's first limits do. So a voter proposes some, once.
-  const bool is_proposal = !group.is_led;
+  // A leader does no more, until it has measured its replica.
+  const bool is_proposal = !group.is_led || !has_measured(group.id);
   if (is_proposal
       && (limit_ == 0 || account.is_set || sent_.contains(group.id)
           || std::ranges::count(group.voters, peer_id{node_.home.node}) == 0))

@@ -53,6 +53,7 @@ private:
   void update_fullness(const memory_report& own, bool is_limit_new);
   [[nodiscard]] std::vector<known_group> groups() const;
   [[nodiscard]] memory_account account_of(std::uint64_t group) const;
+  [[nodiscard]] bool has_measured(std::uint64_t group) const;
   void renew(const known_group& group);
 
   const gauges& gauges_;

@@ -54,6 +54,7 @@ public:
   }
 
   [[nodiscard]] node_state& node() { return node_; }
+  [[nodiscard]] const node_state& node() const { return node_; }
   /// Returns null if the client is gone.
   [[nodiscard]] client_connection* find(std::uint64_t id) { return clients_.find(id); }
   /// Returns how many clients are connected.

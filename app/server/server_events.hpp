@@ -202,6 +202,8 @@ public:
   [[nodiscard]] virtual std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const { return {}; }
   /// Returns how many such bytes the system allows; 0 if there is to be no backstop.
   [[nodiscard]] virtual std::uint64_t memory_allowed() const { return 0; }
+  /// Returns whether `memory_in_use` includes the log and the clients' buffers. A simulated node's does not.
+  [[nodiscard]] virtual bool measures_buffers() const { return true; }
   /// Does one `heap_trimmer::step`. Returns nothing while more steps follow, and then how long the last one took.
   [[nodiscard]] virtual std::optional<duration> trim_heap(std::uint64_t /*needed_bytes*/) const { return duration{}; }
 };

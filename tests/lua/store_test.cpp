@@ -1,6 +1,7 @@
 #include "app/connection/dispatch.hpp"
 #include "app/scripts/lua/interpreter.hpp"
 #include "app/scripts/lua_engine.hpp"
+#include "app/store/memory_entry.hpp"
 #include "app/store/store.hpp"
 #include "app/store/transaction.hpp"
 
@@ -221,6 +222,20 @@ TEST_CASE("While memory is full, scripts follow the rules of Redis") {
   CHECK(both.eval("#!lua flags=no-writes\nreturn redis.call('exists','a')") == ":0\r\n");
   CHECK(both.eval("redis.call('del','a') return redis.call('incr','a')") == ":1\r\n");
   CHECK(both.eval("#!lua flags=allow-oom\nreturn redis.call('incr','a')") == ":2\r\n");
+}
+
+TEST_CASE("A script whose writes pass room and margin has no effect, whatever it catches or allows") {
+  replicas both{3};
+  both.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 100'000, .limit = 1'000'000}));
+  const auto before = both.leader.state_hash();
+  for (const std::string source :
+       {"redis.call('set','a',1) redis.pcall('setrange','b',200000,'x') return 1",
+        "#!lua flags=allow-oom\nfor i=1,2000 do redis.call('set',i,i) end"}) {
+    CHECK(both.eval(source).starts_with("-OOM"));
+    CHECK(both.leader.state_hash() == before);
+  }
+  CHECK(both.eval("redis.call('setrange','a',19999,'x') return redis.call('setrange','b',19999,'x')") == ":20000\r\n");
+  CHECK(both.eval("return redis.call('set','c',1)").starts_with("-OOM"));
 }
 
 TEST_CASE("A script that exceeds a limit gets its error and has no effect") {

@@ -16,6 +16,8 @@
 
 namespace troupe::served {
 
+class simulated_memory;
+
 using words = std::vector<std::string>;
 /// Names a connection. 0 is none.
 using line_id = std::uint64_t;
@@ -103,6 +105,8 @@ protected:
                                                                unsigned read_percent, feature_level wanted_level);
 [[nodiscard]] std::unique_ptr<redis_clients> make_watch_clients(redis_cluster& cluster, dice& chance,
                                                                 feature_level wanted_level);
+[[nodiscard]] std::unique_ptr<redis_clients> make_memory_clients(redis_cluster& cluster, dice& chance,
+                                                                 simulated_memory& memory);
 [[nodiscard]] std::unique_ptr<redis_clients> make_queue_clients(redis_cluster& cluster, dice& chance);
 [[nodiscard]] std::unique_ptr<redis_clients> make_channel_clients(redis_cluster& cluster, dice& chance);
 [[nodiscard]] std::unique_ptr<redis_clients> make_script_clients(redis_cluster& cluster, dice& chance);

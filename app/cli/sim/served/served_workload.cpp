@@ -26,6 +26,14 @@ public:
     around_ = &around;
     chance_ = chance;
     cluster_ = std::make_unique<redis_connections>(around, chance_);
+    // Other clients do not expect OOM. The choice is rolled apart from theirs.
+    auto own = dice{chance}.fork();
+    if (only_ ? only_ == client_kind::memory : around.knobs.wanted_level >= 3 && own.chance(15)) {
+      auto& memory = cluster_->nodes().limit_memory(
+          {own, around.knobs.nodes, cluster_->is_sharded(), [this](const std::string& what) { cluster_->fail(what); }});
+      kinds_.push_back(make_memory_clients(*cluster_, chance_, memory));
+      return;
+    }
     const bool uses_level_2 = only_ || around.knobs.wanted_level > 1 || chance_.chance(50);
     const auto has = [&](client_kind kind) { return only_ ? kind == only_ : chance_.chance(50); };
     kinds_.push_back(make_journal_clients(*cluster_, chance_, uses_level_2));

@@ -12,13 +12,17 @@ struct gateway_surroundings {
   simulated_lines* lines;
   std::shared_ptr<std::deque<line_event>> events;
   std::function<std::int64_t()> unix_microseconds;
+  simulated_memory* memory = nullptr; ///< Null: the node has no limit.
+  std::function<void(const resp::memory_report&)> report_memory = {};
 };
 
 class simulated_gateway final : public resp::gateway {
 public:
   simulated_gateway(caf::actor_config& config, peer_actor peer, resp::gateway_options options,
                     gateway_surroundings around)
-      : gateway{config, std::move(peer), std::move(options)}, around_{std::move(around)} {}
+      : gateway{config, std::move(peer), std::move(options)}, around_{std::move(around)} {
+    server_.node().memory_margin = simulated_memory::margin;
+  }
 
 private:
   // Until then connections wait, as in a socket's backlog.
@@ -31,7 +35,7 @@ private:
   void attend(resp::connection_due /*due*/) override {
     if (!is_accepting_)
       return static_cast<void>(++postponed_);
-    const auto [what, line, bytes] = std::move(around_.events->front());
+    const auto [what, line, bytes, reports] = std::move(around_.events->front());
     around_.events->pop_front();
     switch (what) {
     case line_event::connected:
@@ -40,6 +44,7 @@ private:
     case line_event::written: return run(resp::event::written{line, bytes.size()});
     case line_event::input_ended: return run(resp::event::input_ended{line});
     case line_event::hung_up: return run(resp::event::hung_up{line});
+    case line_event::memory_reported: return run(resp::event::memory_reported{reports});
     }
   }
 
@@ -48,11 +53,21 @@ private:
   void execute(resp::action::last_reply to) override { around_.lines->read(to.line, true); }
   void execute(resp::action::end_output of) override { around_.lines->end_output(of.line); }
   void execute(resp::action::close order) override { around_.lines->end_output(order.line); }
+  void execute(const resp::action::report_memory& order) override {
+    if (around_.report_memory)
+      around_.report_memory(*order.report);
+  }
 
   [[nodiscard]] std::int64_t unix_microseconds() const override { return around_.unix_microseconds(); }
   [[nodiscard]] bool has_unread_input(std::uint64_t line) const override {
     return around_.lines->has_unread_input(line);
   }
+
+  [[nodiscard]] std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const override {
+    const auto& node = server_.node();
+    return {around_.memory != nullptr ? around_.memory->measure(peer_id{node.home.node}, node.stores) : 0, {}};
+  }
+  [[nodiscard]] bool measures_buffers() const override { return false; }
 
   gateway_surroundings around_;
   bool is_accepting_ = false;
@@ -72,8 +87,17 @@ const resp::node_stores& simulated_nodes::make_stores(peer_id node, bool is_shar
 void simulated_nodes::open(peer_id node, const peer_actor& peer, resp::gateway_options options,
                            std::function<std::int64_t()> unix_microseconds) {
   auto& one = lives_.at(node);
-  one.gateway = runtime_.system().spawn<simulated_gateway>(
-      peer, std::move(options), gateway_surroundings{&lines_, one.events, std::move(unix_microseconds)});
+  gateway_surroundings around{&lines_, one.events, std::move(unix_microseconds)};
+  if (memory_) {
+    options.settings.emplace_back("maxmemory", std::to_string(simulated_memory::base + simulated_memory::room));
+    around.memory = &*memory_;
+    around.report_memory = [this, node](const resp::memory_report& report) {
+      runtime_.after({}, [this, node, report] {
+        notify(node, {line_event::memory_reported, 0, {}, memory_->exchange(node, report, runtime_.now())});
+      });
+    };
+  }
+  one.gateway = runtime_.system().spawn<simulated_gateway>(peer, std::move(options), std::move(around));
   runtime_.adopt(caf::actor_cast<caf::strong_actor_ptr>(one.gateway), node);
   one.stores->report_to(one.gateway);
 }

@@ -2,6 +2,7 @@
 /// The stores and the gateway of each simulated node. They are production's, but for the sockets.
 #pragma once
 
+#include "app/cli/sim/served/simulated_memory.hpp"
 #include "app/server/node_stores.hpp"
 #include "stage/engine/runtime.hpp"
 
@@ -10,16 +11,18 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 namespace troupe::served {
 
-/// What a socket would report to the gateway.
+/// What a socket or the health actor would report to the gateway.
 struct line_event {
-  enum kind : std::uint8_t { connected, received, written, input_ended, hung_up } what = connected;
+  enum kind : std::uint8_t { connected, received, written, input_ended, hung_up, memory_reported } what = connected;
   std::uint64_t line = 0;
   std::string bytes = {}; ///< Those that were received, or written.
+  std::map<peer_id, resp::memory_report> reports = {};
 };
 
 /// What a gateway would do with its sockets.
@@ -38,6 +41,8 @@ public:
   /// Both must outlive it.
   simulated_nodes(stage_runtime& runtime, simulated_lines& lines) : runtime_{runtime}, lines_{lines} {}
 
+  /// Gives each node that starts from now on a memory limit.
+  simulated_memory& limit_memory(simulated_memory memory) { return memory_.emplace(std::move(memory)); }
   /// Makes the stores for a node's next life.
   const resp::node_stores& make_stores(peer_id node, bool is_sharded);
   [[nodiscard]] const resp::node_stores& stores_of(peer_id node) const { return *lives_.at(node).stores; }
@@ -62,6 +67,7 @@ private:
   stage_runtime& runtime_;
   simulated_lines& lines_;
   std::map<peer_id, life> lives_;
+  std::optional<simulated_memory> memory_;
 };
 
 } // namespace troupe::served

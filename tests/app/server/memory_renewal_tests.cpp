@@ -1,0 +1,129 @@
+// How a leader turns its voters' measurements into room.
+#include "app/node/memory_plan.hpp"
+#include "tests/app/fake_gateway.hpp"
+
+#include <doctest/doctest.h>
+
+namespace troupe::resp::memory_renewal_tests {
+
+namespace {
+
+constexpr std::int64_t mib = std::int64_t{1} << 20;
+constexpr std::uint64_t other_bytes = 5 * mib / 4;
+
+/// A leader at level 3. It uses `other_bytes` beside its keys.
+struct measured_leader : fake_gateway {
+  explicit measured_leader(std::uint64_t allowed = 0) : allowed{allowed} {
+    core.node().level = 3;
+    core.node().home.node = 1;
+    memory = other_bytes;
+    step(event::watch_memory{});
+    step(node_status{});
+    leads();
+    ask("PING");
+  }
+
+  std::uint64_t memory_allowed() const override { return allowed; }
+  using fake_gateway::note;
+  void note(const action::log& line) override { logged += line.text; }
+
+  std::string ask(const std::string& command) { return asks(client, command + "\r\n"); }
+  bool writes(std::int64_t bytes) {
+    return !ask("SETRANGE k" + std::to_string(++keys) + ' ' + std::to_string(bytes) + " x").starts_with("-OOM");
+  }
+  void measure() {
+    memory = other_bytes + store.state().all.live_bytes();
+    passed += std::chrono::seconds{1};
+    wakes();
+    step(node_status{});
+    ask("PING");
+  }
+
+  std::uint64_t allowed;
+  std::uint64_t client = client_comes();
+  std::string logged;
+  int keys = 0;
+};
+
+memory_limits plan_for(const memory_account& own, const std::vector<memory_report>& voters) {
+  std::vector<const memory_report*> all;
+  all.reserve(voters.size());
+  for (const auto& each : voters)
+    all.push_back(&each);
+  return plan_limits(own, all);
+}
+
+} // namespace
+
+TEST_CASE("The fullest voter sets the room, by its own growth at the time of its report") {
+  const memory_account own{0, true, 30 * mib};
+  const memory_report leader{.limit = 200 * mib, .used = 40 * mib, .growth = {{0, 30 * mib}}};
+  const memory_report lagging{.limit = 100 * mib, .used = 20 * mib, .growth = {{0, 10 * mib}}};
+  const auto planned = plan_for(own, {leader, lagging, {}});
+  CHECK(planned.most_growth == 90 * mib);
+  CHECK(planned.limit == 100 * mib);
+  CHECK(plan_for(own, {memory_report{}}) == memory_limits{});
+}
+
+TEST_CASE("A node's groups together get its room and one and a half margins at most") {
+  const memory_report node{.limit = 1000 * mib, .used = 100 * mib, .margin = 64 * mib, .groups = 3};
+  const auto planned = plan_for({1}, {node});
+  CHECK(3 * (planned.most_growth + planned.margin) <= 996 * mib);
+  CHECK(planned.most_growth > 300 * mib);
+}
+
+TEST_CASE("The backstop is nine tenths of what the system allows, and less on a small one") {
+  CHECK(backstop_within(10'000 * mib) == 9000 * mib);
+  CHECK(backstop_within(384 * mib) == 256 * mib);
+  CHECK(backstop_within(128 * mib) == 64 * mib);
+  CHECK(backstop_within(0) == 0);
+}
+
+TEST_CASE("A pipeline between two measurements stops at the limit") {
+  measured_leader node;
+  node.ask("CONFIG SET maxmemory 8mb");
+  int written = 0;
+  for (int each = 0; each < 20; ++each)
+    written += node.writes(mib) ? 1 : 0;
+  CHECK(written == 7);
+  node.measure();
+  CHECK_FALSE(node.writes(1));
+  node.ask("CONFIG SET maxmemory 0");
+  CHECK(node.writes(mib));
+}
+
+TEST_CASE("A steady writer reaches the backstop before it meets OOM, and an idle leader logs nothing") {
+  measured_leader node{32 * mib};
+  CHECK(node.ask("CONFIG GET maxmemory").ends_with("\r\n0\r\n"));
+  const auto batches = node.last_batch;
+  node.measure();
+  node.measure();
+  CHECK(node.last_batch == batches);
+  while (node.keys < 100 && node.writes(mib))
+    node.measure();
+  CHECK(node.memory >= (16U << 20));
+  CHECK(node.memory < (18U << 20));
+}
+
+TEST_CASE("A follower's limit counts until it falls silent") {
+  measured_leader node;
+  node.core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
+  node.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = mib, .used = 2 * mib}}}});
+  node.ask("PING");
+  CHECK_FALSE(node.writes(1));
+  node.passed += std::chrono::seconds{5};
+  node.step(event::memory_reported{});
+  node.measure();
+  CHECK(node.writes(1));
+}
+
+TEST_CASE("A limit below what an empty node needs is accepted with a warning") {
+  measured_leader node;
+  node.ask("CONFIG SET maxmemory 8mb");
+  CHECK(node.logged.empty());
+  CHECK(node.ask("CONFIG SET maxmemory 100kb") == "+OK\r\n");
+  CHECK(node.logged.find("event=memory_limit_too_low") != std::string::npos);
+  CHECK_FALSE(node.writes(1));
+}
+
+} // namespace troupe::resp::memory_renewal_tests

@@ -1,0 +1,232 @@
+// Live bytes, and the room that writes take them from: in a store, and in a data group.
+#include "actors/shards/hosted_shard.hpp"
+#include "app/store/memory_entry.hpp"
+#include "app/store/shard_store.hpp"
+#include "app/store/transaction.hpp"
+#include "tests/app/kv_world.hpp"
+#include "troupe/dice.hpp"
+
+namespace troupe::memory_room_tests {
+
+namespace {
+
+using words = std::vector<std::string>;
+
+constexpr std::int64_t kib = 1024;
+
+std::string embedded(const words& arguments) {
+  std::string call;
+  commands::append_call(call, {}, std::vector<std::string_view>{arguments.begin(), arguments.end()});
+  return call;
+}
+
+std::string call(const words& arguments) {
+  return static_cast<char>(kv::opcode::call) + embedded(arguments);
+}
+
+std::string transaction(const std::vector<words>& all) {
+  std::vector<commands::queued_command> queued;
+  queued.reserve(all.size());
+  for (const auto& each : all)
+    queued.push_back({false, embedded(each)});
+  std::string entry{static_cast<char>(kv::opcode::exec)};
+  commands::append_transaction(entry, false, {}, queued);
+  return entry;
+}
+
+words string_of(const std::string& key, std::int64_t bytes) {
+  return {"SETRANGE", key, std::to_string(bytes - 1), "x"};
+}
+
+memory_limits limits_of(std::int64_t room) {
+  return {.most_growth = room, .margin = 64 * kib, .limit = 1024 * kib};
+}
+
+std::string apply_to(state_machine& machine, std::uint64_t index, const std::string& content, feature_level level = 3) {
+  answer_list answers;
+  const command one{log_index{index}, term_number{1}, 1'000'000, 0, content, level};
+  REQUIRE(machine.apply({&one, 1}, answers) == 1);
+  return answers.bytes;
+}
+
+struct replica {
+  std::string apply(const std::string& content) { return apply_to(store, ++index, content); }
+  std::string ask(const words& arguments) { return apply(call(arguments)); }
+  void grant(const memory_limits& limits) { REQUIRE(apply(commands::memory_entry(0, limits)) == "+OK\r\n"); }
+  std::uint64_t live() { return store.state().all.live_bytes(); }
+
+  kv::store store{};
+  std::uint64_t index = 0;
+};
+
+words random_write(dice& chance) {
+  const auto key = [&](char type) { return type + std::to_string(chance.below(2)); };
+  const auto number = [&](std::uint64_t below) { return std::to_string(chance.below(below)); };
+  const auto text = [&] { return std::string(chance.below(chance.chance(95) ? 40 : 3000), 'e') + number(400); };
+  switch (chance.below(20)) {
+  case 0: return {"APPEND", key('t'), text()};
+  case 1: return {"SET", key('t'), text(), "EX", "100"};
+  case 2: return {"LSET", key('l'), number(20), text()};
+  case 3: return {"LREM", key('l'), "0", text()};
+  case 4: return {"LTRIM", key('l'), chance.chance(5) ? number(100) : "1", "-1"};
+  case 5: return {"HSET", key('h'), number(300), text()};
+  case 6: return {"HDEL", key('h'), number(300)};
+  case 7: return {"SADD", key('s'), number(700), number(700), chance.chance(2) ? text() : "1"};
+  case 8: return {"ZADD", key('z'), number(100), text(), number(100), text()};
+  case 9: return {"ZREMRANGEBYRANK", key('z'), "0", chance.chance(5) ? "100" : "0"};
+  case 10: return {"XADD", key('x'), "MAXLEN", "60", "*", "f", text()};
+  case 11: return {"COPY", key("lhszx"[chance.below(5)]), key('c'), "REPLACE"};
+  case 12: return {"RENAME", key('c'), key('d')};
+  case 13: return {"EXPIRE", key("lhszx"[chance.below(5)]), "100"};
+  case 14: return {"PERSIST", key('t')};
+  default: return {chance.chance(50) ? "LPUSH" : "RPUSH", key('l'), text(), text()};
+  }
+}
+
+} // namespace
+
+TEST_CASE("Live bytes follow from the content, whatever its history") {
+  replica one;
+  dice chance{1};
+  for (int step = 1; step <= 6000; ++step) {
+    one.ask(random_write(chance));
+    if (step % 200 != 0)
+      continue;
+    replica loaded;
+    loaded.store.load(*one.store.save());
+    REQUIRE_MESSAGE(loaded.live() == one.live(), "step ", step);
+  }
+  CHECK(one.live() > 100'000);
+  for (const auto type : std::string_view{"tlhszxcd"})
+    one.ask({"DEL", type + std::string{"0"}, type + std::string{"1"}});
+  CHECK(one.live() == 0);
+}
+
+TEST_CASE("Writes stop when the room is used, and a deletion gives it back") {
+  replica one;
+  one.grant(limits_of(100 * kib));
+  int written = 0;
+  for (int key = 0; key < 100; ++key)
+    written += one.ask(string_of(std::to_string(key), 16 * kib)).starts_with("-OOM") ? 0 : 1;
+  CHECK(written == 7);
+  CHECK(one.ask({"SET", "k", "v"}).starts_with("-OOM"));
+  one.store.load(*one.store.save());
+  CHECK(one.ask({"SET", "k", "v"}).starts_with("-OOM"));
+  CHECK(one.ask({"STRLEN", "0"}) == ":16384\r\n");
+  CHECK(one.ask({"DEL", "0"}) == ":1\r\n");
+  CHECK(one.ask({"SET", "k", "v"}) == "+OK\r\n");
+}
+
+TEST_CASE("A command that would pass room and margin changes nothing") {
+  replica one;
+  one.ask(string_of("text", 200 * kib));
+  for (int member = 0; member < 200; ++member)
+    one.ask({"SADD", "set", std::to_string(member) + std::string(1000, 'm')});
+  auto payload = one.ask({"DUMP", "text"});
+  payload = payload.substr(payload.find('\n') + 1, payload.size() - payload.find('\n') - 3);
+  one.grant(limits_of(kib));
+  const auto before = one.store.state_hash();
+  for (const auto& each : std::vector<words>{string_of("k", 200 * kib),
+                                             {"SETBIT", "k", "2000000", "1"},
+                                             {"BITFIELD", "k", "SET", "u8", "2000000", "1"},
+                                             {"BITOP", "NOT", "k", "text"},
+                                             {"COPY", "set", "k"},
+                                             {"SUNIONSTORE", "k", "set"},
+                                             {"ZUNIONSTORE", "k", "1", "set"},
+                                             {"SORT", "set", "ALPHA", "STORE", "k"},
+                                             {"RESTORE", "k", "0", payload},
+                                             {"SET", "k", std::string(200 * kib, 'v')}}) {
+    CAPTURE(each.front());
+    CHECK(one.ask(each).starts_with("-OOM"));
+    CHECK(one.store.state_hash() == before);
+  }
+  CHECK(one.ask({"SUNIONSTORE", "set", "set"}) == ":200\r\n"); // It only takes the place of another value.
+}
+
+TEST_CASE("A value that is larger than the limit is refused, though the margin would hold it") {
+  replica one;
+  one.grant({.most_growth = 20 * kib, .margin = 1024 * kib, .capacity = 20 * kib, .limit = 30 * kib});
+  CHECK(one.ask({"SET", "k", std::string(40 * kib, 'v')}).find("This write needs 40964 bytes") != std::string::npos);
+  CHECK(one.live() == 0);
+}
+
+TEST_CASE("A transaction runs whole within the margin, and not at all beyond it") {
+  replica one;
+  one.grant(limits_of(kib));
+  const words copy{"COPY", "a", "b", "REPLACE"};
+  const auto too_large = transaction({{"SET", "first", "1"}, string_of("a", 40 * kib), copy});
+  const auto fitting = transaction({string_of("a", 20 * kib), copy, copy, copy, copy});
+  const auto fork = one.store.fork();
+  for (auto* machine : {fork.get(), static_cast<state_machine*>(&one.store)}) {
+    const auto before = machine->state_hash();
+    CHECK(apply_to(*machine, 2, too_large).starts_with("-EXECABORT Transaction discarded because of: OOM"));
+    CHECK(machine->state_hash() == before);
+    CHECK(apply_to(*machine, 3, fitting) == "*5\r\n:20480\r\n:1\r\n:1\r\n:1\r\n:1\r\n");
+  }
+  CHECK(fork->state_hash() == one.store.state_hash());
+}
+
+TEST_CASE("A step of an import that does not fit can be repeated") {
+  replica one;
+  REQUIRE(one.ask({"TROUPE", "IMPORT", "BEGIN", "1"}) == "+OK\r\n");
+  one.grant(limits_of(kib));
+  const words step{"TROUPE", "IMPORT", "APPLY", "1", "1",      "there", "0",       "3", "SET",
+                   "a",      "1",      "0",     "4", "SETBIT", "b",     "2000000", "1"};
+  CHECK(one.ask(step).starts_with("-OOM"));
+  CHECK(one.live() == 0);
+  one.grant(limits_of(1024 * kib));
+  CHECK(one.ask(step) == "+OK\r\n");
+}
+
+TEST_CASE("Limits need level 3, and neither a proposal nor a mark replaces them") {
+  replica one;
+  CHECK(apply_to(one.store, ++one.index, commands::memory_entry(0, limits_of(0)), 2).starts_with("-ERR"));
+  CHECK(one.ask({"SET", "k", "v"}) == "+OK\r\n");
+  one.apply(commands::memory_entry(0, limits_of(0), true));
+  one.apply(commands::memory_entry(0, limits_of(kib), true));
+  one.apply(testing::encoded(kv::opcode::memory, {std::string(1, '\0')}));
+  CHECK(one.ask({"SET", "k", "v"}).starts_with("-OOM"));
+}
+
+TEST_CASE("Shards share their group's room, and a move replays each command with its verdict") {
+  using namespace sharding;
+  const shard_surroundings around{kv::make_shard_factory({})};
+  const auto step_of = [](std::uint64_t move) {
+    move_step step;
+    step.move = move;
+    step.epoch = 1;
+    return step;
+  };
+  memory_account account{5};
+  hosted_shard source{around, 0};
+  hosted_shard neighbour{around, 1};
+  for (auto* each : {&source, &neighbour}) {
+    each->step(operation_kind::activate, step_of(1), false);
+    each->raise_level(3);
+  }
+  const auto run = [&](hosted_shard& at, const std::string& content) {
+    answer_list answers;
+    at.execute(1'000'000, content, account, answers);
+    return answers.bytes;
+  };
+  run(neighbour, commands::memory_entry(6, limits_of(0)));
+  CHECK_FALSE(account.is_set);
+  run(neighbour, commands::memory_entry(5, limits_of(10 * kib)));
+  source.step(operation_kind::begin_export, step_of(2), true);
+  CHECK(run(source, call({"INCR", "n"})) == ":1\r\n");
+  CHECK(run(neighbour, call(string_of("k", 20 * kib))) == ":20480\r\n");
+  CHECK(run(source, call({"INCR", "n"})).starts_with("-OOM"));
+
+  hosted_shard target{around, 0};
+  for (auto part = step_of(2); part.part < 10; ++part.part) {
+    const auto read = source.read(operation_kind::read_part, part);
+    auto added = part;
+    added.kind = read.kind;
+    added.bytes = read.bytes;
+    target.step(operation_kind::add_part, added, false);
+  }
+  CHECK(target.report().count == 2);
+  CHECK(target.report().hash == source.report().hash);
+}
+
+} // namespace troupe::memory_room_tests

@@ -1,0 +1,78 @@
+// Real nodes under a resource limit, and commands with large effects.
+#include "tests/process/real_cluster.hpp"
+#include "troupe/dice.hpp"
+
+#include <sys/resource.h>
+
+namespace troupe::memory_limit_test {
+
+namespace {
+
+using words = std::vector<std::string>;
+
+void start_under_limit(real_cluster& three) {
+  three.start_all();
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) // Sanitizers map far more.
+  constexpr rlim_t bytes = rlim_t{512} << 20;
+  const rlimit limit{bytes, bytes};
+  for (const auto& each : three.cluster.members())
+    REQUIRE(::prlimit(each.process->id(), RLIMIT_DATA, &limit, nullptr) == 0);
+#endif
+  three.await_leader();
+}
+
+/// Together these would take several GiB.
+std::vector<words> large_effects(dice& chance) {
+  const auto key = [&] { return 'k' + std::to_string(chance.below(200)); };
+  const auto offset = [&] { return std::to_string(chance.below(16'000'000)); };
+  const auto growing = [&]() -> words {
+    switch (chance.below(4)) {
+    case 0: return {"SETBIT", key(), "120000000", "1"};
+    case 1: return {"COPY", "first", key(), "REPLACE"};
+    case 2: return {"BITOP", "OR", key(), "first", key()};
+    default: return {"SETRANGE", key(), offset(), "x"};
+    }
+  };
+  std::vector<words> all;
+  for (int step = 0; step < 200; ++step) {
+    const auto kind = chance.below(20);
+    if (kind == 0) {
+      all.push_back({"EVAL", "for i=1,50 do redis.call('setrange','s'..i,ARGV[1],'x') end", "0", offset()});
+    } else if (kind == 1) {
+      all.push_back({"MULTI"});
+      for (auto left = chance.below(50); left > 0; --left)
+        all.push_back(growing());
+      all.push_back({"EXEC"});
+    } else {
+      all.push_back(kind < 6 ? words{"DEL", key(), key(), key()} : growing());
+    }
+  }
+  return all;
+}
+
+} // namespace
+
+TEST_CASE("Random commands with large effects end no node, and the full cluster starts again") {
+  constexpr std::uint64_t seed = 1;
+  CAPTURE(seed);
+  dice chance{seed};
+  real_cluster three{3, {"--max-memory", "48MiB"}};
+  start_under_limit(three);
+  three.set(peer_id{1}, "kept", "1");
+  REQUIRE(three.call(peer_id{1}, {"SETRANGE", "first", "8000000", "x"}).number == 8'000'001);
+  auto client = resp_client::connect(three.cluster.at(peer_id{2}).client, fault_patience);
+  const auto replies = client.call_all(large_effects(chance), fault_patience);
+  CHECK(std::ranges::any_of(replies, [](const resp_reply& each) { return each.is_error("OOM"); }));
+  CHECK_MESSAGE(std::ranges::none_of(replies, &resp_reply::is_lost), three.log_tails());
+  for (const auto& each : three.cluster.members())
+    CHECK(three.get(each.id, "kept") == "1");
+
+  three.kill_all();
+  start_under_limit(three);
+  for (const auto& each : three.cluster.members())
+    CHECK(three.get(each.id, "kept") == "1");
+  CHECK(comes_true([&] { return three.call(peer_id{3}, {"FLUSHALL"}).is_ok(); }));
+  three.set(peer_id{3}, "again", "1");
+}
+
+} // namespace troupe::memory_limit_test
