@@ -1,9 +1,9 @@
 #include "app/store/store.hpp"
-#include "app/store/memory_entry.hpp"
 #include "app/store/short_entries.hpp"
 
 #include "app/protocol/reply.hpp"
 #include "app/store/execute.hpp"
+#include "app/store/memory_entry.hpp"
 #include "app/store/prefetch.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/watching.hpp"
