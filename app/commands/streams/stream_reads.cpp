@@ -216,6 +216,13 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
   }
   if (count == 0)
     return false;
+  if (!has_waited) { // A client that has waited gets what later writes have added, and those had room.
+    constexpr std::uint64_t delivery_bytes = 84;
+    std::uint64_t deliveries = 0;
+    for (const auto& [key, each] : all_given)
+      deliveries += each.deliveries.size();
+    c.require_memory(delivery_bytes * deliveries);
+  }
   for (const auto& each : wanted.sources)
     if (const auto found = all_given.find(each.key); found != all_given.end() && found->second.is_told) {
       note(c, wanted, each.key, found->second);

@@ -122,6 +122,9 @@ TEST_CASE("A command that would pass room and margin changes nothing") {
   one.ask(string_of("text", 200 * kib));
   for (int member = 0; member < 200; ++member)
     one.ask({"SADD", "set", std::to_string(member) + std::string(1000, 'm')});
+  for (int entry = 0; entry < 1000; ++entry)
+    one.ask({"XADD", "stream", "*", "f", "v"});
+  one.ask({"XGROUP", "CREATE", "stream", "group", "0"});
   auto payload = one.ask({"DUMP", "text"});
   payload = payload.substr(payload.find('\n') + 1, payload.size() - payload.find('\n') - 3);
   one.grant(limits_of(kib));
@@ -131,6 +134,7 @@ TEST_CASE("A command that would pass room and margin changes nothing") {
                                              {"BITFIELD", "k", "SET", "u8", "2000000", "1"},
                                              {"BITOP", "NOT", "k", "text"},
                                              {"COPY", "set", "k"},
+                                             {"XREADGROUP", "GROUP", "group", "me", "STREAMS", "stream", ">"},
                                              {"SUNIONSTORE", "k", "set"},
                                              {"ZUNIONSTORE", "k", "1", "set"},
                                              {"SORT", "set", "ALPHA", "STORE", "k"},
