@@ -157,6 +157,11 @@ constexpr std::array rows{
     mutant_row{mutant::H29, "H29", "a rebalance takes back a move by hand", "-"},
     mutant_row{mutant::N21, "N21", "a client's command does not wait behind its repeatable read", "-"},
     mutant_row{mutant::N22, "N22", "a group answers a repeated read with the reply that it has not kept", "-"},
+    mutant_row{mutant::H30, "H30", "a repaired shard begins again in epoch 1", "-"},
+    mutant_row{mutant::H31, "H31", "a repair does not fence the lost nodes", "-"},
+    mutant_row{mutant::H32, "H32", "a repair takes the survivor's state without the end of its log", "-"},
+    mutant_row{mutant::H33, "H33", "a repair ignores the sealed copy at a move's target", "-"},
+    mutant_row{mutant::H34, "H34", "a repair ignores the survivor's copy", "-"},
 };
 
 } // namespace

@@ -167,6 +167,11 @@ enum class mutant : std::uint8_t {
   H29,
   N21,
   N22,
+  H30,
+  H31,
+  H32,
+  H33,
+  H34,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

@@ -10,6 +10,10 @@ namespace {
 constexpr std::string_view before_shard_count = " with ";
 constexpr std::string_view behind_shard_count = " shards";
 
+/// The flags of a group. A repair's record follows the members, and exists only from level 3 on.
+constexpr unsigned replaced_group_flag = 1;
+constexpr unsigned repaired_group_flag = 2;
+
 void put_id_list(std::string& out, const auto& ids) {
   put_numbers(out, ids.size());
   for (const auto id : ids)
@@ -29,13 +33,19 @@ std::size_t shard_map::shards_to_move() const {
   std::size_t count = 0;
   for (shard_id shard = 0; shard < owners.size(); ++shard)
     if (const auto wanted = configuration.wanted[shard];
-        moves.contains(shard) || (wanted != no_group && wanted != owners[shard]))
+        moves.contains(shard) || is_given_up(owners[shard]) || (wanted != no_group && wanted != owners[shard]))
       ++count;
   return count;
 }
 
+bool shard_map::is_given_up(group_id group) const {
+  const auto found = groups.find(group);
+  return found != groups.end() && found->second.repair;
+}
+
 bool shard_map::is_in_use(group_id group) const {
   return std::ranges::find(owners, group) != owners.end()
+      || (is_given_up(group) && !groups.at(group).repair->may_hold.empty())
       || std::ranges::any_of(moves, [&](const auto& each) { return each.second.to == group; });
 }
 
@@ -50,6 +60,39 @@ std::vector<group_member> take_members(number_reader& in) {
   for (auto& each : members)
     in.take(each.id, each.since);
   return members;
+}
+
+void put_repair(std::string& out, const group_repair& repair) {
+  put_numbers(out, repair.survivor);
+  put_members(out, repair.lost);
+  put_id_list(out, repair.may_hold);
+  put_id_list(out, repair.emptied);
+}
+
+group_repair take_repair(number_reader& in) {
+  group_repair repair{in.next<peer_id>(), take_members(in)};
+  for (auto* shards : {&repair.may_hold, &repair.emptied})
+    for (auto left = in.count(); left > 0; --left)
+      shards->insert(in.next<shard_id>());
+  return repair;
+}
+
+std::string as_ranges(const std::set<shard_id>& shards) {
+  std::string ranges;
+  for (const auto shard : shards)
+    if (shard == 0 || !shards.contains(shard - 1))
+      ranges += (ranges.empty() ? "" : ",") + std::to_string(shard);
+    else if (!shards.contains(shard + 1))
+      ranges += '-' + std::to_string(shard);
+  return ranges;
+}
+
+std::string ranges_owned_by(const shard_map& map, group_id group) {
+  std::set<shard_id> owned;
+  for (shard_id shard = 0; shard < map.owners.size(); ++shard)
+    if (map.owners[shard] == group)
+      owned.insert(shard);
+  return as_ranges(owned);
 }
 
 void put_configuration(std::string& out, const shard_configuration& configuration) {
@@ -95,8 +138,10 @@ void put_map(std::string& out, const shard_map& map) {
   put_configuration(out, map.configuration);
   put_numbers(out, map.last_group, map.last_move, map.replicas, map.groups.size());
   for (const auto& [id, group] : map.groups) {
-    put_numbers(out, id, group.is_replaced);
+    put_numbers(out, id, (group.is_replaced ? replaced_group_flag : 0) | (group.repair ? repaired_group_flag : 0));
     put_members(out, group.members);
+    if (group.repair)
+      put_repair(out, *group.repair);
   }
   put_id_list(out, map.owners);
   put_numbers(out, map.moves.size());
@@ -110,8 +155,11 @@ std::optional<shard_map> take_map(number_reader& in) {
   in.take(map.last_group, map.last_move, map.replicas);
   for (auto left = in.count(); left > 0; --left) {
     auto& group = map.groups[in.next<group_id>()];
-    in.take(group.is_replaced);
+    const auto flags = in.next<unsigned>();
+    group.is_replaced = (flags & replaced_group_flag) != 0;
     group.members = take_members(in);
+    if ((flags & repaired_group_flag) != 0)
+      group.repair = take_repair(in);
   }
   map.owners = take_groups(in);
   for (auto left = in.count(); left > 0; --left) {

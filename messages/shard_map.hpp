@@ -12,6 +12,13 @@ namespace troupe {
 void put_members(std::string& out, const std::vector<group_member>& members);
 [[nodiscard]] std::vector<group_member> take_members(number_reader& in);
 
+void put_repair(std::string& out, const group_repair& repair);
+[[nodiscard]] group_repair take_repair(number_reader& in);
+
+/// Returns the shards as "0-84,90".
+[[nodiscard]] std::string as_ranges(const std::set<shard_id>& shards);
+[[nodiscard]] std::string ranges_owned_by(const shard_map& map, group_id group);
+
 void put_configuration(std::string& out, const shard_configuration& configuration);
 [[nodiscard]] shard_configuration take_configuration(number_reader& in);
 

@@ -62,6 +62,7 @@ public:
             on<lost_request>(),
             on<link_sighting>(),
             on<keep_operations>(),
+            on<raft_event::commit_whole_log>(),
             on<founding_news>(),
             on<kill_evaluation>(),
             [this](start& m) { return step(m).started; },

@@ -212,6 +212,11 @@ void raft::handle(raft_event::committed event) {
     peer_.confirm(event.asked_at);
 }
 
+void raft::handle(raft_event::commit_whole_log) {
+  become({next_role::follower});
+  peer_.set_commit(peer_.log.last_index());
+}
+
 // -- the disk --------------------------------------------------------------------------------------------------------
 
 void raft::handle(const persisted& report) {

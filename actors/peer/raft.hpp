@@ -86,6 +86,7 @@ private:
   void handle(raft_event::check_time);
   void handle(const raft_event::evaluated& event);
   void handle(raft_event::committed event);
+  void handle(raft_event::commit_whole_log);
   void handle(raft_event::compact event);
   void handle(raft_event::restart_replicator event);
 

@@ -48,6 +48,8 @@ struct committed {
   log_position entry;
   instant asked_at{};
 };
+/// The group is given up, and can never have a leader again. All entries of this log count as committed.
+struct commit_whole_log {};
 /// Drops the log up to an index that the newest snapshot stands for, and older snapshots.
 struct compact {
   log_index up_to;

@@ -1,5 +1,6 @@
 #include "actors/shards/cluster_picture.hpp"
 
+#include "messages/mutant.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -18,6 +19,8 @@ void cluster_picture::receive(peer_id from, const node_report& report, instant n
       has_changed_ = true;
     }
   for (const auto& [group, led] : report.leads) {
+    if (given_up_.contains(group))
+      continue;
     auto& known = leaders_[group];
     const bool is_new = led.term > known.term;
     if (is_new) {
@@ -74,11 +77,15 @@ void cluster_picture::reconnect(peer_id node) {
 }
 
 void cluster_picture::follow(const shard_map& map) {
+  for (const auto& [id, group] : map.groups)
+    if (group.repair && !TROUPE_MUTANT(H31))
+      given_up_.insert(id);
   std::erase_if(leaders_, [&](const auto& each) {
-    const bool is_deleted = each.first <= map.last_group && !map.groups.contains(each.first);
-    if (is_deleted)
+    const bool has_ended =
+        given_up_.contains(each.first) || (each.first <= map.last_group && !map.groups.contains(each.first));
+    if (has_ended)
       router_.forget(each.first);
-    return is_deleted;
+    return has_ended;
   });
   has_changed_ = true;
 }
@@ -164,7 +171,7 @@ void cluster_picture::describe_service(shard_view& view) const {
   for (const auto& [id, node] : connected_)
     for (const auto& [group, replica] : node.figures) {
       const auto known = leaders_.find(group);
-      if (is_connected(replica.leader) || !node.senders.contains(replica.leader)
+      if (is_connected(replica.leader) || !node.senders.contains(replica.leader) || given_up_.contains(group)
           || (known != leaders_.end() && replica.term < known->second.term))
         continue;
       if (auto& remote = view.remote_leaders[group]; replica.term >= remote.term)

@@ -21,7 +21,7 @@ public:
   void disconnect(peer_id node);
   /// The link to or from `node` is new, so what went over the old one may be lost.
   void reconnect(peer_id node);
-  /// Forgets deleted groups.
+  /// Forgets deleted groups. A given-up group has no leader from then on, whoever claims it.
   void follow(const shard_map& map);
   /// Counts silent nodes as disconnected.
   void tick(instant now);
@@ -65,6 +65,7 @@ private:
   std::map<group_id, shard_view::leadership> leaders_;
   std::map<peer_id, node_record> connected_;
   shard_sizes sizes_;
+  std::set<group_id> given_up_;
   std::set<shard_id> unsure_;
   bool has_changed_ = false;
 };

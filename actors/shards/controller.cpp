@@ -10,7 +10,7 @@ namespace troupe::sharding {
 namespace {
 
 /// Follows `controller_mark`. Never renumbered.
-enum class controller_code : std::uint8_t { change = 1, close = 2, query = 3, plan = 4 };
+enum class controller_code : std::uint8_t { change = 1, close = 2, query = 3, plan = 4, give_up = 8, end_salvage = 9 };
 
 std::string marked(controller_code code) {
   std::string content{controller_mark};
@@ -107,6 +107,18 @@ std::string close_command(shard_id shard, std::uint64_t move, bool has_moved) {
   return content;
 }
 
+std::string encode(const give_up_command& command) {
+  auto content = marked(controller_code::give_up);
+  put_give_up(content, command);
+  return content;
+}
+
+std::string close_command(shard_id shard, std::uint64_t move, salvage_end how) {
+  auto content = marked(controller_code::end_salvage);
+  put_salvage_end(content, shard, move, how);
+  return content;
+}
+
 std::string map_query(std::optional<std::uint64_t> number) {
   auto content = marked(controller_code::query);
   put_optional(content, number);
@@ -179,11 +191,18 @@ std::string controller::apply(std::string_view content) {
       close(shard, move, has_moved);
     return {};
   }
+  if (code == controller_code::end_salvage) {
+    apply_salvage_end(in, map_);
+    open_moves();
+    return {};
+  }
   auto before = map_.configuration;
   std::string why = "the change is malformed";
   if (code == controller_code::plan) {
     if (const auto plan = take_plan(in); in.complete())
       why = place(plan);
+  } else if (code == controller_code::give_up) {
+    why = apply_give_up(in, map_);
   } else if (const auto change = take_change(in); code == controller_code::change && in.complete()) {
     why = execute(change);
   }
@@ -268,11 +287,11 @@ std::string controller::place(const shard_plan& plan) {
   return {};
 }
 
+// The newest one is meant: a given-up group may have a successor with the same members.
 group_id controller::group_with(const member_list& members) {
-  const auto found =
-      std::ranges::find_if(map_.groups, [&](const auto& each) { return each.second.members == members; });
-  if (found != map_.groups.end())
-    return found->first;
+  for (auto each = map_.groups.rbegin(); each != map_.groups.rend(); ++each)
+    if (each->second.members == members)
+      return each->first;
   map_.last_group = map_.last_group.next();
   map_.groups[map_.last_group] = {members};
   return map_.last_group;
@@ -330,6 +349,8 @@ std::string controller::move(const change_command& change) {
     return "there is no shard " + text(change.shard) + "; shards count from 0 to " + text(map_.owners.size() - 1);
   if (change.groups.size() > 1)
     return "a shard moves to one group";
+  if (map_.is_given_up(to))
+    return "group " + text(to) + " is being repaired, so it takes no shards";
   if (!map_.configuration.joined.contains(to))
     return "group " + text(to) + " is not joined, so it takes no shards";
   map_.configuration.wanted[change.shard] = to;
@@ -371,7 +392,7 @@ void controller::open_moves() {
   for (shard_id shard = 0; shard < map_.owners.size(); ++shard) {
     const auto owner = map_.owners[shard];
     const auto wanted = map_.configuration.wanted[shard];
-    if (wanted == no_group || wanted == owner || map_.moves.contains(shard))
+    if (wanted == no_group || map_.is_given_up(wanted) || wanted == owner || map_.moves.contains(shard))
       continue;
     if (owner == no_group)
       open(shard);

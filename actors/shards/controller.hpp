@@ -2,6 +2,7 @@
 /// The shard controller (lab 4A): replicated state in group 0 that says where shards are wanted, and opens their moves.
 #pragma once
 
+#include "actors/shards/repair_entries.hpp"
 #include "messages/shard_map.hpp"
 
 #include <deque>
@@ -47,6 +48,9 @@ void put_plan(std::string& out, const shard_plan& plan);
 [[nodiscard]] std::string encode(const change_command& change);
 /// Returns the command that ends an open move. It does nothing if the move has ended already.
 [[nodiscard]] std::string close_command(shard_id shard, std::uint64_t move, bool has_moved);
+/// Both are for repairs, and need feature level 3.
+[[nodiscard]] std::string encode(const give_up_command& command);
+[[nodiscard]] std::string close_command(shard_id shard, std::uint64_t move, salvage_end how);
 [[nodiscard]] std::string map_query(std::optional<std::uint64_t> number = {});
 /// Reads the answer to a change, or to `map_query`.
 [[nodiscard]] shard_result read_result(std::string_view answer);

@@ -183,6 +183,7 @@ void coordinator::handle(const evaluation_report& report) {
 void coordinator::handle(event::stop) {
   movers_.clear();
   submit_paced(instant::max());
+  repairs_.stop();
   router_.tick(instant::max());
 }
 
@@ -221,6 +222,8 @@ std::string coordinator::why_not_now(const shard_change& change) const {
 void coordinator::handle(const event::controller_asked& asked) {
   if (!asked.change)
     return send_to_controller(operation::query, map_query(asked.number), {asked.asker, {}, asked.member});
+  if (asked.change->what == shard_change::kind::repair)
+    return ask_for_repair(asked.asker, *asked.change);
   if (is_planned(*asked.change) || asked.change->is_dry_run) // This node's map may lag behind the asker's last change.
     return send_to_controller(operation::query, map_query(), {.asker = asked.asker, .change = asked.change});
   auto command = command_for(*asked.change, *map_);
@@ -294,6 +297,7 @@ void coordinator::handle(const event::map_applied& applied) {
     return each.first <= map_->last_group && !map_->groups.contains(each.first);
   });
   match_movers();
+  execute(repairs_.follow(facts_for_repairs(), own_replicas(), now_));
 }
 
 void coordinator::handle(const membership& roster) {
@@ -494,6 +498,8 @@ void coordinator::report() {
     own.replicas[group] = each.health;
     if (is_leaving_ || !each.ready.can_serve())
       own.unready.insert(group);
+    if (each.health != replica_health::not_open)
+      own.log_ends[group] = {each.state.last_term, each.state.last};
     own.figures[group] = figures_of(each.state, each.measured.load);
     own.sizes[group] = each.measured.sizes;
     if (leads(group))
@@ -604,7 +610,8 @@ const holdings::departure* coordinator::release_of(shard_id shard, const shard_m
 
 // A released shard needs its source no more. So it serves again even if that has lost its leader or its majority.
 bool coordinator::drives(shard_id shard, const shard_move& move) const {
-  return leads(move.from != no_group ? move.from : move.to) || release_of(shard, move) != nullptr;
+  return !is_given_up(move.from)
+      && (leads(move.from != no_group ? move.from : move.to) || release_of(shard, move) != nullptr);
 }
 
 void coordinator::match_movers() {
@@ -644,6 +651,8 @@ void coordinator::run_mover(shard_id shard, const auto& event) {
   const operation_tag tag{shard, running.request = ++last_request_};
   if (next->group == no_group)
     send_to_controller(next->what, next->content, {0, tag});
+  else if (next->kind == operation_kind::activate && is_given_up(next->group)) // The shard is released, so it is there.
+    send_to_controller(operation::command, close_command(shard, running.core.move().number, true), {0, tag});
   else
     submit_step(next->group, next->what, {next->kind, shard}, tag, std::move(next->content));
 }
@@ -656,6 +665,8 @@ void coordinator::submit_step(group_id group, operation what, operation_header h
 }
 
 void coordinator::answer_mover(operation_tag tag, std::optional<std::string_view> answer) {
+  if (tag.batch == repair_driver::tag_mark)
+    return execute(repairs_.receive(tag, answer, now_));
   const auto shard = static_cast<shard_id>(tag.client);
   const auto found = movers_.find(shard);
   if (tag.sequence == 0 || found == movers_.end() || found->second.request != tag.sequence)
@@ -695,12 +706,59 @@ void coordinator::discard_copies() {
   for (const auto& [group, each] : replicas_)
     for (const auto& [shard, move] : each.held.copies) {
       const auto open = map_->moves.find(shard);
-      if (!leads(group) || move > map_->last_move || (open != map_->moves.end() && open->second.number == move))
+      // A repair may need the copy of an earlier move.
+      const bool is_needed = open != map_->moves.end()
+          && (open->second.number == move || (is_given_up(open->second.from) && open->second.to == group));
+      if (!leads(group) || move > map_->last_move || is_needed)
         continue;
       std::string content;
       put_step(content, {.move = move});
       submit_step(group, operation::command, {operation_kind::discard, shard}, {}, std::move(content));
     }
+}
+
+// -- repairs ---------------------------------------------------------------------------------------------------------
+
+repair_facts coordinator::facts_for_repairs() const {
+  return {*map_, roster_, levels_.in_force, [this](peer_id node) { return picture_.report_of(node); }};
+}
+
+repair_driver::own_replicas coordinator::own_replicas() const {
+  return {[this](group_id group) { return group == no_group ? leads_root_ : leads(group); },
+          [this](group_id group) { return replicas_.contains(group) ? &replicas_.at(group).state : nullptr; }};
+}
+
+// The request for a repair that is under way is done already.
+void coordinator::ask_for_repair(std::uint64_t asker, const shard_change& change) {
+  std::variant<give_up_command, std::string> plan{"a repair takes one group"};
+  if (change.groups.size() == 1) {
+    if (repairs_.is_under_way(change.groups.front(), *map_, now_))
+      return send_to_controller(operation::query, map_query(), {asker});
+    plan = plan_repair(change.groups.front(), change.accepts_loss && !change.is_dry_run, facts_for_repairs());
+  }
+  if (const auto* command = std::get_if<give_up_command>(&plan))
+    send_to_controller(operation::command, encode(*command), {asker});
+  else
+    out_.results.emplace_back(asker, shard_result{change_result::kind::not_done, std::get<std::string>(plan)});
+}
+
+void coordinator::execute(repair_driver::output orders) {
+  for (auto& [tag, request] : orders.requests) {
+    const operation_header header{request.kind, static_cast<shard_id>(tag.client)};
+    if (request.group == no_group) {
+      send_to_controller(request.what, request.content, {0, tag});
+    } else if (request.kind == operation_kind::read_remains) {
+      auto& query = out_.local_queries.emplace_back(local_query{request.group, tag, {}}).content;
+      put_query_header(query, header);
+      query += request.content;
+    } else {
+      submit_step(request.group, request.what, header, tag, std::move(request.content));
+    }
+  }
+  out_.whole_logs.insert(out_.whole_logs.end(), orders.whole_logs.begin(), orders.whole_logs.end());
+  out_.log.insert(out_.log.end(), orders.log.begin(), orders.log.end());
+  if (orders.removal)
+    out_.removal = orders.removal;
 }
 
 // -- time ------------------------------------------------------------------------------------------------------------
@@ -711,6 +769,7 @@ void coordinator::handle(event::tick) {
   wants_flush_ = true;
   for (const auto& [shard, running] : movers_)
     run_mover(shard, mover::tick{});
+  execute(repairs_.tick(now_));
   if (now_ < round_due_)
     return;
   round_due_ = now_ + status_exchange::interval;
@@ -723,10 +782,11 @@ void coordinator::handle(event::tick) {
   place_groups();
   discard_copies();
   cancel_orphans();
+  execute(repairs_.round(facts_for_repairs(), own_replicas(), now_));
 }
 
 instant coordinator::deadline() const {
-  auto due = std::min({round_due_, router_.deadline(now_), pacer_.deadline()});
+  auto due = std::min({round_due_, router_.deadline(now_), pacer_.deadline(), repairs_.deadline()});
   for (const auto& [shard, running] : movers_)
     due = std::min(due, running.core.deadline());
   return due;

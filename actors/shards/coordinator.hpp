@@ -11,6 +11,7 @@
 #include "actors/shards/placement_rules.hpp"
 #include "actors/shards/placer.hpp"
 #include "actors/shards/relay_routes.hpp"
+#include "actors/shards/repair_driver.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/long_answers.hpp"
 
@@ -48,6 +49,11 @@ struct replica_described {
 struct replica_measured {
   group_id group;
   host_figures figures;
+};
+/// The answer to one of `output::local_queries`; nothing if the replica has stopped.
+struct replica_answered {
+  operation_tag tag;
+  std::optional<std::string> answer;
 };
 struct replica_ended {
   group_id group;
@@ -98,7 +104,16 @@ struct stop {};
 
 class coordinator {
 public:
+  /// For this node's replica, whoever leads.
+  struct local_query {
+    group_id group;
+    operation_tag tag;
+    std::string content;
+  };
   struct output : router_output {
+    std::vector<local_query> local_queries;
+    std::vector<group_id> whole_logs; ///< See `repair_driver::output`,
+    std::optional<peer_id> removal;   ///< also for this.
     std::vector<status_exchange::frame> frames;
     std::vector<std::pair<group_id, peer_id>> hand_overs; ///< Group 0 too. To `nobody`: to any voter.
     std::vector<std::pair<std::uint64_t, shard_result>> results;
@@ -125,6 +140,8 @@ public:
   [[nodiscard]] bool leads_data_groups() const;
   /// Returns where a `relay_table` begins to count.
   [[nodiscard]] std::uint64_t first_relayed_number() const;
+  /// Such a group's replica is to receive nothing from other nodes.
+  [[nodiscard]] bool is_given_up(group_id group) const { return map_->is_given_up(group); }
   [[nodiscard]] const membership& roster() const { return roster_; }
   /// Returns group 0's state, with the disk and lease reads of all replicas. Theirs are up to a second old.
   /// It has the commits of deleted replicas. The caller adds those of the open ones.
@@ -182,6 +199,7 @@ private:
   void handle(const link_sighting& seen);
   void handle(room_changed change);
   void handle(const level_state& levels);
+  void handle(const event::replica_answered& reply) { answer_mover(reply.tag, reply.answer); }
   void handle(event::flush);
   void handle(event::tick);
   void handle(event::leave);
@@ -224,6 +242,10 @@ private:
   void match_movers();
   void run_mover(shard_id shard, const auto& event);
   void answer_mover(operation_tag tag, std::optional<std::string_view> answer);
+  void ask_for_repair(std::uint64_t asker, const shard_change& change);
+  [[nodiscard]] repair_facts facts_for_repairs() const;
+  [[nodiscard]] repair_driver::own_replicas own_replicas() const;
+  void execute(repair_driver::output orders);
 
   coordinator_options options_;
   router router_;
@@ -233,6 +255,7 @@ private:
   write_pacer pacer_{options_.peer.client_deadline / 3, options_.gather.waiting_bytes};
   placer placer_{options_.shards};
   obstacle repair_obstacle_;
+  repair_driver repairs_{options_.self};
   level_state levels_;
   membership roster_;
   std::shared_ptr<const shard_map> map_;

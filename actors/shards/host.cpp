@@ -249,6 +249,16 @@ void host::catch_up_time(shard_id id, const command& entry) {
       return;
 }
 
+void host_reader::visit(state_machine& machine) {
+  if (auto* own = dynamic_cast<host*>(&machine)) {
+    answer_list answers;
+    own->query(query_, answers);
+    answer.emplace(answers.at(0).substr(sizeof(verdict)));
+  } else if (auto* wrapper = dynamic_cast<composite_machine*>(&machine)) {
+    wrapper->visit_parts(*this);
+  }
+}
+
 // -- requests --------------------------------------------------------------------------------------------------------
 
 bool host::needs_evaluation(std::string_view content) const {

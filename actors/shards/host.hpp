@@ -130,4 +130,16 @@ public:
   std::optional<host_figures> found; ///< Nothing if the replica has stopped.
 };
 
+/// Asks the host that it visits one query, whoever leads.
+class host_reader final : public machine_visitor {
+public:
+  explicit host_reader(std::string query) : query_{std::move(query)} {}
+  void visit(state_machine& machine) override;
+
+  std::optional<std::string> answer; ///< Without its verdict. Nothing if the replica has stopped.
+
+private:
+  std::string query_;
+};
+
 } // namespace troupe::sharding

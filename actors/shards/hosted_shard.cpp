@@ -124,7 +124,7 @@ void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, b
     move_ = asked.move;
     phase_ = move_phase::exported;
     attempt_ = asked.attempt;
-    lend_copy();
+    lend_copy(move_);
     if (is_exporter) {
       export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes);
       export_->record_level(level_);
@@ -144,9 +144,14 @@ void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, b
 }
 
 // A higher move replaces an inactive copy. Only a shard's first move has epoch 1, and it brings no copy.
+// A repair activates the sealed copy of any move if that has the asked count. With count 0, the shard begins empty.
 void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
+  const bool is_repair = kind == operation_kind::activate && asked.epoch == first_epoch_of(asked.move);
+  if (is_repair && phase_ == move_phase::sealed && count_ == asked.count)
+    move_ = asked.move;
   if (asked.move > move_) {
-    const bool is_first_move = kind == operation_kind::activate && asked.epoch == 1;
+    const bool is_first_move =
+        kind == operation_kind::activate && (asked.epoch == 1 || (is_repair && asked.count == 0));
     if (!is_first_move && (kind != operation_kind::add_part || asked.part != 0))
       return;
     drop_state();
@@ -169,14 +174,14 @@ void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
   }
 }
 
-void hosted_shard::lend_copy() {
+void hosted_shard::lend_copy(std::uint64_t move) {
   if (!around_->lend)
     return;
   auto copy = std::make_shared<shard_copy>();
   copy->machine = around_->factory->make(id_);
   copy->state = machine_->share_state(*copy->machine);
   if (copy->state)
-    around_->lend(id_, move_, std::move(copy));
+    around_->lend(id_, move, std::move(copy));
 }
 
 void hosted_shard::borrow_copy() {
@@ -270,7 +275,21 @@ move_report hosted_shard::read(operation_kind kind, const move_step& asked) {
   found.is_built = !is_being_built();
   if (kind == operation_kind::read_part && export_ && asked.move == move_ && asked.attempt == attempt_)
     export_->read(asked.part, found);
+  if (kind == operation_kind::read_remains && machine_)
+    read_remains(asked, found);
   return found;
+}
+
+// The group applies nothing any more, so the view needs no entry.
+void hosted_shard::read_remains(const move_step& asked, move_report& out) {
+  if (asked.part == 0) {
+    lend_copy(asked.move);
+    drop_export();
+    export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes);
+    export_->record_level(level_);
+  }
+  if (export_)
+    export_->read(asked.part, out);
 }
 
 void hosted_shard::drop_state() {

@@ -63,7 +63,7 @@ public:
   void step(operation_kind kind, const move_step& asked, bool is_exporter);
   /// Returns whether `add_part` needs a copy that another thread has not delivered yet.
   [[nodiscard]] bool awaits_copy(const move_step& part) const;
-  /// Answers `read_part` and `read_progress`. The report's bytes last until the next call.
+  /// Answers the queries of moves. The report's bytes last until the next call.
   [[nodiscard]] move_report read(operation_kind kind, const move_step& asked);
 
   /// Returns a fork of the shard. It holds no inactive copy.
@@ -86,11 +86,12 @@ private:
   void add_part(const move_step& part);
   [[nodiscard]] shard_build build_order() const { return {around_->factory, id_, view_.pieces(), copy_}; }
   [[nodiscard]] bool is_being_built() const { return around_->build && copy_ && !copy_->machine; }
-  void lend_copy();
+  void lend_copy(std::uint64_t move);
   void borrow_copy();
   void take_copy();
   void replay(std::string_view bytes);
   void replay_command(std::int64_t time, std::string_view content);
+  void read_remains(const move_step& asked, move_report& out);
   void drop_state();
   void drop_export();
 

@@ -19,6 +19,12 @@ namespace troupe::sharding {
 /// Rises each time a shard is frozen, and moves with it. It is 1 at first, and 0 stands for none.
 using epoch_number = std::uint64_t;
 
+/// Returns the epoch in which that move from a given-up group activates its shard. It outranks all earlier ones.
+/// With 0, it returns the epoch of a shard's first move.
+[[nodiscard]] constexpr epoch_number first_epoch_of(std::uint64_t move) {
+  return move << 32 | 1;
+}
+
 /// Shards exist from this feature level on.
 inline constexpr feature_level first_shard_level = 2;
 /// From this level on, the time of a group and its shards can be set back.
@@ -43,6 +49,8 @@ enum class operation_kind : std::uint8_t {
   seal = 10,
   activate = 11,
   discard = 12,
+  // At the survivor of a given-up group:
+  read_remains = 31, ///< A query that passes no leader. It reads as `read_part` does, from whatever copy is there.
 };
 
 inline constexpr std::uint32_t kinds_per_level = 32;
@@ -125,7 +133,7 @@ struct move_step {
   std::uint64_t part = 0;    ///< `read_part`, `add_part`: counts from 0.
   part_kind kind = part_kind::missing;
   epoch_number epoch = 0;  ///< `activate`.
-  std::uint64_t count = 0; ///< `seal`.
+  std::uint64_t count = 0; ///< `seal`, and a repair's `activate`.
   std::uint64_t hash = 0;  ///< `seal`.
   std::string_view bytes = {};
 };

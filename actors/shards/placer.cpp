@@ -115,7 +115,8 @@ placer::output placer::mend_ring(const shard_map& map, const membership& roster)
   return out;
 }
 
-// A member leaves its groups at once if it was removed, or if its new disk is connected. A silent one gets time.
+// A member leaves its groups at once if it was removed or declared lost, or if its new disk is connected. A silent one
+// gets time.
 placer::output placer::repair(const shard_map& map, const cluster_facts& facts) const {
   const auto members = members_with_shards(map);
   std::set<peer_id> silent;
@@ -134,7 +135,7 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
                      "start them, or run troupe member remove for each that is lost"};
     else if (is_overdue)
       absent.insert(each.id);
-    if (absent.contains(each.id) || (!facts.has(each) && !silent.contains(each.id)))
+    if (absent.contains(each.id) || is_declared_lost(map, each) || (!facts.has(each) && !silent.contains(each.id)))
       leaving.insert(each);
   }
   if (leaving.empty() || (TROUPE_MUTANT(H28) && !absent.empty()))

@@ -142,7 +142,8 @@ private:
     const auto [group, from, to, term] = message.about;
     if (group == no_group)
       send(root_, std::move(message));
-    else if (const auto found = replicas_.find(group); found != replicas_.end() && is_member(found->second, from))
+    else if (const auto found = replicas_.find(group);
+             found != replicas_.end() && is_member(found->second, from) && !core_.is_given_up(group))
       send(found->second.peer, std::move(message));
   }
 
@@ -370,6 +371,7 @@ private:
     for (const auto& [group, to] : out.hand_overs)
       request(group == no_group ? root_ : replicas_.at(group).peer, caf::infinite, hand_over{to})
           .then([](const std::string&) {}, [](const caf::error&) {});
+    execute_repairs(out);
     if (out.wants_descriptions) {
       describe_replicas();
       measure_replicas();
@@ -378,6 +380,30 @@ private:
       send(this, flush_due{});
     set_timer(now);
     return !out.is_unknown_batch;
+  }
+
+  // The coordinator repeats a removal until the member is gone, so its outcome does not matter.
+  void execute_repairs(coordinator::output& out) {
+    if (out.removal)
+      request(root_, caf::infinite,
+              change_request{
+                  .what = change_request::kind::remove, .id = *out.removal, .checked_with = core_.roster().version})
+          .then([](const change_outcome&) {}, [](const caf::error&) {});
+    for (const auto group : out.whole_logs)
+      if (const auto found = replicas_.find(group); found != replicas_.end())
+        send(found->second.peer, raft_event::commit_whole_log{});
+    for (auto& query : out.local_queries) {
+      const auto reader = std::make_shared<host_reader>(std::move(query.content));
+      if (const auto found = replicas_.find(query.group); found != replicas_.end())
+        request(found->second.peer, caf::infinite, visit_machines{reader})
+            .then(
+                [this, tag = query.tag, reader](const visit_machines&) {
+                  step(event::replica_answered{tag, std::move(reader->answer)});
+                },
+                [this, tag = query.tag](const caf::error&) {
+                  step(event::replica_answered{tag, {}});
+                });
+    }
   }
 
   void transmit(transmission batch) {

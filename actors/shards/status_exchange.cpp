@@ -19,6 +19,7 @@ enum class report_field : std::uint64_t {
   unready = 31,
   paces = 32,
   last_cancelled = 33,
+  log_ends = 40,
 };
 
 /// Appends the field that `put_content` writes, unless it writes nothing.
@@ -67,6 +68,10 @@ void put_report_fields(std::string& body, const node_report& own) {
       put_bytes(out, last->why);
     }
   });
+  put_report_field(body, report_field::log_ends, [&](std::string& out) {
+    for (const auto& [group, end] : own.log_ends)
+      put_numbers(out, group, end.term, end.index);
+  });
 }
 
 /// Skips a field of a later release.
@@ -81,6 +86,12 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
     break;
   case report_field::room: report.room = in.next(); break;
   case report_field::zone: report.zone = in.rest().substr(0, longest_zone_name); break;
+  case report_field::log_ends:
+    while (!in.rest().empty()) {
+      auto& end = report.log_ends[in.next<group_id>()];
+      in.take(end.term, end.index);
+    }
+    break;
   case report_field::sizes:
     while (!in.rest().empty()) {
       auto& sizes = report.sizes[in.next<group_id>()];

@@ -46,7 +46,8 @@ struct node_report {
   shard_paces paces = {};          ///< Of the shards that it moves.
   std::optional<cancelled_move> last_cancelled = {};
   std::string zone = {};
-  std::optional<std::uint64_t> room = {}; ///< See `room_changed`.
+  std::optional<std::uint64_t> room = {};         ///< See `room_changed`.
+  std::map<group_id, log_position> log_ends = {}; ///< Of the open replicas.
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.

@@ -215,6 +215,8 @@ dispatch_result troupe_shard(connection_call& c) {
       change.is_dry_run = true;
     else if (is_word(word, "unpin") && c.is(2, "rebalance"))
       change.unpins = true;
+    else if (is_word(word, "accept-loss") && c.is(2, "repair"))
+      change.accepts_loss = true;
     else if (const auto read = std::from_chars(word.begin(), word.end(), numbers.emplace_back());
              read.ec != std::errc{} || read.ptr != word.end())
       return reply_at_once(c, not_done("nodes, shards and groups are whole numbers"));
@@ -222,13 +224,18 @@ dispatch_result troupe_shard(connection_call& c) {
     change.what = shard_change::kind::move;
     change.groups = {group_id{numbers[1]}};
     change.shard = numbers[0];
+  } else if (c.is(2, "repair") && numbers.size() == 1) {
+    change.what = shard_change::kind::repair;
+    change.groups = {group_id{numbers[0]}};
   } else if (c.is(2, "rebalance") || c.is(2, "drain")) {
     change.what = c.is(2, "drain") ? shard_change::kind::drain : shard_change::kind::rebalance;
     for (const auto each : numbers)
       change.nodes.emplace_back(each);
   } else {
     return reply_at_once(
-        c, not_done("TROUPE SHARD takes REBALANCE [DRYRUN] [UNPIN] [NODE ...], DRAIN NODE ..., or MOVE SHARD GROUP"));
+        c,
+        not_done("TROUPE SHARD takes REBALANCE [DRYRUN] [UNPIN] [NODE ...], DRAIN NODE ..., REPAIR GROUP "
+                 "[ACCEPT-LOSS], or MOVE SHARD GROUP"));
   }
   if (!c.connection.requests.is_idle())
     return dispatch_result::postponed();

@@ -83,6 +83,18 @@ cluster_problem leaderless_problem(const sharding::shard_view& view, const peer_
               + "troupe shard repair " + troupe::text(group)};
 }
 
+cluster_problem repair_problem(const sharding::shard_view& view, group_id group) {
+  const auto survivor = view.map->groups.at(group).repair->survivor;
+  const auto text = "group " + troupe::text(group) + " is being repaired, and "
+      + troupe::text(std::ranges::count(view.map->owners, group)) + " of its shards do not serve yet";
+  const auto command = "troupe shard repair " + troupe::text(group);
+  if (survivor == nobody || view.connected.contains(survivor))
+    return {"group_down", nobody, text, command + " shows the progress"};
+  return {"group_down", nobody, text,
+          "start " + node_name(survivor) + ", which has their copies; if it is lost too, wait a minute and give "
+              + command + " again"};
+}
+
 } // namespace
 
 peer_id live_leader_of(const sharding::shard_view& view, group_id group) {
@@ -110,6 +122,8 @@ std::size_t down_shards(const sharding::shard_view& view) {
 std::optional<cluster_problem> leader_problem(const sharding::shard_view& view, const peer_state& root,
                                               group_id group) {
   const auto leader = live_leader_of(view, group);
+  if (view.map->is_given_up(group))
+    return repair_problem(view, group);
   if (leader == nobody)
     return leaderless_problem(view, root, group);
   if (view.connected.contains(leader))
@@ -128,6 +142,8 @@ std::string obstacle_of_shard(const sharding::shard_view* view, shard_id shard) 
   const auto leader = live_leader_of(*view, group);
   const auto move = view->map->moves.find(shard);
   const bool is_paused = move != view->map->moves.end() && move->second.to == group;
+  if (view->map->is_given_up(group))
+    return "the group of " + name + " has no leader (group " + troupe::text(group) + " is being repaired)";
   if (leader == nobody)
     return (is_paused ? name + " is moving to a group that" : "the group of " + name) + " has no leader (group "
         + troupe::text(group) + ": " + absent_voters{*view, group}.cause() + ")";

@@ -18,17 +18,18 @@ std::map<std::string, std::set<peer_id>> nodes_by_zone(const sharding::shard_vie
   return zones;
 }
 
-/// Returns for each shard whether its owner lacks a majority without these nodes.
-std::vector<bool> shards_stopped_without(const shard_map& map, const std::set<peer_id>& nodes) {
+/// Returns the shards whose owners lack a majority without these nodes.
+std::set<shard_id> shards_stopped_without(const shard_map& map, const std::set<peer_id>& nodes) {
   std::set<group_id> stopped;
   for (const auto& [id, group] : map.groups) {
     const auto lost = std::ranges::count_if(group.members, [&](const auto& each) { return nodes.contains(each.id); });
     if (2 * lost >= std::ssize(group.members))
       stopped.insert(id);
   }
-  std::vector<bool> shards;
-  for (const auto owner : map.owners)
-    shards.push_back(stopped.contains(owner));
+  std::set<shard_id> shards;
+  for (shard_id shard = 0; shard < map.owners.size(); ++shard)
+    if (stopped.contains(map.owners[shard]))
+      shards.insert(shard);
   return shards;
 }
 
@@ -48,28 +49,14 @@ std::string remedy_for_zones(const sharding::shard_view& view) {
 
 } // namespace
 
-std::string shard_ranges(const std::vector<bool>& is_named) {
-  std::string ranges;
-  for (std::size_t first = 0; first < is_named.size(); ++first) {
-    if (!is_named[first])
-      continue;
-    auto last = first;
-    while (last + 1 < is_named.size() && is_named[last + 1])
-      ++last;
-    ranges += (ranges.empty() ? "" : ",") + troupe::text(first) + (last > first ? "-" + troupe::text(last) : "");
-    first = last;
-  }
-  return ranges;
-}
-
 nlohmann::ordered_json zones_json(const sharding::shard_view& view) {
   auto all = nlohmann::ordered_json::array();
   for (const auto& [name, nodes] : nodes_by_zone(view)) {
     const auto stopped = shards_stopped_without(*view.map, nodes);
     nlohmann::ordered_json zone{{"name", name},
                                 {"nodes", nlohmann::ordered_json::array()},
-                                {"loss_stops", std::count(stopped.begin(), stopped.end(), true)},
-                                {"ranges", shard_ranges(stopped)}};
+                                {"loss_stops", stopped.size()},
+                                {"ranges", as_ranges(stopped)}};
     for (const auto id : nodes)
       zone["nodes"].push_back(id.value());
     all.push_back(std::move(zone));
@@ -84,10 +71,10 @@ std::vector<cluster_problem> placement_problems(const sharding::shard_view& view
                         view.repair_obstacle.remedy});
   for (const auto& [name, nodes] : nodes_by_zone(view)) {
     const auto stopped = shards_stopped_without(*view.map, nodes);
-    if (const auto count = static_cast<std::uint64_t>(std::count(stopped.begin(), stopped.end(), true)); count > 0)
+    if (const auto count = stopped.size(); count > 0)
       problems.push_back(
           {"zone_risk", nobody,
-           "the loss of zone " + name + " would stop " + troupe::text(count) + " shards: " + shard_ranges(stopped),
+           "the loss of zone " + name + " would stop " + troupe::text(count) + " shards: " + as_ranges(stopped),
            remedy_for_zones(view)});
   }
   for (const auto id : view.connected)

@@ -9,9 +9,6 @@
 
 namespace troupe::resp {
 
-/// Returns the shards for which `is_named` holds, as "0-84,90".
-[[nodiscard]] std::string shard_ranges(const std::vector<bool>& is_named);
-
 /// Lists each zone with its nodes, and the shards that its loss would stop.
 [[nodiscard]] nlohmann::ordered_json zones_json(const sharding::shard_view& view);
 

@@ -22,11 +22,24 @@ bool has_left(const shard_map& map, const peer_state& root, const group_member& 
                              [&](const auto& each) { return std::ranges::any_of(each.second.members, is_successor); });
 }
 
-std::string ranges_owned_by(const shard_map& map, group_id group) {
-  std::vector<bool> is_owned;
-  for (const auto owner : map.owners)
-    is_owned.push_back(owner == group);
-  return shard_ranges(is_owned);
+/// Adds the sizes, and the figures of the leader's replica. What is not known is null.
+void add_group_figures(nlohmann::ordered_json& json, const sharding::shard_view& view, group_id id) {
+  const auto size = size_of_group(view, id);
+  json["keys"] = size ? nlohmann::ordered_json(size->keys) : nlohmann::ordered_json{};
+  json["bytes"] = size ? nlohmann::ordered_json(size->bytes) : nlohmann::ordered_json{};
+  const auto* reported = figures_at(view, id, live_leader_of(view, id));
+  const auto figures = reported != nullptr ? *reported : sharding::replica_figures{};
+  const auto add = [&](const char* name, std::uint64_t value) {
+    json[name] = reported != nullptr ? nlohmann::ordered_json(value) : nlohmann::ordered_json{};
+  };
+  add("term", figures.term.value());
+  add("commit", figures.commit.value());
+  add("lag", figures.lag);
+  add("leader_changes", figures.leader_changes);
+  add("commit_count", figures.commit_count);
+  add("commit_sum_us", figures.commit_sum_us);
+  add("commands", figures.load.commands);
+  add("queries", figures.load.queries);
 }
 
 nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id, const data_group& group) {
@@ -42,6 +55,11 @@ nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id,
   json["wanted"] = std::ranges::count(map.configuration.wanted, id);
   json["ranges"] = ranges_owned_by(map, id);
   add_group_figures(json, view, id);
+  if (group.repair) {
+    auto& repair = json["repair"] = {{"survivor", nullptr}, {"emptied", as_ranges(group.repair->emptied)}};
+    if (group.repair->survivor != nobody)
+      repair["survivor"] = group.repair->survivor.value();
+  }
   return json;
 }
 

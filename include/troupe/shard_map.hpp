@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,11 +29,23 @@ struct group_member {
   friend auto operator<=>(const group_member&, const group_member&) = default;
 };
 
+/// Marks a group that has lost its majority, and was given up. It never serves again, and its shards move away.
+struct group_repair {
+  peer_id survivor;                    ///< The member whose copies they take. `nobody` if there is none.
+  std::vector<group_member> lost = {}; ///< The members that are removed from the cluster first.
+  std::set<shard_id> may_hold = {};    ///< Shards that were on their way here from another such group.
+  std::set<shard_id> emptied = {};     ///< Shards of which no copy was found. They begin empty.
+  friend bool operator==(const group_repair&, const group_repair&) = default;
+};
+
 /// A Raft group that holds shards. Its members never change.
 struct data_group {
   std::vector<group_member> members; ///< The first is the preferred leader.
   bool is_replaced = false;          ///< A rebalance has replaced it. It is deleted once it is empty.
+  std::optional<group_repair> repair = {};
   friend bool operator==(const data_group&, const data_group&) = default;
+
+  TROUPE_RELEASED_FIELDS(members, is_replaced)
 };
 
 struct shard_move {
@@ -74,7 +87,9 @@ struct shard_map {
 
   /// Returns how many shards are under way, or have yet to move.
   [[nodiscard]] std::size_t shards_to_move() const;
-  /// Returns whether the group owns a shard, or an open move names it.
+  /// Returns whether the group exists, and a repair has given it up.
+  [[nodiscard]] bool is_given_up(group_id group) const;
+  /// Returns whether the group owns a shard, or an open move or a repair needs it.
   [[nodiscard]] bool is_in_use(group_id group) const;
   friend bool operator==(const shard_map&, const shard_map&) = default;
 
@@ -90,6 +105,10 @@ struct shard_change {
     leave,     ///< The other joined groups take the shards of `groups`. With none left, shards stay where they are.
     remove,    ///< Deletes `groups`, which must be empty and not joined.
     drain,     ///< Other nodes take the replicas of `nodes`. No other shard moves. It needs feature level 3.
+    /// Gives up the one of `groups`, which has lost its majority, and removes its missing members from the cluster.
+    /// Its shards go on from the best copy that is left. It needs feature level 3. See docs/shards.md.
+    /// Without `shard_options::places_groups`, your program must then assign them to other groups.
+    repair,
   };
 
   kind what = kind::rebalance;
@@ -98,6 +117,8 @@ struct shard_change {
   shard_id shard = 0;
   bool is_dry_run = false; ///< Nothing changes. The result has the map as it would be.
   bool unpins = false;     ///< A rebalance also moves the shards that were moved by hand.
+  /// Without it, a `repair` is not done, and `shard_result::why` says which acknowledged commands may be lost.
+  bool accepts_loss = false;
 
   TROUPE_RELEASED_FIELDS(what, groups, nodes, shard)
 };
@@ -114,6 +135,7 @@ struct shard_result {
 
 } // namespace troupe
 
+TROUPE_BIND_RELEASED_FIELDS(data_group);
 TROUPE_BIND_RELEASED_FIELDS(shard_map);
 TROUPE_BIND_RELEASED_FIELDS(shard_change);
 TROUPE_BIND_RELEASED_FIELDS(shard_result);

@@ -41,7 +41,12 @@ std::string name(operation what, operation_id id) {
 
 /// Returns how many commands of its store lie at or before a place.
 std::uint64_t count_at(std::uint64_t place) {
-  return place - operation_ledger::start_of(operation_ledger::store_of(place));
+  return place & ((std::uint64_t{1} << operation_ledger::count_bits) - 1);
+}
+
+/// Returns the place before the first command of that place's store and generation.
+std::uint64_t origin_of(std::uint64_t place) {
+  return place - count_at(place);
 }
 
 std::string place_text(std::uint64_t place) {
@@ -52,14 +57,31 @@ std::string place_text(std::uint64_t place) {
 } // namespace
 
 const operation_ledger::place* operation_ledger::place_at(std::uint64_t position) const {
-  const auto store = store_of(position);
-  return count_at(position) == 0 || position > last_place(store) ? nullptr
-                                                                 : &stores_.at(store).places[count_at(position) - 1];
+  return count_at(position) == 0 || position > last_place(position)
+      ? nullptr
+      : &places_.at(origin_of(position))[count_at(position) - 1];
 }
 
-std::uint64_t operation_ledger::last_place(store_number store) const {
-  const auto found = stores_.find(store);
-  return start_of(store) + (found == stores_.end() ? 0 : found->second.places.size());
+std::uint64_t operation_ledger::last_place(std::uint64_t position) const {
+  const auto found = places_.find(origin_of(position));
+  return origin_of(position) + (found == places_.end() ? 0 : found->second.size());
+}
+
+std::uint64_t operation_ledger::begin_generation(std::uint64_t position, std::uint64_t epoch) {
+  const auto store = store_of(position);
+  auto& generations = stores_[store].generations;
+  const auto [known, is_new] = generations.emplace(epoch, generations.size() + 1);
+  const auto origin = start_of(store) + (known->second << count_bits);
+  if (is_new) {
+    auto& kept = places_[origin] = places_[origin_of(position)];
+    kept.resize(count_at(position));
+    if (const auto later = later_hashes_.lower_bound({position, std::nullopt});
+        later != later_hashes_.end() && later->first == position)
+      later_hashes_.emplace(origin + count_at(position), later->second);
+    if (on_generation)
+      on_generation(store - 1, generation_of(position), count_at(position));
+  }
+  return origin + count_at(position);
 }
 
 operation_ledger::furthest_answer operation_ledger::floor_of(operation_id id, store_number store) const {
@@ -120,7 +142,7 @@ std::string_view operation_ledger::is_answered(operation_id id, std::string_view
                  + " commands of the history, and an answer that sees " + place_text(floor.seen)
                  + " had come before it was asked",
              {id, floor.by});
-    if (position > last_place(store_of(position)))
+    if (position > last_place(position))
       broken(who + " sees commands that nobody has applied", {id});
   }
   if (count_at(position) > 0 && (answers.empty() || position > answers.back().seen))
@@ -240,19 +262,20 @@ void operation_ledger::applies(peer_id node, std::uint64_t position, const comma
   if (store == 0 && on_each)
     on_each(node, id, what, answer);
   if (store != 0 && on_each_of_shard)
-    on_each_of_shard(store - 1, id, what);
-  if (position == last_place(store) + 1) {
+    on_each_of_shard(store - 1, generation_of(position), id, what);
+  if (position == last_place(position) + 1) {
     if (is_numbered)
       give_place(id, position, what);
     if (judge_.failed())
       return;
-    stores_[store].places.push_back({id, what.index, what.term, std::hash<std::string_view>{}(answer), state_hash});
+    places_[origin_of(position)].push_back(
+        {id, what.index, what.term, std::hash<std::string_view>{}(answer), state_hash});
     if (on_applied)
       on_applied(id, behind_its_number(*this, what.content), answer);
     return;
   }
   const auto who = "node " + text(node.value());
-  if (position > last_place(store))
+  if (position > last_place(position))
     return broken(who + " has left out commands before index " + text(what.index.value()));
   const auto& known = *place_at(position);
   if (known.id != id || known.index != what.index || known.term != what.term)
@@ -273,9 +296,9 @@ void operation_ledger::loads(peer_id node, std::uint64_t position, std::optional
   const auto store = store_of(position);
   if (store == 0 && on_loaded)
     on_loaded(node, position);
-  if (position > last_place(store))
+  if (position > last_place(position))
     return broken(who + " loads a state behind " + place_text(position) + " commands, and only "
-                  + place_text(last_place(store)) + " were ever applied");
+                  + place_text(last_place(position)) + " were ever applied");
   const auto* there = place_at(position);
   if (there != nullptr && there->state_hash != state_hash && !later_hashes_.contains({position, state_hash}))
     broken(who + " loads a state behind command " + text(there->id)
@@ -427,6 +450,8 @@ public:
   }
   agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
   void visit_parts(machine_visitor& by) override { by.visit(*inner_); }
+
+  void begin_generation(std::uint64_t epoch) { position_ = ledger_.begin_generation(position_, epoch); }
   [[nodiscard]] state_size measure_state() const override { return inner_->measure_state(); }
 
 private:
@@ -505,6 +530,10 @@ private:
 std::shared_ptr<state_machine> watch(std::shared_ptr<state_machine> inner, operation_ledger& ledger, peer_id node,
                                      store_number store) {
   return std::make_shared<watched_machine>(std::move(inner), ledger, node, store);
+}
+
+void note_repair(state_machine& watched, std::uint64_t epoch) {
+  dynamic_cast<watched_machine&>(watched).begin_generation(epoch);
 }
 
 std::shared_ptr<shard_factory> watch(std::shared_ptr<shard_factory> inner, operation_ledger& ledger, peer_id node) {

@@ -8,6 +8,8 @@
 /// operation takes effect at one instant between its call and its answer).
 ///
 /// Group 0 and each shard are *stores*. Each store has its own history, and a place names its store.
+/// A repair begins a new *generation* of a shard's history, from a prefix of the old one. Its places lie behind all old
+/// ones, so an answer from the old generation is stale once the new one has answered.
 ///
 /// Checked:
 /// - each operation has one end;
@@ -56,6 +58,10 @@ public:
   /// Returns the place before the store's first command.
   [[nodiscard]] static std::uint64_t start_of(store_number store) { return std::uint64_t{store} << 48; }
 
+  /// A place's low bits count its commands. The eight above them count the store's repairs.
+  static constexpr unsigned count_bits = 40;
+  [[nodiscard]] static std::size_t generation_of(std::uint64_t place) { return place >> count_bits & 0xff; }
+
   enum class fate : std::uint8_t { open, answered, refused, uncertain };
 
   /// Instants are told as time since `began`.
@@ -71,7 +77,9 @@ public:
   /// A command of group 0 is applied by a node, whether or not others have applied it.
   std::function<void(peer_id node, operation_id id, const command& what, std::string_view answer)> on_each;
   /// The same for any copy of a shard.
-  std::function<void(shard_id shard, operation_id id, const command& what)> on_each_of_shard;
+  std::function<void(shard_id shard, std::size_t generation, operation_id id, const command& what)> on_each_of_shard;
+  /// A shard's next generation begins with so many commands of an earlier one.
+  std::function<void(shard_id shard, std::size_t earlier, std::uint64_t kept)> on_generation;
   /// A node loads group 0's state behind so many commands.
   std::function<void(peer_id node, std::uint64_t position)> on_loaded;
   /// A node with an agenda has applied a command or a timer, after `earlier` timers with the same index.
@@ -105,6 +113,8 @@ public:
                std::optional<std::uint64_t> state_hash);
   /// A node loads the state behind so many commands.
   void loads(peer_id node, std::uint64_t position, std::optional<std::uint64_t> state_hash);
+  /// A repair activates a copy that stands at `position`. Returns its position in the generation of that epoch.
+  [[nodiscard]] std::uint64_t begin_generation(std::uint64_t position, std::uint64_t epoch);
   /// An entry that is no command has changed the state behind the command at `position`.
   void changes_behind(std::uint64_t position, std::optional<std::uint64_t> state_hash) {
     later_hashes_.emplace(position, state_hash);
@@ -148,13 +158,14 @@ private:
   };
 
   struct store_history {
-    std::vector<place> places;
+    std::map<std::uint64_t, std::uint64_t> generations; ///< By the epoch that begins each. The first has none.
     std::vector<furthest_answer> answers;
   };
 
   /// Null if no command is there.
   [[nodiscard]] const place* place_at(std::uint64_t position) const;
-  [[nodiscard]] std::uint64_t last_place(store_number store) const;
+  /// Returns the last place of that position's store and generation.
+  [[nodiscard]] std::uint64_t last_place(std::uint64_t position) const;
   /// Returns the store's furthest answer that had come when `id` was asked.
   [[nodiscard]] furthest_answer floor_of(operation_id id, store_number store) const;
   [[nodiscard]] const asked_operation& at(operation_id id) const { return operations_[id.value() - 1]; }
@@ -166,6 +177,7 @@ private:
   instant began_;
   std::vector<asked_operation> operations_;
   std::map<store_number, store_history> stores_;
+  std::map<std::uint64_t, std::vector<place>> places_; ///< By the place before a generation's first command.
   std::set<std::pair<std::uint64_t, std::optional<std::uint64_t>>> later_hashes_;
   mutable std::size_t ended_before_ = 0; ///< All operations before this one have ended.
   std::uint64_t commands_asked_ = 0;
@@ -179,5 +191,8 @@ private:
 /// The same for each machine that `inner` makes.
 [[nodiscard]] std::shared_ptr<shard_factory> watch(std::shared_ptr<shard_factory> inner, operation_ledger& ledger,
                                                    peer_id node);
+
+/// A repair has activated a shard in `epoch`. `watch` must have made its machine. A second call does nothing.
+void note_repair(state_machine& watched, std::uint64_t epoch);
 
 } // namespace troupe

@@ -22,27 +22,28 @@ void shard_ledger::answered(const direct_operation& one, std::uint64_t life, std
                 + " than its node's query before it");
 }
 
-void shard_ledger::note_command(shard_id shard, operation_id id, const command& applied) {
+void shard_ledger::note_command(shard_id shard, std::size_t generation, operation_id id, const command& applied) {
   auto& record = shards_[shard];
+  auto& history = record.generations.at(generation);
   const auto count = applied.index.value();
   const auto fail = [&](const std::string& rule, const std::string& why) {
     judge_.fail(rule + ": command " + text(count) + " of shard " + text(shard) + ' ' + why);
   };
   const std::tuple next{crc32c(applied.content), applied.leader_time, applied.level};
-  if (count <= record.history.size()) {
-    if (record.history[count - 1] != next)
+  if (count <= history.size()) {
+    if (history[count - 1] != next)
       fail("I30", "differs in two copies");
     return;
   }
-  if (count != record.history.size() + 1)
+  if (count != history.size() + 1)
     fail("I30", "follows a gap");
-  if (!record.history.empty() && applied.leader_time < std::get<1>(record.history.back()))
+  if (!history.empty() && applied.leader_time < std::get<1>(history.back()))
     fail("I30", "has an earlier time than the one before it");
-  if (applied.level < (record.history.empty() ? 2 : std::get<2>(record.history.back())))
+  if (applied.level < (history.empty() ? 2 : std::get<2>(history.back())))
     fail("I30", "has a lower feature level than the shard");
   if (const auto by = senders_.extract(id); by && std::exchange(record.last_commands[by.mapped()], id) > id)
     fail("I31", "was overtaken by a later command of its node");
-  record.history.push_back(next);
+  history.push_back(next);
   last_shard_ = shard;
 }
 
@@ -58,15 +59,19 @@ std::optional<sharding::operation_kind> shard_ledger::note_entry(group_id group,
     return std::nullopt;
   const auto& own = host.shards()[header.shard];
   auto& record = shards_[header.shard];
-  record.copies[group] = {own.served_epoch() != 0, own.copied_move() != 0, own.machine() ? own.report().count : 0};
   if (own.machine())
     record.built_move = std::max(record.built_move, own.copied_move());
   if (header.kind == sharding::operation_kind::freeze && own.is_owned() && own.served_epoch() == 0
       && record.built_move < own.report().move)
     judge_.fail("L14: shard " + text(header.shard) + " is frozen before its copy is built");
+  const auto now = own.report();
+  record.copies[group] = {own.served_epoch() != 0 && !given_up_.contains(group), own.copied_move() != 0,
+                          own.machine() ? now.count : 0, now.phase == sharding::move_phase::sealed ? now.move : 0};
+  record.counts[group][applied.index] = record.copies[group].count;
+  const auto commands = record.generations.back().size();
   if (std::ranges::count_if(record.copies, [](const auto& each) { return each.second.is_served; }) > 1)
     judge_.fail("I29: two groups serve shard " + text(header.shard));
-  if (std::ranges::none_of(record.copies, [&](const auto& each) { return each.second.count >= record.history.size(); }))
+  if (std::ranges::none_of(record.copies, [&](const auto& each) { return each.second.count >= commands; }))
     judge_.fail("I29: no group holds all of shard " + text(header.shard));
   ++steps_[header.kind];
   return header.kind != sharding::operation_kind::client ? std::optional{header.kind} : std::nullopt;
@@ -90,6 +95,40 @@ void shard_ledger::check_times(group_id group, const command& applied, const sha
     if (time > applied.leader_time - *offset + tolerance)
       judge_.fail("I30: the time of shard " + text(shard) + " stays ahead of its group's");
   }
+}
+
+void shard_ledger::give_up(const std::map<group_id, log_index>& survives, const shard_map& before) {
+  for (const auto& [group, last] : survives)
+    given_up_.insert(group);
+  for (const auto& [group, last] : survives)
+    note_remains(group, last, before);
+}
+
+void shard_ledger::note_remains(group_id group, log_index survives, const shard_map& before) {
+  for (auto& [shard, record] : shards_) {
+    record.copies[group].is_served = false;
+    const auto move = before.moves.find(shard);
+    const bool is_moving = move != before.moves.end();
+    if (before.owners.at(shard) != group && !(is_moving && move->second.to == group))
+      continue;
+    const auto& counts = record.counts[group];
+    if (const auto lost = counts.upper_bound(survives); lost != counts.begin())
+      record.must_keep = std::max(record.must_keep, std::prev(lost)->second);
+    if (is_moving && !given_up_.contains(move->second.to)
+        && record.copies[move->second.to].sealed_move == move->second.number)
+      record.must_keep = std::max(record.must_keep, record.copies[move->second.to].count);
+  }
+}
+
+void shard_ledger::note_generation(shard_id shard, std::size_t earlier, std::uint64_t kept) {
+  auto& record = shards_[shard];
+  if (const auto least = std::exchange(record.must_keep, 0); kept < least)
+    judge_.fail("I44: the repair of shard " + text(shard) + " keeps " + text(kept) + " commands, and " + text(least)
+                + " have survived");
+  auto prefix = record.generations.at(earlier);
+  prefix.resize(kept);
+  record.generations.push_back(std::move(prefix));
+  std::erase_if(record.copies, [this](const auto& each) { return given_up_.contains(each.first); });
 }
 
 std::size_t shard_ledger::inactive_copies(group_id group) const {

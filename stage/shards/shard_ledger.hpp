@@ -1,5 +1,5 @@
 /// \file
-/// Sees all copies of all shards, whatever their state machines are, and checks I29 to I31 (docs/testing.md).
+/// Sees all copies of all shards, whatever their state machines are, and checks I29 to I31 and I44.
 /// `operation_ledger` checks their answers.
 #pragma once
 
@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -26,11 +27,16 @@ public:
   void answered(const direct_operation& one, std::uint64_t life, std::uint64_t place);
 
   /// Any copy of a shard applies a command.
-  void note_command(shard_id shard, operation_id id, const command& applied);
+  void note_command(shard_id shard, std::size_t generation, operation_id id, const command& applied);
   /// A replica of `group` has applied an entry. Returns the step of a move that it is, if no replica has applied it
   /// yet.
   std::optional<sharding::operation_kind> note_entry(group_id group, const command& applied,
                                                      const sharding::host& host);
+
+  /// A repair gives up groups. `survives` has the end of each one's longest durable log that is not lost.
+  void give_up(const std::map<group_id, log_index>& survives, const shard_map& before);
+  /// A repair activates a copy with the first `kept` commands of that generation.
+  void note_generation(shard_id shard, std::size_t earlier, std::uint64_t kept);
 
   /// Returns the shard of the newest command.
   [[nodiscard]] shard_id last_shard() const { return last_shard_; }
@@ -46,10 +52,15 @@ private:
     bool is_served = false;
     bool is_inactive = false;
     std::uint64_t count = 0;
+    std::uint64_t sealed_move = 0; ///< 0 unless it is sealed.
   };
+  using command_history =
+      std::vector<std::tuple<std::uint32_t, std::int64_t, feature_level>>; ///< Checksum, time, level.
   struct shard_record {
-    std::vector<std::tuple<std::uint32_t, std::int64_t, feature_level>> history; ///< Checksum, time and level.
-    std::map<group_id, held_copy> copies;                                        ///< By each group's furthest replica.
+    std::vector<command_history> generations = std::vector<command_history>(1);
+    std::map<group_id, held_copy> copies;                          ///< By each group's furthest replica.
+    std::map<group_id, std::map<log_index, std::uint64_t>> counts; ///< Of each group's copy, behind each entry.
+    std::uint64_t must_keep = 0;                                   ///< The commands that its repair may not lose.
     std::map<sender, operation_id> last_commands;
     std::map<sender, std::uint64_t> last_read_places;
     std::uint64_t built_move = 0; ///< The highest move whose target has built its copy.
@@ -58,11 +69,14 @@ private:
   void check_times(group_id group, const command& applied, const sharding::host& host,
                    const sharding::operation_header& header);
 
+  void note_remains(group_id group, log_index survives, const shard_map& before);
+
   verdict& judge_;
   std::map<operation_id, sender> senders_; ///< Of commands that have not run.
   std::map<shard_id, shard_record> shards_;
   shard_id last_shard_ = 0;
   std::map<group_id, log_index> furthest_;
+  std::set<group_id> given_up_;
   std::map<group_id, std::int64_t> offsets_; ///< Each group's time offset at that entry.
   std::map<sharding::operation_kind, std::uint64_t> steps_;
 };

@@ -17,11 +17,24 @@ sharding::shard_client::behavior_type listen_for_views(std::function<void(const 
           [receive = std::move(receive)](const sharding::shard_news& m) { receive(m); }};
 }
 
+/// A shard that a repair activates begins a new generation of its history, at each replica.
+void note_activation(const command& applied, const sharding::host& host) {
+  number_reader in{applied.content};
+  const auto header = sharding::take_header(in);
+  if (header.kind != sharding::operation_kind::activate)
+    return;
+  const auto& shard = host.shards()[header.shard];
+  if (const auto epoch = shard.served_epoch(); epoch > 1 && epoch == sharding::first_epoch_of(epoch >> 32))
+    note_repair(*shard.machine(), epoch);
+}
+
 } // namespace
 
 shard_watch::shard_watch(stage_world& world) : world_{world}, ledger_{world.runtime().judge()} {
-  world.ledger().on_each_of_shard = [this](shard_id shard, operation_id id, const command& what) {
-    ledger_.note_command(shard, id, what);
+  world.ledger().on_each_of_shard = [this](shard_id shard, std::size_t generation, operation_id id,
+                                           const command& what) { ledger_.note_command(shard, generation, id, what); };
+  world.ledger().on_generation = [this](shard_id shard, std::size_t earlier, std::uint64_t kept) {
+    ledger_.note_generation(shard, earlier, kept);
   };
 }
 
@@ -101,6 +114,7 @@ std::shared_ptr<state_machine> shard_watch::observe_host(peer_id id, group_id gr
   replicas_.emplace(world_.files(id).disk(), group);
   return std::make_shared<observed_machine>(host, [this, id, group, &host = *host](const command& applied) {
     world_.group(group).applies(id, applied);
+    note_activation(applied, host);
     if (const auto step = ledger_.note_entry(group, applied, host))
       world_.moves().note_step(group, *step);
   });
@@ -108,7 +122,24 @@ std::shared_ptr<state_machine> shard_watch::observe_host(peer_id id, group_id gr
 
 // -- the map ---------------------------------------------------------------------------------------------------------
 
+// A survivor applies entries that no quorum has. Which nodes survive is the world's own knowledge.
+void shard_watch::note_given_up(const shard_map& map) {
+  std::map<group_id, log_index> survives;
+  for (const auto& [id, group] : map.groups) {
+    if (!group.repair || map_.is_given_up(id))
+      continue;
+    auto& checker = world_.group(id).checker();
+    checker.trust_commits();
+    auto& last = survives[id];
+    for (const auto& each : group.members)
+      if (world_.is_alive(each.id))
+        last = std::max(last, checker.disk_of(each.id)->last());
+  }
+  ledger_.give_up(survives, map_);
+}
+
 void shard_watch::follow(const shard_map& map) {
+  note_given_up(map);
   map_ = map;
   for (const auto& [id, group] : map.groups)
     world_.add_group(id, group.members);

@@ -7,6 +7,7 @@
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
 #include "stage/shards/lab_workload.hpp"
+#include "stage/shards/repair_story.hpp"
 #include "stage/simulation.hpp"
 #include "tests/library/leases.hpp"
 #include "tests/mutants/ended_session.hpp"
@@ -140,6 +141,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = play_ended_sessions(seed);
     return result;
   }
+  if (meant >= mutant::H30 && meant <= mutant::H34)
+    return play_repair(seed);
   if (needs_lab(meant)) {
     simulation_options options;
     options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
@@ -171,6 +174,7 @@ bool share_runs(mutant one, mutant other) {
                       needs_shards(of),
                       needs_lab(of),
                       of >= mutant::G1 && of <= mutant::G8,
+                      of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::C4 || of == mutant::R12 || of == mutant::T2 ? of : mutant::none};
   };
   return traits(one) == traits(other);

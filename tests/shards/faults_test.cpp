@@ -1,3 +1,4 @@
+#include "stage/shards/repair_story.hpp"
 #include "stage/simulation.hpp"
 #include "tests/shards/lab_cluster.hpp"
 #include "tests/support/seeds.hpp"
@@ -104,6 +105,13 @@ TEST_CASE("I29 to I32: shards move among faults of processes, links, disks and m
   for (const auto step :
        {kind::begin_export, kind::add_part, kind::freeze, kind::seal, kind::release, kind::activate, kind::cancel})
     CHECK_MESSAGE(struck_steps.contains(step), "step ", static_cast<int>(step));
+}
+
+TEST_CASE("I44: a group that loses its majority during a move is repaired among crashes, and its lost nodes return") {
+  over_seeds(20, [](std::uint64_t seed) {
+    const auto result = play_repair(seed);
+    require(!result.violation, result.violation.value_or(""));
+  });
 }
 
 TEST_CASE("A sharded run repeats itself") {

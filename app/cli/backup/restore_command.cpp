@@ -10,6 +10,7 @@
 #include "app/cli/progress_line.hpp"
 #include "app/cli/stop_signals.hpp"
 #include "app/protocol/integer.hpp"
+#include "app/protocol/slots.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -116,6 +117,10 @@ private:
                    what + ": " + size_in_words(bytes) + " of " + size_in_words(file_.bytes().size()));
   }
 
+  [[nodiscard]] bool is_wanted(const rdb_key& key) const {
+    return settings_.shards.empty() || settings_.shards.contains(shard_of(slot_of(key.name)));
+  }
+
   /// Reads all of it, before anything is written. Returns the most memory that a node needs for it.
   std::uint64_t look_at_file(key_commands& commands, dry_run& checks) {
     rdb_reader from{file_.bytes()};
@@ -125,7 +130,7 @@ private:
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 1000 == 0)
         tell("checking", from.read_bytes());
-      if (key->has_expired(begun_at_ - ahead_))
+      if (!is_wanted(*key) || key->has_expired(begun_at_ - ahead_))
         continue;
       const auto made = commands.make(from, *key, [&](const words& command) { checks.add(command); });
       if (made.single)
@@ -167,7 +172,7 @@ private:
     };
     rdb_reader from{file_.bytes()};
     for (std::optional<unsigned> database; const auto key = from.next();) {
-      if (key->has_expired(begun_at_ - ahead_))
+      if (!is_wanted(*key) || key->has_expired(begun_at_ - ahead_))
         continue;
       if (database != key->database || questions.size() >= 500 || name_bytes >= part_bytes) {
         ask();
@@ -252,6 +257,8 @@ private:
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 100 == 0)
         tell("writing " + keys_in_words(written_), from.read_bytes());
+      if (!is_wanted(*key))
+        continue;
       if (key->has_expired(std::max(begun_at_, unix_milliseconds()) - ahead_)) {
         ++expired_;
         continue;

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <map>
 #include <set>
 #include <thread>
 
@@ -68,9 +69,11 @@ public:
   }
 
   /// Sends the command, and then waits for its moves.
-  [[nodiscard]] exit_code change(const std::vector<std::string>& command) {
-    const auto answer = client_.call(command);
-    const auto text = server_error(answer.text);
+  [[nodiscard]] exit_code change(const std::vector<std::string>& command) { return follow(client_.call(command)); }
+
+  /// Takes the answer to a change, and waits for its moves.
+  [[nodiscard]] exit_code follow(const resp_reply& answer) {
+    const auto text = answer.is_error("ERR") ? in_plain(answer.text, 4000) : server_error(answer.text);
     if (answer.is_lost() || answer.is_error("UNCERTAIN"))
       return fail(exit_code::unknown, "unknown: " + text + "; see troupe shard status");
     if (answer.what == resp_reply::kind::error)
@@ -103,6 +106,9 @@ public:
       const auto shards = known != nullptr ? shards_in(*known) : nlohmann::json{};
       if (!shards.is_object() || shards.at("configuration") < configuration)
         continue;
+      for (const auto& group : shards.at("groups"))
+        if (group.contains("repair"))
+          repairs_[group.at("id").get<std::uint64_t>()] = group.at("repair");
       const auto left = shards.at("to_move").get<std::uint64_t>();
       if (left == 0) {
         progress_.clear();
@@ -119,12 +125,52 @@ public:
                 "no shard has arrived within --timeout" + problems + ". The moves go on: see troupe shard status");
   }
 
+  /// Returns the last record of each repair that `await_moves` has seen, by group.
+  [[nodiscard]] const std::map<std::uint64_t, nlohmann::json>& repairs() const { return repairs_; }
+
 private:
+  std::map<std::uint64_t, nlohmann::json> repairs_;
   tool_client& client_;
   std::string_view verb_;
   duration patience_;
   progress_line progress_;
 };
+
+void print_repair(std::uint64_t group, const nlohmann::json& repair, const std::string& at) {
+  std::cout << "done: group " << group << " is repaired";
+  if (!repair.at("survivor").is_null())
+    std::cout << " from the copy of node " << repair.at("survivor").dump()
+              << "; acknowledged writes that had not reached it are lost";
+  std::cout << '\n';
+  if (const auto emptied = in_plain(repair.at("emptied").get<std::string>(), 4000); !emptied.empty())
+    std::cout << "The shards " << emptied << " had no copy, and are empty. To fill them from a backup:\n"
+              << "  troupe restore FILE --at " << at << " --shards " << emptied << " --replace\n";
+}
+
+// It asks without consent first, to show the cost. The nodes need a moment to agree that others are gone.
+exit_code repair_group(tool_client& client, shard_tool& tool, const shard_settings& settings) {
+  std::vector<std::string> command{"TROUPE", "SHARD", "REPAIR", std::to_string(settings.group)};
+  auto answer = client.call(command);
+  for (int tries = 0; tries < 25 && answer.text.find("; try again") != std::string::npos; ++tries) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{200});
+    answer = client.call(command);
+  }
+  constexpr std::string_view head = "ERR not done: ";
+  const auto advice = answer.text.find(" If the missing disks");
+  if (settings.accepts_loss && answer.is_error("ERR") && advice != std::string::npos) {
+    std::cerr << "troupe shard: " << in_plain(answer.text.substr(head.size(), advice - head.size()), 4000) << '\n';
+    command.emplace_back("ACCEPT-LOSS");
+    answer = client.call(command);
+  } else if (answer.what != resp_reply::kind::error && !answer.is_lost()) {
+    std::cerr << "troupe shard: a repair of group " << settings.group
+              << " has begun already; this command follows it\n";
+  }
+  const auto code = tool.follow(answer);
+  if (code == exit_code::ok)
+    for (const auto& [group, repair] : tool.repairs())
+      print_repair(group, repair, to_string(client.address()));
+  return code;
+}
 
 exit_code print_shards(const node_status& status, output_format format) {
   const auto shards = shards_in(status);
@@ -217,6 +263,8 @@ exit_code run_shard(const shard_settings& settings) try {
                      "this cluster is not sharded; found a new one with --sharded, and restore a backup into it");
   if (settings.action == "status")
     return print_shards(std::get<node_status>(status), settings.output);
+  if (settings.action == "repair")
+    return repair_group(client, tool, settings);
   std::vector<std::string> command{"TROUPE", "SHARD", settings.action};
   if (settings.action == "move")
     command.insert(command.end(), {std::to_string(settings.shard), std::to_string(settings.group)});

@@ -3,8 +3,10 @@
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/settings.hpp"
 #include "app/cli/options/value_kinds.hpp"
+#include "app/protocol/slots.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 namespace troupe {
 
@@ -30,12 +32,39 @@ std::vector<setting> common_table(const std::string& about_file, const std::stri
   return table;
 }
 
+setting restored_shards() {
+  auto ranges = named("shards", "Settings",
+                      "Write only the keys of these shards, as after troupe shard repair. It implies --keys-only.");
+  ranges.value_name = "RANGES";
+  ranges.accepted = "shards from 0 to 255, as in 0-50,77";
+  ranges.take = [](program_options& options, std::string_view text) -> problem {
+    auto& restore = std::get<restore_settings>(options);
+    const auto* const end = text.data() + text.size();
+    for (const auto* at = text.data();; ++at) {
+      std::uint16_t first = 0;
+      auto read = std::from_chars(at, end, first);
+      auto last = first;
+      if (read.ec == std::errc{} && read.ptr != end && *read.ptr == '-')
+        read = std::from_chars(read.ptr + 1, end, last);
+      at = read.ptr;
+      if (read.ec != std::errc{} || last < first || last >= shard_count || (at != end && *at != ','))
+        return "is no list of shards";
+      for (; first <= last; ++first)
+        restore.shards.insert(first);
+      if (at == end)
+        return std::nullopt;
+    }
+  };
+  return ranges;
+}
+
 } // namespace
 
 std::vector<setting> backup_table() {
   auto table = common_table<backup_settings>(
       "Where to write it. Nothing may be there yet; only you may read it. - stands for stdout.",
       "How long to go on trying while there is no leader, or no answer.");
+  table.push_back(restored_shards());
   table.front().required = false; // See `validate`.
   table.push_back(
       a_count(named("keep", "Settings",

@@ -128,6 +128,9 @@ private:
   /// The value that may stand without its flag.
   bool take_operand(const std::string& word) {
     for (const auto& [of, option] : settings_) {
+      if (const auto action = result_.values.find("action");
+          action != result_.values.end() && !of->skipped_by.empty() && action->second == of->skipped_by)
+        continue;
       if (of->is_operand && result_.values.emplace(of->name, word).second)
         return true;
       if (of->is_operand && of->is_repeatable) {

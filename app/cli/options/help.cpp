@@ -186,11 +186,15 @@ constexpr std::string_view shard_about = R"(troupe shard - show or move the shar
 usage: troupe shard status             each group with its nodes, its leader and its shards, and the open moves
        troupe shard rebalance          gives each node a group to lead, and evens out the groups' bytes
        troupe shard move SHARD GROUP   moves one shard, and pins it: a rebalance leaves it there
+       troupe shard repair GROUP       brings back the shards of a group that has lost its majority for good
 
 Each needs --at. A cluster that was founded with --sharded has 256 shards of 64 slots each. Each shard is in one Raft
 group. Rebalance after troupe member add. troupe member remove and replace move the shards by themselves.
 
-rebalance and move show their progress, and end when the shards have arrived. The moves go on if you stop the command.
+repair says what may be lost, and changes nothing without --accept-loss. With it, the missing nodes are removed from the
+cluster, and the group's shards go on in new groups from the best copy that is left. If a disk can come back, start it instead.
+
+rebalance, move and repair show their progress, and end when the shards have arrived. The moves go on if you stop the command.
 Exit code 1 if it is refused, and 4 if nothing answers. Exit code 6 if the outcome is unknown, or the moves are stuck.
 status exits with 3 if a group with shards has no leader.
 
@@ -199,6 +203,7 @@ examples
   troupe shard rebalance --dry-run --at 127.0.0.1:7001
   troupe shard rebalance --at 127.0.0.1:7001
   troupe shard move 17 2 --at 127.0.0.1:7001
+  troupe shard repair 4 --at 127.0.0.1:7001
 )";
 
 constexpr std::string_view cert_about = R"(troupe cert - make and revoke certificates for TLS
@@ -288,6 +293,7 @@ is written. An append-only file is refused: `redis-cli --rdb dump.rdb` gets a wh
 Keys keep their deadlines: those whose time is over by now are left out, and so are functions. Clients see keys as they come, so
 let yours wait. Each run with --data founds a separate cluster: run it once, and move the directories to their machines.
 The users of a backup are written last. Those that the cluster has already stay, but for a `default` without password or limit.
+After troupe shard repair, --shards RANGES --replace fills only the shards that have lost their data.
 
 Exit code 3 if there is no leader, 4 if nothing answers.
 

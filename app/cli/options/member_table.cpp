@@ -84,15 +84,16 @@ std::vector<setting> shard_table() {
   const auto own = [](program_options& options) -> shard_settings& { return std::get<shard_settings>(options); };
   std::vector<setting> table;
   table.push_back(
-      as_operand(a_choice(named("action", section, "What to do."), {"status", "rebalance", "move"}, "",
+      as_operand(a_choice(named("action", section, "What to do."), {"status", "rebalance", "move", "repair"}, "",
                           [own](program_options& options, std::string_view word) { own(options).action = word; }),
                  true));
   table.push_back(as_operand(
       a_count(named("shard", section, "move: the shard, which is a key's CLUSTER KEYSLOT divided by 64."), std::nullopt,
               0, shard_count - 1, [own](program_options& options) -> std::uint64_t& { return own(options).shard; }),
       false));
-  table.push_back(as_operand(a_count(named("group", section, "move: the group that is to hold it."), std::nullopt, 1,
-                                     ~std::uint32_t{},
+  table.back().skipped_by = "repair";
+  table.push_back(as_operand(a_count(named("group", section, "move: the group that is to hold it. repair: the group."),
+                                     std::nullopt, 1, ~std::uint32_t{},
                                      [own](program_options& options) -> std::uint64_t& { return own(options).group; }),
                              false));
   table.push_back(
@@ -101,6 +102,8 @@ std::vector<setting> shard_table() {
                            [own](program_options& options) -> bool& { return own(options).is_dry_run; }));
   table.push_back(a_toggle(named("unpin", section, "rebalance: also move the shards that were moved by hand."),
                            [own](program_options& options) -> bool& { return own(options).unpins; }));
+  table.push_back(a_toggle(named("accept-loss", section, "repair: go on, though acknowledged writes may be lost."),
+                           [own](program_options& options) -> bool& { return own(options).accepts_loss; }));
   table.push_back(an_output<shard_settings>(section, "status and --dry-run: how to print it."));
   table.push_back(
       a_duration(named("timeout", section, "How long to wait for an answer, and for the next shard to arrive."), 120s,
@@ -111,10 +114,19 @@ std::vector<setting> shard_table() {
 
 std::vector<std::string> validate(const shard_settings& shard, const std::vector<resolved_value>& values) {
   std::vector<std::string> wrong;
-  for (const std::string name : {"shard", "group"})
-    if (const bool is_given = value_of(values, name).from == source::flag; is_given != (shard.action == "move"))
-      wrong.push_back(is_given ? "--" + name + ": troupe shard " + shard.action + " does not take it"
-                               : name + ": not set; usage: troupe shard move SHARD GROUP");
+  const bool repairs = shard.action == "repair";
+  const auto check = [&](const std::string& name, bool is_needed) {
+    if (const bool is_given = value_of(values, name).from == source::flag; is_given != is_needed)
+      wrong.push_back(is_given
+                          ? "--" + name + ": troupe shard " + shard.action + " does not take it"
+                          : name + ": not set; usage: troupe shard " + (repairs ? "repair" : "move SHARD") + " GROUP");
+  };
+  check("shard", shard.action == "move");
+  check("group", shard.action == "move" || repairs);
+  if (shard.accepts_loss && !repairs)
+    check("accept-loss", false);
+  if (shard.accepts_loss && value_of(values, "accept-loss").from != source::flag)
+    wrong.emplace_back("accept-loss: only the command line can give it");
   for (const auto& [name, is_set] : {std::pair{"--dry-run", shard.is_dry_run}, {"--unpin", shard.unpins}})
     if (is_set && shard.action != "rebalance")
       wrong.push_back(std::string{name} + ": troupe shard " + shard.action + " does not take it");
@@ -127,6 +139,9 @@ std::vector<std::string> choose_target(restore_settings& restore, const std::vec
   if (at == data)
     return {std::string{at == source::none ? "at: not set" : "at: stands beside data"}
             + "; give --at HOST:PORT for a running cluster, or --data DIR for a new one"};
+  if (!restore.shards.empty() && at > data)
+    return {"--shards goes with --at: a new cluster takes all keys"};
+  restore.keys_only = restore.keys_only || !restore.shards.empty();
   if (at < data)
     restore.data_directories.clear();
   return {};

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -32,14 +33,14 @@ struct node_settings {
   endpoint client;                 ///< Where Redis clients are accepted.
   endpoint cluster_client;         ///< Where clients of Redis Cluster are accepted. Without a host: nowhere.
   bool is_sharded = false;
-  std::uint64_t replicas = 0;    ///< Of each shard.
-  std::string zone;              ///< May be empty.
+  std::uint64_t replicas = 0;           ///< Of each shard.
+  std::string zone;                     ///< May be empty.
   std::optional<duration> repair_after; ///< Nothing: off.
-  endpoint announced_client;     ///< Where Sentinel clients are sent. Without a host: `client`.
-  endpoint http;                 ///< Where HTTP is served. Without a host: nowhere.
-  std::string unix_socket;       ///< A path at which clients are accepted, too. May be empty.
-  unsigned unix_socket_mode = 0; ///< As for chmod.
-  bool is_pod = false;           ///< `--stateful-set`.
+  endpoint announced_client;            ///< Where Sentinel clients are sent. Without a host: `client`.
+  endpoint http;                        ///< Where HTTP is served. Without a host: nowhere.
+  std::string unix_socket;              ///< A path at which clients are accepted, too. May be empty.
+  unsigned unix_socket_mode = 0;        ///< As for chmod.
+  bool is_pod = false;                  ///< `--stateful-set`.
   std::string sentinel_name;
   std::string data_directory;
   std::string cluster;
@@ -114,6 +115,7 @@ struct shard_settings {
   std::uint64_t group = 0;
   bool is_dry_run = false;
   bool unpins = false;
+  bool accepts_loss = false;
   endpoint_list at;
   output_format output = output_format::table;
   duration timeout{};
@@ -226,8 +228,9 @@ struct restore_settings {
   std::vector<std::string> data_directories; ///< Instead of `at`: one for each member of a new cluster.
   std::uint64_t id = 1;                      ///< Of the first member. The others count up from it.
   std::string cluster;
-  bool replace = false;   ///< Also where there are keys already.
-  bool keys_only = false; ///< The users are left out.
+  bool replace = false;           ///< Also where there are keys already.
+  bool keys_only = false;         ///< The users are left out.
+  std::set<std::uint16_t> shards; ///< If there are any, only their keys are written.
   duration timeout{};
   server_access access;
 };

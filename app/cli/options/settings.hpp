@@ -19,7 +19,21 @@ namespace troupe {
 using problem = std::optional<std::string>;
 
 enum class verb {
-  node, demo, status, log, sim, bench, backup, restore, transfer, recover, cert, member, upgrade, import, shard
+  node,
+  demo,
+  status,
+  log,
+  sim,
+  bench,
+  backup,
+  restore,
+  transfer,
+  recover,
+  cert,
+  member,
+  upgrade,
+  import,
+  shard
 };
 
 inline constexpr std::array all_verbs{verb::node,  verb::demo,   verb::status,  verb::log,      verb::sim,
@@ -56,11 +70,12 @@ struct setting {
   shape form = shape::text;
   bool required = false;
   bool is_path = false;
-  bool is_secret = false;     ///< It is taken to the letter, never shown, and refused as a flag.
-  bool is_operand = false;    ///< Its value may stand without the flag.
-  bool is_repeatable = false; ///< Its flag may be given several times, and `take` receives each value.
-  bool is_reloadable = false; ///< SIGHUP has a node take it from a file that has changed.
-  bool is_advanced = false;   ///< Only `--help-all` shows it.
+  bool is_secret = false;      ///< It is taken to the letter, never shown, and refused as a flag.
+  bool is_operand = false;     ///< Its value may stand without the flag.
+  bool is_repeatable = false;  ///< Its flag may be given several times, and `take` receives each value.
+  bool is_reloadable = false;  ///< SIGHUP has a node take it from a file that has changed.
+  bool is_advanced = false;    ///< Only `--help-all` shows it.
+  std::string skipped_by = {}; ///< Behind this action, an operand is the next setting's.
   /// Puts a value, as written, into the options of its verb, or says what is wrong with it.
   std::function<problem(program_options&, std::string_view)> take;
 

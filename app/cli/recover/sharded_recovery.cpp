@@ -137,7 +137,9 @@ private:
       if (map.is_in_use(id)) {
         auto& remains = groups_[id];
         remains.members = group.members.size();
-        is_complete = is_complete && remains.is_complete();
+        is_complete = is_complete && remains.is_complete() && !group.repair;
+        if (group.repair)
+          out << "group " << id.value() << " was being repaired, so it may lack acknowledged writes\n";
         out << "group " << id.value() << ": " << remains.sound.size() << " sound copies of " << remains.members;
         std::string_view before = ", too few to know what is missing; look for the disk of node ";
         for (const auto& each : group.members)
