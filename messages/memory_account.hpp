@@ -20,6 +20,10 @@ struct memory_limits {
   std::int64_t margin = 0;              ///< The last entry may pass `most_growth` by this much.
   std::int64_t capacity = unbounded;    ///< What the fullest voter could hold if it had no keys.
   std::int64_t limit = 0;               ///< The lowest limit or backstop of a voter. 0: none has one.
+  // Eviction. All are 0 without it.
+  std::uint64_t policy = 0;   ///< As the state machine numbers its policies.
+  std::int64_t reserve = 0;   ///< The leader evicts while the room is below this.
+  std::int64_t overdraft = 0; ///< By so much a shard may pass the room on others' account. 0: no key can be evicted.
   /// Client sessions have used their share when `memory_account::session_growth` reaches this.
   std::int64_t most_session_growth = unbounded;
 
@@ -28,7 +32,7 @@ struct memory_limits {
 
   /// Returns the members of `of`, in their order in entries and snapshots.
   [[nodiscard]] static auto fields(auto& of) {
-    return std::tie(of.most_growth, of.margin, of.capacity, of.limit, of.most_session_growth);
+    return std::tie(of.most_growth, of.margin, of.capacity, of.limit, of.policy, of.reserve, of.overdraft, of.most_session_growth);
   }
   friend bool operator==(const memory_limits&, const memory_limits&) = default;
 };
@@ -40,12 +44,14 @@ struct memory_account {
   memory_limits limits = {};
   std::int64_t session_growth = 0; ///< Like `growth`, for the bytes of client sessions.
 
-  /// Returns the bytes that commands may still add. The group is full unless that is positive.
+  /// Returns the bytes that commands may still add. Beyond that, keys have to go.
   [[nodiscard]] std::int64_t room() const { return limits.most_growth - growth; }
   /// Returns what is left of the sessions' share; negative beyond it.
   [[nodiscard]] std::int64_t session_room() const { return limits.most_session_growth - session_growth; }
   /// Returns whether sessions take twice their share, so that none may begin.
   [[nodiscard]] bool are_sessions_full() const { return session_room() <= -limits.session_share(); }
+  /// Returns whether the group has no room, and cannot evict either.
+  [[nodiscard]] bool is_full() const { return room() <= 0 && limits.overdraft <= 0; }
   /// Returns the most bytes that the next entry may add.
   [[nodiscard]] std::uint64_t entry_room() const {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(std::min(room() + limits.margin, limits.capacity), 0));
@@ -64,7 +70,7 @@ inline void put_limits(std::string& out, const memory_limits& limits) {
 [[nodiscard]] inline memory_limits take_limits(number_reader& in) {
   memory_limits limits;
   std::apply([&](auto&... each) { in.take(each...); }, memory_limits::fields(limits));
-  for (auto* size : {&limits.most_growth, &limits.margin, &limits.capacity, &limits.limit, &limits.most_session_growth})
+  for (auto* size : {&limits.most_growth, &limits.margin, &limits.capacity, &limits.limit, &limits.reserve, &limits.overdraft, &limits.most_session_growth})
     *size = std::clamp(*size, -memory_limits::unbounded, memory_limits::unbounded);
   return limits;
 }

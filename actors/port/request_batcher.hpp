@@ -97,6 +97,7 @@ public:
   [[nodiscard]] static bool is_small(std::size_t operations, std::size_t bytes) {
     return operations < 512 && bytes < std::size_t{128} << 10;
   }
+  [[nodiscard]] std::size_t unanswered_bytes() const { return unanswered_bytes_; }
   /// Whether only a few operations of this kind wait, while the batch before them is unanswered.
   [[nodiscard]] bool has_few_behind_unanswered(operation what) const;
 

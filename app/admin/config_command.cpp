@@ -46,12 +46,24 @@ std::string whole_value(const node_call& c, std::string_view name, std::string_v
   return value;
 }
 
-/// Below feature level 2 these parameters are only stored. From then on, they go through the log.
+/// Below their feature level these parameters are only stored. From then on, they go through the log.
 void replicate_settings(node_call& c) {
-  for (const auto name : {kv::cluster_settings::events_name, kv::cluster_settings::block_entries_name})
-    for (std::size_t i = 2; c.node.level >= 2 && i < c.size(); i += 2)
+  constexpr std::pair<std::string_view, feature_level> replicated[] = {
+      {kv::cluster_settings::events_name, 2},
+      {kv::cluster_settings::block_entries_name, 2},
+      {kv::cluster_settings::policy_name, kv::eviction_level}};
+  for (const auto& [name, level] : replicated)
+    for (std::size_t i = 2; c.node.level >= level && i < c.size(); i += 2)
       if (c.is(i, name))
         c.client.subscribed.set_for_cluster(name, whole_value(c, name, c[i + 1]));
+}
+
+bool turns_eviction_on(const node_call& c) {
+  for (std::size_t i = 2; i < c.size(); i += 2)
+    if (c.is(i, kv::cluster_settings::policy_name)
+        && kv::eviction_policy_of(c[i + 1]).value_or(kv::eviction_policy::noeviction) != kv::eviction_policy::noeviction)
+      return true;
+  return false;
 }
 
 void config_set(node_call& c) {
@@ -66,6 +78,9 @@ void config_set(node_call& c) {
       && (turns_events_on(c.arguments) || has_word(c.arguments, kv::cluster_settings::block_entries_name)))
     return c.reply.error("ERR CONFIG SET failed - a sharded cluster has no keyspace events, and its streams keep the "
                          "default stream-node-max-entries");
+  if (c.node.level < kv::eviction_level && turns_eviction_on(c))
+    return c.reply.error("ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - eviction needs "
+                         "feature level 3; upgrade every member, and run troupe upgrade finish");
   const auto password = c.node.requirepass();
   if (const auto wrong = c.node.settings.set(c.arguments.subspan(2)); !wrong.empty())
     return c.reply.error(wrong);

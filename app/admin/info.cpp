@@ -139,8 +139,7 @@ void stats(const info_writer& to) {
   to.line("instantaneous_ops_per_sec", to.node.statistics.calls_per_second());
   to.none({"instantaneous_input_kbps", "instantaneous_output_kbps"});
   to.none({"sync_full", "sync_partial_ok", "sync_partial_err"});
-  to.none({"expired_stale_perc", "expired_time_cap_reached_count", "evicted_keys", "evicted_clients", "keyspace_hits",
-           "keyspace_misses"});
+  to.none({"expired_stale_perc", "expired_time_cap_reached_count", "evicted_clients"});
   to.line("pubsubshard_channels", to.node.channels.names(channel_kind::sharded));
   to.none({"latest_fork_usec", "total_forks", "migrate_cached_sockets", "active_defrag_hits", "active_defrag_misses",
            "active_defrag_key_hits", "active_defrag_key_misses"});
@@ -245,12 +244,23 @@ void cluster(const info_writer& to) {
   to.line("cluster_enabled", to.is_for_cluster_client ? 1 : 0);
 }
 
+/// Returns the mean time to live of a database's keys with a deadline, in milliseconds.
+std::int64_t average_ttl(const node_state& node, unsigned database) {
+  constexpr double longest = 9e18;
+  const auto count = node.stores.expiring.at(database);
+  if (count == 0)
+    return 0;
+  const auto deadline = node.stores.deadline_sums.at(database) / static_cast<double>(count);
+  return static_cast<std::int64_t>(std::clamp(deadline - static_cast<double>(node.store_time), 0.0, longest));
+}
+
 void keyspace(const info_writer& to) {
   const auto& stores = to.node.stores;
   for (unsigned i = 0; i < kv::databases::count; ++i)
     if (const auto keys = stores.keys.at(i); keys > 0)
       to.line("db" + std::to_string(i),
-              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(stores.expiring.at(i)) + ",avg_ttl=0");
+              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(stores.expiring.at(i)) + ",avg_ttl="
+                  + std::to_string(average_ttl(to.node, i)));
 }
 
 enum class shown : std::uint8_t { by_default, if_asked };

@@ -235,6 +235,7 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
       {"requirepass", settings.client_password},
       {"enable-debug-command", settings.debug_command},
       {"maxmemory", std::to_string(settings.max_memory)},
+      {"maxmemory-policy", settings.max_memory_policy},
       {"unixsocket", settings.unix_socket},
       {"unixsocketperm", fmt::format("{:o}", settings.unix_socket.empty() ? 0 : settings.unix_socket_mode)},
       {"dir", settings.data_directory}};

@@ -98,6 +98,14 @@ constexpr category_set category(std::string_view name) {
 
 inline constexpr std::size_t wrapper_words = 4;
 
+/// Which keys of a command count in `keyspace_hits` and `keyspace_misses`.
+enum class key_reading : std::uint8_t {
+  none,
+  inspects, ///< All, and they do not count as used: EXISTS, TTL, OBJECT.
+  uses,     ///< All.
+  sources,  ///< Those that a write takes a value from.
+};
+
 struct command {
   std::string_view name = {}; ///< Lower case. A subcommand is `container|name`.
   int arity = 0;              ///< The number of arguments, names included. Negative: at least so many.
@@ -118,6 +126,7 @@ struct command {
   std::string_view group = {};
   category_set categories = 0;
   std::uint16_t number = 0; ///< Its position in the table. An unlisted subcommand has its container's.
+  key_reading reading = key_reading::none;
   const command* container = nullptr;
   std::span<const command> subcommands = {}; ///< The listed ones.
   std::span<const command> unlisted_subcommands = {};

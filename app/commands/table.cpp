@@ -51,6 +51,17 @@ category_set categories_of(const command& row) {
   return all & ~row.acl_remove;
 }
 
+key_reading reading_of(const command& row) {
+  const auto specs = row.key_specs();
+  if (specs.empty() || !row.runs_in_store() || row.has(evaluated | pubsub) || row.group == "server")
+    return key_reading::none;
+  if (row.has(readonly))
+    return row.group == "generic" && specs.front().flags == inspects ? key_reading::inspects : key_reading::uses;
+  if (row.name == "getex" || row.name == "getdel" || row.name == "getset")
+    return key_reading::uses;
+  return std::ranges::count(specs, reads, &key_spec::flags) > 0 ? key_reading::sources : key_reading::none;
+}
+
 /// Adds what follows from the rest of the row.
 void complete(command& row) {
   for (const auto& spec : row.key_specs())
@@ -59,6 +70,7 @@ void complete(command& row) {
   if (row.runs_in_store() && !row.has_short_form())
     row.since = std::max(row.since, 1U);
   row.categories = categories_of(row);
+  row.reading = reading_of(row);
 }
 
 void adopt(command& container, command& subcommand) {

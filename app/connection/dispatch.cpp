@@ -18,6 +18,13 @@ namespace troupe::resp {
 
 namespace {
 
+bool may_take_memory(const connection_call& c) {
+  const auto& multi = c.connection.multi;
+  if (multi.is_open())
+    return c.row.name == "exec" && multi.has_writes();
+  return c.row.takes_memory() || (c.row.has(evaluated) && !c.row.has(readonly));
+}
+
 bool is_paused(const connection_call& c) {
   const auto& node = c.connection.node;
   const auto& multi = c.connection.multi;
@@ -25,6 +32,8 @@ bool is_paused(const connection_call& c) {
     return true;
   if (node.channels.is_congested() && c.row.has(pubsub) && c.row.is_write()) [[unlikely]]
     return c.connection.node.paused.has_publishers = true;
+  if (node.paused.is_eviction_outrun && may_take_memory(c)) [[unlikely]]
+    return c.connection.node.paused.has_writers = true;
   return node.now < node.paused.writes_until
       && (c.row.name == "exec" ? multi.has_writes() : !multi.is_open() && c.row.is_write_for_clients());
 }
@@ -58,6 +67,12 @@ bool sets_for_cluster_below_level(const connection_call& c) {
   return node.promised >= 2 ? names_any : turns_events_on(c.arguments);
 }
 
+bool sets_policy_while_level_lags(const connection_call& c) {
+  const auto& node = c.connection.node;
+  return node.level < kv::eviction_level && node.promised >= kv::eviction_level && c.row.name == "config|set"
+      && has_word(c.arguments, kv::cluster_settings::policy_name);
+}
+
 dispatch_result run(connection_call& c) {
   if (c.connection.node.shards)
     if (auto routed = route(c))
@@ -66,6 +81,8 @@ dispatch_result run(connection_call& c) {
     return submit_once(c);
   if (c.row.has(audited) && sets_for_cluster_below_level(c))
     return require_level(c, 2);
+  if (c.row.has(audited) && sets_policy_while_level_lags(c))
+    return require_level(c, kv::eviction_level);
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
   if (c.connection.node.level < c.row.since)
@@ -136,6 +153,9 @@ dispatch_result dispatch(connection_call& c) {
     c.connection.node.paused.clients.insert(c.connection.client.who.id);
     return dispatch_result::postponed();
   }
+  if (const auto window = c.connection.node.paused.write_window) [[unlikely]]
+    if (may_take_memory(c) && c.connection.requests.fills_window(*window))
+      return dispatch_result::postponed();
   auto result = run(c);
   if (result.is_consumed)
     report(c);

@@ -108,6 +108,10 @@ public:
   /// Returns whether an earlier read has gone through the log after all, so that the open queries must follow it.
   [[nodiscard]] bool repeats_queries() const { return repeats_queries_; }
   [[nodiscard]] bool has_operations() const { return queries_ + entries_ > 0; }
+  /// Returns whether this client has operations under way, and those of all clients take `bytes` or more.
+  [[nodiscard]] bool fills_window(std::size_t bytes) const {
+    return has_operations() && submissions_.unanswered_bytes() >= bytes;
+  }
   [[nodiscard]] reply_queue& replies() { return replies_; }
   [[nodiscard]] const reply_queue& replies() const { return replies_; }
   [[nodiscard]] flow_control& flow() { return flow_; }

@@ -24,11 +24,12 @@ using sharding::operation_tag;
 /// The clients under which the node submits operations by itself.
 enum own_client : std::uint64_t {
   own_unanswered = 0, ///< Nobody needs the outcome.
-  own_users = std::numeric_limits<std::uint64_t>::max() - 5,
+  own_users = std::numeric_limits<std::uint64_t>::max() - 6,
   own_probe,
   own_tick,
   own_memory_mark,
   own_departure,
+  own_eviction,
   own_follow_up, ///< See `held_replies`.
 };
 
@@ -152,6 +153,8 @@ public:
 
   /// Returns whether any operation waits or is under way.
   [[nodiscard]] bool holds_any() const { return unanswered_.bytes() > 0 || root_.holds_any(); }
+  /// Returns what the operations that wait or are under way count towards `gather_limits::unanswered_bytes`.
+  [[nodiscard]] std::size_t unanswered_bytes() const { return unanswered_.bytes() + root_.unanswered_bytes(); }
   /// Returns how many batches group 0's peer has and has not wholly answered.
   [[nodiscard]] std::size_t open_batches() const { return root_.open_batches(); }
   /// See `request_batcher::value_bytes`.

@@ -1,6 +1,7 @@
 #include "app/kv/cluster_settings.hpp"
 
 #include "app/protocol/integer.hpp"
+#include "app/protocol/words.hpp"
 
 namespace troupe::kv {
 
@@ -25,7 +26,18 @@ std::string letters_of(event_flags flags) {
   return letters;
 }
 
+std::optional<eviction_policy> eviction_policy_of(std::string_view name) {
+  for (std::size_t i = 0; i < eviction_policy_names.size(); ++i)
+    if (is_word(name, eviction_policy_names.at(i)))
+      return static_cast<eviction_policy>(i);
+  return std::nullopt;
+}
+
 bool cluster_settings::set(std::string_view name, std::string_view value) {
+  if (const auto named = name == policy_name ? eviction_policy_of(value) : std::nullopt) {
+    policy = named;
+    return true;
+  }
   if (const auto flags = name == events_name ? event_flags_of(value) : std::nullopt) {
     events = *flags;
     return true;

@@ -90,6 +90,8 @@ std::optional<opcode> command_reader::code() {
   case opcode::request:
   case opcode::effects:
   case opcode::backup_done:
+  case opcode::evict:
+  case opcode::eviction:
   case opcode::subscriptions:
   case opcode::users:
   case opcode::get:

@@ -38,6 +38,7 @@ enum class opcode : std::uint8_t {
   request = 19,       ///< an entry with scripts, which the leader replaces: see app/store/effects.hpp.
   effects = 20,       ///< what replaces it: see there.
   backup_done = 21,   ///< nothing. Records the time at which a backup was completed.
+  evict = 22,         ///< keys that the leader has chosen to evict: see app/store/eviction.hpp.
   subscriptions = 25, ///< a node's changes of subscriptions and settings: see app/kv/channel_table.hpp.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.
@@ -51,6 +52,7 @@ enum class opcode : std::uint8_t {
   backup = 41, ///< a step of a backup: see app/store/open_backups.hpp. Never an entry.
   users = 42,  ///< asks for all users: see app/users/user_table.hpp.
   script_code = 43, ///< asks for a script's source or a function's library: see app/store/shard_scripts.hpp.
+  eviction = 44,    ///< asks for candidates, or reports reads: see app/store/eviction.hpp. Never an entry.
 };
 
 [[nodiscard]] constexpr bool is_read(opcode code) {

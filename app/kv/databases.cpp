@@ -29,6 +29,7 @@ std::uint64_t databases::state_hash() const {
 databases databases::fork() {
   databases made;
   *made.shared_ = *shared_;
+  made.shared_->evicted_keys = 0;
   made.shared_->channels = shared_->channels.fork();
   made.shared_->notes = shared_->notes.fork();
   made.shared_->watches = shared_->watches.fork();
@@ -47,6 +48,7 @@ void databases::begin_entry(std::uint64_t index, std::int64_t now) {
   shared_->context.is_in_doubt = false;
   shared_->context.importer_is_current.reset();
   is_query_ = false;
+  shared_->meter.begin(shared_->clock.steady_now());
   shared_->channels.expire(shared_->clock.now, shared_->context.feed);
   expire(most_expired_by_entry);
   if (!shared_->watches.is_empty()) [[unlikely]]
@@ -58,8 +60,6 @@ std::int64_t databases::set_time_back(std::int64_t log_time, std::int64_t offset
   clock.offset = offset;
   const auto before = std::exchange(clock.now, clock.at(log_time));
   const auto step = before - clock.now;
-  for (auto& each : shared_->used_at)
-    each = each == 0 ? 0 : std::max<std::int64_t>(each - step, 1);
   shared_->channels.set_time_back(step);
   return step;
 }
@@ -85,6 +85,7 @@ void databases::begin_query(std::int64_t asked_at) {
   shared_->context.asked_at = asked_at;
   shared_->context.is_in_doubt = false;
   is_query_ = true;
+  shared_->meter.begin(static_cast<std::uint64_t>(read_time() + shared_->clock.offset / 1000));
 }
 
 bool databases::may_keep() {
@@ -102,6 +103,10 @@ bool databases::has_changed(unsigned number, std::string_view key, std::uint64_t
   const auto hash = key_hash(key);
   return shared_->changed_at[shared_state::bucket_of(number, hash)] > since + (TROUPE_MUTANT(D4) ? 1 : 0)
       && !shared_->watches.is_unchanged({number, hash}, since);
+}
+
+void databases::note_use(read_sample of) {
+  all_[of & sample_database_mask].note_use(of);
 }
 
 void databases::swap(unsigned one, unsigned other) {

@@ -27,11 +27,51 @@ std::int64_t keyspace::next_deadline() const {
   return deadlines_.is_empty() ? 0 : static_cast<std::int64_t>(ordered_at(deadlines_.at(0)));
 }
 
+std::string_view keyspace::expiring_key(std::uint64_t place) const {
+  return deadlines_.at(place).substr(time_bytes);
+}
+
+// A handler may look a key up twice, or look up one that no argument names. So only the next arguments count, once each.
+inline void keyspace::count_read(std::string_view key, std::uint64_t hash, const record* found) const {
+  constexpr std::size_t most_between_keys = 12;
+  auto& context = shared_->context;
+  std::size_t passed = 0;
+  while (context.uncounted[passed++].data() != key.data())
+    if (passed == context.uncounted.size() || passed > most_between_keys)
+      return;
+  context.uncounted = context.uncounted.subspan(passed);
+  ++(found != nullptr ? context.reads->hits : context.reads->misses);
+  if (found == nullptr || !context.is_read_a_use)
+    return;
+  const auto old = found->use();
+  const auto stamp = shared_->meter.next(old, hash);
+  if (stamp == old && !shared_->meter.counts_frequency)
+    return;
+  found->set_use(stamp);
+  const bool is_copy = context.is_tip && found->made() == now();
+  auto& samples = is_copy ? context.reads->of_tip : context.reads->samples;
+  if ((is_copy || !context.is_shard) && samples.size() < read_log::most_samples) // A shard's leader answers its reads.
+    samples.push_back((hash & ~sample_database_mask) | number_);
+}
+
 const record* keyspace::find(std::string_view key) const {
-  const auto* found = keys_.find_record(key, key_hash(key));
+  const auto hash = key_hash(key);
+  const auto* found = keys_.find_record(key, hash);
   if (TROUPE_MUTANT(D1) && found != nullptr && found->deadline() != 0 && shared_->context.asked_at > found->deadline())
     return nullptr;
-  return found != nullptr && is_due(*found) ? nullptr : found;
+  if (found != nullptr && is_due(*found))
+    found = nullptr;
+  if (!shared_->context.uncounted.empty())
+    count_read(key, hash, found);
+  return found;
+}
+
+void keyspace::note_use(std::uint64_t hash) const {
+  keys_.walk_from(hash & ~sample_database_mask, [&](std::uint64_t its, const record& each, bool) {
+    if ((its ^ hash) <= sample_database_mask)
+      each.set_use(shared_->meter.next(each.use(), its));
+    return false;
+  });
 }
 
 std::uint64_t keyspace::prepare(std::string_view key) {
@@ -92,7 +132,6 @@ void keyspace::note_change(std::string_view key, std::uint64_t hash, for_watcher
   const auto bucket = shared_state::bucket_of(number_, hash);
   ++shared_->changes;
   shared_->changed_at[bucket] = shared_->clock.index;
-  shared_->used_at[bucket] = shared_->clock.now;
   if (!shared_->watches.is_empty() && change == for_watchers::counts) [[unlikely]]
     shared_->watches.erase({number_, hash});
   if (auto* log = shared_->context.keys) [[unlikely]]
@@ -130,6 +169,7 @@ void keyspace::add_deadline(std::int64_t deadline, std::string_view key) {
     return;
   deadlines_.insert(now(), place_of(deadlines_, deadline, key), deadline_item(deadline, key));
   ++shared_->expiring;
+  deadline_sum_ += static_cast<std::uint64_t>(deadline);
 }
 
 void keyspace::drop_deadline(const record* of) {
@@ -137,6 +177,7 @@ void keyspace::drop_deadline(const record* of) {
     return;
   deadlines_.erase(now(), place_of(deadlines_, of->deadline(), of->key()));
   --shared_->expiring;
+  deadline_sum_ -= static_cast<std::uint64_t>(of->deadline());
 }
 
 bool keyspace::remove(std::string_view key, std::uint64_t hash) {
@@ -213,6 +254,15 @@ bool keyspace::erase(std::string_view key) {
   return remove(key, prepare(key));
 }
 
+void keyspace::evict(std::string_view key) {
+  if (!remove(key, prepare(key))) // It has expired.
+    return;
+  ++shared_->evicted_keys;
+  notify(event_class::evicted, "evicted", key);
+  if (auto* log = shared_->context.keys)
+    log->note_expiry();
+}
+
 void keyspace::set_deadline(std::string_view key, std::int64_t deadline) {
   const auto hash = prepare(key);
   drop_deadline(keys_.find_record(key, hash));
@@ -276,6 +326,7 @@ void keyspace::clear() {
     log->note_whole_change();
   keys_.clear();
   deadlines_.clear();
+  deadline_sum_ = 0;
 }
 
 std::uint64_t keyspace::expire(std::uint64_t most) {
@@ -300,6 +351,7 @@ void keyspace::swap_with(keyspace& other) {
     log->note_whole_change();
   std::swap(keys_, other.keys_);
   std::swap(deadlines_, other.deadlines_);
+  std::swap(deadline_sum_, other.deadline_sum_);
   for (auto* each : {this, &other})
     each->signal_awaited(false);
 }

@@ -8,6 +8,7 @@
 #include "app/kv/encoding.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/key_log.hpp"
+#include "app/kv/key_use.hpp"
 #include "app/kv/record.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/kv/trie.hpp"
@@ -17,6 +18,7 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -81,6 +83,12 @@ struct apply_context {
   static constexpr std::uint64_t no_bound = ~std::uint64_t{};
   std::uint64_t most_live_bytes = no_bound;
   bool lacks_room = false; ///< That bound has refused a command of the entry.
+  /// Takes the hits and misses of reads. Null: nobody counts them.
+  read_log* reads = nullptr;
+  bool is_tip = false;
+  /// The arguments of a read that `keyspace::find` has yet to count as keys, and whether that uses them.
+  std::span<const std::string_view> uncounted = {};
+  bool is_read_a_use = false;
 
   [[nodiscard]] bool needs_reply() const { return is_awaited || is_reply_replicated; }
 };
@@ -89,11 +97,13 @@ struct apply_context {
 struct shared_state {
   machine_clock clock;
   apply_context context;
+  use_meter meter;
   channel_table channels;
   cluster_notes notes;
   bool is_full = false;       ///< Commands that may take memory are refused. It holds for a whole entry.
   std::uint64_t expiring = 0; ///< Keys with a deadline, in all databases.
   std::uint64_t expired_keys = 0;
+  std::uint64_t evicted_keys = 0; ///< Since the node last asked.
   std::uint64_t changes = 0; ///< Keys written to, as `rdb_changes_since_last_save` counts them.
 
   watch_table watches;
@@ -101,9 +111,6 @@ struct shared_state {
   /// Several keys share one, so a transaction may then fail for no reason. It never succeeds against a change.
   static constexpr std::size_t buckets = std::size_t{1} << 12;
   std::array<std::uint64_t, buckets> changed_at{};
-  /// When one of them was last written to or touched, in milliseconds of log time; 0: not since this node has the
-  /// state. No snapshot says it, and nothing but OBJECT IDLETIME rests on it.
-  std::array<std::int64_t, buckets> used_at{};
 
   [[nodiscard]] static std::size_t bucket_of(unsigned database, std::uint64_t key_hash) {
     return (key_hash + database * 0x9e3779b97f4a7c15) >> 52;
@@ -134,7 +141,7 @@ enum class for_watchers : bool { is_ignored, counts };
 class keyspace {
 public:
   /// `shared` must outlive it.
-  keyspace(shared_state& shared, unsigned number) : shared_{&shared}, number_{number} {}
+  keyspace(shared_state& shared, unsigned number) : shared_{&shared}, number_{number} { keys_.stamp_with(shared.meter); }
 
   /// Keys held, those that are past their deadline and not removed yet included.
   [[nodiscard]] std::uint64_t size() const { return keys_.size(); }
@@ -145,6 +152,12 @@ public:
   [[nodiscard]] std::uint64_t expiring() const { return deadlines_.size(); }
   /// The next deadline; 0 if there is none.
   [[nodiscard]] std::int64_t next_deadline() const;
+  /// Returns the key at `place` in the order of deadlines. `place` must be below `expiring()`.
+  [[nodiscard]] std::string_view expiring_key(std::uint64_t place) const;
+  /// Returns the mean of all deadlines; 0 if there is none.
+  [[nodiscard]] std::int64_t mean_deadline() const {
+    return expiring() == 0 ? 0 : static_cast<std::int64_t>(deadline_sum_ / expiring());
+  }
 
   /// What the key stands for; null if it stands for nothing. Valid until the next change.
   [[nodiscard]] const record* find(std::string_view key) const;
@@ -164,14 +177,10 @@ public:
   void overwrite(record made);
   /// Says whether it was there.
   bool erase(std::string_view key);
-  /// Of a key that was written to or touched: 0, if that was before this node had the state. Other keys may make it
-  /// later.
-  [[nodiscard]] std::int64_t used_at(std::string_view key) const {
-    return shared_->used_at[shared_state::bucket_of(number_, key_hash(key))];
-  }
-  void note_use(std::string_view key, std::int64_t when) {
-    shared_->used_at[shared_state::bucket_of(number_, key_hash(key))] = when;
-  }
+  /// Removes a key that is there, with the event `evicted`. `key` must not point into the store.
+  void evict(std::string_view key);
+  /// Counts a use of the key with this hash, if it is there. Ignores the bits of `sample_database_mask`.
+  void note_use(std::uint64_t hash) const;
   /// Of a key that is there; 0: it stays.
   void set_deadline(std::string_view key, std::int64_t deadline);
   /// An equal record that shares nothing, with its deadline, under any key and for any database.
@@ -223,7 +232,9 @@ public:
   /// Takes the keys of `other`, and shares them with it. See `trie::fork`.
   void fork_from(keyspace& other) {
     keys_ = other.keys_.fork();
+    keys_.stamp_with(shared_->meter);
     deadlines_ = other.deadlines_;
+    deadline_sum_ = other.deadline_sum_;
   }
   [[nodiscard]] const trie& keys() const { return keys_; }
 
@@ -240,6 +251,7 @@ private:
   [[nodiscard]] bool notifies(event_flags of_class) const {
     return (shared_->channels.settings().events & of_class) != 0;
   }
+  void count_read(std::string_view key, std::uint64_t hash, const record* found) const;
   void publish_event(std::string_view event, std::string_view key) const;
   /// Like `prepare`, for a write that makes the key if it is missing.
   std::uint64_t prepare_value(std::string_view key) {
@@ -270,6 +282,7 @@ private:
   unsigned number_;
   trie keys_;
   sequence deadlines_; ///< Each the time and the key.
+  unsigned __int128 deadline_sum_ = 0;
 };
 
 /// A value that is being changed. Its end puts it back; one that is empty then is gone, with its key.

@@ -4,9 +4,11 @@
 
 #include "app/kv/counted.hpp"
 #include "app/kv/encoding.hpp"
+#include "app/kv/key_use.hpp"
 #include "app/kv/values.hpp"
 #include "troupe/shared_bytes.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -29,11 +31,16 @@ struct record_block : counted {
   record_block(generation now, kind what, bool has_deadline, std::uint32_t key_bytes)
       : counted{now}, key_bytes{key_bytes}, what{what}, has_deadline{has_deadline} {}
   std::uint32_t key_bytes;
-  kind what;
-  bool has_deadline;         ///< There is room for one; most keys stay, and need none.
-  bool is_raw = false;       ///< Of a string, see `record::is_raw`.
-  bool has_outgrown = false; ///< Of a collection, see `record::has_outgrown`.
+  kind what : 3;
+  bool has_deadline : 1;         ///< There is room for one; most keys stay, and need none.
+  bool is_raw : 1 = false;       ///< Of a string, see `record::is_raw`.
+  bool has_outgrown : 1 = false; ///< Of a collection, see `record::has_outgrown`.
+  /// The `use_stamp`. It changes also while the record is shared, and during a move two appliers may share it.
+  /// Relaxed order suffices: no other data depends on it, and the halves of two stamps make a valid one.
+  std::atomic<std::uint8_t> use_high{0};
+  std::atomic<std::uint16_t> use_low{0};
 };
+static_assert(sizeof(record_block) == 16, "each key has one");
 void release(record_block* block);
 
 /// A handle to a key and its value; copies share them. Made and changed by the writer alone.
@@ -57,6 +64,16 @@ public:
   [[nodiscard]] std::uint64_t live_bytes() const {
     return bytes_beside_key + block_->key_bytes + (deadline() != 0 ? bytes_of_deadline + block_->key_bytes : 0)
         + (what() == kind::string ? string().value_bytes : live_bytes_of_elements());
+  }
+
+  [[nodiscard]] use_stamp use() const {
+    return use_stamp{block_->use_high.load(std::memory_order_relaxed)} << 16
+        | block_->use_low.load(std::memory_order_relaxed);
+  }
+  /// The record need not be writable.
+  void set_use(use_stamp stamp) const {
+    block_->use_high.store(static_cast<std::uint8_t>(stamp >> 16), std::memory_order_relaxed);
+    block_->use_low.store(static_cast<std::uint16_t>(stamp), std::memory_order_relaxed);
   }
 
   /// Has the processor begin to load the record: its head, its key and a short value.

@@ -255,7 +255,10 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
     auto& entry = leaf.slots[at].entry;
     state_hash_ -= entry.state_hash(hash);
     live_bytes_ -= entry.live_bytes();
+    const auto use = entry.use();
     how(entry);
+    if (meter_ != nullptr)
+      entry.set_use(meter_->next(use, hash));
     state_hash_ += entry.state_hash(hash);
     live_bytes_ += entry.live_bytes();
     return;
@@ -265,6 +268,8 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
       *leaf.slots.insert(leaf.slots.begin() + static_cast<std::ptrdiff_t>(at), leaf_slot{hash, make()});
   state_hash_ += added.entry.state_hash(hash);
   live_bytes_ += added.entry.live_bytes();
+  if (meter_ != nullptr)
+    added.entry.set_use(meter_->first(hash));
   for (std::size_t i = 0; i < depth; ++i)
     ++path[i]->count;
   if (leaf.slots.size() > leaf_entries && depth < max_depth)

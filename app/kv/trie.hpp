@@ -37,6 +37,9 @@ class trie {
 public:
   trie();
 
+  /// Has each write stamp its record from now on. `meter` must outlive the trie's last write.
+  void stamp_with(use_meter& meter) { meter_ = &meter; }
+
   /// The string that `key` stands for, valid until the next change.
   [[nodiscard]] std::optional<std::string_view> find(std::string_view key) const;
   /// What `key` stands for, whatever it is; `hash` is its `key_hash`. Null if there is nothing; valid until the next
@@ -104,6 +107,7 @@ private:
 
   generation now_ = 0; // Before the root, which is made in it.
   std::shared_ptr<trie_node> root_;
+  use_meter* meter_ = nullptr;
   std::uint64_t state_hash_ = 0;
   std::uint64_t live_bytes_ = 0;
 };

@@ -18,7 +18,27 @@ std::int64_t share_of_room(const memory_report& of) {
   return TROUPE_MUTANT(N4) ? of.room() + of.limit : std::min(of.room(), (of.room() + of.margin / 2) / of.groups);
 }
 
+/// Eviction begins when less than this part of the limit is free, and ends at twice as much.
+constexpr std::int64_t reserve_part = 20;
+
+// Evicting frees nothing while a view holds the keys, so the measured memory would empty the store.
+std::int64_t share_of_evicting(const memory_report& of) {
+  const auto room = of.limit - of.used_without_views;
+  return (of.most_room != 0 && !of.is_view_held ? std::min(room, of.most_room) : room) / of.groups;
+}
+
+/// Returns whether nothing may be evicted for the room that the node has.
+bool forbids_eviction(const memory_report& node) {
+  return node.is_backstop ? node.room() < node.limit / reserve_part : is_strained(node, 2);
+}
+
 } // namespace
+
+bool is_strained(const memory_report& node, std::int64_t part) {
+  const bool nears_system_limit = node.most_room != 0 && node.most_room < node.margin / (2 * part);
+  return node.is_view_held && node.limit > 0 && node.used > node.used_without_views
+      && (node.used > node.limit + node.margin / part || nears_system_limit);
+}
 
 std::int64_t backstop_within(std::int64_t allowed) {
   return std::max(std::min(allowed / 10 * 9, allowed - 2 * usual_memory_margin), allowed / 2);
@@ -29,20 +49,33 @@ std::int64_t margin_within(std::int64_t allowed, std::int64_t limit) {
 }
 
 // Each voter's room is added to its own growth at that time. So an old report grants nothing twice.
-memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters) {
+memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters,
+                          const eviction_facts& eviction) {
+  const bool evicts = eviction.policy != kv::eviction_policy::noeviction
+      && std::ranges::none_of(voters, [](const memory_report* each) { return forbids_eviction(*each); });
   memory_limits planned;
+  auto lowest_limit = memory_limits::unbounded;
   for (const auto* each : voters) {
     if (each->limit <= 0 || each->groups <= 0)
       continue;
     const auto its = std::ranges::find(each->growth, own.group, &std::pair<std::uint64_t, std::int64_t>::first);
     const auto growth = its != each->growth.end() ? its->second : own.growth;
     const auto margin = each->margin / each->groups;
+    const bool has_policy = evicts && !each->is_backstop;
     const bool is_first = planned.limit == 0;
-    planned.most_growth = std::min(planned.most_growth, growth + share_of_room(*each));
+    planned.most_growth = std::min(planned.most_growth, growth + (has_policy ? share_of_evicting(*each) : share_of_room(*each)));
+    if (has_policy && each->limit <= lowest_limit) {
+      lowest_limit = each->limit;
+      planned.reserve = std::max<std::int64_t>(each->limit / reserve_part / each->groups, 1);
+    }
     planned.margin = is_first ? margin : std::min(planned.margin, margin);
     planned.capacity = std::min(planned.capacity,
                                 std::max(each->limit - each->used_without_views + each->live_bytes, least_entry_room));
     planned.limit = is_first ? each->limit : std::min(planned.limit, each->limit);
+  }
+  if (planned.reserve > 0) {
+    planned.policy = static_cast<std::uint64_t>(eviction.policy);
+    planned.overdraft = eviction.is_exhausted ? 0 : planned.margin;
   }
   return planned;
 }
@@ -73,7 +106,7 @@ bool needs_renewal(const memory_account& account, const memory_limits& planned) 
   // A full group opens only when a 64th of the limit is free, or its whole margin. Otherwise it would flip all the
   // time.
   if ((before > 0) != (after > 0))
-    return after <= 0 || after >= std::min(planned.limit / 64, planned.margin);
+    return after <= 0 || after >= std::min(planned.limit / 64, planned.margin) || planned.overdraft > 0;
   const auto tolerance = std::min(std::min(std::abs(before), std::abs(after)) / 8, planned.margin / 4);
   return std::abs(after - before) > std::max(tolerance, std::min(least_renewal_bytes, planned.limit / 64));
 }

@@ -2,6 +2,7 @@
 /// Turns measurements of memory into the limits that a group's leader logs.
 #pragma once
 
+#include "app/kv/cluster_settings.hpp"
 #include "app/node/memory_report.hpp"
 #include "messages/memory_account.hpp"
 
@@ -18,8 +19,18 @@ inline constexpr std::int64_t usual_memory_margin = std::int64_t{64} << 20;
 /// Returns the margin of a node with that limit. `allowed` is 0 if the system sets no limit.
 [[nodiscard]] std::int64_t margin_within(std::int64_t allowed, std::int64_t limit);
 
+/// What a leader knows of eviction in a group.
+struct eviction_facts {
+  kv::eviction_policy policy = kv::eviction_policy::noeviction;
+  bool is_exhausted = false; ///< The group has no key that the policy could evict.
+};
+
+/// Returns whether a view keeps so many evicted keys that the node has used `1 / part` of its margin.
+[[nodiscard]] bool is_strained(const memory_report& node, std::int64_t part);
+
 /// Returns the limits that the fullest of `voters` sets for a group. `own` is the account of the leader's replica.
-[[nodiscard]] memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters);
+[[nodiscard]] memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters,
+                                        const eviction_facts& eviction = {});
 
 /// Returns `memory_limits::most_session_growth` for `planned`. It stays as it is unless it changes much.
 /// The leader's node has `session_bytes` in all its `groups` together, measured with `own`.

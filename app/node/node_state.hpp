@@ -28,6 +28,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -47,6 +48,11 @@ struct client_pause {
   instant writes_until;
   std::set<std::uint64_t> clients; ///< Those whose next command waits.
   bool has_publishers = false;     ///< Some of them wait only until the node has delivered its messages.
+  // While keys are evicted, for commands that may take memory:
+  /// A client with operations under way waits for them, if all clients together have so many bytes under way.
+  std::optional<std::size_t> write_window;
+  bool is_eviction_outrun = false; ///< All clients wait.
+  bool has_writers = false;        ///< Some do.
 };
 
 struct node_state {
@@ -87,11 +93,12 @@ struct node_state {
   void reset_statistics() {
     statistics.reset();
     traffic = {};
-    expired_keys = 0;
+    expired_keys = evicted_keys = keyspace_hits = keyspace_misses = 0;
   }
   /// Returns what the node's stores are to go by.
   [[nodiscard]] commands::replica_options replica_options() const {
-    return {settings.now().encodings, tracked->wants_changes(), tracked->wants_changes() ? home.node : 0};
+    return {settings.now().encodings, tracked->wants_changes(), tracked->wants_changes() ? home.node : 0,
+            kv::is_lfu(settings.now().policy)};
   }
 
   const commands::command_table& table;
@@ -153,6 +160,9 @@ struct node_state {
   command_statistics statistics{table.listed().size()};
   traffic_statistics traffic;
   std::uint64_t expired_keys = 0;
+  std::uint64_t evicted_keys = 0;
+  std::uint64_t keyspace_hits = 0;
+  std::uint64_t keyspace_misses = 0;
   std::uint64_t saved_changes = 0; ///< `store_statistics::changes` at the last SAVE or BGSAVE.
   bool saved_new_forms = false;
   resp::slow_log slow_log;

@@ -37,6 +37,7 @@ server_settings::server_settings(const pairs& of_this_node, std::uint64_t most_c
     if (const auto at = place_of(name))
       texts_[*at] = text;
   take_over();
+  own_policy_ = now_.policy;
 }
 
 server_settings::pairs server_settings::matching(std::span<const std::string_view> patterns) const {
@@ -102,6 +103,8 @@ std::string server_settings::set(std::span<const std::string_view> names_and_val
 void server_settings::show(const kv::cluster_settings& replicated) {
   texts_[*place_of(kv::cluster_settings::events_name)] = kv::letters_of(replicated.events);
   texts_[*place_of(kv::cluster_settings::block_entries_name)] = std::to_string(replicated.block_entries);
+  now_.policy = replicated.policy.value_or(own_policy_);
+  texts_[*place_of(kv::cluster_settings::policy_name)] = kv::name_of(now_.policy);
 }
 
 std::string_view server_settings::value_of(std::string_view name) const {
@@ -120,6 +123,8 @@ void server_settings::take_over() {
   now_.idle_time = std::chrono::seconds{number("timeout")};
   now_.password = value_of("requirepass");
   now_.max_memory = static_cast<std::uint64_t>(number("maxmemory"));
+  now_.policy =
+      kv::eviction_policy_of(value_of(kv::cluster_settings::policy_name)).value_or(kv::eviction_policy::noeviction);
   const auto limit = [&](std::string_view name) { return static_cast<std::uint64_t>(number(name)); };
   now_.encodings = {limit("hash-max-listpack-entries"), limit("hash-max-listpack-value"),
                     limit("set-max-intset-entries"), limit("zset-max-listpack-entries"),

@@ -81,6 +81,7 @@ public:
     std::chrono::seconds idle_time{0};  ///< A client that is idle this long is closed; 0: never.
     std::string password;               ///< Empty: there is none.
     std::uint64_t max_memory = 0;       ///< Bytes that the process may use; 0: no limit.
+    kv::eviction_policy policy = kv::eviction_policy::noeviction;
     kv::encoding_limits encodings;      ///< The limits that decide OBJECT ENCODING.
     /// Commands get BUSY once a script has run for this long; 0: never.
     std::chrono::milliseconds busy_after{0};
@@ -108,6 +109,7 @@ private:
 
   std::vector<std::string> texts_; ///< In the order of `all_parameters()`.
   std::uint64_t most_clients_;
+  kv::eviction_policy own_policy_{}; ///< The one that the node was started with.
   values now_;
 };
 

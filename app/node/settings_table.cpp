@@ -14,7 +14,6 @@ constexpr std::int64_t most = std::numeric_limits<std::int64_t>::max();
 constexpr std::int64_t most_int = std::numeric_limits<std::int32_t>::max();
 
 // What Troupe cannot do, and what to do instead.
-constexpr std::string_view evicts_nothing = "Troupe never evicts keys; only noeviction can be set";
 constexpr std::string_view client_bounds =
     "Troupe has bounds of its own for what clients take up; start the node with --max-output, --max-output-all and "
     "--max-input-all to change them";
@@ -121,9 +120,8 @@ constexpr parameter parameter_table[] = {
     {"maxmemory", "", "0", size, obeyed, 0, most},
     {"maxmemory-clients", "", "0", share, unable, 0, most, "", client_bounds},
     {"maxmemory-eviction-tenacity", "", "10", number, kept, 0, 100},
-    {"maxmemory-policy", "", "noeviction", choice, unable, 0, 0,
-     "volatile-lru volatile-lfu volatile-random volatile-ttl allkeys-lru allkeys-lfu allkeys-random noeviction",
-     evicts_nothing},
+    {"maxmemory-policy", "", "noeviction", choice, obeyed, 0, 0,
+     "volatile-lru volatile-lfu volatile-random volatile-ttl allkeys-lru allkeys-lfu allkeys-random noeviction"},
     {"maxmemory-samples", "", "5", number, kept, 1, most_int},
     {"min-replicas-max-lag", "min-slaves-max-lag", "10", number, kept, 0, most_int},
     {"min-replicas-to-write", "min-slaves-to-write", "0", number, unable, 0, most_int, "", majority},

@@ -74,6 +74,11 @@ void memory_watch::measure(std::size_t buffer_bytes) {
                          "event=memory_limit_too_low max_bytes=" + std::to_string(limit)
                              + " needed_bytes=" + std::to_string(least_other_bytes_.value_or(0))
                              + " why=\"the node needs more without any keys, so writes get OOM; raise maxmemory\""});
+  if (limit_ != 0 && is_full_ && node_.level < kv::eviction_level
+      && node_.settings.now().policy != kv::eviction_policy::noeviction && !std::exchange(has_warned_of_level_, true))
+    out_.add(action::log{action::log::warn,
+                         "event=eviction_needs_level why=\"eviction needs feature level 3; upgrade every member, and "
+                         "run troupe upgrade finish\""});
   const bool was_full = is_full_;
   update_fullness(own, is_limit_new);
   if (limit != 0 || node_.memory.contains(self)) {
@@ -85,7 +90,7 @@ void memory_watch::measure(std::size_t buffer_bytes) {
   renew();
   // The leader has anticipated its limits, and they may have been lost.
   if (const auto root = account_of(0); root.is_set)
-    upkeep_.note_mark(root_store, root.room() <= 0);
+    upkeep_.note_mark(root_store, root.is_full());
 }
 
 memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_bytes) {
@@ -103,7 +108,12 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
   own.used = as_memory_size(all - std::min<std::uint64_t>(all, not_counted));
   own.live_bytes = as_memory_size(node_.stores.live_bytes);
   own.is_view_held = node_.stores.is_view_held;
-  if (const auto other = own.used - own.live_bytes; !own.is_view_held || other < other_bytes_)
+  // No key is evicted for a brief peak, or for a large value that may yet be refused.
+  const bool evicts = node_.settings.now().policy != kv::eviction_policy::noeviction;
+  const auto measured = own.used - own.live_bytes;
+  const auto before = std::exchange(last_other_bytes_, measured);
+  const auto other = evicts ? std::min(measured, before.value_or(measured)) : measured;
+  if (!before || other < other_bytes_ || !(own.is_view_held || (evicts && node_.upload_bytes != 0)))
     other_bytes_ = other;
   own.used_without_views = own.live_bytes + other_bytes_;
   least_other_bytes_ = std::min(least_other_bytes_.value_or(other_bytes_), other_bytes_);
@@ -126,10 +136,11 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
     return;
   const bool was_full = sets_mark ? node_.is_memory_full() : is_full_;
   const bool is_refusing =
-      std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.room() <= 0; });
+      std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.is_full(); });
   // Memory stops being full only when a 64th of the limit is free. Otherwise the mark could flip with each command.
   const auto kept_free = !is_limit_new && (was_full || is_refusing) ? own.limit / 64 : 0;
-  is_full_ = is_limited && own.used > own.limit - kept_free;
+  const bool evicts = std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.overdraft > 0; });
+  is_full_ = is_limited && own.used > own.limit - kept_free && (is_refusing || !evicts);
   if (sets_mark || (!node_.shards && !is_limited && !account_of(0).is_set))
     upkeep_.set_full(root_store, is_full_);
   if (is_full_ != was_full)
@@ -227,7 +238,7 @@ void memory_watch::renew(const known_group& group) {
   for (const auto voter : group.voters)
     if (const auto found = node_.memory.find(voter); found != node_.memory.end())
       reports.push_back(&found->second);
-  auto planned = plan_limits(account, reports);
+  auto planned = plan_limits(account, reports, {node_.settings.now().policy, eviction_.is_exhausted(group.id)});
   planned.most_session_growth = plan_session_growth(
       account, planned, as_memory_size(node_.stores.session_bytes),
       std::max<std::int64_t>(std::ranges::count_if(node_.stores.accounts, &memory_account::group), 1));
@@ -240,7 +251,7 @@ void memory_watch::renew(const known_group& group) {
   upkeep_.submit_limits(group.store, commands::memory_entry(group.id, planned, is_proposal));
   sent_[group.id] = {planned, is_proposal ? node_.now - patience_with_limits : node_.now};
   if (group.store == root_store && !is_proposal)
-    upkeep_.note_mark(root_store, planned.most_growth <= account.growth);
+    upkeep_.note_mark(root_store, planned.most_growth <= account.growth && planned.overdraft == 0);
 }
 
 } // namespace troupe::resp

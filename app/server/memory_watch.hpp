@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/node/node_state.hpp"
+#include "app/server/eviction_watch.hpp"
 #include "app/server/server_events.hpp"
 #include "app/server/store_upkeep.hpp"
 #include "app/server/timers.hpp"
@@ -20,8 +21,9 @@ namespace troupe::resp {
 class memory_watch {
 public:
   /// All arguments must outlive it.
-  memory_watch(const gauges& measures, node_state& node, timers& alarms, store_upkeep& upkeep, server_output& out)
-      : gauges_{measures}, node_{node}, timers_{alarms}, upkeep_{upkeep}, out_{out} {}
+  memory_watch(const gauges& measures, node_state& node, timers& alarms, store_upkeep& upkeep,
+               const eviction_watch& eviction, server_output& out)
+      : gauges_{measures}, node_{node}, timers_{alarms}, upkeep_{upkeep}, eviction_{eviction}, out_{out} {}
 
   /// Returns whether `maxmemory` has changed since the last `begin_check`.
   [[nodiscard]] bool has_new_limit() const { return node_.settings.now().max_memory != limit_; }
@@ -60,6 +62,7 @@ private:
   node_state& node_;
   timers& timers_;
   store_upkeep& upkeep_;
+  const eviction_watch& eviction_;
   server_output& out_;
 
   std::uint64_t limit_ = 0;   ///< `maxmemory`, in bytes; 0: none.
@@ -72,6 +75,8 @@ private:
   bool awaits_status_ = false;
   duration took_{};                               ///< How long the last measurement took.
   std::int64_t other_bytes_ = 0;                  ///< Used beside the keys, as last measured without a view.
+  std::optional<std::int64_t> last_other_bytes_;  ///< The same at the last measurement, with or without a view.
+  bool has_warned_of_level_ = false;
   std::optional<std::int64_t> least_other_bytes_; ///< What the node needs without keys.
   bool is_full_ = false;                          ///< By its own memory.
   std::optional<std::uint64_t> shards_room_;      ///< The last `sharding::room_changed::room`.

@@ -140,6 +140,10 @@ void server::limit_input() {
 void server::submit() {
   if (have_channels_work() || node_.paused.has_publishers) [[unlikely]]
     serve_channels();
+  if (node_.paused.has_writers && !node_.paused.is_eviction_outrun) [[unlikely]] {
+    node_.paused.has_writers = false;
+    resume_paused();
+  }
   flush_touched();
   if (const auto options = node_.replica_options(); options != stores_options_) [[unlikely]] {
     stores_options_ = options;
@@ -356,6 +360,8 @@ inline void server::receive(const operation_outcome& ended) {
     resume_receiver();
     if (client == own_follow_up)
       return receive_follow_up(ended);
+    if (client == own_eviction)
+      return eviction_.receive(ended);
     if (client >= own_users)
       return client <= own_probe ? group_.receive(ended) : upkeep_.receive(ended);
     receiver_ = clients_.touch(client);
@@ -389,8 +395,12 @@ void server::resume_receiver() {
 void server::handle(const commands::store_statistics& found) {
   node_.stores = found;
   node_.expired_keys += found.expired_keys;
+  node_.evicted_keys += found.evicted_keys;
+  node_.keyspace_hits += found.hits;
+  node_.keyspace_misses += found.misses;
+  eviction_.note_statistics();
   memory_.note_statistics(holders().buffers());
-  if (submissions_.holds_any())
+  if (submissions_.holds_any() || node_.paused.has_writers)
     submit_soon();
   if (const auto due = trims_.note(holders().sum(), node_.now))
     timers_.set(timer_kind::trim, *due);
@@ -429,6 +439,7 @@ void server::handle(const event::level_decided& end, client_connection& one) {
 }
 
 void server::handle(event::peer_lost) {
+  node_.paused.is_eviction_outrun = false;
   for (const auto id : group_.lose_peer())
     notify(id, pending_command::status_received{nullptr});
   submit();
@@ -566,6 +577,7 @@ void server::execute(client_action::apply_settings, const client_identity&) {
   out_.add(action::apply_settings{});
   if (memory_.has_new_limit())
     check_memory();
+  memory_.renew(); // A new policy counts for the next command.
   node_.tracked->limit_keys(
       static_cast<std::uint64_t>(strict_integer(settings.value_of("tracking-table-max-keys")).value_or(0)));
   sweeps_.schedule_idle_check();

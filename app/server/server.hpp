@@ -7,6 +7,7 @@
 #include "app/server/client_log.hpp"
 #include "app/server/client_registry.hpp"
 #include "app/server/client_sweeps.hpp"
+#include "app/server/eviction_watch.hpp"
 #include "app/server/group_client.hpp"
 #include "app/server/held_replies.hpp"
 #include "app/server/memory_watch.hpp"
@@ -126,6 +127,7 @@ private:
   void handle(store_id store, const commands::waiters_changed& change);
   void handle(store_id, const commands::strings_dropped& dropped);
   void handle(store_id store, commands::entry_due due) { upkeep_.set_due(store, due.unix_time); }
+  void handle(store_id /*store*/, const commands::account_changed& change) { eviction_.note_account(change.account); }
   void handle(store_id /*store*/, commands::scripts_changed) { shards_.forget_scripts(); }
   void handle(store_id, const commands::script_limit_hit& hit);
 
@@ -192,7 +194,8 @@ private:
   held_replies held_{submissions_};
   group_client group_{node_, timers_, submissions_, out_};
   store_upkeep upkeep_{node_, timers_, submissions_};
-  memory_watch memory_{gauges_, node_, timers_, upkeep_, out_};
+  eviction_watch eviction_{node_, upkeep_, submissions_};
+  memory_watch memory_{gauges_, node_, timers_, upkeep_, eviction_, out_};
   shard_watch shards_{node_, upkeep_, out_};
   client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
   client_sweeps sweeps_{node_, clients_, timers_};

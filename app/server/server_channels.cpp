@@ -48,6 +48,7 @@ void server::handle(store_id /*store*/, const commands::messages_published& publ
 void server::handle(store_id /*store*/, const commands::settings_changed& change) {
   cluster_settings_ = change.settings;
   node_.settings.show(cluster_settings_);
+  memory_.renew();
 }
 
 void server::serve_channels() {

@@ -136,6 +136,7 @@ void apply_step(kv::databases& all, std::string_view step) {
   case 'c': {
     const scoped_value has_room{all.shared().is_full, false};
     const scoped_value no_scripts{all.context().scripts, nullptr};
+    const scoped_value counted_by_tip{all.context().reads, nullptr};
     std::string unused;
     static_cast<void>(execute(all, content, true, unused, room_for_inner_reply(all)));
     break;

@@ -54,6 +54,54 @@ void note_reads(kv::databases& all, const command& row, command_words arguments)
       log->note_read(each.key);
 }
 
+/// Has `keyspace::find` count one command's hits and misses, at the one replica that answers it.
+class counted_reads {
+public:
+  counted_reads(kv::databases& all, const command& row, unsigned database, command_words arguments, bool is_entry)
+      : context_{all.context()} {
+    if (row.reading == key_reading::none || context_.reads == nullptr
+        || (is_entry && !(context_.is_tip ? context_.is_in_script : context_.is_awaited)))
+      return;
+    hits_ = context_.reads->hits;
+    misses_ = context_.reads->misses;
+    is_counting_ = true;
+    context_.is_read_a_use = row.reading != key_reading::inspects;
+    if (row.reading == key_reading::sources) [[unlikely]]
+      count_sources(all.at(database), row, arguments);
+    else
+      context_.uncounted = arguments.subspan(1);
+  }
+  counted_reads(const counted_reads&) = delete;
+  counted_reads& operator=(const counted_reads&) = delete;
+  ~counted_reads() {
+    if (is_counting_)
+      context_.uncounted = {};
+  }
+
+  /// The query goes through the log, and counts there.
+  void take_back() const {
+    if (!is_counting_)
+      return;
+    context_.reads->hits = hits_;
+    context_.reads->misses = misses_;
+  }
+
+private:
+  void count_sources(const kv::keyspace& in, const command& row, command_words arguments) {
+    for (const auto& each : find_keys(row.key_specs(), arguments).value_or(std::vector<found_key>{})) {
+      if (each.flags != reads)
+        continue;
+      context_.uncounted = {&each.key, 1};
+      static_cast<void>(in.find(each.key));
+    }
+  }
+
+  kv::apply_context& context_;
+  std::uint64_t hits_ = 0;
+  std::uint64_t misses_ = 0;
+  bool is_counting_ = false;
+};
+
 } // namespace
 
 std::optional<call_header> header_of(std::string_view words) {
@@ -149,6 +197,7 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
     out += reply::null;
     return note_reads(all, row, arguments);
   }
+  const counted_reads counted{all, row, header.database, arguments, is_entry};
   const auto before = out.size();
   try {
     call present{arguments, all, header.database, reply_writer{out, header.resp3, most_bytes}, header.seed.value_or(0),
@@ -179,6 +228,7 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
   if (!is_entry && all.is_in_doubt()) {
     out.resize(before);
     out += ask_through_log;
+    counted.take_back();
   }
 }
 

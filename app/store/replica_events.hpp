@@ -9,6 +9,7 @@
 #include "app/store/key_changes.hpp"
 #include "app/store/waiting_calls.hpp"
 #include "app/users/user_table.hpp"
+#include "messages/memory_account.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -58,6 +59,11 @@ struct entry_due {
   std::int64_t unix_time = 0;
 };
 
+/// The room of a group that evicts has changed by a good part of its reserve.
+struct account_changed {
+  memory_account account;
+};
+
 struct settings_changed {
   kv::cluster_settings settings;
 };
@@ -79,10 +85,11 @@ struct script_limit_hit {
 
 using replica_event =
     std::variant<marks_changed, uploads_changed, users_changed, state_replaced, keys_changed, waiters_changed,
-                 strings_dropped, entry_due, settings_changed, messages_published, scripts_changed, script_limit_hit>;
+                 strings_dropped, entry_due, settings_changed, messages_published, scripts_changed, script_limit_hit,
+                 account_changed>;
 
 /// The events of the entries that one store has applied together, in the order of `replica_event`.
-/// A shard reports only `uploads_changed`, `waiters_changed`, `strings_dropped` and `entry_due`.
+/// A shard reports only `uploads_changed`, `waiters_changed`, `strings_dropped`, `entry_due` and `account_changed`.
 struct replica_events : std::vector<replica_event> {
   using vector::vector;
   store_id store = root_store;

@@ -135,7 +135,8 @@ private:
         own.push_back(each);
       }
       const bool is_news = (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(H14))
-          || std::holds_alternative<commands::entry_due>(each);
+          || std::holds_alternative<commands::entry_due>(each)
+          || std::holds_alternative<commands::account_changed>(each);
       if (std::holds_alternative<commands::strings_dropped>(each) || (is_news && !is_replaying_))
         own.push_back(each);
       if (const auto* published = std::get_if<commands::messages_published>(&each))

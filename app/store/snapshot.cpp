@@ -99,6 +99,13 @@ std::uint64_t checksum_of(std::uint64_t state_hash, std::string_view clock_words
   return entry_hash(state_hash, words_sum(clock_words), clock_words.size());
 }
 
+/// Returns `machine_clock::steady_now` of these words. `read_clock` checks them.
+std::uint64_t steady_time_in(std::string_view words, bool has_offset) {
+  if (words.size() < (has_offset ? 6 : 2) * number_bytes)
+    return 0;
+  return ordered_at(words.substr(number_bytes)) + (has_offset ? ordered_at(words.substr(5 * number_bytes)) / 1000 : 0);
+}
+
 /// Removes the account from the front of `words`, and returns it.
 memory_account read_account(std::string_view& words) {
   command_reader parts{words};
@@ -532,6 +539,7 @@ void read_new(parts_of& parts, store_state& state, std::string_view magic) {
   auto& made = state.all;
   const auto checksum = number_at(parts.bytes(number_bytes));
   const std::string clock{parts.argument()};
+  made.shared().meter.begin(steady_time_in(clock, magic != snapshot_magic)); // The keys count as used then.
   if (magic == sections_magic)
     read_sections(parts, state);
   if (magic == sessions_magic || magic == sections_magic)

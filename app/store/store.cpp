@@ -34,6 +34,7 @@ void store::set_options(const commands::replica_options& options, commands::even
   options_ = options;
   notify_keys_ = options.reports_changes ? std::move(notify_keys) : nullptr;
   keys_.set_node(options.node);
+  all_.shared().meter.counts_frequency = options.counts_frequency;
 }
 
 void store::begin_entries() {
@@ -42,6 +43,25 @@ void store::begin_entries() {
   all_.context().dropped = listeners_.notify ? &dropped_ : nullptr;
   all_.context().feed = listeners_.notify ? &feed_ : nullptr;
   all_.context().is_shard = listeners_.role == store_listeners::shard;
+  all_.context().reads = reads_.get();
+  all_.context().is_tip = is_fork_;
+}
+
+inline bool store::lacks_room() const {
+  return account_->room() <= 0 && !commands::can_make_room(all_, *account_, listeners_.role == store_listeners::shard);
+}
+
+std::int64_t store::growth_of_entry() const {
+  return live_bytes_before_ ? static_cast<std::int64_t>(all_.live_bytes() - *live_bytes_before_) : 0;
+}
+
+// An entry makes up only for its own growth. So a write that was refused evicts nothing.
+void store::evict_for_entry() {
+  const auto growth = growth_of_entry();
+  const auto room = account_->room() - growth;
+  if (growth > 0 && room < 0)
+    commands::evict_for_entry(all_, account_->limits, static_cast<std::uint64_t>(std::min(growth, -room)),
+                              room > -account_->limits.margin / 2);
 }
 
 inline void store::open_account() {
@@ -57,7 +77,8 @@ inline void store::open_account() {
   session_bytes_before_ = state_.sessions.bytes();
   context.account = account_;
   context.most_live_bytes = *live_bytes_before_ + account_->entry_room();
-  all_.shared().is_full = account_->room() <= 0;
+  room_before_ = account_->room();
+  all_.shared().is_full = lacks_room();
 }
 
 inline void store::settle_account() {
@@ -67,7 +88,12 @@ inline void store::settle_account() {
     account_->session_growth += static_cast<std::int64_t>(state_.sessions.bytes() - session_bytes_before_);
   live_bytes_before_.reset();
   if (account_->is_set)
-    all_.shared().is_full = account_->room() <= 0;
+    all_.shared().is_full = lacks_room();
+  if (const auto reserve = account_->limits.reserve; reserve > 0) [[unlikely]] {
+    const auto step = [reserve](std::int64_t room) { return room <= 0 ? -1 : room / std::max<std::int64_t>(reserve / 4, 1); };
+    if (step(room_before_) != step(account_->room()) || (room_before_ < reserve) != (account_->room() < reserve))
+      changed_account_ = *account_;
+  }
 }
 
 inline void store::begin_entry(const command& entry) {
@@ -82,6 +108,8 @@ inline void store::begin_entry(const command& entry) {
 
 // No lease could be renewed behind a long script, so all of them get its time back.
 inline void store::end_entry() {
+  if (account_->limits.policy != 0) [[unlikely]]
+    evict_for_entry();
   state_.waiting.serve(all_);
   if (held_up_ != 0) [[unlikely]] {
     const auto step = -std::exchange(held_up_, 0);
@@ -152,6 +180,7 @@ std::unique_ptr<state_machine> store::fork() {
   made->state_ = state_.fork();
   made->is_fork_ = true;
   made->view_token_ = view_token_;
+  made->reads_ = reads_;
   return made;
 }
 
@@ -197,6 +226,9 @@ void store::end_entries() {
   all_.context().dropped = nullptr;
   all_.context().feed = nullptr;
   all_.context().keys = nullptr;
+  if (!reads_->of_tip.empty() && !is_fork_) [[unlikely]]
+    for (const auto each : std::exchange(reads_->of_tip, {}))
+      all_.note_use(each);
   if (!backups_.is_empty())
     backups_.drop_idle(all_.clock().now);
   report_events(false);
@@ -230,7 +262,15 @@ void store::add_statistics(commands::store_statistics& to) {
   for (unsigned number = 0; number < databases::count; ++number) {
     to.keys.at(number) += all_.at(number).size();
     to.expiring.at(number) += all_.at(number).expiring();
+    to.deadline_sums.at(number) +=
+        static_cast<double>(all_.at(number).mean_deadline()) * static_cast<double>(all_.at(number).expiring());
   }
+  to.evicted_keys += std::exchange(all_.shared().evicted_keys, 0);
+  to.hits += std::exchange(reads_->hits, 0);
+  to.misses += std::exchange(reads_->misses, 0);
+  if (listeners_.role != store_listeners::shard)
+    to.read_samples = reads_->samples;
+  reads_->samples.clear();
   to.expired_keys += shared.expired_keys - std::min(shared.expired_keys, reported_expired_);
   reported_expired_ = shared.expired_keys;
   to.changes += shared.changes;
@@ -250,6 +290,7 @@ void store::add_statistics(commands::store_statistics& to) {
 }
 
 void store::report_new_state() {
+  all_.shared().meter.counts_frequency = options_.counts_frequency;
   if (listeners_.role == store_listeners::shard) // Its keys have expired at another node, or before this start.
     reported_expired_ = all_.shared().expired_keys;
   if (listeners_.notify && !is_reloading_)
@@ -287,6 +328,8 @@ void store::report_events(bool is_new_state) {
   if (listeners_.role == store_listeners::root
       && std::exchange(reported_scripts_, all_.scripts().state_hash()) != all_.scripts().state_hash())
     events.emplace_back(commands::scripts_changed{});
+  if (changed_account_)
+    events.emplace_back(commands::account_changed{*std::exchange(changed_account_, std::nullopt)});
   if (!events.empty())
     listeners_.notify(events);
 }
@@ -304,6 +347,7 @@ void store::query(std::string_view content, answer_list& answers) {
   const auto before = answers.bytes.size();
   const auto shared_before = answers.shared.size();
   all_.context().sharing = listeners_.shares_values ? &answers : nullptr;
+  all_.context().reads = reads_.get();
   execute(content, false, answers.bytes);
   all_.context().sharing = nullptr;
   if (answers.bytes[before] == '-' || answers.bytes[before] == '?') // It has taken the place of a reply that was begun.
@@ -356,6 +400,10 @@ bool store::execute(opcode code, command_reader& arguments, bool is_entry, std::
       out += reply::ok;
     }
     return true;
+  case opcode::eviction: {
+    const auto argument = arguments.next();
+    return !is_entry && argument && arguments.ended() && sampler_.answer(all_, *argument, out);
+  }
   case opcode::backup:
     if (is_entry)
       return false;
@@ -384,6 +432,11 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
       return false;
     out += reply::ok;
     return true;
+  case opcode::evict: {
+    const auto argument = arguments.next();
+    return argument && arguments.ended()
+        && commands::apply_evict_entry(all_, account_->limits, account_->room() - growth_of_entry(), *argument, out);
+  }
   case opcode::backup_done:
     if (!arguments.ended())
       return false;

@@ -5,6 +5,7 @@
 #include "app/kv/command.hpp"
 #include "app/kv/databases.hpp"
 #include "app/store/effects.hpp"
+#include "app/store/eviction.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/open_backups.hpp"
 #include "app/store/replica_events.hpp"
@@ -122,6 +123,9 @@ private:
   void end_entry();
   void open_account();
   void settle_account();
+  [[nodiscard]] bool lacks_room() const;
+  [[nodiscard]] std::int64_t growth_of_entry() const;
+  void evict_for_entry();
   void end_entries();
   [[nodiscard]] commands::effect_target as_effect_target();
   void prefetch(std::span<const command> next) const;
@@ -158,6 +162,10 @@ private:
   key_log keys_;                       ///< Not reported yet.
   dropped_strings dropped_;            ///< Not reported yet.
   message_feed feed_;                  ///< Not reported yet.
+  std::shared_ptr<read_log> reads_ = std::make_shared<read_log>(); ///< A fork shares it.
+  commands::eviction_sampler sampler_;
+  std::int64_t room_before_ = 0;                  ///< The present entry.
+  std::optional<memory_account> changed_account_; ///< Not reported yet.
   commands::open_backups backups_;
   users::confirmations confirmations_;
   std::int64_t held_up_ = 0; ///< See `effect_target`. Only within an entry.

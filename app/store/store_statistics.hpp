@@ -30,6 +30,12 @@ struct store_statistics {
   std::uint64_t live_bytes = 0;              ///< See `kv::record::live_bytes`.
   bool is_view_held = false;                 ///< A snapshot, backup, fork or move shares the values of some store.
   std::vector<memory_account> accounts = {}; ///< Of each of the node's replicas.
+  std::array<double, kv::databases::count> deadline_sums{}; ///< In milliseconds since 1970.
+  // Since the stores were last asked:
+  std::uint64_t evicted_keys = 0;
+  std::uint64_t hits = 0;
+  std::uint64_t misses = 0;
+  std::vector<kv::read_sample> read_samples = {}; ///< Group 0's.
 };
 
 /// Nothing that is replicated depends on these.
@@ -40,6 +46,7 @@ struct replica_options {
   kv::encoding_limits encodings; ///< For OBJECT ENCODING.
   bool reports_changes = false;  ///< Whether the store is to report `keys_changed`,
   std::uint64_t node = 0;        ///< and for which node's clients.
+  bool counts_frequency = false; ///< See `kv::use_meter`.
   friend bool operator==(const replica_options&, const replica_options&) = default;
 };
 

@@ -35,7 +35,7 @@ constexpr std::uint64_t largest_message = 48_MiB;
 const std::set<std::string_view> everyday_settings{
     "id", "peers", "ticket", "join", "listen", "client", "http", "data", "cluster", "announce-client",
     "insecure", "password-file", "tls", "tls-cert", "tls-key", "tls-ca",
-    "heartbeat", "election-timeout", "max-memory", "max-clients",
+    "heartbeat", "election-timeout", "max-memory", "max-memory-policy", "max-clients",
     "sharded", "replicas", "zone", "repair-after", "cluster-client", "log-level", "log-format"};
 
 /// A value of `resp::client_limits::argument_bytes` passes, encoded; and several clients may write such values at once.
@@ -312,6 +312,14 @@ void add_client_access(std::vector<setting>& table) {
                              node_of(options).debug_command = word;
                            }));
   table.push_back(max_memory(section));
+  table.push_back(a_choice(named("max-memory-policy", section,
+                                 "Which keys are evicted near --max-memory, as in Redis. Set it on every node. "
+                                 "CONFIG SET maxmemory-policy overrides it for the whole cluster, and for good."),
+                           {"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru",
+                            "volatile-lfu", "volatile-random", "volatile-ttl"},
+                           "noeviction", [](program_options& options, std::string_view word) {
+                             node_of(options).max_memory_policy = word;
+                           }));
   table.push_back(a_choice(named("memory-backstop", section,
                                  "Whether a node without --max-memory refuses writes at nine tenths of what its cgroup, "
                                  "its resource limits or its machine allow."),

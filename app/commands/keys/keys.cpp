@@ -35,7 +35,7 @@ void touch(call& c) {
   exists(c);
   for (const auto key : c.arguments.subspan(1))
     if (c.db.find(key) != nullptr && c.all.may_keep())
-      c.db.note_use(key, c.now());
+      c.db.note_use(kv::key_hash(key));
 }
 
 // -- time to live

@@ -50,17 +50,24 @@ void encoding(call& c) {
 void refcount(call& c) {
   tell_of(c, [&](const kv::record& value) { c.reply.integer(owners_of(value)); });
 }
+
+constexpr std::string_view policies_take_time =
+    " Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.";
+
 void idletime(call& c) {
-  // Reads leave no trace here. Redis, too, counts the whole seconds of the clock that have begun since.
-  tell_of(c, [&](const kv::record&) {
-    const auto used_at = c.db.used_at(c[2]);
-    c.reply.integer(used_at == 0 ? 0 : std::max<std::int64_t>(c.now() / 1000 - used_at / 1000, 0));
+  const auto& meter = c.all.shared().meter;
+  tell_of(c, [&](const kv::record& value) {
+    if (meter.counts_frequency)
+      call::refuse(std::string{"ERR An LFU maxmemory policy is selected, idle time not tracked."}.append(policies_take_time));
+    c.reply.integer(meter.idle_seconds(value.use()));
   });
 }
 void freq(call& c) {
-  tell_of(c, [](const kv::record&) {
-    call::refuse("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when "
-                 "switching between policies at runtime LRU and LFU data will take some time to adjust.");
+  const auto& meter = c.all.shared().meter;
+  tell_of(c, [&](const kv::record& value) {
+    if (!meter.counts_frequency)
+      call::refuse(std::string{"ERR An LFU maxmemory policy is not selected, access frequency not tracked."}.append(policies_take_time));
+    c.reply.integer(meter.frequency(value.use()));
   });
 }
 

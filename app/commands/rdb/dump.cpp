@@ -25,20 +25,20 @@ void restore(call& c) {
   bool replaces = false;
   bool is_absolute = false;
   std::optional<std::int64_t> idle_seconds;
-  bool has_frequency = false;
+  std::optional<std::int64_t> frequency;
   for (std::size_t i = 4; i < c.size(); ++i) {
     const bool has_more = i + 1 < c.size();
     if (c.is(i, "replace"))
       replaces = true;
     else if (c.is(i, "absttl"))
       is_absolute = true;
-    else if (c.is(i, "idletime") && has_more && !has_frequency) {
+    else if (c.is(i, "idletime") && has_more && !frequency) {
       idle_seconds = c.integer(++i);
       if (*idle_seconds < 0)
         call::refuse("ERR Invalid IDLETIME value, must be >= 0");
     } else if (c.is(i, "freq") && has_more && !idle_seconds) {
-      has_frequency = true;
-      if (const auto frequency = c.integer(++i); frequency < 0 || frequency > 255)
+      frequency = c.integer(++i);
+      if (*frequency < 0 || *frequency > 255)
         call::refuse("ERR Invalid FREQ value, must be >= 0 and <= 255");
     } else
       call::refuse(syntax_error);
@@ -63,8 +63,12 @@ void restore(call& c) {
     made.set_deadline(c.db.now(), deadline);
     c.db.put_record(std::move(made));
     c.notify(event_class::generic, "restore");
-    if (idle_seconds)
-      c.db.note_use(c[1], std::max<std::int64_t>(c.now() - std::min(*idle_seconds, c.now() / 1000) * 1000, 1));
+    const auto& meter = c.all.shared().meter;
+    const auto* restored = c.db.find(c[1]);
+    if (restored != nullptr && idle_seconds && !meter.counts_frequency)
+      restored->set_use(meter.with_idle_time(static_cast<std::uint64_t>(*idle_seconds)));
+    if (restored != nullptr && frequency && meter.counts_frequency)
+      restored->set_use(meter.with_frequency(static_cast<unsigned>(*frequency)));
   }
   c.reply.ok();
 }

@@ -1,0 +1,71 @@
+/// \file
+/// Chooses the keys to evict for the groups that a node leads, and holds back the node's writers when they are faster.
+#pragma once
+
+#include "app/connection/submissions.hpp"
+#include "app/node/node_state.hpp"
+#include "app/server/store_upkeep.hpp"
+#include "app/store/eviction.hpp"
+#include "messages/memory_account.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+namespace troupe::resp {
+
+/// A group evicts in rounds, while its room is below its reserve. A round asks each of the group's stores for
+/// candidates, chooses the worst of them all, and logs them. A new leader needs nothing from the old one.
+class eviction_watch {
+public:
+  /// All arguments must outlive it.
+  eviction_watch(node_state& node, store_upkeep& upkeep, submissions& to)
+      : node_{node}, upkeep_{upkeep}, submissions_{to} {}
+
+  /// Call when `node_state::stores` is new.
+  void note_statistics();
+  /// A replica of this node has reported its account.
+  void note_account(const memory_account& account);
+  /// Takes the outcomes of `own_eviction`.
+  void receive(const operation_outcome& ended);
+
+  /// Returns whether this node leads the group, and has found nothing to evict in it.
+  [[nodiscard]] bool is_exhausted(std::uint64_t group) const;
+
+private:
+  struct stored_candidate {
+    store_id store = root_store;
+    commands::eviction_candidate key;
+  };
+  struct group_record {
+    memory_account account;
+    std::uint64_t round = 0; ///< The number of the last one.
+    std::size_t awaited = 0; ///< Its operations that have not ended.
+    bool is_sampling = false;
+    bool has_failed = false; ///< Some operation of the round.
+    bool is_exhausted = false;
+    instant next_round = instant::min(); ///< No round begins earlier. One that lasts until then is given up.
+    std::uint64_t victims = 0;           ///< The most that the round is to choose.
+    std::uint64_t live_bytes = 0;        ///< Of the stores that have answered.
+    std::vector<stored_candidate> candidates;
+  };
+
+  [[nodiscard]] std::vector<store_id> led_stores(std::uint64_t group) const;
+  [[nodiscard]] std::int64_t data_groups() const;
+  void begin_round(group_record& group);
+  void choose(group_record& group);
+  void submit(group_record& group, store_id store, operation way, std::string_view content);
+  void limit_writers();
+
+  node_state& node_;
+  store_upkeep& upkeep_;
+  submissions& submissions_;
+  std::map<std::uint64_t, group_record> groups_; ///< Those with a replica at this node.
+  std::uint64_t last_round_ = 0;
+  std::optional<instant> outrun_since_; ///< Since then some group has had no room.
+};
+
+} // namespace troupe::resp
