@@ -102,8 +102,9 @@ TEST_CASE("what Troupe cannot do is refused with a sentence of its own, unless i
   CHECK(set_all(settings, {"maxmemory", "100mb"}) == "");
   CHECK(settings.now().max_memory == 100u << 20);
   CHECK(set_all(settings, {"maxmemory-policy", "noeviction"}) == "");
-  CHECK(set_all(settings, {"maxmemory-policy", "allkeys-lru"})
-        == config_error("maxmemory-policy", "Troupe never evicts keys; only noeviction can be set"));
+  CHECK(set_all(settings, {"maxmemory-policy", "ALLKEYS-lru"}) == "");
+  CHECK(settings.now().policy == troupe::kv::eviction_policy::allkeys_lru);
+  CHECK(set_all(settings, {"maxmemory-policy", "lru"}).find("allkeys-lru") != std::string::npos);
   for (const auto& each : all_parameters())
     CHECK_MESSAGE((each.use == treatment::unable) == !each.why.empty(), each.name);
 }
