@@ -32,7 +32,8 @@ struct memory_limits {
 
   /// Returns the members of `of`, in their order in entries and snapshots.
   [[nodiscard]] static auto fields(auto& of) {
-    return std::tie(of.most_growth, of.margin, of.capacity, of.limit, of.policy, of.reserve, of.overdraft, of.most_session_growth);
+    return std::tie(of.most_growth, of.margin, of.capacity, of.limit, of.policy, of.reserve, of.overdraft,
+                    of.most_session_growth);
   }
   friend bool operator==(const memory_limits&, const memory_limits&) = default;
 };
@@ -70,7 +71,8 @@ inline void put_limits(std::string& out, const memory_limits& limits) {
 [[nodiscard]] inline memory_limits take_limits(number_reader& in) {
   memory_limits limits;
   std::apply([&](auto&... each) { in.take(each...); }, memory_limits::fields(limits));
-  for (auto* size : {&limits.most_growth, &limits.margin, &limits.capacity, &limits.limit, &limits.reserve, &limits.overdraft, &limits.most_session_growth})
+  for (auto* size : {&limits.most_growth, &limits.margin, &limits.capacity, &limits.limit, &limits.reserve,
+                     &limits.overdraft, &limits.most_session_growth})
     *size = std::clamp(*size, -memory_limits::unbounded, memory_limits::unbounded);
   return limits;
 }

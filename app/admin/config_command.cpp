@@ -61,7 +61,8 @@ void replicate_settings(node_call& c) {
 bool turns_eviction_on(const node_call& c) {
   for (std::size_t i = 2; i < c.size(); i += 2)
     if (c.is(i, kv::cluster_settings::policy_name)
-        && kv::eviction_policy_of(c[i + 1]).value_or(kv::eviction_policy::noeviction) != kv::eviction_policy::noeviction)
+        && kv::eviction_policy_of(c[i + 1]).value_or(kv::eviction_policy::noeviction)
+            != kv::eviction_policy::noeviction)
       return true;
   return false;
 }

@@ -259,8 +259,8 @@ void keyspace(const info_writer& to) {
   for (unsigned i = 0; i < kv::databases::count; ++i)
     if (const auto keys = stores.keys.at(i); keys > 0)
       to.line("db" + std::to_string(i),
-              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(stores.expiring.at(i)) + ",avg_ttl="
-                  + std::to_string(average_ttl(to.node, i)));
+              "keys=" + std::to_string(keys) + ",expires=" + std::to_string(stores.expiring.at(i))
+                  + ",avg_ttl=" + std::to_string(average_ttl(to.node, i)));
 }
 
 enum class shown : std::uint8_t { by_default, if_asked };

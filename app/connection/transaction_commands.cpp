@@ -298,7 +298,10 @@ dispatch_result queue_command(const connection_call& c) {
     return c.abort(error);
   if (c.row.since > std::max(connection.node.level, 1U)) // At level 0, MULTI itself has aborted the transaction.
     return require_level(c);
-  if (c.row.takes_memory() && connection.node.is_marked_full)
+  // Group 0 of a sharded cluster has no keys, so its mark says nothing of eviction.
+  const bool shards_evict =
+      connection.node.shards && connection.node.settings.now().policy != kv::eviction_policy::noeviction;
+  if (c.row.takes_memory() && connection.node.is_marked_full && !shards_evict)
     return c.reject(commands::out_of_memory);
   if (c.row.runs_in_store())
     queued.queue_for_store(c.row, connection.encoder.embedded_call(c.row, c.arguments, queued.database()));

@@ -31,7 +31,8 @@ std::string_view keyspace::expiring_key(std::uint64_t place) const {
   return deadlines_.at(place).substr(time_bytes);
 }
 
-// A handler may look a key up twice, or look up one that no argument names. So only the next arguments count, once each.
+// A handler may look a key up twice, or look up one that no argument names. So only the next arguments count, once
+// each.
 inline void keyspace::count_read(std::string_view key, std::uint64_t hash, const record* found) const {
   constexpr std::size_t most_between_keys = 12;
   auto& context = shared_->context;

@@ -141,7 +141,9 @@ enum class for_watchers : bool { is_ignored, counts };
 class keyspace {
 public:
   /// `shared` must outlive it.
-  keyspace(shared_state& shared, unsigned number) : shared_{&shared}, number_{number} { keys_.stamp_with(shared.meter); }
+  keyspace(shared_state& shared, unsigned number) : shared_{&shared}, number_{number} {
+    keys_.stamp_with(shared.meter);
+  }
 
   /// Keys held, those that are past their deadline and not removed yet included.
   [[nodiscard]] std::uint64_t size() const { return keys_.size(); }

@@ -63,7 +63,8 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
     const auto margin = each->margin / each->groups;
     const bool has_policy = evicts && !each->is_backstop;
     const bool is_first = planned.limit == 0;
-    planned.most_growth = std::min(planned.most_growth, growth + (has_policy ? share_of_evicting(*each) : share_of_room(*each)));
+    planned.most_growth =
+        std::min(planned.most_growth, growth + (has_policy ? share_of_evicting(*each) : share_of_room(*each)));
     if (has_policy && each->limit <= lowest_limit) {
       lowest_limit = each->limit;
       planned.reserve = std::max<std::int64_t>(each->limit / reserve_part / each->groups, 1);

@@ -16,7 +16,7 @@ struct memory_report {
   std::int64_t used = 0;               ///< What counts towards `limit`.
   std::int64_t used_without_views = 0; ///< `live_bytes`, and the other memory as last measured without a view.
   std::int64_t live_bytes = 0;         ///< Of the keys in all its stores.
-  bool is_view_held = false;           ///< A snapshot, backup, script or move keeps old values in memory.
+  bool is_view_held = false;           ///< A snapshot, backup or move keeps old values in memory.
   std::int64_t margin = 0;             ///< By how much its groups together may pass their room.
   std::int64_t most_room = 0;          ///< The system's limit bears no more room at once. 0: there is no such limit.
   std::int64_t groups = 1;             ///< How many groups share its room.

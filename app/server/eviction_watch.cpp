@@ -9,6 +9,7 @@
 #include <functional>
 #include <numeric>
 #include <span>
+#include <utility>
 
 namespace troupe::resp {
 
@@ -174,7 +175,7 @@ void eviction_watch::choose(group_record& group) {
 void eviction_watch::limit_writers() {
   auto room = memory_limits::unbounded;
   for (const auto& [id, group] : groups_)
-    if (group.account.limits.overdraft > 0 && !group.is_exhausted)
+    if (group.account.limits.overdraft > 0 && !group.is_exhausted && (id != 0 || !node_.shards))
       room = std::min(room, group.account.room());
   const bool evicts = room != memory_limits::unbounded;
   const bool is_outrun = evicts
@@ -183,8 +184,8 @@ void eviction_watch::limit_writers() {
     outrun_since_.reset();
   else if (!outrun_since_)
     outrun_since_ = node_.now;
-  node_.paused.write_window = evicts ? std::optional{static_cast<std::size_t>(std::max<std::int64_t>(room, 0) / 2)}
-                                     : std::nullopt;
+  node_.paused.write_window =
+      evicts ? std::optional{static_cast<std::size_t>(std::max<std::int64_t>(room, 0) / 2)} : std::nullopt;
   node_.paused.is_eviction_outrun = is_outrun && node_.now < *outrun_since_ + longest_hold_of_writers;
 }
 

@@ -135,11 +135,11 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
   if (sets_mark && (!upkeep_.leads(root_store) || node_.level < 1))
     return;
   const bool was_full = sets_mark ? node_.is_memory_full() : is_full_;
-  const bool is_refusing =
-      std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.is_full(); });
+  const bool is_refusing = std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.is_full(); });
   // Memory stops being full only when a 64th of the limit is free. Otherwise the mark could flip with each command.
   const auto kept_free = !is_limit_new && (was_full || is_refusing) ? own.limit / 64 : 0;
-  const bool evicts = std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.overdraft > 0; });
+  const bool evicts =
+      std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.overdraft > 0; });
   is_full_ = is_limited && own.used > own.limit - kept_free && (is_refusing || !evicts);
   if (sets_mark || (!node_.shards && !is_limited && !account_of(0).is_set))
     upkeep_.set_full(root_store, is_full_);

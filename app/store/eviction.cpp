@@ -253,7 +253,8 @@ void evict_for_entry(kv::databases& all, const memory_limits& limits, std::uint6
     auto& space = all.at(database);
     auto from = chance;
     if (kv::is_volatile(policy) && !TROUPE_MUTANT(N11))
-      from = kv::key_hash(space.expiring_key(policy == eviction_policy::volatile_ttl ? spared % space.expiring() : place));
+      from =
+          kv::key_hash(space.expiring_key(policy == eviction_policy::volatile_ttl ? spared % space.expiring() : place));
     const auto [victim, hash] = record_from_hash(space, from);
     const bool is_written = shared.changed_at.at(kv::shared_state::bucket_of(database, hash)) == shared.clock.index;
     if (!is_evictable_key(*victim, policy) || (spares_written && is_written)) {

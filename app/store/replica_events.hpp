@@ -83,10 +83,9 @@ struct script_limit_hit {
   std::string error;
 };
 
-using replica_event =
-    std::variant<marks_changed, uploads_changed, users_changed, state_replaced, keys_changed, waiters_changed,
-                 strings_dropped, entry_due, settings_changed, messages_published, scripts_changed, script_limit_hit,
-                 account_changed>;
+using replica_event = std::variant<marks_changed, uploads_changed, users_changed, state_replaced, keys_changed,
+                                   waiters_changed, strings_dropped, entry_due, settings_changed, messages_published,
+                                   scripts_changed, script_limit_hit, account_changed>;
 
 /// The events of the entries that one store has applied together, in the order of `replica_event`.
 /// A shard reports only `uploads_changed`, `waiters_changed`, `strings_dropped`, `entry_due` and `account_changed`.

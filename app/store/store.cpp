@@ -90,7 +90,9 @@ inline void store::settle_account() {
   if (account_->is_set)
     all_.shared().is_full = lacks_room();
   if (const auto reserve = account_->limits.reserve; reserve > 0) [[unlikely]] {
-    const auto step = [reserve](std::int64_t room) { return room <= 0 ? -1 : room / std::max<std::int64_t>(reserve / 4, 1); };
+    const auto step = [reserve](std::int64_t room) {
+      return room <= 0 ? -1 : room / std::max<std::int64_t>(reserve / 4, 1);
+    };
     if (step(room_before_) != step(account_->room()) || (room_before_ < reserve) != (account_->room() < reserve))
       changed_account_ = *account_;
   }
@@ -179,7 +181,6 @@ std::unique_ptr<state_machine> store::fork() {
   auto made = std::make_unique<store>(store_listeners{{}, false, listeners_.scripts, listeners_.role});
   made->state_ = state_.fork();
   made->is_fork_ = true;
-  made->view_token_ = view_token_;
   made->reads_ = reads_;
   return made;
 }

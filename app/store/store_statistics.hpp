@@ -28,7 +28,7 @@ struct store_statistics {
   std::uint64_t functions = 0;
   std::uint64_t libraries = 0;
   std::uint64_t live_bytes = 0;              ///< See `kv::record::live_bytes`.
-  bool is_view_held = false;                 ///< A snapshot, backup, fork or move shares the values of some store.
+  bool is_view_held = false;                 ///< A snapshot, backup or move shares the values of some store.
   std::vector<memory_account> accounts = {}; ///< Of each of the node's replicas.
   std::array<double, kv::databases::count> deadline_sums{}; ///< In milliseconds since 1970.
   // Since the stores were last asked:

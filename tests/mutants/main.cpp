@@ -57,6 +57,8 @@ std::optional<served::client_kind> clients_for(mutant awake) {
   using kind = served::client_kind;
   if (awake >= mutant::N1 && awake <= mutant::N6)
     return kind::memory;
+  if (awake >= mutant::N11 && awake <= mutant::N14)
+    return kind::eviction;
   if ((awake >= mutant::V1 && awake <= mutant::V14) || awake == mutant::H11 || awake == mutant::H16)
     return kind::scripts;
   if (awake == mutant::D5 || awake == mutant::D6 || awake == mutant::H14)

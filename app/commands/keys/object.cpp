@@ -58,7 +58,8 @@ void idletime(call& c) {
   const auto& meter = c.all.shared().meter;
   tell_of(c, [&](const kv::record& value) {
     if (meter.counts_frequency)
-      call::refuse(std::string{"ERR An LFU maxmemory policy is selected, idle time not tracked."}.append(policies_take_time));
+      call::refuse(
+          std::string{"ERR An LFU maxmemory policy is selected, idle time not tracked."}.append(policies_take_time));
     c.reply.integer(meter.idle_seconds(value.use()));
   });
 }
@@ -66,7 +67,8 @@ void freq(call& c) {
   const auto& meter = c.all.shared().meter;
   tell_of(c, [&](const kv::record& value) {
     if (!meter.counts_frequency)
-      call::refuse(std::string{"ERR An LFU maxmemory policy is not selected, access frequency not tracked."}.append(policies_take_time));
+      call::refuse(std::string{"ERR An LFU maxmemory policy is not selected, access frequency not tracked."}.append(
+          policies_take_time));
     c.reply.integer(meter.frequency(value.use()));
   });
 }

@@ -28,10 +28,14 @@ public:
     cluster_ = std::make_unique<redis_connections>(around, chance_);
     // Other clients do not expect OOM. The choice is rolled apart from theirs.
     auto own = dice{chance}.fork();
-    if (only_ ? only_ == client_kind::memory : around.knobs.wanted_level >= 3 && own.chance(15)) {
+    if (only_ ? only_ == client_kind::memory || only_ == client_kind::eviction
+              : around.knobs.wanted_level >= 3 && own.chance(25)) {
       auto& memory = cluster_->nodes().limit_memory(
           {own, around.knobs.nodes, cluster_->is_sharded(), [this](const std::string& what) { cluster_->fail(what); }});
-      kinds_.push_back(make_memory_clients(*cluster_, chance_, memory));
+      const bool evicts = only_ ? only_ == client_kind::eviction : own.chance(50);
+      if (evicts)
+        memory.evict_by(static_cast<kv::eviction_policy>(1 + own.below(kv::eviction_policy_names.size() - 1)));
+      kinds_.push_back((evicts ? make_eviction_clients : make_memory_clients)(*cluster_, chance_, memory));
       return;
     }
     const bool uses_level_2 = only_ || around.knobs.wanted_level > 1 || chance_.chance(50);

@@ -10,8 +10,8 @@
 
 namespace troupe::served {
 
-/// Every run has the clients of `journals`, but for those of `memory`: they are alone. See README.md.
-enum class client_kind : std::uint8_t { journals, data, queues, channels, scripts, caches, memory };
+/// Every run has the clients of `journals`, but for those of `memory` and `eviction`: they are alone. See README.md.
+enum class client_kind : std::uint8_t { journals, data, queues, channels, scripts, caches, memory, eviction };
 
 /// Returns a `client_gate`. Without `only`, each run draws its other kinds of clients.
 [[nodiscard]] std::unique_ptr<workload> make_workload(std::optional<client_kind> only = {});

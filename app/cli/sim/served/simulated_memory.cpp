@@ -15,8 +15,13 @@ std::uint64_t simulated_memory::measure(peer_id node, const commands::store_stat
   if (stores.live_bytes > most)
     fail_("I38: node " + std::to_string(node.value()) + " holds " + std::to_string(stores.live_bytes)
           + " bytes, and its limit and margin allow " + std::to_string(most));
+  live_bytes_[node] = stores.live_bytes;
+  if (squeezed_ != 0)
+    return base + squeezed_ + stores.live_bytes;
+  // A cache gives way to other memory, so much of that would rightly empty it.
   if (chance_.chance(5))
-    varying_[node] = chance_.chance(70) ? 0 : chance_.below(room);
+    varying_[node] =
+        chance_.chance(70) ? 0 : chance_.below(policy_ == kv::eviction_policy::noeviction ? room : room / 8);
   return base + varying_[node] + stores.live_bytes;
 }
 

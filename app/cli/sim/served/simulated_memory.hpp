@@ -2,6 +2,7 @@
 /// The memory of simulated nodes that have a limit.
 #pragma once
 
+#include "app/kv/cluster_settings.hpp"
 #include "app/node/memory_report.hpp"
 #include "app/store/store_statistics.hpp"
 #include "troupe/dice.hpp"
@@ -38,6 +39,14 @@ public:
   /// From now on, every node measures no memory at all.
   void relieve() { is_relieved_ = true; }
 
+  /// The nodes start with this policy. Call it before the first one does.
+  void evict_by(kv::eviction_policy policy) { policy_ = policy; }
+  [[nodiscard]] kv::eviction_policy policy() const { return policy_; }
+  /// From now on, every node uses this much beside its base and its keys.
+  void squeeze(std::uint64_t bytes) { squeezed_ = bytes; }
+  /// Returns what the node has last measured.
+  [[nodiscard]] std::uint64_t live_bytes(peer_id node) { return live_bytes_[node]; }
+
 private:
   dice chance_;
   std::uint64_t nodes_;
@@ -45,6 +54,9 @@ private:
   std::function<void(const std::string&)> fail_;
   std::map<peer_id, std::uint64_t> varying_;
   std::map<peer_id, std::pair<instant, resp::memory_report>> reports_;
+  std::map<peer_id, std::uint64_t> live_bytes_;
+  kv::eviction_policy policy_ = kv::eviction_policy::noeviction;
+  std::uint64_t squeezed_ = 0;
   bool has_limits_ = false;
   bool is_relieved_ = false;
 };

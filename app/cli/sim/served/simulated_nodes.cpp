@@ -90,6 +90,7 @@ void simulated_nodes::open(peer_id node, const peer_actor& peer, resp::gateway_o
   gateway_surroundings around{&lines_, one.events, std::move(unix_microseconds)};
   if (memory_) {
     options.settings.emplace_back("maxmemory", std::to_string(simulated_memory::base + simulated_memory::room));
+    options.settings.emplace_back(kv::cluster_settings::policy_name, kv::name_of(memory_->policy()));
     around.memory = &*memory_;
     around.report_memory = [this, node](const resp::memory_report& report) {
       runtime_.after({}, [this, node, report] {

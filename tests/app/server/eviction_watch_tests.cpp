@@ -1,0 +1,120 @@
+// A leader's rounds of eviction, and what they mean for its clients.
+#include "app/node/memory_plan.hpp"
+#include "tests/app/fake_gateway.hpp"
+
+#include <doctest/doctest.h>
+
+namespace troupe::resp::eviction_watch_tests {
+
+namespace {
+
+constexpr std::uint64_t other_bytes = 1'000'000;
+
+/// A leader at level 3 that has room for a megabyte of keys.
+struct evicting_leader : fake_gateway {
+  explicit evicting_leader(const std::string& policy) {
+    core.node().level = 3;
+    core.node().home.node = 1;
+    core.node().settings =
+        server_settings{server_settings::pairs{{"maxmemory", "2000000"}, {"maxmemory-policy", policy}}};
+    memory = other_bytes;
+    step(event::watch_memory{});
+    step(node_status{});
+    leads();
+    measure();
+  }
+
+  /// Also passes on the store's events.
+  std::string ask(const std::string& command) {
+    auto reply = asks(client, command + "\r\n");
+    for (const auto& each : std::exchange(news, {}))
+      step(each);
+    return reply + asks(client, "");
+  }
+  void fill(int keys) {
+    for (; keys > 0; --keys)
+      REQUIRE(ask("SETRANGE k" + std::to_string(++written) + " 9999 x") == ":10000\r\n");
+  }
+  [[nodiscard]] std::uint64_t live() { return store.state().all.live_bytes(); }
+  /// `kept` bytes are held beside the keys.
+  void measure(std::uint64_t kept = 0) {
+    for (int times = 0; times < 4; ++times) {
+      memory = other_bytes + live() + kept;
+      passed += std::chrono::seconds{1};
+      wakes();
+      step(node_status{});
+      ask("PING");
+    }
+  }
+
+  std::uint64_t client = client_comes();
+  int written = 0;
+};
+
+} // namespace
+
+TEST_CASE("A leader evicts from 95 to 90 percent of the limit") {
+  evicting_leader one{"allkeys-lru"};
+  one.fill(85);
+  one.measure();
+  CHECK(one.core.node().evicted_keys == 0);
+  for (int i = 0; i < 30; ++i) {
+    one.fill(7);
+    one.measure();
+    CHECK(one.live() <= 900'000);
+    CHECK(one.live() > 750'000);
+  }
+  CHECK(one.core.node().evicted_keys + one.store.size() == static_cast<std::uint64_t>(one.written));
+}
+
+TEST_CASE("Memory that a view keeps evicts nothing, and other memory does") {
+  evicting_leader one{"allkeys-random"};
+  one.fill(80);
+  one.measure();
+  auto view = one.store.save();
+  one.measure(500'000);
+  CHECK(one.store.size() == 80);
+  view.reset();
+  one.measure(500'000);
+  CHECK(one.live() <= 400'000);
+  CHECK(one.live() > 250'000);
+}
+
+TEST_CASE("A pipeline waits for its own writes while it could outrun eviction") {
+  evicting_leader one{"allkeys-lru"};
+  one.fill(85);
+  one.measure();
+  std::string pipeline;
+  for (int i = 0; i < 200; ++i)
+    pipeline += "SET p" + std::to_string(i) + ' ' + std::string(5000, 'x') + "\r\n";
+  one.says(one.client, pipeline);
+  one.turn_ends();
+  CHECK(one.batches.rbegin()->second.block.count < 20);
+  std::string replies;
+  for (int turns = 0; turns < 400 && replies.size() < 1000; ++turns)
+    replies += one.ask("");
+  CHECK(replies.size() == 1000);
+  CHECK(replies.find("OOM") == std::string::npos);
+}
+
+TEST_CASE("Eviction is refused below feature level 3, with the remedy") {
+  fake_gateway old;
+  const auto client = old.client_comes();
+  CHECK(old.asks(client, "CONFIG SET maxmemory-policy allkeys-lru\r\n").find("troupe upgrade finish")
+        != std::string::npos);
+  CHECK(old.asks(client, "CONFIG SET maxmemory-policy noeviction\r\n") == "+OK\r\n");
+}
+
+TEST_CASE("Nothing is evicted for a backstop, or once a view has used half of the margin") {
+  const auto policy_for = [](const memory_report& voter) {
+    const std::array voters{&voter};
+    return plan_limits({}, voters, {kv::eviction_policy::allkeys_lru}).policy;
+  };
+  memory_report voter{.limit = 1000, .used = 1000, .used_without_views = 900, .is_view_held = true, .margin = 100};
+  CHECK(policy_for(voter) != 0);
+  voter.used = 1051;
+  CHECK(policy_for(voter) == 0);
+  CHECK(policy_for({.limit = 1000, .is_backstop = true, .used = 990, .used_without_views = 990}) == 0);
+}
+
+} // namespace troupe::resp::eviction_watch_tests

@@ -1,0 +1,63 @@
+// Real nodes as a cache.
+#include "tests/process/real_cluster.hpp"
+
+namespace troupe::eviction_test {
+
+namespace {
+
+/// The limit has room for about as many keys.
+constexpr int keys_of_limit = 3000;
+
+std::int64_t info_number(real_cluster& nodes, peer_id at, const std::string& field) {
+  const auto text = nodes.info(at);
+  const auto found = text.find('\n' + field);
+  return found == std::string::npos ? 0 : std::stoll(text.substr(found + 1 + field.size()));
+}
+
+/// Writes twice the limit in one pipeline. Returns how many writes got OOM.
+std::ptrdiff_t flood(real_cluster& nodes, peer_id at, const std::string& prefix) {
+  std::vector<std::vector<std::string>> writes;
+  for (int i = 0; i < 2 * keys_of_limit; ++i)
+    writes.push_back({"SET", prefix + std::to_string(i), std::string(10'000, 'v')});
+  const auto replies =
+      resp_client::connect(nodes.cluster.at(at).client, fault_patience).call_all(writes, fault_patience);
+  CHECK_MESSAGE(std::ranges::none_of(replies, &resp_reply::is_lost), nodes.log_tails());
+  return std::ranges::count_if(replies, [](const resp_reply& each) { return each.is_error("OOM"); });
+}
+
+void check_filled(real_cluster& nodes, peer_id at) {
+  CHECK(comes_true([&] { return info_number(nodes, at, "db0:keys=") < 3 * keys_of_limit / 2; }));
+  CHECK_MESSAGE(info_number(nodes, at, "db0:keys=") > keys_of_limit / 3, nodes.log_tails());
+}
+
+} // namespace
+
+TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evicting after a failover") {
+  real_cluster three{3,
+                     quick_elections({"--max-memory", "40MiB", "--snapshot-log-size", "4MiB", "--log-window", "4MiB"})};
+  three.start_all();
+  const auto leader = three.await_leader();
+  const auto follower = three.other_than(leader);
+  REQUIRE(comes_true([&] {
+    return three.call(follower, {"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"}).is_ok();
+  }));
+  three.set(follower, "first", "v");
+
+  CHECK(flood(three, follower, "a") == 0);
+  CHECK(comes_true([&] { return info_number(three, leader, "raft_snapshot_index:") > 0; }));
+  check_filled(three, leader);
+
+  const auto deposed = three.await_leader();
+  three.cluster.kill_hard(deposed);
+  const auto next = three.await_leader(deposed);
+  check_filled(three, next);
+  const auto evicted = info_number(three, next, "evicted_keys:");
+  CHECK(flood(three, next, "b") == 0);
+  check_filled(three, next);
+  CHECK(info_number(three, next, "evicted_keys:") > evicted + keys_of_limit);
+  CHECK(comes_true([&] {
+    return info_number(three, next, "db0:keys=") == info_number(three, three.other_than(deposed, next), "db0:keys=");
+  }));
+}
+
+} // namespace troupe::eviction_test
