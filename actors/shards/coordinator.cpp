@@ -2,7 +2,6 @@
 
 #include "actors/shards/shared_disk.hpp"
 #include "messages/forwards.hpp"
-#include "messages/mutant.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"
 
@@ -12,10 +11,6 @@
 namespace troupe::sharding {
 
 namespace {
-
-constexpr auto pause_for_room = std::chrono::seconds{3};
-/// The source's leader usually completes a move within this time, and its followers then send nothing.
-constexpr duration pause_for_leader = std::chrono::milliseconds{100};
 
 /// A replica with more entries to apply counts as behind.
 constexpr std::uint64_t most_unapplied_entries = 20'000;
@@ -405,88 +400,6 @@ peer_state coordinator::node_state(peer_state root) const {
   return root;
 }
 
-// -- who leads -------------------------------------------------------------------------------------------------------
-
-// The preferred leader asks for its group once it can serve. A replica that was elected during its replay hands over.
-void coordinator::choose_leader(group_id group, replica& own) {
-  const bool could_serve = own.ready.can_serve();
-  own.ready.step(own.state, options_.peer.times);
-  is_report_due_ = is_report_due_ || could_serve != own.ready.can_serve();
-  const auto known = map_->groups.find(group);
-  if (leads(group)) {
-    const auto next = own.ready.is_replaying() ? ready_successor(group) : nobody;
-    if (next != nobody && own.handovers.try_begin(now_))
-      out_.hand_overs.emplace_back(group, next);
-  } else if (known != map_->groups.end() && known->second.members.front().id == options_.self && !is_leaving_
-             && own.ready.should_lead() && now_ >= own.yields_until) {
-    wanted_to_lead_.insert(group);
-    is_report_due_ = true;
-  }
-}
-
-// Raft's messages are not relayed. So a node that is cut off from group 0's leader would lack users, scripts and map.
-void coordinator::choose_root_leader() {
-  const auto better = leads_root_ ? relays_.better_connected() : std::set<peer_id>{};
-  if (!std::exchange(had_better_root_, !better.empty())) // A node that starts needs a relay for a moment.
-    return;
-  for (const auto node : better)
-    if (const auto* report = picture_.report_of(node);
-        report != nullptr && !report->is_behind && roster_.ids().is_voter(node) && root_handovers_.try_begin(now_))
-      out_.hand_overs.emplace_back(no_group, node);
-}
-
-peer_id coordinator::ready_successor(group_id group) const {
-  if (const auto known = map_->groups.find(group); known != map_->groups.end())
-    for (const auto& each : known->second.members)
-      if (relays_.is_direct(each.id) && picture_.is_ready(group, each.id))
-        return each.id;
-  return nobody;
-}
-
-// A handover would cancel a move.
-void coordinator::hand_over_to(peer_id node, const std::set<group_id>& wanted) {
-  for (const auto group : wanted) {
-    const auto is_moving = [&](const auto& each) {
-      return each.second.core.move().from == group && each.second.core.is_under_way();
-    };
-    if (leads(group) && std::ranges::none_of(movers_, is_moving) && replicas_.at(group).handovers.try_begin(now_))
-      out_.hand_overs.emplace_back(group, node);
-  }
-}
-
-void coordinator::handle(const transfer_order& order) {
-  for (const auto& [node, member] : roster_.members)
-    if (node != options_.self)
-      send_frame(status_exchange::encode_transfer(node, order));
-  execute(order);
-}
-
-void coordinator::execute(const transfer_order& order) {
-  constexpr auto choice_holds_for = std::chrono::minutes{10};
-  const bool is_from_self = order.from == options_.self;
-  if (order.group == no_group && is_from_self && leads_root_)
-    out_.hand_overs.emplace_back(no_group, nobody);
-  for (auto& [group, own] : replicas_) {
-    if (order.group == no_group ? !is_from_self : order.group != group)
-      continue;
-    if (is_from_self || order.to != nobody) {
-      own.yields_until = order.to == options_.self ? instant{} : now_ + choice_holds_for;
-      wanted_to_lead_.erase(group);
-    }
-    const auto next = order.to != nobody ? order.to : ready_successor(group);
-    if (is_from_self && leads(group) && next != nobody)
-      out_.hand_overs.emplace_back(group, next);
-  }
-}
-
-void coordinator::handle(event::leave) {
-  is_report_due_ = !std::exchange(is_leaving_, true) || is_report_due_;
-  wanted_to_lead_.clear();
-  for (const auto& [group, each] : replicas_)
-    if (leads(group))
-      out_.hand_overs.emplace_back(group, ready_successor(group));
-}
-
 // -- other nodes -----------------------------------------------------------------------------------------------------
 
 void coordinator::report() {
@@ -598,125 +511,6 @@ void coordinator::handle(room_changed change) {
   is_report_due_ = std::exchange(is_full_, change.is_full) != change.is_full || is_report_due_;
 }
 
-// -- moves -----------------------------------------------------------------------------------------------------------
-
-const holdings::departure* coordinator::release_of(shard_id shard, const shard_move& move) const {
-  const auto source = replicas_.find(move.from);
-  if (source == replicas_.end() || !source->second.held.departures.contains(shard))
-    return nullptr;
-  const auto& last = source->second.held.departures.at(shard);
-  return last.move == move.number && (last.is_released || TROUPE_MUTANT(H21)) ? &last : nullptr;
-}
-
-// A released shard needs its source no more. So it serves again even if that has lost its leader or its majority.
-bool coordinator::drives(shard_id shard, const shard_move& move) const {
-  return !is_given_up(move.from)
-      && (leads(move.from != no_group ? move.from : move.to) || release_of(shard, move) != nullptr);
-}
-
-void coordinator::match_movers() {
-  std::erase_if(movers_, [&](const auto& each) {
-    const auto open = map_->moves.find(each.first);
-    return open == map_->moves.end() || open->second != each.second.core.move() || !drives(each.first, open->second);
-  });
-  for (const auto& [shard, move] : map_->moves) {
-    if (!drives(shard, move))
-      continue;
-    const bool is_new = movers_.try_emplace(shard, running_move{{shard, move, ++last_request_, options_.moves}}).second;
-    if (const auto* release = is_new ? release_of(shard, move) : nullptr)
-      run_mover(shard, mover::released{release->epoch, leads(move.from) ? duration::zero() : pause_for_leader});
-    if (map_->configuration.wanted[shard] != move.to)
-      run_mover(shard, mover::called_off{"the shard is no longer wanted there"});
-    else if (move.from != no_group && picture_.is_full(map_->groups.at(move.to), map_->groups.at(move.from)))
-      run_mover(shard, mover::called_off{"the target has a member whose memory or disk is full", pause_for_room});
-    else if (const auto why = is_new ? picture_.why_no_room(*map_, shard, move) : ""; !why.empty())
-      run_mover(shard, mover::called_off{why, pause_for_room});
-    run_mover(shard, mover::tick{});
-  }
-}
-
-void coordinator::run_mover(shard_id shard, const auto& event) {
-  auto& running = movers_.at(shard);
-  const auto pace = running.core.pace();
-  auto [next, log, why_cancelled] = running.core.step(event, now_);
-  is_report_due_ = is_report_due_ || pace != running.core.pace() || !why_cancelled.empty();
-  if (!why_cancelled.empty()) {
-    last_cancelled_ = cancelled_move{shard, running.core.move(), std::move(why_cancelled)};
-    cancelled_at_ = now_;
-  }
-  if (!log.empty())
-    out_.log.push_back(std::move(log));
-  if (!next)
-    return;
-  const operation_tag tag{shard, running.request = ++last_request_};
-  if (next->group == no_group)
-    send_to_controller(next->what, next->content, {0, tag});
-  else if (next->kind == operation_kind::activate && is_given_up(next->group)) // The shard is released, so it is there.
-    send_to_controller(operation::command, close_command(shard, running.core.move().number, true), {0, tag});
-  else
-    submit_step(next->group, next->what, {next->kind, shard}, tag, std::move(next->content));
-}
-
-void coordinator::submit_step(group_id group, operation what, operation_header header, operation_tag tag,
-                              std::string content) {
-  router_.submit(
-      group, {origin::own, what, header, tag, shared_bytes{std::move(content)}, 0, {}, now_ + options_.moves.patience});
-  wants_flush_ = true;
-}
-
-void coordinator::answer_mover(operation_tag tag, std::optional<std::string_view> answer) {
-  if (tag.batch == repair_driver::tag_mark)
-    return execute(repairs_.receive(tag, answer, now_));
-  const auto shard = static_cast<shard_id>(tag.client);
-  const auto found = movers_.find(shard);
-  if (tag.sequence == 0 || found == movers_.end() || found->second.request != tag.sequence)
-    return;
-  if (answer)
-    run_mover(shard, mover::answered{*answer});
-  else
-    run_mover(shard, mover::refused{});
-}
-
-void coordinator::report_moves(node_report& own) {
-  for (const auto& [shard, running] : movers_)
-    if (const auto pace = running.core.pace(); pace != 0)
-      own.paces[shard] = pace;
-  pacer_.follow(options_.self, own.paces, now_);
-  if (last_cancelled_ && now_ - cancelled_at_ < std::chrono::hours{1}) {
-    last_cancelled_->seconds_ago = static_cast<std::uint64_t>((now_ - cancelled_at_) / std::chrono::seconds{1});
-    own.last_cancelled = last_cancelled_;
-  }
-}
-
-// A new leader's map may lack the move for which an earlier one has frozen a shard.
-void coordinator::cancel_orphans() {
-  for (const auto& [group, each] : replicas_)
-    for (const auto& [shard, last] : each.held.departures) {
-      const auto own = movers_.find(shard);
-      if (last.is_released || !leads(group) || (own != movers_.end() && own->second.core.move().number == last.move))
-        continue;
-      std::string content;
-      put_step(content, {.move = last.move});
-      submit_step(group, operation::command, {operation_kind::cancel, shard}, {}, std::move(content));
-    }
-}
-
-// A move that was issued and is closed was cancelled, or its `activate` is in the log before this `discard`.
-void coordinator::discard_copies() {
-  for (const auto& [group, each] : replicas_)
-    for (const auto& [shard, move] : each.held.copies) {
-      const auto open = map_->moves.find(shard);
-      // A repair may need the copy of an earlier move.
-      const bool is_needed = open != map_->moves.end()
-          && (open->second.number == move || (is_given_up(open->second.from) && open->second.to == group));
-      if (!leads(group) || move > map_->last_move || is_needed)
-        continue;
-      std::string content;
-      put_step(content, {.move = move});
-      submit_step(group, operation::command, {operation_kind::discard, shard}, {}, std::move(content));
-    }
-}
-
 // -- repairs ---------------------------------------------------------------------------------------------------------
 
 repair_facts coordinator::facts_for_repairs() const {
@@ -767,8 +561,7 @@ void coordinator::handle(event::tick) {
   submit_paced(now_);
   router_.tick(now_);
   wants_flush_ = true;
-  for (const auto& [shard, running] : movers_)
-    run_mover(shard, mover::tick{});
+  tick_movers();
   execute(repairs_.tick(now_));
   if (now_ < round_due_)
     return;

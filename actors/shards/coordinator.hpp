@@ -102,6 +102,7 @@ struct stop {};
 
 } // namespace event
 
+/// The choice of leaders is in coordinator_leaders.cpp, and the moves are in coordinator_moves.cpp.
 class coordinator {
 public:
   /// For this node's replica, whoever leads.
@@ -240,6 +241,7 @@ private:
   void submit_step(group_id group, operation what, operation_header header, operation_tag tag, std::string content);
   [[nodiscard]] shard_result result_of(const controller_request& request, std::string_view answer) const;
   void match_movers();
+  void tick_movers();
   void run_mover(shard_id shard, const auto& event);
   void answer_mover(operation_tag tag, std::optional<std::string_view> answer);
   void ask_for_repair(std::uint64_t asker, const shard_change& change);
