@@ -116,7 +116,8 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
     is_repeatable = is_bounded && parts_.around.factory->is_repeatable(in.rest());
     shard->raise_level(header.level);
     note_level(*shard);
-    shard->execute(time_of(entry), in.rest(), account_, scratch_, !is_fork_ && (entry.is_awaited || !is_repeatable));
+    shard->execute(time_of(entry), in.rest(), account_, scratch_, !is_fork_ && (entry.is_awaited || !is_repeatable),
+                   !entry.is_awaited);
     if (scratch_.shared.empty())
       reply += scratch_.bytes;
     else

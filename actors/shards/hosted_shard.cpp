@@ -64,12 +64,13 @@ void hosted_shard::set_machine(std::shared_ptr<state_machine> machine) {
 }
 
 void hosted_shard::execute(std::int64_t time, std::string_view content, memory_account& account, answer_list& answers,
-                           bool is_awaited) {
+                           bool is_awaited, bool is_kept_for_retry) {
   const auto account_before = export_ ? std::optional{account} : std::nullopt;
   if (account_user_ != nullptr)
     account_user_->use_account(account);
   auto next = next_command(time, content);
   next.is_awaited = is_awaited;
+  next.is_kept_for_retry = is_kept_for_retry;
   const auto before = answers.count();
   const auto began = export_ ? around_->now() : instant{};
   const auto applied = machine_->apply({&next, 1}, answers);

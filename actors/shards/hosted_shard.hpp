@@ -53,7 +53,7 @@ public:
   /// `time` is the group's, in microseconds. The command gets it plus the machine's own `time_offset`.
   /// It takes its growth from `account`, which is the group's.
   void execute(std::int64_t time, std::string_view content, memory_account& account, answer_list& answers,
-               bool is_awaited = true);
+               bool is_awaited = true, bool is_kept_for_retry = false);
   [[nodiscard]] evaluation evaluate(std::int64_t time, std::string_view content, memory_account& account,
                                     const evaluation_limits& limits);
   /// Sets the machine's time back to `time` if it is ahead by over 500 ms. Returns false if that needs another call.

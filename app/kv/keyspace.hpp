@@ -85,7 +85,8 @@ struct apply_context {
   bool lacks_room = false; ///< That bound has refused a command of the entry.
   /// Takes the hits and misses of reads. Null: nobody counts them.
   read_log* reads = nullptr;
-  bool is_tip = false;
+  bool is_tip = false;            ///< A tip counts only the reads of scripts. The replica counts the others.
+  bool is_kept_for_retry = false; ///< The entry's `command::is_kept_for_retry`.
   /// The arguments of a read that `keyspace::find` has yet to count as keys, and whether that uses them.
   std::span<const std::string_view> uncounted = {};
   bool is_read_a_use = false;

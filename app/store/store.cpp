@@ -103,6 +103,7 @@ inline void store::begin_entry(const command& entry) {
   all_.begin_entry(entry.index.value(), all_.clock().at(entry.leader_time));
   all_.context().level = entry.level;
   all_.context().is_awaited = entry.is_awaited;
+  all_.context().is_kept_for_retry = entry.is_kept_for_retry;
   state_.waiting.begin_entry(all_);
   state_.uploads.begin_entry(all_.clock().now);
   state_.sessions.expire(all_.clock().now, most_sessions_ended_by_entry);

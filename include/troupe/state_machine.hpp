@@ -35,6 +35,8 @@ struct command {
   bool is_awaited = true;
   /// True if a timer of the `agenda` has fired. It shares the index of the entry that it precedes.
   bool is_timer = false;
+  /// True if this replica of a shard keeps the answer only for a retry. The state must not depend on it.
+  bool is_kept_for_retry = false;
 
   TROUPE_RELEASED_FIELDS(index, term, leader_time, session, content)
 };

@@ -56,6 +56,10 @@ std::vector<std::string> bad_samples(const setting& of) {
     return {"", "INFO", "verbose", "error ", "1"};
   if (of.name == "output" || of.name == "log-format")
     return {"", "JSON", "xml", "json,table"};
+  if (of.name == "max-memory-policy")
+    return {"", "lru", "allkeys_lru", "ALLKEYS-LRU"};
+  if (of.name == "memory-backstop")
+    return {"", "true", "YES", "90%"};
   if (of.name == "enable-debug-command")
     return {"", "true", "YES", "localhost"};
   if (of.name == "io" || of.name == "applier")

@@ -78,6 +78,8 @@ struct made_up_world {
       {"io", {"epoll", "io_uring", "epoll"}},
       {"applier", {"thread", "loop", "thread"}},
       {"max-feature-level", {"1", "2", "1"}},
+      {"max-memory-policy", {"allkeys-lru", "volatile-ttl", "allkeys-lfu"}},
+      {"memory-backstop", {"no", "yes", "no"}},
       {"enable-debug-command", {"yes", "local", "yes"}},
   };
   if (of.name == "peers" && of.form == setting::shape::count) // The demo's.
