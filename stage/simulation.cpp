@@ -118,6 +118,15 @@ void shard(std::uint64_t seed, const simulation_options& options, run_options& r
   }
 }
 
+/// In one sharded run of three. Rolled apart, too. Two zones are too few, and without zones each node is one.
+void heal_unattended(std::uint64_t seed, stage_knobs& knobs) {
+  dice chance{seed ^ 0x7a6f6e6573ull};
+  if (!chance.chance(33))
+    return;
+  const std::uint64_t zones = chance.chance(25) ? 0 : 2 + chance.below(3);
+  add_zone_knobs(knobs, zones, std::chrono::seconds{1 + chance.below(4)});
+}
+
 } // namespace
 
 run_options plan_run(std::uint64_t seed, const simulation_options& options) {
@@ -133,6 +142,8 @@ run_options plan_run(std::uint64_t seed, const simulation_options& options) {
     shard(seed, options, run);
   else if (!options.plain_knobs && chance.chance(25))
     run.pasts = draw_pasts(chance, nodes);
+  if (options.sharded && !options.plain_knobs)
+    heal_unattended(seed, run.world.knobs);
   run.lasts = options.lasts;
   give_clocks(seed, options, run);
   if (!has_long_faults(seed, options) || options.faults.size() < fault_kinds) { // Both add many short faults.

@@ -101,6 +101,10 @@ std::string encode(const shard_plan& plan) {
   return content;
 }
 
+bool is_plan(std::string_view command) {
+  return command.starts_with(marked(controller_code::plan));
+}
+
 std::string close_command(shard_id shard, std::uint64_t move, bool has_moved) {
   auto content = marked(controller_code::close);
   put_numbers(content, shard, move, has_moved);

@@ -46,6 +46,7 @@ void put_plan(std::string& out, const shard_plan& plan);
 
 [[nodiscard]] std::string encode(const shard_plan& plan);
 [[nodiscard]] std::string encode(const change_command& change);
+[[nodiscard]] bool is_plan(std::string_view command);
 /// Returns the command that ends an open move. It does nothing if the move has ended already.
 [[nodiscard]] std::string close_command(shard_id shard, std::uint64_t move, bool has_moved);
 /// Both are for repairs, and need feature level 3.

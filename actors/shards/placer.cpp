@@ -80,6 +80,10 @@ bool placer::has_been(peer_id node, bool is_connected, duration span) const {
   return found != nodes_.end() && found->second.is_connected == is_connected && now_ - found->second.since >= span;
 }
 
+bool placer::is_back(peer_id node) const {
+  return has_been(node, true, std::min(return_after, options_.repair_after.value_or(return_after)));
+}
+
 placer::output placer::found(const shard_map& map, const membership& roster, const cluster_facts& facts,
                              const level_state& levels) {
   const bool plans = levels.in_force >= planning_level;
@@ -125,6 +129,8 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
       silent.insert(each.id);
   const bool is_one_zone = TROUPE_MUTANT(H26)
       || std::ranges::all_of(silent, [&](peer_id id) { return share_zone(facts.zones, id, *silent.begin()); });
+  const bool is_calm = std::ranges::none_of(
+      members, [this](const group_member& each) { return has_been(each.id, true, {}) && !is_back(each.id); });
   output out;
   std::set<group_member> leaving;
   std::set<peer_id> absent;
@@ -133,7 +139,7 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
     if (is_overdue && !is_one_zone)
       out.blocked = {"the silent nodes " + ids_with_commas(silent) + " share no zone, so this may be a partition",
                      "start them, or run troupe member remove for each that is lost"};
-    else if (is_overdue)
+    else if (is_overdue && is_calm)
       absent.insert(each.id);
     if (absent.contains(each.id) || is_declared_lost(map, each) || (!facts.has(each) && !silent.contains(each.id)))
       leaving.insert(each);
@@ -156,10 +162,9 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
 }
 
 placer::output placer::take_back(const shard_map& map, const cluster_facts& facts) const {
-  const auto wait = std::min(return_after, options_.repair_after.value_or(return_after));
   std::set<peer_id> returned;
   for (const auto id : map.notes.absent)
-    if (has_been(id, true, wait) && !TROUPE_MUTANT(H27))
+    if (is_back(id) && !TROUPE_MUTANT(H27))
       returned.insert(id);
   if (returned.empty())
     return {};

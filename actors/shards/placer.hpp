@@ -15,7 +15,7 @@ class placer {
 public:
   /// The founding waits this long for the founders' zones, and for the level that can use them.
   static constexpr duration founding_patience = std::chrono::seconds{10};
-  /// A node that has returned gets shards after this time, or after `repair_after` if that is shorter.
+  /// A node that has returned counts as back after this time, or after `repair_after` if that is shorter.
   static constexpr duration return_after = std::chrono::seconds{30};
 
   struct output {
@@ -39,6 +39,7 @@ private:
 
   void follow_nodes(const membership& roster, const cluster_facts& facts);
   [[nodiscard]] bool has_been(peer_id node, bool is_connected, duration span) const;
+  [[nodiscard]] bool is_back(peer_id node) const;
   [[nodiscard]] output found(const shard_map& map, const membership& roster, const cluster_facts& facts,
                              const level_state& levels);
   [[nodiscard]] output mend_ring(const shard_map& map, const membership& roster) const;

@@ -196,7 +196,7 @@ private:
     return best.has_value();
   }
 
-  /// Returns the heaviest of `shards` that takes neither group past the mean, or else the lightest that helps.
+  /// Returns the heaviest of `shards` that takes neither group far past the mean, or else the lightest that helps.
   [[nodiscard]] std::optional<shard_id> shard_for(const std::vector<shard_id>& shards, std::uint64_t gap,
                                                   std::size_t to) const {
     const auto load = draft_.load_of_group(to);
@@ -208,7 +208,7 @@ private:
       if (weight + mean_ / 200 >= gap || pinned_.contains(shard) || !fits(shard, to))
         continue;
       found = shard;
-      if (weight <= wanted)
+      if (weight <= wanted + mean_ / 100)
         break;
     }
     return found;

@@ -105,6 +105,13 @@ void add_shard_knobs(dice& chance, stage_knobs& knobs) {
   knobs.peers.evaluation_piece_bytes = 16;
 }
 
+void add_zone_knobs(stage_knobs& knobs, std::uint64_t zones, duration repair_after) {
+  knobs.zones = zones;
+  knobs.wanted_level = knobs.supported_level;
+  if (knobs.shards)
+    knobs.shards->options.repair_after = repair_after;
+}
+
 std::string to_string(const stage_knobs& knobs) {
   const auto& times = knobs.peers.times;
   const auto& limits = knobs.peers.limits;
@@ -124,6 +131,7 @@ std::string to_string(const stage_knobs& knobs) {
   if (const auto& shards = knobs.shards)
     line += ", shards in groups of " + std::to_string(shards->options.replicas) + ", moving in parts of "
         + std::to_string(shards->part_bytes) + " bytes";
+  line += knobs.zones > 0 ? ", " + std::to_string(knobs.zones) + " zones" : "";
   if (times.read_lease > duration::zero())
     line += ", read lease " + to_text(times.read_lease) + " at " + std::to_string(knobs.lease_clock_percent) + " %";
   line += knobs.wall_clocks ? ", wall clocks" : "";

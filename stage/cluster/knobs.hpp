@@ -22,6 +22,8 @@ struct stage_knobs {
   peer_options peers;
   /// Makes the cluster sharded. The workload adds the factory (node_workload.hpp).
   std::optional<sharding::setup> shards;
+  /// The nodes of a sharded cluster take so many zones in turn. 0: they have none.
+  std::uint64_t zones = 0;
   /// The feature level that all nodes want from their start, and the highest that they support.
   feature_level wanted_level = 1;
   feature_level supported_level = highest_feature_level;
@@ -58,6 +60,9 @@ struct stage_knobs {
 
 /// Makes the knobs those of a sharded cluster, with a load and times that keep a run cheap.
 void add_shard_knobs(dice& chance, stage_knobs& knobs);
+
+/// Gives a sharded cluster zones, repairs within a run's time, and the feature level for both.
+void add_zone_knobs(stage_knobs& knobs, std::uint64_t zones, duration repair_after);
 
 /// One line: what differs from production.
 [[nodiscard]] std::string to_string(const stage_knobs& knobs);

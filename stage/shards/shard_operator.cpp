@@ -1,5 +1,6 @@
 #include "stage/shards/shard_operator.hpp"
 
+#include "actors/shards/controller.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
 
@@ -45,8 +46,13 @@ void shard_operator::ask_now_and_then() {
 
 void shard_operator::drain(peer_id id, peer_id at) {
   const auto holds_it = [&](group_id group) { return world_.group(group).founders().find(id) != nullptr; };
-  if (std::ranges::any_of(world_.shards().map().configuration.joined, holds_it))
-    ask(at, {.nodes = staying_nodes(100)});
+  if (std::ranges::none_of(world_.shards().map().configuration.joined, holds_it))
+    return;
+  if (world_.knobs().wanted_level < sharding::planning_level || world_.chance().chance(30)) // The level may be lower.
+    return ask(at, {.nodes = staying_nodes(100)});
+  auto leaving = world_.ids();
+  std::erase_if(leaving, [&](peer_id each) { return each != id && !world_.members().is_leaving(each); });
+  ask(at, {.what = shard_change::kind::drain, .nodes = leaving});
 }
 
 std::vector<peer_id> shard_operator::staying_nodes(unsigned percent) {
@@ -65,7 +71,8 @@ void shard_operator::ask(peer_id at, const shard_change& change) {
   world_.note(trace_event::kind::strikes, at, [&] {
     std::string words = moves_one
         ? "is asked to move shard " + text(change.shard) + " to group " + text(change.groups.front())
-        : "is asked to rebalance on nodes";
+        : change.what == shard_change::kind::drain ? "is asked to drain nodes"
+                                                   : "is asked to rebalance on nodes";
     for (const auto id : change.nodes)
       words += ' ' + text(id);
     return words;

@@ -5,6 +5,7 @@
 #include "stage/cluster/node_workload.hpp"
 #include "stage/cluster/world.hpp"
 #include "stage/shards/observed_machine.hpp"
+#include "stage/shards/placement_checker.hpp"
 
 #include <algorithm>
 
@@ -52,6 +53,8 @@ sharding::setup shard_watch::setup_at(peer_id id) {
   auto setup = of_nodes != nullptr ? of_nodes->shards_at(id, world_.knobs().shards.value()) : sharding::setup{};
   if (!setup.factory)
     throw story_failed{"the workload has no shards"};
+  if (const auto zones = world_.knobs().zones; zones > 0)
+    setup.options.zone = "zone-" + text(id.value() % zones);
   setup.factory = watch(std::move(setup.factory), world_.ledger(), id);
   return setup;
 }
@@ -104,6 +107,8 @@ std::shared_ptr<state_machine> shard_watch::observe_root(peer_id id, const std::
     if (applied.index <= map_index_)
       return;
     map_index_ = applied.index;
+    if (sharding::is_plan(applied.content))
+      judge_plan(applied, map);
     follow(map);
   });
 }
@@ -136,6 +141,19 @@ void shard_watch::note_given_up(const shard_map& map) {
         last = std::max(last, checker.disk_of(each.id)->last());
   }
   ledger_.give_up(survives, map_);
+}
+
+void shard_watch::judge_plan(const command& applied, const shard_map& map) {
+  auto& judge = world_.runtime().judge();
+  if (applied.level < sharding::planning_level)
+    judge.fail("I43: a plan is logged at feature level " + text(applied.level));
+  auto before = map_;
+  before.configuration.wanted.resize(map.owners.size()); // Before the first command there is no map.
+  before.owners.resize(map.owners.size());
+  if (map.configuration.number == before.configuration.number)
+    return;
+  if (const auto broken = broken_placement_rule(before, map); !broken.empty())
+    judge.fail(broken);
 }
 
 void shard_watch::follow(const shard_map& map) {
@@ -171,6 +189,8 @@ void shard_watch::demand_settled() {
     runtime.run_for(std::chrono::milliseconds{500});
     const auto why = why_unsettled();
     times = why.empty() ? times + 1 : 0;
+    if (!map_.notes.absent.empty() && runtime.now() >= until)
+      throw story_failed{"L15: node " + text(*map_.notes.absent.begin()) + " has returned, and gets no shards"};
     if (!why.empty() && runtime.now() >= until)
       throw story_failed{"L12: the cluster has not settled after the faults: " + why};
   }
@@ -179,6 +199,8 @@ void shard_watch::demand_settled() {
 std::string shard_watch::why_unsettled() {
   if (map_.configuration.joined.empty())
     return "it has no groups";
+  if (!map_.notes.absent.empty())
+    return "a node is absent";
   if (map_.shards_to_move() > 0)
     return text(map_.shards_to_move()) + " shards are left to move";
   for (const auto& [group, each] : map_.groups) {

@@ -54,6 +54,7 @@ private:
   [[nodiscard]] std::shared_ptr<state_machine> observe_host(peer_id id, group_id group,
                                                             const std::shared_ptr<sharding::host>& host);
   void note_given_up(const shard_map& map);
+  void judge_plan(const command& applied, const shard_map& map);
   void follow(const shard_map& map);
   [[nodiscard]] std::string why_unsettled();
   [[nodiscard]] std::string why_unsettled(peer_id id);

@@ -6,6 +6,7 @@
 #include "app/cli/sim/served/served_workload.hpp"
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
+#include "stage/shards/healing_story.hpp"
 #include "stage/shards/lab_workload.hpp"
 #include "stage/shards/repair_story.hpp"
 #include "stage/simulation.hpp"
@@ -78,6 +79,11 @@ bool needs_lab(mutant awake) {
       || (awake >= mutant::H20 && awake <= mutant::H22);
 }
 
+/// Returns whether a mutant needs `play_healing`.
+bool needs_healing(mutant awake) {
+  return awake >= mutant::H25 && awake <= mutant::H29;
+}
+
 /// Returns whether a mutant needs a sharded server.
 bool needs_shards(mutant awake) {
   return (awake >= mutant::H11 && awake <= mutant::H17) || awake == mutant::N21 || awake == mutant::N22;
@@ -145,6 +151,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
   }
   if (meant >= mutant::H30 && meant <= mutant::H34)
     return play_repair(seed);
+  if (needs_healing(meant))
+    return play_healing(seed);
   if (needs_lab(meant)) {
     simulation_options options;
     options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
@@ -175,6 +183,7 @@ bool share_runs(mutant one, mutant other) {
                       scenario_for(of),
                       needs_shards(of),
                       needs_lab(of),
+                      needs_healing(of),
                       of >= mutant::G1 && of <= mutant::G8,
                       of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::C4 || of == mutant::R12 || of == mutant::T2 ? of : mutant::none};

@@ -16,6 +16,7 @@ from pods import Pod, shell, write_secret
 from support import PROGRAM, TOP, Case, enter_namespaces, json_lines, main, run, until
 
 MANIFEST = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe.yaml").read_text()))
+SHARDED = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe-sharded.yaml").read_text()))
 DOCKERFILE = (TOP / "packaging/Dockerfile").read_text()
 IMAGE = {
     "program": Path(PROGRAM),
@@ -34,18 +35,21 @@ def documented(heading, block=0):
 class StatefulSet(Case):
     def setUp(self):
         super().setUp()
-        [stateful_set] = (each["spec"] for each in MANIFEST if each["kind"] == "StatefulSet")
-        self.set = json.loads(json.dumps(stateful_set))
-        self.container = self.set["template"]["spec"]["containers"][0]
-        # The only change: a busy machine must cause no elections, and needs no large files.
-        self.container["env"] += [{"name": "TROUPE_ELECTION_TIMEOUT", "value": "3s..6s"},
-                                  {"name": "TROUPE_SEGMENT_SIZE", "value": "1MiB"}]
+        self.choose(MANIFEST)
         self.pods = {}
         for each in ("names", "root", "work"):
             (self.dir / each).mkdir()
         self.publish_names()
         self.addCleanup(lambda: [each.delete("KILL") for each in self.pods.values()])
         self.assertTrue(self.execute(documented("Secrets")))
+
+    def choose(self, manifest):
+        [stateful_set] = (each["spec"] for each in manifest if each["kind"] == "StatefulSet")
+        self.set = json.loads(json.dumps(stateful_set))
+        self.container = self.set["template"]["spec"]["containers"][0]
+        # The only change: a busy machine must cause no elections, and needs no large files.
+        self.container["env"] += [{"name": "TROUPE_ELECTION_TIMEOUT", "value": "3s..6s"},
+                                  {"name": "TROUPE_SEGMENT_SIZE", "value": "1MiB"}]
 
     def execute(self, commands):
         kubectl = f'kubectl() {{ {sys.executable} -B {TOP}/tests/packaging/pods.py "$@"; }}\n'
@@ -175,6 +179,20 @@ class StatefulSet(Case):
             self.recreate(ordinal)
             self.publish_names()
             self.await_voters(4)
+
+    def test_the_sharded_variant_spreads_each_shard_over_three_zones(self):
+        self.assertEqual(*([each for each in whole if each["kind"] != "StatefulSet"] for whole in (MANIFEST, SHARDED)))
+        self.choose(SHARDED)
+        self.assertTrue(self.execute(documented("Shards")))
+        for ordinal in range(self.set["replicas"]):
+            self.create(ordinal)
+        self.publish_names()
+        self.await_ready()
+        self.until(lambda: self.execute("kubectl exec troupe-0 -- troupe status --wait"))
+        self.client(0).set("greeting", "hello")
+        self.assertEqual(self.client(5).get("greeting"), b"hello")
+        zones = json.loads(self.client(0).execute_command("TROUPE", "STATUS"))["shards"]["zones"]
+        self.assertEqual([(each["nodes"], each["loss_stops"]) for each in zones], [([1, 4], 0), ([2, 5], 0), ([3, 6], 0)])
 
     def test_root_may_use_the_secret_unless_all_can_read_it(self):
         self.set["template"]["spec"]["securityContext"].update(runAsUser=0, runAsGroup=0)

@@ -56,7 +56,8 @@ class Pod:
 
     def start(self, image):
         """Starts the container as process 1 in a read-only root. `image` has `program`, `entrypoint` and `path`."""
-        fields = {"metadata.name": self.name}
+        fields = {"metadata.name": self.name,
+                  "metadata.labels['topology.kubernetes.io/zone']": f"zone-{int(self.name.split('-')[-1]) % 3}"}
         variables = {each["name"]: each.get("value") or fields[each["valueFrom"]["fieldRef"]["fieldPath"]]
                      for each in self.container["env"]}
         arguments = [re.sub(r"\$\((\w+)\)", lambda name: variables[name[1]], each) for each in self.container["args"]]

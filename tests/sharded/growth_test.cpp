@@ -73,7 +73,8 @@ TEST_CASE("shards: a cluster grows from 3 to 6 nodes, replaces a disk and shrink
   all.join(6, 1, {"add", "--learner"});
   all.begin_rebalance();
   all.kill_during_moves({3, 4, 5, 6});
-  CHECK(all.owners() == "[1,2,3] [2,3,4] [3,4,5] [4,5,6] [5,6,1] [6,1,2] ");
+  const std::string grown = "[1,2,3] [2,3,1] [3,1,2] [4,5,6] [5,4,6] [6,4,5] ";
+  CHECK(all.owners() == grown);
   check_filled(all.node(6).client, filled_keys);
 
   // The new disk has its shards when the groups of the old one are empty.
@@ -84,11 +85,11 @@ TEST_CASE("shards: a cluster grows from 3 to 6 nodes, replaces a disk and shrink
   all.run(4, all.with_ticket(4));
   REQUIRE(comes_true([&] {
     const auto groups = all.shards(1).at("groups");
-    return groups.back().at("id") > 8;
+    return groups.back().at("id") > 6;
   }));
   all.kill_and_start(4); // A second loss would stop the old groups. This waits until they are empty.
   all.await_moves(1);
-  CHECK(all.owners() == "[1,2,3] [2,3,4] [3,4,5] [4,5,6] [5,6,1] [6,1,2] ");
+  CHECK(all.owners() == grown);
 
   require_end(all.tool(2, {"member", "remove", "6"}), 0, "is removed");
   all.await_removed(6);

@@ -1,0 +1,303 @@
+#include "actors/shards/placement_rules.hpp"
+#include "actors/shards/placer.hpp"
+#include "stage/shards/healing_story.hpp"
+#include "stage/shards/placement_checker.hpp"
+#include "tests/shards/lab_cluster.hpp"
+#include "tests/support/seeds.hpp"
+
+#include <algorithm>
+
+namespace troupe::sharding {
+
+namespace {
+
+/// A controller and a placer, whose moves end at once.
+struct placed_cluster {
+  /// Each letter is a node with its zone, and `-` is a node without one.
+  explicit placed_cluster(std::string_view zones, std::optional<duration> repair_after = std::chrono::seconds{60},
+                          feature_level level = planning_level)
+      : leader{shard_options{.repair_after = repair_after}}, levels{level, {level, level}} {
+    facts.bytes.assign(256, 1000);
+    add(zones);
+    pass(1);
+  }
+
+  void add(std::string_view zones) {
+    for (const auto zone : zones) {
+      const peer_id id{++last_node};
+      roster.members[id] = {};
+      node(last_node) = {{id}};
+      if (zone != '-')
+        facts.zones[id] = std::string(1, zone);
+    }
+  }
+  cluster_facts::node& node(std::uint64_t id) { return facts.nodes[peer_id{id}]; }
+  [[nodiscard]] const shard_map& map() const { return root.map(); }
+
+  void apply(const std::string& command) {
+    const auto before = map();
+    REQUIRE(read_result(root.apply(command)).why == "");
+    if (is_plan(command))
+      REQUIRE(broken_placement_rule(before, map()) == "");
+    while (!map().moves.empty() && finishes_moves) {
+      const auto [shard, move] = *map().moves.begin();
+      if (move.from != no_group) {
+        ++moved;
+        for (const auto& each : map().groups.at(move.to).members)
+          copied += std::ranges::count(map().groups.at(move.from).members, each) == 0 ? 1 : 0;
+      }
+      static_cast<void>(root.apply(close_command(shard, move.number, true)));
+    }
+  }
+
+  void pass(int seconds) {
+    for (; seconds > 0; --seconds) {
+      const auto out = leader.step(map(), roster, facts, levels, now += std::chrono::seconds{1});
+      blocked = out.blocked.why;
+      if (!out.command.empty())
+        apply(out.command);
+    }
+  }
+
+  /// Returns why it is refused.
+  std::string change(const shard_change& wanted) {
+    moved = copied = 0;
+    const auto plan = plan_change(wanted, map(), facts, 3);
+    if (const auto* why = std::get_if<std::string>(&plan))
+      return *why;
+    apply(encode(std::get<shard_plan>(plan)));
+    return {};
+  }
+
+  /// Returns how many shards the node holds, on any of its disks.
+  [[nodiscard]] std::ptrdiff_t held_by(std::uint64_t id) const {
+    return std::ranges::count_if(map().owners, [&](group_id owner) {
+      return std::ranges::count(map().groups.at(owner).members, peer_id{id}, &group_member::id) > 0;
+    });
+  }
+
+  /// Returns the bytes of the largest joined group, minus those of the smallest.
+  [[nodiscard]] std::uint64_t gap() const {
+    std::map<group_id, std::uint64_t> bytes;
+    for (const auto id : map().configuration.joined)
+      bytes[id] = 0;
+    for (shard_id shard = 0; shard < 256; ++shard)
+      bytes.at(map().owners[shard]) += facts.bytes[shard];
+    std::set<std::uint64_t> sums;
+    for (const auto& [id, sum] : bytes)
+      sums.insert(sum);
+    return *sums.rbegin() - *sums.begin();
+  }
+
+  [[nodiscard]] std::size_t most_in_a_zone() const {
+    std::size_t most = 0;
+    for (const auto owner : map().owners)
+      most = std::max(most, most_in_one_zone(facts.zones, map().groups.at(owner).members));
+    return most;
+  }
+
+  controller root{256};
+  placer leader;
+  level_state levels;
+  membership roster;
+  cluster_facts facts;
+  instant now{};
+  std::uint64_t last_node = 0;
+  bool finishes_moves = true;
+  int moved = 0;
+  int copied = 0; ///< Replicas that a node did not have before.
+  std::string blocked;
+};
+
+shard_change drain_of(std::uint64_t id) {
+  return {.what = shard_change::kind::drain, .nodes = {peer_id{id}}};
+}
+
+} // namespace
+
+TEST_CASE("Founders in three zones get equal shares, and too few zones are used as well as they can be") {
+  const placed_cluster six{"aabbcc"};
+  CHECK(six.most_in_a_zone() == 1);
+  for (std::uint64_t id = 1; id <= 6; ++id)
+    CHECK(std::abs(six.held_by(id) - 128) <= 2);
+  CHECK(controller::load(six.root.save()).map() == six.map());
+  CHECK(read_result(six.root.query(map_query())).map.notes.zones == six.facts.zones);
+  CHECK(placed_cluster{"aaabbb"}.most_in_a_zone() == 2);
+  CHECK(placed_cluster{"aaab-"}.most_in_a_zone() == 1);
+}
+
+TEST_CASE("Below level 3 the placer logs only what release 0.3 knows, and says why it repairs nothing") {
+  placed_cluster old{"aabbcc", std::chrono::seconds{60}, 2};
+  old.node(3).is_connected = false;
+  old.pass(100);
+  CHECK(old.map().configuration.number == 1);
+  CHECK(old.map().notes == placement_notes{});
+  CHECK(old.blocked == "repairs need feature level 3");
+}
+
+TEST_CASE("Growing copies only what the new nodes are to hold") {
+  placed_cluster doubled{"---"};
+  doubled.add("---");
+  REQUIRE(doubled.change({}) == "");
+  CHECK(doubled.moved <= 129);
+  CHECK(doubled.gap() <= 1000);
+
+  placed_cluster full{"-----"};
+  for (auto& [id, node] : full.facts.nodes)
+    node.room = 0;
+  full.add("-");
+  REQUIRE(full.change({}) == "");
+  CHECK(full.held_by(6) > 100);
+  CHECK(full.copied == full.held_by(6));
+}
+
+TEST_CASE("A rebalance evens out bytes with few moves, and leaves pinned shards until it may unpin them") {
+  placed_cluster all{"---"};
+  std::fill_n(all.facts.bytes.begin(), 30, 1'000'000);
+  for (shard_id shard = 0; shard < 25; ++shard)
+    all.apply(encode(
+        change_command{.what = shard_change::kind::move, .groups = {group_id{1}}, .shard = shard, .pins = true}));
+  REQUIRE(all.change({}) == "");
+  CHECK(std::count(all.map().owners.begin(), all.map().owners.begin() + 25, group_id{1}) == 25);
+  REQUIRE(all.change({.unpins = true}) == "");
+  CHECK(all.gap() < 1'000'000);
+
+  placed_cluster skewed{"---"};
+  std::fill_n(skewed.facts.bytes.begin(), 30, 1'000'000);
+  REQUIRE(skewed.change({}) == "");
+  CHECK(skewed.moved <= 30);
+  CHECK(skewed.gap() < 300'000);
+}
+
+TEST_CASE("A new disk gets the shards of its old one, though all other nodes are full") {
+  placed_cluster all{"-----"};
+  const auto held = all.held_by(1);
+  for (std::uint64_t id = 2; id <= 5; ++id)
+    all.node(id).room = 0;
+  all.node(1).disk.since = all.roster.members.at(peer_id{1}).since = 7;
+  all.pass(1);
+  CHECK(all.moved == held);
+  CHECK(all.copied == held);
+  CHECK(all.held_by(1) == held);
+}
+
+TEST_CASE("A repair waits its time, moves only the silent node's shards, and is undone when the node returns") {
+  placed_cluster all{"aabbcc"};
+  const auto held = all.held_by(6);
+  all.node(6).is_connected = false;
+  all.pass(60);
+  CHECK(all.moved == 0);
+  all.pass(1);
+  CHECK(all.held_by(6) == 0);
+  CHECK(all.copied == held);
+  CHECK(all.held_by(5) == 256);
+  all.node(6).is_connected = true;
+  all.pass(31);
+  CHECK(std::abs(all.held_by(6) - 128) <= 6);
+  CHECK(all.most_in_a_zone() == 1);
+  CHECK(all.map().notes.absent.empty());
+}
+
+TEST_CASE("No repair begins if it is off, if several zones are silent, or if a zone would get two replicas") {
+  const auto why_not = [](std::optional<duration> after, std::uint64_t one, std::uint64_t other) {
+    placed_cluster all{"aabbcc", after};
+    all.node(one).is_connected = all.node(other).is_connected = false;
+    all.pass(100);
+    CHECK(all.moved == 0);
+    return all.blocked;
+  };
+  CHECK(why_not(std::nullopt, 1, 1) == "");
+  CHECK(why_not(std::chrono::seconds{60}, 1, 4).starts_with("the silent nodes 1,4 share no zone"));
+  CHECK(why_not(std::chrono::seconds{60}, 1, 2).starts_with("256 shards find no connected node"));
+}
+
+TEST_CASE("A repair splits a group among the nodes with room, and plans anew if one fills up") {
+  placed_cluster all{"---"};
+  all.add("---");
+  all.node(4).room = all.node(5).room = all.node(6).room = 130'000;
+  all.node(3).is_connected = all.finishes_moves = false;
+  all.pass(61);
+  REQUIRE(all.map().shards_to_move() == 256);
+  all.node(4).room = 0;
+  all.finishes_moves = true;
+  all.pass(1);
+  CHECK(all.blocked == "");
+  CHECK(all.held_by(3) == 0);
+  CHECK(all.held_by(4) == 0);
+  CHECK(std::max(all.held_by(5), all.held_by(6)) < 130);
+}
+
+TEST_CASE("A drain moves only its node's shards, also while another node is down") {
+  placed_cluster all{"-----"};
+  const auto of_fourth = all.held_by(4);
+  const auto of_fifth = all.held_by(5);
+  all.node(4).is_connected = false;
+  REQUIRE(all.change(drain_of(5)) == "");
+  CHECK(all.held_by(5) == 0);
+  CHECK(all.held_by(4) == of_fourth);
+  CHECK(all.copied == of_fifth);
+  CHECK(placed_cluster{"---"}.change(drain_of(1)).starts_with("each shard needs 3 nodes"));
+}
+
+TEST_CASE("The controller refuses a plan that is outdated or malformed") {
+  placed_cluster all{"abc"};
+  const auto before = all.root.save();
+  const auto good = plan_rebalance(all.map(), all.facts, 3).plan;
+  const auto why = [&](const auto& spoil) {
+    auto plan = good;
+    spoil(plan);
+    return read_result(all.root.apply(encode(plan))).why;
+  };
+  CHECK(why([](shard_plan& plan) { --plan.based_on; }) == map_has_changed);
+  CHECK(why([](shard_plan& plan) { plan.wanted.pop_back(); }) == "the plan is malformed");
+  CHECK(why([](shard_plan& plan) { plan.wanted[0] = 3; }) == "the plan is malformed");
+  CHECK(why([](shard_plan& plan) { plan.groups[0].clear(); }) == "the plan is malformed");
+  CHECK(all.root.save() == before);
+}
+
+TEST_CASE("I43: random clusters grow, shrink and lose nodes within their zones, and a second rebalance moves nothing") {
+  over_seeds(25, [](std::uint64_t seed) {
+    INFO("seed ", seed);
+    dice chance{seed};
+    const auto some_nodes = [&](std::uint64_t count) {
+      std::string zones;
+      while (zones.size() < count)
+        zones += std::string_view{"abcd-"}.at(chance.below(5));
+      return zones;
+    };
+    placed_cluster all{some_nodes(3 + chance.below(6))};
+    for (int round = 0; round < 3; ++round) {
+      for (auto& bytes : all.facts.bytes)
+        bytes = chance.below(chance.chance(10) ? 100'000 : 5000);
+      all.add(some_nodes(1 + chance.below(3)));
+      REQUIRE(all.change({}) == "");
+      CHECK(all.most_in_a_zone() == zone_limit(all.facts, 3));
+      CHECK(all.map().configuration.joined.size() == all.facts.nodes.size());
+      CHECK(all.gap() < 150'000);
+      REQUIRE(all.change({}) == "");
+      CHECK(all.moved == 0);
+
+      const auto lost = 1 + chance.below(all.last_node);
+      const auto held = all.held_by(lost);
+      if (chance.chance(50)) {
+        REQUIRE(all.change(drain_of(lost)) == "");
+      } else {
+        all.node(lost).is_connected = false;
+        all.pass(61);
+        all.node(lost).is_connected = true;
+      }
+      CHECK(all.copied == held - all.held_by(lost));
+      CHECK((all.held_by(lost) == 0) == all.blocked.empty());
+      all.pass(1);
+    }
+  });
+}
+
+TEST_CASE("I43, L15: a simulated cluster regains the copies of a lost zone, and takes its nodes back") {
+  over_seeds(2, [](std::uint64_t seed) {
+    const auto result = play_healing(seed);
+    lab::require(!result.violation, result.violation.value_or(""));
+  });
+}
+
+} // namespace troupe::sharding
