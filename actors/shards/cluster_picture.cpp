@@ -122,13 +122,12 @@ bool cluster_picture::is_full(const data_group& group, const data_group& source)
 
 // A member of the source shares its copy. Any other holds the view's bytes beside the copy, until that is built.
 std::string cluster_picture::why_no_room(const shard_map& map, shard_id shard, const shard_move& move) const {
-  constexpr std::uint64_t within_margin = std::uint64_t{32} << 20; // A node may pass its limit by more than this.
   const auto need_of = [&](const group_member& node, shard_id which, const shard_move& by) -> std::uint64_t {
     const auto is_in = [&](group_id group) {
       return map.groups.contains(group) && std::ranges::count(map.groups.at(group).members, node) > 0;
     };
     const auto bytes = sizes_.contains(which) && is_in(by.to) && !is_in(by.from) ? sizes_.at(which).bytes : 0;
-    return 2 * bytes - std::min<std::uint64_t>(bytes, within_margin);
+    return room_for_move(bytes);
   };
   for (const auto& node : map.groups.at(move.to).members) {
     const auto* report = report_of(node.id);

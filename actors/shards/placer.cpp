@@ -48,8 +48,9 @@ placer::output placer::step(const shard_map& map, const membership& roster, cons
     return deletion;
   if (map.configuration.number == 0)
     return found(map, roster, facts, levels);
-  if (map.configuration.joined.empty())
-    return deletion;
+  const auto is_unknown = [&](const group_member& each) { return each.since > roster.version; };
+  if (map.configuration.joined.empty() || std::ranges::any_of(members_with_shards(map), is_unknown))
+    return deletion; // The roster and the map arrive apart. A member that the roster lacks would count as removed.
   const bool plans = levels.in_force >= planning_level;
   auto out = plans ? repair(map, facts) : mend_ring(map, roster);
   const auto otherwise = [&out](output next) {
@@ -119,8 +120,8 @@ placer::output placer::mend_ring(const shard_map& map, const membership& roster)
   return out;
 }
 
-// A member leaves its groups at once if it was removed or declared lost, or if its new disk is connected. A silent one
-// gets time.
+// A member leaves its groups at once if it was removed or declared lost, or if its new disk is connected.
+// A silent one gets time, and more while other nodes are returning: it may follow them soon.
 placer::output placer::repair(const shard_map& map, const cluster_facts& facts) const {
   const auto members = members_with_shards(map);
   std::set<peer_id> silent;

@@ -75,8 +75,12 @@ bool plan_draft::has_room(const group_member& member, shard_id shard) const {
     return true;
   const bool is_counted = wanted_[shard] != nowhere && std::ranges::count(groups_[wanted_[shard]], member) > 0;
   const auto found = arriving_bytes_.find(member);
-  const auto arriving = (found != arriving_bytes_.end() ? found->second : 0) + (is_counted ? 0 : bytes_[shard]);
-  return facts_.has(member) && arriving < facts_.nodes.at(member.id).room;
+  const auto others = (found != arriving_bytes_.end() ? found->second : 0) - (is_counted ? bytes_[shard] : 0);
+  return facts_.has(member) && others + room_for_move(bytes_[shard]) < facts_.nodes.at(member.id).room;
+}
+
+bool plan_draft::fits(shard_id shard, std::size_t group) const {
+  return std::ranges::all_of(groups_[group], [&](const group_member& each) { return has_room(each, shard); });
 }
 
 shard_plan plan_draft::finish(const std::set<std::size_t>& kept, std::uint32_t replicas) const {

@@ -35,6 +35,8 @@ public:
   /// Returns whether the member holds the shard, or has room for it beside all that is assigned to it.
   /// A shard that leaves frees no room, since it may move last.
   [[nodiscard]] bool has_room(const group_member& member, shard_id shard) const;
+  /// Returns whether all members of the group have room for the shard.
+  [[nodiscard]] bool fits(shard_id shard, std::size_t group) const;
 
   /// Returns the plan with the groups that have shards, and those in `kept`.
   [[nodiscard]] shard_plan finish(const std::set<std::size_t>& kept, std::uint32_t replicas) const;

@@ -140,6 +140,16 @@ private:
 
 // -- a rebalance's shards --------------------------------------------------------------------------------------------
 
+/// Leaves a shard with its joined owner if its target has filled up, or is to lose a member.
+void call_off_blocked_moves(plan_draft& draft, const shard_map& map) {
+  for (shard_id shard = 0; shard < map.owners.size(); ++shard) {
+    const auto to = draft.group_of(shard);
+    if (to != plan_draft::nowhere && map.configuration.joined.contains(map.owners[shard])
+        && !map.notes.pinned.contains(shard) && !draft.fits(shard, to))
+      draft.assign(shard, draft.index_of(draft.holders(shard)));
+  }
+}
+
 /// Spreads the shards over the `targets`.
 class shard_balancer {
 public:
@@ -152,7 +162,7 @@ public:
       const auto rank_of = [&](std::size_t to) {
         const auto load = draft_.load_of_group(to);
         const bool overflows = !pinned_.contains(shard) && load + draft_.weight(shard) / 2 >= mean_;
-        return rank_if(fits(shard, to), overflows, new_copies(shard, to), load);
+        return rank_if(draft_.fits(shard, to), overflows, new_copies(shard, to), load);
       };
       draft_.assign(shard, best_ranked(targets_, rank_of).value_or(group));
     }
@@ -170,10 +180,6 @@ public:
   }
 
 private:
-  [[nodiscard]] bool fits(shard_id shard, std::size_t group) const {
-    return std::ranges::all_of(draft_.groups()[group], [&](const auto& each) { return draft_.has_room(each, shard); });
-  }
-
   [[nodiscard]] std::ptrdiff_t new_copies(shard_id shard, std::size_t group) const {
     return std::ranges::count_if(draft_.groups()[group], [&](const auto& each) { return !draft_.holds(each, shard); });
   }
@@ -205,7 +211,7 @@ private:
     std::optional<shard_id> found;
     for (const auto shard : shards) {
       const auto weight = draft_.weight(shard);
-      if (weight + mean_ / 200 >= gap || pinned_.contains(shard) || !fits(shard, to))
+      if (weight + mean_ / 200 >= gap || pinned_.contains(shard) || !draft_.fits(shard, to))
         continue;
       found = shard;
       if (weight <= wanted + mean_ / 100)
@@ -321,6 +327,11 @@ bool cluster_facts::is_connected(const group_member& member) const {
   return has(member) && nodes.at(member.id).is_connected;
 }
 
+std::uint64_t room_for_move(std::uint64_t bytes) {
+  constexpr std::uint64_t within_margin = std::uint64_t{32} << 20; // A node may pass its limit by more than this.
+  return 2 * bytes - std::min(bytes, within_margin);
+}
+
 bool share_zone(const zone_names& zones, peer_id a, peer_id b) {
   return a == b || (zones.contains(a) && zones.contains(b) && zones.at(a) == zones.at(b));
 }
@@ -346,6 +357,7 @@ std::size_t zone_limit(const cluster_facts& facts, std::size_t replicas) {
 
 planned plan_rebalance(const shard_map& map, const cluster_facts& facts, std::uint32_t replicas) {
   plan_draft draft{map, facts};
+  call_off_blocked_moves(draft, map);
   const auto present = draft.groups().size();
   std::vector<std::size_t> targets;
   for (const auto& members : group_chooser{draft, facts, replicas}.choose())

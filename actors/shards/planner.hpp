@@ -24,6 +24,9 @@ struct cluster_facts {
   [[nodiscard]] bool is_connected(const group_member& member) const;
 };
 
+/// Returns the room that a node needs while a shard of that size arrives.
+[[nodiscard]] std::uint64_t room_for_move(std::uint64_t bytes);
+
 /// A node without a zone is a zone of its own.
 [[nodiscard]] bool share_zone(const zone_names& zones, peer_id a, peer_id b);
 /// Returns the most members that one zone has.

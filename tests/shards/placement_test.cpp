@@ -169,12 +169,23 @@ TEST_CASE("A rebalance evens out bytes with few moves, and leaves pinned shards 
   CHECK(skewed.gap() < 300'000);
 }
 
+TEST_CASE("A rebalance is refused while it is under way, unless its target has filled up") {
+  placed_cluster all{"---"};
+  all.add("---");
+  all.finishes_moves = false;
+  REQUIRE(all.change({}) == "");
+  CHECK(all.change({}).starts_with("a rebalance is under way"));
+  all.node(4).room = 0;
+  REQUIRE(all.change({}) == "");
+  CHECK(all.map().configuration.wanted == all.map().owners);
+}
+
 TEST_CASE("A new disk gets the shards of its old one, though all other nodes are full") {
   placed_cluster all{"-----"};
   const auto held = all.held_by(1);
   for (std::uint64_t id = 2; id <= 5; ++id)
     all.node(id).room = 0;
-  all.node(1).disk.since = all.roster.members.at(peer_id{1}).since = 7;
+  all.node(1).disk.since = all.roster.members.at(peer_id{1}).since = all.roster.version = 7;
   all.pass(1);
   CHECK(all.moved == held);
   CHECK(all.copied == held);
