@@ -198,6 +198,9 @@ void cluster_picture::describe(shard_view& view) const {
     view.groups.push_back(router_.group_of(shard));
   for (const auto& [id, node] : connected_) {
     view.connected.insert(id);
+    for (const auto& sender : connected_)
+      if (!node.senders.empty() && !node.senders.contains(sender.first))
+        view.cut_links.emplace(sender.first, id);
     if (const auto& last = node.last_cancelled;
         last && (!view.last_cancelled || last->move.number > view.last_cancelled->move.number))
       view.last_cancelled = last;

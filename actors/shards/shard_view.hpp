@@ -81,6 +81,8 @@ struct shard_view {
   std::map<group_id, leadership> remote_leaders;
   std::set<shard_id> unserved; ///< The shards that no connected leader serves.
   std::set<peer_id> connected; ///< The nodes whose reports arrive, and this one.
+  /// Pairs of sender and receiver: the receiver is connected, and reports that the sender's own link to it is down.
+  std::set<std::pair<peer_id, peer_id>> cut_links;
   std::set<peer_id> full;
   std::set<peer_id> behind; ///< The connected nodes with a replica that is missing, or has not caught up.
   std::map<std::pair<group_id, peer_id>, replica_health> health; ///< Of each member of each group in `map`.

@@ -32,11 +32,18 @@ void wait_budget::assign(std::vector<account_id> accounts) {
 bool wait_budget::has_room_beyond_limit(shard_id shard, std::size_t bytes, instant now) const {
   const auto& own = account_of(shard);
   const bool is_own_silent = own.is_silent(now);
-  if (!is_own_silent && own.bytes + bytes <= limit_ / accounts_.size())
+  const auto limit = is_own_silent ? silent_limit_ : limit_;
+  if (own.bytes + bytes <= limit / accounts_.size())
     return true;
+  const auto silent = silent_bytes(now);
+  return (is_own_silent ? silent : bytes_ - silent) + bytes <= limit;
+}
+
+std::size_t wait_budget::silent_bytes(instant now) const {
+  std::size_t sum = 0;
   for (const auto& [id, each] : accounts_)
-    bytes += each.is_silent(now) == is_own_silent ? each.bytes : 0;
-  return bytes <= limit_;
+    sum += each.is_silent(now) ? each.bytes : 0;
+  return sum;
 }
 
 void wait_budget::add(shard_id shard, std::size_t bytes, instant now) {

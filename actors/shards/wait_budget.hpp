@@ -4,6 +4,7 @@
 
 #include "troupe/shard_map.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <vector>
@@ -13,7 +14,8 @@ namespace troupe::sharding {
 /// Shards that fail together have one *account*. An account is *silent* once it has waited a second for any answer.
 ///
 /// The silent accounts share the limit, and the others have it once more. So the rule needs no news of leaders.
-/// During that second an account is also sure of an equal share, whatever the others hold.
+/// Each account is also sure of an equal share. That covers the first second of an outage, and a group that is only
+/// slow.
 class wait_budget {
 public:
   using account_id = std::uint64_t;
@@ -24,9 +26,11 @@ public:
 
   /// Gives the shards other accounts. Their bytes and their silence go with them.
   void assign(std::vector<account_id> accounts);
+  /// Gives the silent accounts a lower limit than the others.
+  void limit_silent(std::size_t bytes) { silent_limit_ = std::min(limit_, bytes); }
 
   [[nodiscard]] bool has_room(shard_id shard, std::size_t bytes, instant now) const {
-    return bytes_ + bytes <= limit_ || has_room_beyond_limit(shard, bytes, now);
+    return bytes_ + bytes <= silent_limit_ || has_room_beyond_limit(shard, bytes, now);
   }
   void add(shard_id shard, std::size_t bytes, instant now);
   /// The operation was answered, which ends the account's silence.
@@ -37,6 +41,7 @@ public:
   [[nodiscard]] bool is_silent(shard_id shard, instant now) const { return account_of(shard).is_silent(now); }
   /// Of all shards.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] std::size_t silent_bytes(instant now) const;
 
 private:
   struct account {
@@ -51,6 +56,7 @@ private:
   account& subtract(shard_id shard, std::size_t bytes);
 
   std::size_t limit_;
+  std::size_t silent_limit_ = limit_;
   std::size_t bytes_ = 0;
   std::vector<account_id> ids_;          ///< By shard,
   std::vector<std::size_t> shard_bytes_; ///< and so is this.

@@ -66,6 +66,10 @@ public:
 
   /// Learns which shards fail together: those of one group. A moving shard depends on two, and stands alone.
   void follow(const sharding::shard_view& view);
+  /// Sets the time by which shards count as silent.
+  void set_time(instant now) { now_ = now; }
+  /// Lowers `gather_limits::unanswered_bytes` for the shards that are silent.
+  void limit_silent(std::size_t bytes) { unanswered_.limit_silent(bytes); }
 
   /// Returns whether a client may have operations for both stores under way. Otherwise the later ones have to wait.
   [[nodiscard]] static bool may_overlap(store_id a, store_id b) { return (a == root_store) == (b == root_store); }
@@ -154,7 +158,12 @@ public:
   /// Returns whether any operation waits or is under way.
   [[nodiscard]] bool holds_any() const { return unanswered_.bytes() > 0 || root_.holds_any(); }
   /// Returns what the operations that wait or are under way count towards `gather_limits::unanswered_bytes`.
-  [[nodiscard]] std::size_t unanswered_bytes() const { return unanswered_.bytes() + root_.unanswered_bytes(); }
+  /// Those of silent shards are left out.
+  [[nodiscard]] std::size_t unanswered_bytes() const {
+    return unanswered_.bytes() - unanswered_.silent_bytes(now_) + root_.unanswered_bytes();
+  }
+  /// Returns the bytes of all operations for shards. The node keeps each until it has ended.
+  [[nodiscard]] std::size_t bytes_for_shards() const { return unanswered_.bytes(); }
   /// Returns how many batches group 0's peer has and has not wholly answered.
   [[nodiscard]] std::size_t open_batches() const { return root_.open_batches(); }
   /// See `request_batcher::value_bytes`.
@@ -209,7 +218,7 @@ private:
   sharding::wait_budget unanswered_;
   std::array<expectation, shard_count> expected_{};
   std::size_t all_expected_bytes_ = 0;
-  instant now_; ///< Of the last `take`.
+  instant now_;
 };
 
 } // namespace troupe::resp

@@ -32,26 +32,46 @@ std::string nodes_are(const std::vector<peer_id>& ids) {
 
 /// The members that a group without a leader lacks.
 struct absent_voters {
-  absent_voters(const sharding::shard_view& view, group_id group)
-      : all{members_where(view, group, [](peer_id) { return true; })}, unreachable{members_that_are(
-                                                                           replica_health::not_connected, view, group)},
-        unable{members_where(view, group, [&](peer_id id) {
-          const auto health = view.health.at({group, id});
-          return health == replica_health::damaged || health == replica_health::not_open;
-        })} {}
+  absent_voters(const sharding::shard_view& view, group_id group) {
+    all = members_where(view, group, [](peer_id) { return true; });
+    std::vector<peer_id> able;
+    for (const auto id : all) {
+      const auto health = view.health.at({group, id});
+      const bool is_unable = health == replica_health::damaged || health == replica_health::not_open;
+      (health == replica_health::not_connected ? unreachable : is_unable ? unable : able).push_back(id);
+    }
+    const auto reaches_quorum = [&](peer_id candidate) {
+      const auto is_linked = [&](peer_id id) {
+        return !view.cut_links.contains({id, candidate}) && !view.cut_links.contains({candidate, id});
+      };
+      return static_cast<std::size_t>(std::ranges::count_if(able, is_linked)) >= quorum();
+    };
+    if (able.size() >= quorum() && std::ranges::none_of(able, reaches_quorum))
+      split = able;
+  }
 
   [[nodiscard]] std::size_t quorum() const { return all.size() / 2 + 1; }
-  [[nodiscard]] bool lacks_quorum() const { return all.size() - unreachable.size() - unable.size() < quorum(); }
+  [[nodiscard]] bool lacks_quorum() const {
+    return !split.empty() || (!all.empty() && all.size() - unreachable.size() - unable.size() < quorum());
+  }
   [[nodiscard]] std::string cause() const {
     if (!lacks_quorum())
       return "an election is under way";
-    const auto away = unreachable.empty() ? "" : nodes_are(unreachable) + " unreachable";
-    return unable.empty() ? away : away + (away.empty() ? "" : ", and ") + node_names(unable) + " cannot vote there";
+    std::string text;
+    const auto add = [&text](const std::string& clause) { text += (text.empty() ? "" : ", and ") + clause; };
+    if (!unreachable.empty())
+      add(nodes_are(unreachable) + " unreachable");
+    if (!unable.empty())
+      add(node_names(unable) + " cannot vote there");
+    if (!split.empty())
+      add(node_names(split) + " cannot reach each other");
+    return text;
   }
 
   std::vector<peer_id> all;
   std::vector<peer_id> unreachable;
   std::vector<peer_id> unable;
+  std::vector<peer_id> split; ///< The others, if they are enough but none has links to a majority.
 };
 
 // Nobody can tell stopped nodes from those behind a partition. A node that reaches few others is most likely the one
@@ -76,6 +96,8 @@ cluster_problem leaderless_problem(const sharding::shard_view& view, const peer_
   if (!absent.lacks_quorum())
     return {"group_down", nobody, text,
             "enough of the nodes " + members + " run; ask again in a few seconds, then check the links between them"};
+  if (!absent.split.empty())
+    return {"group_down", nobody, text, needs + absent.cause() + "; repair the network between them"};
   if (absent.unreachable.empty())
     return {"group_down", nobody, text, needs + absent.cause() + "; keep them running, and check their logs"};
   return {"group_down", nobody, text,

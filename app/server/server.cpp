@@ -26,6 +26,7 @@ void server::begin_step(instant now) {
   if (out_.bytes.capacity() > 128 * outbox::piece_bytes)
     out_.bytes.shrink_to_fit();
   node_.now = now;
+  submissions_.set_time(now);
   node_.unix_microseconds = gauges_.unix_microseconds();
   node_.store_time = node_.store_clock.time(node_.unix_microseconds, now);
   node_.access.expire(now, node_.members.members.size() > 1);
@@ -226,7 +227,9 @@ void server::handle(const event::memory_reported& others) {
 }
 
 void server::check_memory() {
-  clients_.check_shares(node_.memory_limit());
+  const auto limit = node_.memory_limit();
+  clients_.check_shares(limit);
+  submissions_.limit_silent(limit != 0 ? buffer_share(limit) + buffer_margin_bytes : SIZE_MAX);
   if (!node_.has_peer)
     return;
   memory_.begin_check(holders().buffers());
@@ -236,7 +239,7 @@ void server::check_memory() {
 memory_holders server::holders() const {
   const auto& stores = node_.stores;
   return {stores.live_bytes, stores.session_bytes, stores.kept_reply_bytes, clients_.output_bytes(),
-          clients_.input_bytes()};
+          clients_.input_bytes() + submissions_.bytes_for_shards()};
 }
 
 void server::trim_heap() {

@@ -131,6 +131,16 @@ TEST_CASE("Status and refusals name the nodes that a group lacks") {
   CHECK(resp::why_shard_is_busy(&view, 3, true) == "too many writes wait for group 4, which node 4 leads");
 }
 
+TEST_CASE("A cut link between the last two members is the cause, and not an election") {
+  ring all;
+  all.reports.erase(peer_id{1});
+  all.cut(2, 3);
+  const auto view = all.seen_by(5);
+  CHECK(resp::why_shard_is_silent(&view, 0).ends_with(
+      "(group 1: node 1 is unreachable, and nodes 2 and 3 cannot reach each other)"));
+  CHECK(all.problems(5).at(0).ends_with("repair the network between them"));
+}
+
 TEST_CASE("A node that is cut off from all does not claim that the others have stopped") {
   ring all;
   for (const std::uint64_t other : {2, 3, 4, 5})

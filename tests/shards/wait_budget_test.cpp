@@ -17,7 +17,19 @@ TEST_CASE("Groups that are down share one budget, and the others keep all of the
 
   CHECK(budget.has_room(3, 1200, later));
   CHECK_FALSE(budget.has_room(3, 1201, later));
-  CHECK_FALSE(budget.has_room(2, 1, later));
+  CHECK(budget.has_room(2, 300, later)); // It may only be slow.
+  CHECK_FALSE(budget.has_room(2, 301, later));
+  CHECK(budget.silent_bytes(later) == 1300);
+}
+
+TEST_CASE("A lower limit for silent groups leaves the others theirs") {
+  const instant later{wait_budget::silent_after};
+  wait_budget budget{1000, {1, 2}};
+  budget.limit_silent(300);
+  budget.add(0, 300, {});
+  CHECK(budget.has_room(0, 700, {}));
+  CHECK_FALSE(budget.has_room(0, 1, later));
+  CHECK(budget.has_room(1, 1000, later));
 }
 
 TEST_CASE("Only an answer ends the silence of a group, and an idle one may try again") {
@@ -29,7 +41,7 @@ TEST_CASE("Only an answer ends the silence of a group, and an idle one may try a
   REQUIRE(budget.has_room(1, 900, later));
   budget.add(1, 10, later);
   budget.add(1, 10, later);
-  CHECK_FALSE(budget.has_room(1, 10, later));
+  CHECK_FALSE(budget.has_room(1, 900, later));
   budget.remove_answered(1, 10, later);
   CHECK(budget.has_room(1, 990, later));
 }

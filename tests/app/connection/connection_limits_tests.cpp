@@ -268,7 +268,8 @@ TEST_CASE("the operations for a group that does not answer leave the others thei
   book.add(0, operation::command, {}, std::string(3800, 'x'));
   CHECK(book.has_room(2, 1000));
   CHECK_FALSE(book.has_room(2, 3800));
-  static_cast<void>(book.take(instant{sharding::wait_budget::silent_after}, [](const auto&) {}));
+  book.set_time(instant{sharding::wait_budget::silent_after});
+  CHECK(book.unanswered_bytes() == 0); // Eviction would slow the others' writers for them.
   CHECK(book.has_room(2, 3800));
   CHECK_FALSE(book.has_room(1, 100));
 }
