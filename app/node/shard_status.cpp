@@ -67,12 +67,19 @@ nlohmann::ordered_json group_json(const sharding::shard_view& view, group_id id,
 void add_replica_problems(std::vector<cluster_problem>& problems, const sharding::shard_view& view,
                           const peer_state& root, group_id id) {
   const auto name = "group " + troupe::text(id);
+  const auto leader = live_leader_of(view, id);
   for (const auto& each : view.map->groups.at(id).members) {
     const auto health = view.health.at({id, each.id});
+    const bool is_cut_off = view.cut_links.contains({leader, each.id}) || view.cut_links.contains({each.id, leader});
     if (health == sharding::replica_health::damaged)
       problems.push_back({"cannot_vote", each.id,
                           "node " + troupe::text(each.id) + " cannot vote in " + name + ": its log was damaged",
                           "keep it running: the group's leader repairs its log"});
+    else if (health == sharding::replica_health::lagging && is_cut_off)
+      problems.push_back({"lagging", each.id,
+                          "node " + troupe::text(each.id) + " lags in " + name
+                              + ": it is cut off from the leader, node " + troupe::text(leader),
+                          "repair the network between them; the group serves meanwhile"});
     else if (health == sharding::replica_health::lagging)
       problems.push_back({"lagging", each.id, "node " + troupe::text(each.id) + " lags in " + name,
                           "if that lasts, check its disk, processor and network"});

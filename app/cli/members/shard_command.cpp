@@ -35,16 +35,17 @@ std::string group_count(const nlohmann::json& group, const char* key) {
 }
 
 std::string shard_plan_text(const nlohmann::json& plan) {
-  const auto row = [](const auto&... cells) { return fmt::format("{:<6} {:<15} {:<7} {:<7} {:<13} {}\n", cells...); };
-  auto text = row("group", "nodes", "shards", "wanted", "bytes", "wanted bytes");
+  const auto row = [](const auto&... cells) { return fmt::format("{:<6} {:<15} {:<7} {:<7} {:<10} {}\n", cells...); };
+  auto text = row("group", "nodes", "shards", "wanted", "size", "wanted size");
   for (const auto& each : plan.at("groups"))
-    text += row(
-        each.at("id").dump(), fmt::format("{}", fmt::join(each.at("members").get<std::vector<std::uint64_t>>(), ",")),
-        each.at("shards").dump(), each.at("wanted").dump(), each.at("bytes").dump(), each.at("wanted_bytes").dump());
+    text += row(each.at("id").dump(),
+                fmt::format("{}", fmt::join(each.at("members").get<std::vector<std::uint64_t>>(), ",")),
+                each.at("shards").dump(), each.at("wanted").dump(), group_figure(each, "bytes", size_in_words),
+                group_figure(each, "wanted_bytes", size_in_words));
   if (plan.at("pinned") > 0)
     text += "pinned shards: " + plan.at("pinned").dump() + "; --unpin lets them move\n";
-  return text + "dry run: " + plan.at("to_move").dump() + " shards with " + plan.at("bytes_to_move").dump()
-      + " bytes would move; nothing was changed\n";
+  return text + "dry run: " + plan.at("to_move").dump() + " shards with "
+      + group_figure(plan, "bytes_to_move", size_in_words) + " would move; nothing was changed\n";
 }
 
 std::string zone_lines(const nlohmann::json& shards) {
