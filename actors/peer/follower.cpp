@@ -75,7 +75,7 @@ instant follower::deadline() const {
 }
 
 next_role follower::tick() {
-  if (peer_.now < deadline())
+  if (peer_.now < deadline() || peer_.defer_election())
     return {};
   if (peer_.can_run() && !peer_.is_disk_full)
     return {next_role::pre_candidate, election_cause::death};

@@ -83,6 +83,8 @@ void raft::handle(raft_event::tick event) {
     return become(leading()->tick(was_paused));
   if (peer_.now < election_deadline())
     return become(is_candidate() ? std::get<role::candidate>(role_).tick() : std::get<role::follower>(role_).tick());
+  if (peer_.defer_election())
+    return;
   // With a full disk it runs only each third time: as leader it could take no commands.
   if ((!peer_.is_disk_full || ++deferred_elections_ % 3 == 0) && peer_.can_run())
     return become({TROUPE_MUTANT(E6) ? next_role::candidate : next_role::pre_candidate});

@@ -39,6 +39,15 @@ void raft_state::confirm(std::uint64_t stamp) {
     confirm(now - std::chrono::nanoseconds{age});
 }
 
+// A data group's replica with committed entries to apply lets the others stand first, for one more election timeout.
+// Then it stands anyway, because it may have the only log that can win.
+bool raft_state::defer_election() {
+  if (group == group_id{} || applied >= commit || now >= timer.deadline() + options.times.election_timeout_max)
+    return false;
+  deferred_until = now + leader_watch::pace;
+  return true;
+}
+
 void raft_state::append(const entry_batch& batch) {
   log.append(batch);
   history.append(batch);

@@ -53,7 +53,11 @@ struct raft_state {
   /// Returns whether it may promise a read lease. Only a node that will wait after each of its starts may.
   [[nodiscard]] bool may_promise() const { return levels.own.promised >= 2; }
   /// Returns from when it may stand for election, unless its leader asks for that.
-  [[nodiscard]] instant may_stand_at() const { return TROUPE_MUTANT(K2) ? instant{} : promise.until(); }
+  [[nodiscard]] instant may_stand_at() const {
+    return std::max(TROUPE_MUTANT(K2) ? instant{} : promise.until(), deferred_until);
+  }
+  /// An election is due. Returns true, and defers it briefly, if this replica could not serve at once.
+  [[nodiscard]] bool defer_election();
 
   /// A refusal so far. It names the request, so that the leader knows what it proves.
   template <class Reply>
@@ -105,6 +109,7 @@ struct raft_state {
   instant began_at{};
   log_clock clock{self, options.times.election_timeout_max, options.wall_clock != nullptr};
   log_index applied;
+  instant deferred_until = instant::min(); ///< See `defer_election`.
   peer_counters counters;
 
   instant now{};              ///< Of the present step,

@@ -63,6 +63,9 @@ public:
     return std::exchange(out_, {});
   }
 
+  /// Takes the memory that this node has left, which the backlog is to spare. Nothing: it has no limit.
+  void set_room(std::optional<std::uint64_t> room) { room_ = room; }
+
   [[nodiscard]] const shard_move& move() const { return move_; }
   [[nodiscard]] bool is_under_way() const { return stage_ < stage::closing; }
   /// Returns the bytes of commands that each node may send to the shard per second; 0 for any number.
@@ -113,6 +116,7 @@ private:
   part_kind last_part_ = part_kind::missing;
   std::uint64_t backlog_bytes_ = 0;
   std::uint64_t last_part_bytes_ = 0;
+  std::optional<std::uint64_t> room_;
   std::optional<pace_control> progress_; ///< From `began_` on.
   instant began_{};
   std::optional<instant> silent_since_; ///< When the first request went that the target has not answered.

@@ -7,7 +7,8 @@ namespace troupe::sharding {
 // -- at the mover ----------------------------------------------------------------------------------------------------
 
 // No part shows the backlog while the copy is built, so a growing one gets its pace before that.
-void pace_control::note_part(part_kind kind, std::uint64_t bytes, std::uint64_t backlog_bytes, instant now) {
+void pace_control::note_part(part_kind kind, std::uint64_t bytes, std::uint64_t backlog_bytes,
+                             std::optional<std::uint64_t> room, instant now) {
   constexpr auto window_span = std::chrono::milliseconds{250};
   moved_bytes_ += bytes;
   const mark present{now, backlog_bytes, moved_bytes_};
@@ -19,18 +20,20 @@ void pace_control::note_part(part_kind kind, std::uint64_t bytes, std::uint64_t 
     shortest_ = present;
   if (now - window_.at < window_span)
     return;
-  adjust(kind, present);
+  adjust(kind, present, room && backlog_bytes > std::max(*room, long_backlog_bytes_ / 4));
   window_ = present;
 }
 
-void pace_control::adjust(part_kind kind, const mark& present) {
+void pace_control::adjust(part_kind kind, const mark& present, bool lacks_room) {
   const auto moved = present.moved_bytes - window_.moved_bytes;
   const auto backlog = present.backlog_bytes;
   const bool is_replaying = kind == part_kind::commands;
-  if (is_replaying ? backlog + moved / 2 > window_.backlog_bytes
-                   : backlog > std::max(long_backlog_bytes_, window_.backlog_bytes + moved / 4))
+  const auto allowed =
+      lacks_room ? window_.backlog_bytes : std::max(long_backlog_bytes_, window_.backlog_bytes + moved / 4);
+  if (is_replaying ? backlog + moved / 2 > window_.backlog_bytes : backlog > allowed)
     slow_down(present.at);
-  else if (!is_replaying && pace_ < bytes_per_second(present.at) && backlog < window_.backlog_bytes + moved / 8)
+  else if (!is_replaying && !lacks_room && pace_ < bytes_per_second(present.at)
+           && backlog < window_.backlog_bytes + moved / 8)
     pace_ += pace_ / 4;
 }
 

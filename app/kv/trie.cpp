@@ -346,6 +346,8 @@ trie_view trie::view() {
   return {root_, size(), state_hash_};
 }
 
+// Each side writes only parts of its present generation, and all that they share is older. Neither can reach what the
+// other makes later. So each may have its own thread: only counts and use stamps change in shared parts, atomically.
 trie trie::fork() {
   auto made = *this;
   if (TROUPE_MUTANT(V1))

@@ -632,6 +632,7 @@ std::unique_ptr<built_state> store::build(chunk_source& chunks) {
   return std::make_unique<state_aside>(state_, read_all_of(chunks, options_.encodings), [this] { report_new_state(); });
 }
 
+// `other` may go to another thread: see `trie::fork`. A `pattern_list` could not, but a shard has no subscriptions.
 std::unique_ptr<built_state> store::share_state(state_machine& other) {
   auto& to = dynamic_cast<store&>(other);
   return std::make_unique<state_aside>(to.state_, state_.fork(), [&to] { to.report_new_state(); });

@@ -234,6 +234,25 @@ SCENARIO("one that cannot lead lets others replace a dead leader") {
   CHECK(peer.says<vote_reply>().granted);
 }
 
+SCENARIO("a data group's replica that has committed entries to apply stands for election later") {
+  lone_peer peer{1, 3, {}, {}, group_id{4}};
+  follow_two(peer);
+  peer.hears(sends_entries(2, 3, {}, {batch(3, 1, {"slow"})}, 1));
+  peer.disk_catches_up();
+  peer.forgets_what_it_said();
+  kill_two(peer);
+  peer.waits_in_vain_for_a_leader();
+  CHECK(peer.is_silent());
+  SUBCASE("once it has applied them") {
+    peer.core().set_applied(log_index{1}, std::nullopt);
+    peer.wait(peer.core().next_deadline() - peer.now());
+  }
+  SUBCASE("or after one more timeout, because no other may be able to win") {
+    peer.waits_in_vain_for_a_leader();
+  }
+  CHECK(peer.requests_for_votes().size() == 2);
+}
+
 SCENARIO("the last of two asks in vain for a dead leader's place, and raises no term") {
   lone_peer peer{1, 2};
   follow_two(peer);

@@ -21,8 +21,8 @@ using namespace std::chrono_literals;
 class lone_peer {
 public:
   explicit lone_peer(std::uint64_t self = 1, std::uint64_t size = 3, recovered_group remembered = {},
-                     peer_options options = {})
-      : self_{self}, size_{size}, options_{std::move(options)}, durable_{std::move(remembered)} {
+                     peer_options options = {}, group_id group = {})
+      : self_{self}, size_{size}, group_{group}, options_{std::move(options)}, durable_{std::move(remembered)} {
     lose_power();
   }
 
@@ -58,7 +58,7 @@ public:
   void lose_power() {
     pending_.clear();
     said_.clear();
-    core_ = std::make_unique<raft>(peer_id{self_}, group_id{}, recovered_members{membership::of(members(size_))},
+    core_ = std::make_unique<raft>(peer_id{self_}, group_, recovered_members{membership::of(members(size_))},
                                    durable_, options_);
     hears(raft_event::begin{});
   }
@@ -239,6 +239,7 @@ private:
 
   std::uint64_t self_;
   std::uint64_t size_;
+  group_id group_;
   peer_options options_;
   instant now_{1000s};
   raft_output last_;

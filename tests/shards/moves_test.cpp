@@ -62,6 +62,7 @@ struct modelled_move {
     } else if (asked.kind == operation_kind::add_part) {
       now += 100ms;
       backlog += (keeps_pace && driver.pace() != 0 ? std::min(written, 3 * driver.pace()) : written) / 10;
+      driver.set_room(room ? std::optional{*room - std::min(*room, backlog)} : std::nullopt);
       longest_backlog = std::max(longest_backlog, backlog);
       parts = step.part + 1;
       is_built = step.kind == part_kind::commands;
@@ -74,6 +75,7 @@ struct modelled_move {
 
   std::uint64_t written = 0; ///< Per second, by three nodes.
   bool keeps_pace = true;
+  std::optional<std::uint64_t> room; ///< Of the source's leader, before the move.
   instant target_fails_at = instant::max();
   instant target_returns_at = instant::max();
 
@@ -255,6 +257,14 @@ TEST_CASE_FIXTURE(modelled_move, "A shard that is written faster than it moves i
   CHECK(is_built);
   CHECK(backlog < 2 * mib);
   CHECK(longest_backlog < 128 * mib);
+}
+
+TEST_CASE_FIXTURE(modelled_move, "A backlog stays within the room of its node") {
+  written = 2 * mib; // Without a limit, this needs no pace, and 40 MiB gather.
+  room = 16 * mib;
+  run_until(operation_kind::freeze);
+  CHECK(why_cancelled == "");
+  CHECK(longest_backlog < *room);
 }
 
 TEST_CASE_FIXTURE(modelled_move, "Writers that keep no pace neither freeze an unbuilt shard nor fill the memory") {
