@@ -60,9 +60,9 @@ peer_output peer_core::finish_step() {
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
   latencies_.note_log(raft_.is_leader(), state_.log.last_index(), state_.commit, peer_.now);
-  const auto due =
-      std::min({raft_.next_deadline(), requests_.deadline(), session_.deadline(), levels_.deadline(),
-                agenda_.deadline(), evaluations_.deadline(), changes_.is_empty() ? instant::max() : changes_due_});
+  const auto due = std::min({raft_.next_deadline(), requests_.deadline(), session_.deadline(), levels_.deadline(),
+                             agenda_.deadline(), evaluations_.deadline(), snapshots_.deadline(),
+                             changes_.is_empty() ? instant::max() : changes_due_});
   if (due < timer_due_) {
     timer_due_ = due;
     const auto after = std::max(due - peer_.now, duration::zero());
@@ -101,6 +101,8 @@ void peer_core::handle(const deadline_due& timer) {
   requests_.tick();
   session_.tick();
   snapshots_.look();
+  if (snapshots_.take_due_no_op() && raft_.is_leader() && !peer_.has_too_many_effects)
+    run_raft(raft_event::propose{single_entry(entry_kind::no_op)});
   ask_for_changes();
   tick_levels();
   for (auto& line : clock_warnings_.step(state_, peer_.now))

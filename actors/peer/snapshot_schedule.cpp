@@ -6,16 +6,16 @@
 namespace troupe {
 
 constexpr auto snapshot_retry_after = std::chrono::seconds{1};
+constexpr auto first_no_op_pause = std::chrono::seconds{1};
+constexpr auto longest_no_op_pause = std::chrono::minutes{5};
 
 void snapshot_schedule::look() {
   since_.entries = applied_ > newest().at.index ? applied_ - newest().at.index : 0;
   if (is_copy_needed())
     ask_for_view(false);
-  else if (state_bytes_ && has_shrunk(peak_bytes_, *state_bytes_) && applied_ >= newest().at.index)
-    shrunk_to_ = ask_for_view(peer_.copies.is_state_on_disk) ? state_bytes_ : shrunk_to_;
   else if (counts_time_ && is_replay_too_long(peer_.state.options.snapshots, since_, newest().size_bytes))
     ask_for_view(false, true);
-  else if ((lacks_fallback_ && since_.entries > 0)
+  else if ((shrunk_at_ && since_.entries > 0)
            || is_snapshot_due(peer_.state.options.snapshots, since_, newest().size_bytes))
     ask_for_view(peer_.copies.is_state_on_disk);
   if (const auto offer = is_busy_ ? std::nullopt : std::exchange(offered_, {});
@@ -36,7 +36,6 @@ bool snapshot_schedule::ask_for_view(bool omits_state, bool is_urgent) {
   if (is_busy_ || !has_state_views_ || peer_.now < retries_at_)
     return false;
   peer_.emit(take_state_view{omits_state, is_urgent});
-  shrunk_to_.reset();
   return is_busy_ = true;
 }
 
@@ -45,11 +44,28 @@ void snapshot_schedule::handle(const applied& report) {
   const auto entries = report.up_to > applied_ ? report.up_to - applied_ : 0;
   since_.overtime = overtime_after(since_.overtime, {report.bytes, entries}, report.took);
   applied_ = report.up_to;
-  if (report.state_bytes) {
-    state_bytes_ = report.state_bytes;
-    peak_bytes_ = std::max(peak_bytes_, *report.state_bytes);
-  }
+  if (report.state_bytes)
+    note_size(*report.state_bytes);
   look();
+}
+
+void snapshot_schedule::note_size(std::uint64_t state_bytes) {
+  peak_bytes_ = std::max(peak_bytes_, state_bytes);
+  if (!has_shrunk(peak_bytes_, state_bytes))
+    return;
+  peak_bytes_ = state_bytes;
+  shrunk_at_ = applied_;
+  no_op_pause_ = first_no_op_pause;
+  no_op_due_ = peer_.now + no_op_pause_;
+}
+
+// A follower may measure later, or be busy with an earlier snapshot. So the no-ops go on, ever more rarely.
+bool snapshot_schedule::take_due_no_op() {
+  if (peer_.now < no_op_due_)
+    return false;
+  no_op_due_ = no_op_pause_ <= longest_no_op_pause ? peer_.now + no_op_pause_ : instant::max();
+  no_op_pause_ *= 2;
+  return true;
 }
 
 void snapshot_schedule::handle(const take_snapshot& offer) {
@@ -97,7 +113,7 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
   known_.push_back(report.what);
   since_.bytes -= std::min(since_.bytes, viewed_bytes_);
   since_.overtime -= std::min(since_.overtime, viewed_overtime_);
-  const auto plan = plan_after(index);
+  const auto plan = plan_compaction();
   if (!plan)
     return {};
   // Old snapshots go also where the log stays. Its first entry must go then, so that the log's start can say so.
@@ -106,23 +122,22 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
   planned_.up_to = std::max({plan->up_to, base, log_index{1}});
   if (planned_.up_to == base && oldest_needed_ >= planned_.oldest_snapshot)
     return {};
-  if (planned_.oldest_snapshot >= index && !lacks_fallback_)
+  if (planned_.oldest_snapshot >= index)
     return compact();
-  is_busy_ = true; // That snapshot will stand for the log alone, so it must read back first.
+  is_busy_ = true; // An older snapshot will stand for the log alone, so it must read back first.
   peer_.emit(check_snapshot{peer_.state.group, planned_.oldest_snapshot});
   return {};
 }
 
-std::optional<forgetting> snapshot_schedule::plan_after(log_index written) {
-  const auto& policy = peer_.state.options.snapshots;
-  const auto pinned = oldest_being_sent();
-  const auto shrunk_to = std::exchange(shrunk_to_, std::nullopt);
-  lacks_fallback_ = shrunk_to && policy.kept > 1;
-  if (!shrunk_to)
-    return plan_forgetting(policy, known_, viewed_bytes_, pinned);
-  peak_bytes_ = std::max(*shrunk_to, state_bytes_.value_or(0));
-  const auto oldest = std::min(written, pinned.value_or(written));
-  return forgetting{oldest, oldest};
+std::optional<forgetting> snapshot_schedule::plan_compaction() {
+  auto policy = peer_.state.options.snapshots;
+  const auto enough = std::clamp<std::size_t>(policy.kept, 1, 2);
+  if (shrunk_at_ && known_.size() >= enough && known_[known_.size() - enough].at.index >= *shrunk_at_) {
+    shrunk_at_.reset();
+    policy.kept = enough;
+    policy.trailing_entries = 0;
+  }
+  return plan_forgetting(policy, known_, viewed_bytes_, oldest_being_sent());
 }
 
 snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_checked& report) {
@@ -145,7 +160,7 @@ void snapshot_schedule::note_installed(const snapshot_mark& what) {
   std::erase_if(known_, [&](const auto& each) { return each.at.index <= what.at.index; });
   known_.insert(known_.begin(), what);
   since_ = {};
-  state_bytes_.reset();
+  shrunk_at_.reset();
   peak_bytes_ = what.size_bytes;
 }
 

@@ -9,8 +9,8 @@ namespace troupe {
 
 /// One snapshot is under way at a time. Where an older one is kept, that one is read back before the log goes.
 ///
-/// A state that `has_shrunk` gets a snapshot at once. When that has read back, all before it goes.
-/// The next entry brings another snapshot, so that there is a fallback again.
+/// A state that `has_shrunk` gets two snapshots in a row, so that all before them can go and a fallback stays.
+/// Each needs an index of its own. So the leader appends a few no-ops, in case the group is idle.
 class snapshot_schedule {
 public:
   using compaction = std::optional<raft_event::compact>;
@@ -31,6 +31,11 @@ public:
   /// A leader's snapshot replaces all older ones.
   void note_installed(const snapshot_mark& what);
 
+  /// Returns when the next no-op is due; `instant::max()` if none is.
+  [[nodiscard]] instant deadline() const { return no_op_due_; }
+  /// Returns whether a no-op is due now, and plans the next.
+  [[nodiscard]] bool take_due_no_op();
+
   // A snapshot stays while a follower is being sent it.
   void handle(const fetch_piece& request);
   void handle(const piece_read& read);
@@ -46,7 +51,8 @@ private:
   [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
   bool ask_for_view(bool omits_state, bool is_urgent = false);
   [[nodiscard]] bool is_copy_needed() const;
-  [[nodiscard]] std::optional<forgetting> plan_after(log_index written);
+  void note_size(std::uint64_t state_bytes);
+  [[nodiscard]] std::optional<forgetting> plan_compaction();
   [[nodiscard]] compaction compact();
   [[nodiscard]] std::optional<log_index> oldest_being_sent();
 
@@ -60,12 +66,12 @@ private:
   std::size_t viewed_bytes_ = 0; ///< Of `since_`: what the snapshot that is being written stands for, or a little more.
   duration viewed_overtime_{};
   bool is_busy_ = false;
-  bool omits_state_ = false;                 ///< The snapshot that is being written.
-  std::optional<std::uint64_t> state_bytes_; ///< As last measured.
+  bool omits_state_ = false; ///< The snapshot that is being written.
   /// The state's highest size since it last shrank. The newest snapshot stands for the time before this start.
   std::uint64_t peak_bytes_ = known_.empty() ? 0 : known_.back().size_bytes;
-  std::optional<std::uint64_t> shrunk_to_; ///< Set while the snapshot of a shrunk state is under way.
-  bool lacks_fallback_ = false;
+  std::optional<log_index> shrunk_at_; ///< Set until enough snapshots of the shrunk state are written.
+  instant no_op_due_ = instant::max();
+  duration no_op_pause_{}; ///< Behind the one that is due.
   forgetting planned_;
   std::optional<take_snapshot> offered_;
   instant retries_at_{};

@@ -41,7 +41,7 @@ std::optional<entry_block> lane::next_batch(std::uint64_t number, instant now) {
   by.oldest = first_;
   by.number = first_unsent_;
   for (auto next = open_.begin() + static_cast<std::ptrdiff_t>(first_unsent_ - first_); next != open_.end(); ++next) {
-    answer_bytes += next->answer_bytes;
+    answer_bytes += std::max<std::size_t>(next->answer_bytes, usual_answer_bytes_);
     if (block.count() > 0
         && (block.size_bytes() + next->cost_bytes() > limits_.batch_bytes || answer_bytes > limits_.batch_answer_bytes
             || block.count() == most_batch_operations))
@@ -94,6 +94,9 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list
       && first_ < at + answers.count())
     keep_only(number);
   const auto batch = sent;
+  // The group keeps a batch's answers, and no sender can foresee those of a script.
+  if (what_ == operation::command && answers.count() > 0)
+    usual_answer_bytes_ = std::max(answers.bytes.size() / answers.count(), usual_answer_bytes_ / 2);
   if (at + answers.count() >= batch.end)
     batches_.erase(number);
   for (std::size_t i = 0; i < answers.count() && at < batch.end; ++i, ++at) {

@@ -86,6 +86,7 @@ private:
   std::size_t bytes_ = 0;
   std::size_t unsent_bytes_ = 0;
   std::map<std::uint64_t, sent_batch> batches_;
+  std::size_t usual_answer_bytes_ = 0; ///< Of the last commands. It rises at once, and falls by halves.
   retry_rule retry_;
 };
 

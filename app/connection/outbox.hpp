@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <list>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@ namespace troupe::resp {
 struct shared_output {
   std::uint64_t at = 0; ///< So many copied bytes of the client's replies go before it, counted from the first reply.
   shared_bytes bytes;
+  std::shared_ptr<void> counted = {}; ///< See `repeated_output`.
 };
 
 /// A client that was once told much must not cost that for ever. So what is said gathers here, and the connection gets

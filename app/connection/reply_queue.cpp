@@ -34,7 +34,7 @@ void reply_queue::send(std::string_view bytes, shared_parts shared) {
   if (is_overflowing())
     return;
   for (const auto& each : shared) {
-    output_.share({{copied_bytes_ + each.at, each.bytes}});
+    output_.share({{copied_bytes_ + each.at, each.bytes, repeated_->add(each.bytes.view())}});
     unsent_bytes_ += each.bytes.size();
   }
   auto& end = output_.end();

@@ -4,6 +4,7 @@
 
 #include "app/connection/outbox.hpp"
 #include "app/node/command_timer.hpp"
+#include "app/node/repeated_output.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/protocol/slots.hpp"
 #include "troupe/assert.hpp"
@@ -37,8 +38,8 @@ public:
   };
 
   /// With more than `limits.output_bytes` unsent, further replies are dropped: the connection is about to be closed.
-  explicit reply_queue(const client_limits& limits)
-      : most_unsent_bytes_{limits.output_bytes}, large_bytes_{limits.piece_bytes} {}
+  reply_queue(const client_limits& limits, repeated_output& repeated)
+      : repeated_{&repeated}, most_unsent_bytes_{limits.output_bytes}, large_bytes_{limits.piece_bytes} {}
 
   [[nodiscard]] bool empty() const { return slots_.empty(); }
   [[nodiscard]] std::size_t size() const { return size_; }
@@ -88,6 +89,7 @@ private:
   void send_large(std::string reply);
   void pop();
 
+  repeated_output* repeated_;
   std::size_t most_unsent_bytes_;
   /// Of replies above `kv::max_answer_bytes`, until all output is written. Only scripts have such replies.
   std::size_t excused_bytes_ = 0;

@@ -45,7 +45,7 @@ inline constexpr std::uint64_t buffer_margin_bytes = std::uint64_t{64} << 20;
 /// Returns the share for the replies that one data group keeps. A `limit` of 0 is none.
 [[nodiscard]] constexpr std::uint64_t kept_reply_share(std::uint64_t limit) {
   constexpr std::uint64_t most = std::uint64_t{256} << 20;
-  return limit == 0 ? most / 4 : std::clamp(limit / 16, std::uint64_t{4} << 20, most);
+  return limit == 0 ? most : std::clamp(limit / 16, std::uint64_t{16} << 20, most);
 }
 
 } // namespace troupe::resp

@@ -13,6 +13,7 @@
 #include "app/node/memory_plan.hpp"
 #include "app/node/recent_requests.hpp"
 #include "app/node/release_queue.hpp"
+#include "app/node/repeated_output.hpp"
 #include "app/node/sentinel.hpp"
 #include "app/node/server_settings.hpp"
 #include "app/node/shard_state.hpp"
@@ -153,6 +154,7 @@ struct node_state {
   std::map<peer_id, memory_report> memory; ///< The recent reports, this node's included.
   std::int64_t memory_margin = usual_memory_margin; ///< The simulator's is smaller.
   release_queue dropped;
+  repeated_output repeated;
   std::int64_t upload_bytes = 0;      ///< Of large values under way, in all stores.
   std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as last reported. It does not count as used memory.
 

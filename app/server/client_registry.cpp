@@ -111,7 +111,8 @@ void client_registry::recount(client_connection& one) {
   if (!one.is_evicted)
     count(one, core.input_bytes() + core.remembered_bytes(), core.output_bytes() + core.output().lingering_bytes(),
           core.client().usage.waits_for_elements);
-  while (output_.sum() > bounds_.output_bytes)
+  while (output_.sum() > bounds_.output_bytes
+         && (output_.sum() > limits_.together.output_bytes || output_bytes() > bounds_.output_bytes))
     evict(holder_of_most(output_, &client_connection::output_bytes));
 }
 
@@ -129,11 +130,11 @@ void client_registry::check_shares(std::uint64_t memory_limit) {
   if (memory_limit != 0)
     for (auto* each : {&bounds_.input_bytes, &bounds_.output_bytes})
       *each = std::min<std::uint64_t>(*each, share + buffer_margin_bytes);
-  if (memory_limit == 0 || output_.sum() <= share)
+  if (memory_limit == 0 || output_bytes() <= share)
     return over_share_since_.reset();
   over_share_since_ = over_share_since_.value_or(node_.now);
   constexpr std::size_t most_at_once = 64;
-  for (std::size_t count = 0; count < most_at_once && output_.sum() > share; ++count) {
+  for (std::size_t count = 0; count < most_at_once && output_bytes() > share; ++count) {
     const auto id = output_.largest();
     if (!id || node_.now - std::max(find(*id)->read_at, *over_share_since_) < patience_over_share)
       return;

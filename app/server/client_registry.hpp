@@ -116,8 +116,10 @@ public:
   [[nodiscard]] std::size_t input_bytes() const {
     return input_.sum() + stranger_bytes_ + strangers_.size() * sizeof(client_connection);
   }
-  /// Returns the size of all unread replies. A message for several clients counts for each.
-  [[nodiscard]] std::size_t output_bytes() const { return output_.sum(); }
+  /// Returns the size of all unread replies. A large value that several of them share counts once.
+  [[nodiscard]] std::size_t output_bytes() const {
+    return output_.sum() - std::min(output_.sum(), node_.repeated.bytes());
+  }
 
 private:
   void evict(client_connection& victim);

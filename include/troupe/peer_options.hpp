@@ -89,8 +89,8 @@ struct gather_limits {
 /// A snapshot is also due when applying has taken half a second beyond 25 us an entry and 0.1 us a byte.
 /// That time grows with the last snapshot's size and `ratio_percent`, and if both limits of the log are raised.
 ///
-/// A server or a data group also takes one when `state_machine::measure_state` has fallen by half, and by 8 MiB.
-/// All older snapshots and entries go then, whatever `kept` and `trailing_entries` say.
+/// A server or a data group also takes two in a row when `state_machine::measure_state` has fallen by half, and by
+/// 8 MiB. All older snapshots and entries go then, whatever `kept` and `trailing_entries` say.
 struct snapshot_policy {
   /// Due when the log after the newest snapshot has this many bytes or that many entries,
   std::size_t log_bytes = std::size_t{64} << 20;

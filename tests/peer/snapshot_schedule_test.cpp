@@ -125,25 +125,40 @@ TEST_CASE("The time that makes a snapshot due grows with its size and the limits
   CHECK(is_due(3h));
 }
 
-TEST_CASE_FIXTURE(timed_leader, "A state that has shrunk gets a snapshot, and all before it goes once it reads back") {
+TEST_CASE_FIXTURE(timed_leader, "A state that has shrunk gets two snapshots, and only then all before them goes") {
   const auto measure = [this](std::uint64_t index, std::uint64_t mebibytes) {
     schedule.handle(applied{.group = {}, .up_to = log_index{index}, .state_bytes = mebibytes << 20});
+  };
+  const auto write = [this](std::uint64_t index) {
+    REQUIRE(std::holds_alternative<take_state_view>(only<applier_request>()));
+    schedule.handle(state_view_taken{{}, log_index{index}, view_of("state")});
+    const snapshot_written report{{}, std::get<write_snapshot>(only<snapshot_request>()).what, {}};
+    leader.hears(report);
+    CHECK_FALSE(schedule.handle(report));
   };
   measure(2, 100);
   measure(3, 51);
   CHECK(actions() == 0);
+  CHECK(schedule.deadline() == instant::max());
   measure(4, 1);
-  CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
-  schedule.handle(state_view_taken{{}, log_index{4}, view_of("state")});
-  const snapshot_written report{{}, std::get<write_snapshot>(only<snapshot_request>()).what, {}};
-  leader.hears(report);
-  CHECK_FALSE(schedule.handle(report));
+  write(4);
+  schedule.look();
+  CHECK(actions() == 0);
+
+  CHECK_FALSE(schedule.take_due_no_op());
+  int no_ops = 0;
+  for (; schedule.deadline() != instant::max() && no_ops < 100; ++no_ops) {
+    context.now = schedule.deadline();
+    CHECK(schedule.take_due_no_op());
+  }
+  CHECK(no_ops == 10);
+
+  apply(5, {});
+  write(5);
   CHECK(std::get<check_snapshot>(only<snapshot_request>()).index == log_index{4});
   const auto plan = schedule.handle(snapshot_checked{{}, log_index{4}, {}}).value_or(raft_event::compact{});
   CHECK(plan.up_to == log_index{4});
   CHECK(plan.oldest_snapshot == log_index{4});
-  schedule.look();
+  apply(6, {});
   CHECK(actions() == 0);
-  apply(5, {}); // It brings the fallback.
-  CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
 }

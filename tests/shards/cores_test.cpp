@@ -328,6 +328,23 @@ TEST_CASE("A slow query is sent once and has no deadline, while its leader answe
   }
 }
 
+TEST_CASE("After a large answer, a batch has only the commands whose answers the group can keep") {
+  using namespace std::chrono_literals;
+  router routes{{1, {peer_id{1}, 1}, 0, {100'000, 10'000, 500ms}, 100'000, 100'000}};
+  routes.set_leader(group_id{1}, peer_id{2});
+  routes.set_epoch(0, group_id{1}, 1);
+  const auto next_batch = [&](int commands) {
+    for (; commands > 0; --commands)
+      routes.submit({origin::gateway, operation::command, {}, {}, {}, 0, {}, instant{5s}});
+    routes.flush({});
+    return routes.take_output().sends.at(0);
+  };
+  answer_list answer;
+  answer.add(std::string(4000, static_cast<char>(verdict::executed)));
+  REQUIRE(routes.receive(next_batch(1).number, 0, answer, {}));
+  CHECK(next_batch(10).block.count == 2);
+}
+
 TEST_CASE("The router repeats a read whose reply was not kept, and calls a dropped reply uncertain") {
   using namespace std::chrono_literals;
   router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 500ms}, 1000, 1000}};

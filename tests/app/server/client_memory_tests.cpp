@@ -56,6 +56,20 @@ TEST_CASE_FIXTURE(node_over_share, "A client that reads slowly gets a reply that
   CHECK(house.is_there(greedy));
 }
 
+TEST_CASE("A large message counts once towards the share, however many subscribers await it") {
+  fake_gateway house;
+  const auto publisher = house.client_comes();
+  house.asks(publisher, "CONFIG SET maxmemory 16mb\r\n");
+  std::vector<std::uint64_t> subscribers(200);
+  for (auto& each : subscribers)
+    house.asks(each = house.client_comes(), "SUBSCRIBE news\r\n");
+  const auto message = "$500000\r\n" + std::string(500'000, 'x') + "\r\n";
+  CHECK(house.asks(publisher, "*3\r\n$7\r\nPUBLISH\r\n$4\r\nnews\r\n" + message) == ":200\r\n");
+  CHECK(house.core.holders().output > 400'000);
+  CHECK(house.core.holders().output < mebibyte);
+  CHECK(std::ranges::all_of(subscribers, [&](auto each) { return house.is_there(each); }));
+}
+
 TEST_CASE("Writes that return large values are paced like reads") {
   fake_gateway house;
   const auto client = house.client_comes();
