@@ -56,18 +56,22 @@ TEST_CASE_FIXTURE(node_over_share, "A client that reads slowly gets a reply that
   CHECK(house.is_there(greedy));
 }
 
-TEST_CASE("A large message counts once towards the share, however many subscribers await it") {
+TEST_CASE("A large value counts once towards the share, however many clients await it") {
   fake_gateway house;
-  const auto publisher = house.client_comes();
-  house.asks(publisher, "CONFIG SET maxmemory 16mb\r\n");
-  std::vector<std::uint64_t> subscribers(200);
-  for (auto& each : subscribers)
-    house.asks(each = house.client_comes(), "SUBSCRIBE news\r\n");
-  const auto message = "$500000\r\n" + std::string(500'000, 'x') + "\r\n";
-  CHECK(house.asks(publisher, "*3\r\n$7\r\nPUBLISH\r\n$4\r\nnews\r\n" + message) == ":200\r\n");
-  CHECK(house.core.holders().output > 400'000);
-  CHECK(house.core.holders().output < mebibyte);
-  CHECK(std::ranges::all_of(subscribers, [&](auto each) { return house.is_there(each); }));
+  const auto other = house.client_comes();
+  house.asks(other, set_large("large", mebibyte));
+  house.asks(other, "CONFIG SET maxmemory 16mb\r\n");
+  std::vector<std::uint64_t> readers(200);
+  for (auto& each : readers) {
+    house.says(each = house.client_comes(), "GET large\r\n");
+    house.asks(other, "GET small\r\n");
+  }
+  CHECK(house.core.holders().output >= mebibyte);
+  CHECK(house.core.holders().output < 2 * mebibyte);
+  for (const auto each : readers)
+    CHECK(house.hears(each).size() > mebibyte);
+  CHECK(house.core.holders().output == 0);
+  CHECK(house.core.node().repeated.bytes() == 0);
 }
 
 TEST_CASE("Writes that return large values are paced like reads") {
