@@ -35,14 +35,12 @@ std::uint64_t heap_trimmer::borrowed_bytes() {
 
 bool heap_trimmer::step(std::uint64_t needed_bytes) {
   if (block_bytes_ == 0) {
-    const auto resident = resident_bytes();
-    if (resident < needed_bytes + trim_step_bytes)
+    if (resident_bytes() < needed_bytes + trim_step_bytes)
       return false;
-    most_bytes_ = resident - needed_bytes;
     block_bytes_ = large_borrowed_block;
   }
-  if (own_bytes_ < most_bytes_
-      && (borrow() || std::exchange(block_bytes_, small_borrowed_block) == large_borrowed_block))
+  // malloc may hand out blocks first whose pages an earlier round has released. So a round takes all of them.
+  if (borrow() || std::exchange(block_bytes_, small_borrowed_block) == large_borrowed_block)
     return true;
   give_back_memory();
   return_blocks();

@@ -32,7 +32,6 @@ private:
   std::vector<void*> blocks_;
   std::size_t block_bytes_ = 0; ///< 0 between rounds.
   std::uint64_t own_bytes_ = 0;
-  std::uint64_t most_bytes_ = 0;
 };
 
 } // namespace troupe::resp
