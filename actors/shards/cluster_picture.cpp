@@ -155,8 +155,10 @@ cluster_facts cluster_picture::facts(const shard_map& map, const membership& ros
       continue;
     auto& own = known.nodes[id];
     own = {{id, member.since}, report != nullptr};
-    if (report != nullptr)
-      own.room = report->is_full || report->is_disk_full ? 0 : report->room.value_or(own.room);
+    if (report != nullptr && (report->is_full || report->is_disk_full))
+      own.room = 0;
+    else if (report != nullptr && report->room)
+      own.room = *report->room + report->evictable;
   }
   known.bytes.resize(shards_);
   for (const auto& [shard, size] : sizes_)

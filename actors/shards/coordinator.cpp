@@ -418,7 +418,8 @@ void coordinator::report() {
     if (leads(group))
       own.leads[group] = {each.leading_term, each.held.served, each.state.time_ahead > 0, each.lagging};
   }
-  own.room = room_;
+  own.room = room_.room;
+  own.evictable = room_.evictable;
   own.senders = relays_.senders();
   report_moves(own);
   own.zone = options_.shards.zone;
@@ -507,7 +508,7 @@ void coordinator::handle(const link_sighting& seen) {
 }
 
 void coordinator::handle(room_changed change) {
-  room_ = change.room;
+  room_ = change;
   is_report_due_ = std::exchange(is_full_, change.is_full) != change.is_full || is_report_due_;
 }
 

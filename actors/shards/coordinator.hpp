@@ -276,7 +276,7 @@ private:
   instant cancelled_at_{};
   bool leads_root_ = false;
   bool had_better_root_ = false; ///< In the last round, another node was better connected.
-  std::optional<std::uint64_t> room_;
+  room_changed room_;
   bool is_full_ = false;
   bool was_behind_ = true; ///< By the last report.
   bool is_leaving_ = false;

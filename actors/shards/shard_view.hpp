@@ -137,6 +137,8 @@ struct transfer_order {
 struct room_changed {
   bool is_full = false;
   std::optional<std::uint64_t> room = {}; ///< The bytes that the node can still take. Nothing: it has no limit.
+  std::uint64_t evictable = 0;            ///< The bytes that it would evict for shards that arrive one by one.
+  friend bool operator==(const room_changed&, const room_changed&) = default;
 };
 
 } // namespace troupe::sharding

@@ -40,7 +40,7 @@ void put_report_fields(std::string& body, const node_report& own) {
   });
   put_report_field(body, report_field::room, [&](std::string& out) {
     if (own.room)
-      put_numbers(out, *own.room);
+      put_numbers(out, *own.room, own.evictable);
   });
   put_report_field(body, report_field::zone, [&](std::string& out) { out = own.zone; });
   put_report_field(body, report_field::sizes, [&](std::string& out) {
@@ -84,7 +84,10 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
               each.commit_sum_us, each.load.commands, each.load.queries, each.lag);
     }
     break;
-  case report_field::room: report.room = in.next(); break;
+  case report_field::room:
+    report.room = in.next();
+    report.evictable = in.next();
+    break;
   case report_field::zone: report.zone = in.rest().substr(0, longest_zone_name); break;
   case report_field::log_ends:
     while (!in.rest().empty()) {

@@ -47,6 +47,7 @@ struct node_report {
   std::optional<cancelled_move> last_cancelled = {};
   std::string zone = {};
   std::optional<std::uint64_t> room = {};         ///< See `room_changed`.
+  std::uint64_t evictable = 0;                    ///< Likewise.
   std::map<group_id, log_position> log_ends = {}; ///< Of the open replicas.
 };
 

@@ -1,5 +1,6 @@
 #include "app/server/eviction_watch.hpp"
 
+#include "app/node/group_health.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/protocol/integer.hpp"
 #include "messages/mutant.hpp"
@@ -21,8 +22,10 @@ constexpr std::uint64_t least_samples_of_round = 256;
 constexpr auto patience_with_round = std::chrono::seconds{1};
 constexpr auto pause_behind_failed_round = std::chrono::milliseconds{100};
 constexpr auto pause_behind_empty_round = std::chrono::milliseconds{500};
-/// Then writers go on, so that they get their errors if the group has lost its quorum.
-constexpr auto longest_hold_of_writers = std::chrono::seconds{2};
+/// Writers go on if eviction stands still for so long. So they get their errors if the group has lost its quorum.
+constexpr auto patience_with_eviction = std::chrono::seconds{2};
+/// A backup's client may hold its view for any time.
+constexpr auto longest_hold_of_writers = std::chrono::seconds{30};
 
 } // namespace
 
@@ -142,20 +145,24 @@ void eviction_watch::receive(const operation_outcome& ended) {
   limit_writers();
 }
 
-// A node's groups have equal rooms. One with more of the node's data evicts more beyond its reserve.
+// A node's groups have equal rooms. One with more than its part of the node's data evicts more. One with less than half
+// stays below its reserve: that lowers the others' rooms, until they evict for it.
+std::int64_t eviction_watch::wanted_room(const group_record& group) const {
+  const auto share = static_cast<double>(group.live_bytes) / static_cast<double>(node_.stores.live_bytes + 1);
+  const auto parts = node_.shards ? static_cast<double>(data_groups()) * std::min(share, 1.0) : 1.0;
+  const auto reserves = std::clamp(2 * parts, 0.25, 1 + parts);
+  return static_cast<std::int64_t>(static_cast<double>(group.account.limits.reserve) * reserves);
+}
+
 void eviction_watch::choose(group_record& group) {
   auto candidates = std::exchange(group.candidates, {});
   group.is_exhausted = candidates.empty() && !group.has_failed;
-  const auto groups = static_cast<double>(data_groups());
-  const auto share = static_cast<double>(group.live_bytes) / static_cast<double>(node_.stores.live_bytes + 1);
-  const auto reserve = group.account.limits.reserve;
-  const auto wanted_room =
-      reserve + static_cast<std::int64_t>(static_cast<double>(reserve) * groups * std::min(share, 1.0));
+  const auto wanted = wanted_room(group);
   std::ranges::stable_sort(candidates, std::greater{}, [](const stored_candidate& each) { return each.key.score; });
   std::map<store_id, std::vector<commands::eviction_candidate>> chosen;
   auto room = group.account.room();
   for (const auto& each : std::span{candidates}.first(std::min<std::size_t>(candidates.size(), group.victims))) {
-    if (room >= wanted_room)
+    if (room >= wanted)
       break;
     room += static_cast<std::int64_t>(each.key.bytes);
     chosen[each.store].push_back(each.key);
@@ -163,30 +170,48 @@ void eviction_watch::choose(group_record& group) {
   for (const auto& [store, victims] : chosen)
     for (std::span<const commands::eviction_candidate> left{victims}; !left.empty() && !TROUPE_MUTANT(N14);) {
       const auto count = std::min(left.size(), commands::most_victims_of_entry);
-      submit(group, store, operation::command, commands::evict_entry(wanted_room, left.first(count)));
+      submit(group, store, operation::command, commands::evict_entry(wanted, left.first(count)));
       left = left.subspan(count);
     }
-  group.has_failed = group.has_failed || (TROUPE_MUTANT(N14) && !chosen.empty());
+  if (group.awaited == 0 && !group.is_exhausted && group.account.room() < group.account.limits.reserve)
+    group.has_failed = true;
 }
 
 // -- writers ---------------------------------------------------------------------------------------------------------
 
-// Other nodes have writers, too. So this one's may use half of the least room.
+/// Returns false for a sharded cluster's group 0, which has no keys, and for a data group that is down.
+bool eviction_watch::takes_writes(std::uint64_t group) const {
+  if (!node_.shards)
+    return true;
+  const auto* view = node_.shards->view.get();
+  return group != 0 && view != nullptr && live_leader_of(*view, group_id{group}) != nobody;
+}
+
 void eviction_watch::limit_writers() {
   auto room = memory_limits::unbounded;
-  for (const auto& [id, group] : groups_)
-    if (group.account.limits.overdraft > 0 && !group.is_exhausted && (id != 0 || !node_.shards))
-      room = std::min(room, group.account.room());
-  const bool evicts = room != memory_limits::unbounded;
-  const bool is_outrun = evicts
-      && (room <= 0 || std::ranges::any_of(node_.memory, [](const auto& each) { return is_strained(each.second, 4); }));
-  if (!is_outrun)
-    outrun_since_.reset();
-  else if (!outrun_since_)
-    outrun_since_ = node_.now;
-  node_.paused.write_window =
-      evicts ? std::optional{static_cast<std::size_t>(std::max<std::int64_t>(room, 0) / 2)} : std::nullopt;
-  node_.paused.is_eviction_outrun = is_outrun && node_.now < *outrun_since_ + longest_hold_of_writers;
+  bool awaits_policy = false; // A strained node has had eviction turned off, and new limits will turn it on.
+  for (const auto& [id, group] : groups_) {
+    const auto& account = group.account;
+    if (account.limits.overdraft > 0 && !group.is_exhausted && takes_writes(id))
+      room = std::min(room, account.room());
+    awaits_policy = awaits_policy || (hold_ && account.limits.policy == 0 && account.room() <= 0);
+  }
+  const bool has_policy =
+      node_.settings.now().policy != kv::eviction_policy::noeviction && node_.level >= kv::eviction_level;
+  const bool awaits_view = std::ranges::any_of(
+      node_.memory, [](const auto& each) { return !each.second.is_backstop && is_strained(each.second, 4); });
+  if (room > 0 && !(has_policy && (awaits_view || awaits_policy)))
+    hold_.reset();
+  else if (!hold_)
+    hold_ = writer_hold{node_.now, node_.now, room};
+  else if (std::exchange(hold_->room, room) < room || awaits_view)
+    hold_->last_progress = node_.now;
+  node_.paused.is_eviction_outrun = hold_ && node_.now < hold_->last_progress + patience_with_eviction
+      && node_.now < hold_->began + longest_hold_of_writers;
+  // Other nodes have writers, too. So this one's may use half of the least room.
+  node_.paused.write_window.reset();
+  if (room != memory_limits::unbounded)
+    node_.paused.write_window = static_cast<std::size_t>(std::max<std::int64_t>(room, 0) / 2);
 }
 
 } // namespace troupe::resp

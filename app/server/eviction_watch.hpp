@@ -45,7 +45,7 @@ private:
     std::uint64_t round = 0; ///< The number of the last one.
     std::size_t awaited = 0; ///< Its operations that have not ended.
     bool is_sampling = false;
-    bool has_failed = false; ///< Some operation of the round.
+    bool has_failed = false; ///< Some operation of the round has, or it has chosen no key.
     bool is_exhausted = false;
     instant next_round = instant::min(); ///< No round begins earlier. One that lasts until then is given up.
     std::uint64_t victims = 0;           ///< The most that the round is to choose.
@@ -53,8 +53,17 @@ private:
     std::vector<stored_candidate> candidates;
   };
 
+  /// A time in which writers have outrun eviction.
+  struct writer_hold {
+    instant began;
+    instant last_progress;
+    std::int64_t room = 0; ///< The least of any group, as last seen.
+  };
+
   [[nodiscard]] std::vector<store_id> led_stores(std::uint64_t group) const;
   [[nodiscard]] std::int64_t data_groups() const;
+  [[nodiscard]] std::int64_t wanted_room(const group_record& group) const;
+  [[nodiscard]] bool takes_writes(std::uint64_t group) const;
   void begin_round(group_record& group);
   void choose(group_record& group);
   void submit(group_record& group, store_id store, operation way, std::string_view content);
@@ -65,7 +74,7 @@ private:
   submissions& submissions_;
   std::map<std::uint64_t, group_record> groups_; ///< Those with a replica at this node.
   std::uint64_t last_round_ = 0;
-  std::optional<instant> outrun_since_; ///< Since then some group has had no room.
+  std::optional<writer_hold> hold_;
 };
 
 } // namespace troupe::resp

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <numeric>
 #include <string>
 #include <utility>
 
@@ -22,6 +23,13 @@ constexpr auto patience_with_reports = std::chrono::seconds{3};
 
 std::int64_t as_memory_size(std::uint64_t bytes) {
   return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, memory_limits::unbounded));
+}
+
+/// Returns an estimate, which takes all keys to be of one size.
+std::int64_t evictable_bytes(const commands::store_statistics& stores, kv::eviction_policy policy) {
+  const auto sum = [](const auto& counts) { return std::accumulate(counts.begin(), counts.end(), std::uint64_t{}); };
+  const auto key_bytes = stores.live_bytes / std::max<std::uint64_t>(sum(stores.keys), 1);
+  return as_memory_size(key_bytes * sum(kv::is_volatile(policy) ? stores.expiring : stores.keys));
 }
 
 } // namespace
@@ -82,8 +90,9 @@ void memory_watch::measure(std::size_t buffer_bytes) {
   const bool was_full = is_full_;
   update_fullness(own, is_limit_new);
   if (limit != 0 || node_.memory.contains(self)) {
-    node_.memory[self] = own;
-    out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_limit_new || is_full_ != was_full});
+    const bool was_strained = is_strained(std::exchange(node_.memory[self], own), 4);
+    const bool is_urgent = is_limit_new || is_full_ != was_full || is_strained(own, 4) != was_strained;
+    out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_urgent});
   }
   if (node_.level < commands::memory_room_level)
     return;
@@ -151,11 +160,16 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
   if (!node_.shards)
     return;
   node_.shards->is_memory_full = is_full_;
-  std::optional<std::uint64_t> room;
-  if (is_limited) // In whole MiB, so that an idle node reports no changes.
-    room = static_cast<std::uint64_t>(std::max<std::int64_t>(own.limit - own.used, 0)) >> 20 << 20;
-  if (std::exchange(shards_room_, room) != room || is_full_ != was_full)
-    out_.add(sharding::room_changed{is_full_, room});
+  const auto in_whole_mib = [](std::int64_t bytes) { // So that an idle node reports no changes.
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(bytes, 0)) >> 20 << 20;
+  };
+  sharding::room_changed next{is_full_};
+  if (is_limited)
+    next.room = in_whole_mib(own.limit - own.used);
+  if (is_limited && evicts && !own.is_backstop)
+    next.evictable = in_whole_mib(evictable_bytes(node_.stores, node_.settings.now().policy));
+  if (std::exchange(shards_room_, next) != next)
+    out_.add(next);
 }
 
 // -- renewing --------------------------------------------------------------------------------------------------------

@@ -79,7 +79,7 @@ private:
   bool has_warned_of_level_ = false;
   std::optional<std::int64_t> least_other_bytes_; ///< What the node needs without keys.
   bool is_full_ = false;                          ///< By its own memory.
-  std::optional<std::uint64_t> shards_room_;      ///< The last `sharding::room_changed::room`.
+  sharding::room_changed shards_room_;            ///< The last one.
   std::map<std::uint64_t, sent_limits> sent_;     ///< By group.
 };
 

@@ -233,11 +233,13 @@ bool can_make_room(const kv::databases& all, const memory_account& account, bool
   return is_shard && account.room() + account.limits.overdraft > 0;
 }
 
+// The index is no seed: a script whose effects travel in pieces has a lower one at the tip.
 void evict_for_entry(kv::databases& all, const memory_limits& limits, std::uint64_t bytes, bool spares_written) {
   constexpr std::uint64_t most_draws = 65'536;
   constexpr std::uint64_t most_spared = 16;
   const auto policy = policy_in_force(all, limits.policy);
   const auto& shared = all.shared();
+  const auto seed = all.state_hash();
   std::uint64_t spared = 0;
   for (std::uint64_t draw = 0; bytes > 0 && draw < most_draws && spared < most_spared; ++draw) {
     std::uint64_t keys = 0;
@@ -245,7 +247,7 @@ void evict_for_entry(kv::databases& all, const memory_limits& limits, std::uint6
       keys += evictable_keys(all.at(database), policy);
     if (keys == 0)
       return;
-    const auto chance = kv::entry_hash(shared.clock.index, draw, TROUPE_MUTANT(N13) ? shared.evicted_keys : 0);
+    const auto chance = kv::entry_hash(seed, draw, TROUPE_MUTANT(N13) ? shared.evicted_keys : 0);
     auto place = chance % keys;
     unsigned database = 0;
     while (place >= evictable_keys(all.at(database), policy))

@@ -56,12 +56,14 @@ std::int64_t store::growth_of_entry() const {
 }
 
 // An entry makes up only for its own growth. So a write that was refused evicts nothing.
+// Within a quarter of the margin the choice is left to the leader, which goes by use.
 void store::evict_for_entry() {
   const auto growth = growth_of_entry();
-  const auto room = account_->room() - growth;
-  if (growth > 0 && room < 0)
-    commands::evict_for_entry(all_, account_->limits, static_cast<std::uint64_t>(std::min(growth, -room)),
-                              room > -account_->limits.margin / 2);
+  const auto quarter = account_->limits.margin / 4;
+  const auto excess = growth - account_->room() - quarter;
+  if (growth > 0 && excess > 0)
+    commands::evict_for_entry(all_, account_->limits, static_cast<std::uint64_t>(std::min(growth, excess)),
+                              excess < quarter);
 }
 
 inline void store::open_account() {

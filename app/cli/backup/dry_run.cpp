@@ -103,11 +103,16 @@ void dry_run::check_permissions() {
   unchecked_bytes_ = 0;
 }
 
+bool dry_run::evicts() const {
+  return info_field("maxmemory") != 0 && info_.find("\nmaxmemory_policy:noeviction\r") == std::string::npos;
+}
+
 /// A node that was full for a moment accepts writes again when a 64th of its limit is free.
+/// Eviction begins when a 20th is.
 std::optional<std::uint64_t> dry_run::memory_room() const {
   const auto most = info_field("maxmemory");
   const auto all = info_field("used_memory");
-  const auto used = all - std::min(all, info_field("mem_not_counted_for_evict")) + most / 64;
+  const auto used = all - std::min(all, info_field("mem_not_counted_for_evict")) + most / (evicts() ? 20 : 64);
   return most == 0 ? std::nullopt : std::optional{most - std::min(most, used)};
 }
 

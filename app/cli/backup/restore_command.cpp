@@ -77,6 +77,8 @@ public:
       write_functions();
       write_all(commands);
       write_users();
+      if (checks.evicts())
+        require_no_eviction(checks.info_field("evicted_keys"));
     } catch (const unreadable& wrong) {
       return refuse({exit_code::failed, in_plain(settings_.file) + ": " + wrong.what()});
     } catch (const given_up& why) {
@@ -249,6 +251,14 @@ private:
       progress_.show(std::chrono::steady_clock::now(), "writing user " + shown(each[2]));
       require_done(client_.ask(each), "user " + shown(each[2]));
     }
+  }
+
+  /// Other clients, or a node with a lower limit, may have filled the cache meanwhile.
+  void require_no_eviction(std::uint64_t evicted_before) {
+    if (const auto evicted = dry_run{client_, settings_.at}.info_field("evicted_keys"); evicted > evicted_before)
+      throw given_up{exit_code::failed,
+                     to_string(settings_.at) + ": the node has evicted " + keys_in_words(evicted - evicted_before)
+                         + " meanwhile, so restored ones may be missing; raise maxmemory on every node"};
   }
 
   void write_all(key_commands& commands) {

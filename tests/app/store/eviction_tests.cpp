@@ -22,6 +22,7 @@ using kv::eviction_policy;
 using words = std::vector<std::string>;
 
 constexpr std::int64_t ample = 1 << 30;
+constexpr std::int64_t margin = 1 << 14;
 
 std::string key_numbered(std::uint64_t number) {
   return std::to_string(100'000 + number);
@@ -59,7 +60,7 @@ struct cache {
 
   /// Leaves the store so much room.
   void limit(std::int64_t room) {
-    memory_limits limits{.most_growth = store.state().account.growth + room, .margin = 1 << 16, .limit = ample};
+    memory_limits limits{.most_growth = store.state().account.growth + room, .margin = margin, .limit = ample};
     limits.policy = static_cast<std::uint64_t>(policy);
     apply(commands::memory_entry(0, limits));
   }
@@ -189,19 +190,20 @@ TEST_CASE("An evict entry does nothing once the policy is noeviction") {
   CHECK(one.has("k"));
 }
 
-TEST_CASE("Writes without room evict for themselves, alike at replicas that have seen other reads") {
+TEST_CASE("Writes without room evict for themselves, alike at replicas with other reads and indexes") {
   for (std::size_t policy = 1; policy < kv::eviction_policy_names.size(); ++policy) {
     CAPTURE(policy);
     cache one{static_cast<eviction_policy>(policy), 20'000};
     cache other{one.policy, 20'000};
+    other.index += 3; // As behind a script's pieces, which the tip does not count.
     for (std::uint64_t i = 0; i < 1000; ++i) {
       const words set{"SET", key_numbered(i), "v", "EX", "100"};
       REQUIRE(one.write(set) == "+OK\r\n");
       REQUIRE(one.read({"GET", key_numbered(i)}) == "$1\r\nv\r\n");
       other.write(set);
     }
-    CHECK(one.store.state().all.live_bytes() <= 20'000);
-    CHECK(one.store.state().all.live_bytes() > 19'000);
+    CHECK(one.store.state().all.live_bytes() <= 20'000 + margin / 4);
+    CHECK(one.store.state().all.live_bytes() > 19'000 + margin / 4);
     CHECK(one.store.state_hash() == other.store.state_hash());
   }
 }
