@@ -515,7 +515,10 @@ void coordinator::handle(room_changed change) {
 // -- repairs ---------------------------------------------------------------------------------------------------------
 
 repair_facts coordinator::facts_for_repairs() const {
-  return {*map_, roster_, levels_.in_force, [this](peer_id node) { return picture_.report_of(node); }};
+  return {*map_, roster_, levels_.in_force, [this](peer_id node) { return picture_.report_of(node); },
+          [this](peer_id node, duration span) {
+            return !picture_.is_connected(node) && placer_.has_been(node, false, span);
+          }};
 }
 
 repair_driver::own_replicas coordinator::own_replicas() const {
@@ -527,7 +530,7 @@ repair_driver::own_replicas coordinator::own_replicas() const {
 void coordinator::ask_for_repair(std::uint64_t asker, const shard_change& change) {
   std::variant<give_up_command, std::string> plan{"a repair takes one group"};
   if (change.groups.size() == 1) {
-    if (repairs_.is_under_way(change.groups.front(), *map_, now_))
+    if (is_repair_under_way(change.groups.front(), facts_for_repairs()))
       return send_to_controller(operation::query, map_query(), {asker});
     plan = plan_repair(change.groups.front(), change.accepts_loss && !change.is_dry_run, facts_for_repairs());
   }

@@ -164,8 +164,11 @@ void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
   if (kind == operation_kind::add_part && asked.part == parts_) {
     add_part(asked);
   } else if (kind == operation_kind::seal && phase_ == move_phase::replaying) {
-    if (unfinished_.empty() && count_ == asked.count && report().hash == asked.hash)
-      phase_ = move_phase::sealed;
+    if (!unfinished_.empty() || count_ != asked.count || report().hash != asked.hash)
+      return;
+    phase_ = move_phase::sealed;
+    if (asked.epoch == first_epoch_of(asked.move)) // A repair notes the copy's rank, for its next salvager.
+      std::tie(epoch_, attempt_) = std::pair{asked.epoch, asked.attempt};
   } else if (kind == operation_kind::activate && phase_ == move_phase::sealed) {
     phase_ = move_phase::activated;
     epoch_ = asked.epoch;

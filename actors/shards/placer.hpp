@@ -29,6 +29,8 @@ public:
   /// `facts` has all members of `roster` that have joined.
   [[nodiscard]] output step(const shard_map& map, const membership& roster, const cluster_facts& facts,
                             const level_state& levels, instant now);
+  /// Returns whether the member had been connected, or not connected, for `span` at the last step.
+  [[nodiscard]] bool has_been(peer_id node, bool is_connected, duration span) const;
 
 private:
   /// Since when a node is connected, or is not.
@@ -38,7 +40,6 @@ private:
   };
 
   void follow_nodes(const membership& roster, const cluster_facts& facts);
-  [[nodiscard]] bool has_been(peer_id node, bool is_connected, duration span) const;
   [[nodiscard]] bool is_back(peer_id node) const;
   [[nodiscard]] output found(const shard_map& map, const membership& roster, const cluster_facts& facts,
                              const level_state& levels);

@@ -14,12 +14,6 @@ peer_id unfenced_member(const group_repair& repair, const membership& roster) {
   return found != repair.lost.end() ? found->id : nobody;
 }
 
-/// Returns `nobody` if the group has no survivor, or that has left the cluster.
-peer_id present_survivor(const data_group& group, const membership& roster) {
-  const auto found = std::ranges::find(group.members, group.repair->survivor, &group_member::id);
-  return found != group.members.end() && !is_gone(roster, *found) ? found->id : nobody;
-}
-
 /// A replica that has not been described yet has no id.
 bool has_applied_whole_log(const peer_state* state) {
   return state != nullptr && state->id != nobody && (state->applied >= state->last || TROUPE_MUTANT(H32));
@@ -56,20 +50,16 @@ repair_driver::output repair_driver::follow(const repair_facts& facts, const own
 }
 
 repair_driver::output repair_driver::round(const repair_facts& facts, const own_replicas& own, instant now) {
-  std::map<group_id, instant> missing;
   for (const auto& [id, group] : facts.map.groups) {
     if (!group.repair)
       continue;
     const auto survivor = present_survivor(group, facts.roster);
     const auto unfenced = unfenced_member(*group.repair, facts.roster);
-    if (survivor != nobody && facts.report_of(survivor) == nullptr)
-      missing[id] = survivor_missing_since_.contains(id) ? survivor_missing_since_.at(id) : now;
     if (unfenced != nobody && own.leads(no_group) && !out_.removal)
       out_.removal = unfenced;
     else if (unfenced == nobody && survivor == self_ && !has_applied_whole_log(own.state(id)))
       out_.whole_logs.push_back(id);
   }
-  survivor_missing_since_ = std::move(missing);
   return follow(facts, own, now);
 }
 
@@ -96,13 +86,6 @@ instant repair_driver::deadline() const {
   for (const auto& [shard, running] : salvagers_)
     due = std::min(due, running.core.deadline());
   return due;
-}
-
-bool repair_driver::is_under_way(group_id group, const shard_map& map, instant now) const {
-  const auto missing = survivor_missing_since_.find(group);
-  return map.is_given_up(group)
-      && (missing == survivor_missing_since_.end() || now - missing->second < patience_with_survivor
-          || !map.is_in_use(group));
 }
 
 } // namespace troupe::sharding

@@ -13,8 +13,6 @@ class repair_driver {
 public:
   /// The `operation_tag::batch` of its requests. Their `client` is the shard.
   static constexpr std::uint32_t tag_mark = 1;
-  /// Another repair gives up a survivor only after so long a silence. It may just be restarting.
-  static constexpr auto patience_with_survivor = std::chrono::minutes{1};
 
   struct output {
     std::vector<std::pair<operation_tag, salvager::request>> requests;
@@ -42,9 +40,6 @@ public:
   [[nodiscard]] instant deadline() const;
   void stop() { salvagers_.clear(); }
 
-  /// Returns whether the group is given up, and another repair of it would change nothing.
-  [[nodiscard]] bool is_under_way(group_id group, const shard_map& map, instant now) const;
-
 private:
   struct running_salvage {
     salvager core;
@@ -55,7 +50,6 @@ private:
 
   peer_id self_;
   std::map<shard_id, running_salvage> salvagers_;
-  std::map<group_id, instant> survivor_missing_since_;
   std::uint64_t last_request_ = 0;
   output out_;
 };

@@ -30,6 +30,10 @@ group_census take_census(group_id id, const repair_facts& facts) {
   return census;
 }
 
+bool has_or_gets_shards(group_id id, const shard_map& map) {
+  return map.is_in_use(id) || map.configuration.joined.contains(id);
+}
+
 /// As "node 1", or "nodes 1, 2".
 std::string named_nodes(const std::vector<group_member>& nodes) {
   std::string words = nodes.size() == 1 ? "node " : "nodes ";
@@ -89,6 +93,18 @@ bool is_gone(const membership& roster, const group_member& member) {
   return !roster.members.empty() && roster.version >= member.since && (now == nullptr || now->since != member.since);
 }
 
+peer_id present_survivor(const data_group& group, const membership& roster) {
+  const auto found = std::ranges::find(group.members, group.repair->survivor, &group_member::id);
+  return found != group.members.end() && !is_gone(roster, *found) ? found->id : nobody;
+}
+
+bool is_repair_under_way(group_id group, const repair_facts& facts) {
+  return facts.map.is_given_up(group)
+      && !(facts.map.is_in_use(group)
+           && facts.is_silent_for(present_survivor(facts.map.groups.at(group), facts.roster),
+                                  least_silence_of_survivor));
+}
+
 std::variant<give_up_command, std::string> plan_repair(group_id group, bool accepts_loss, const repair_facts& facts) {
   const auto& map = facts.map;
   const auto name = "group " + text(group);
@@ -104,6 +120,8 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
   const auto asked = take_census(group, facts);
   if (has_majority(group, asked))
     return name + " still has its majority, so it needs no repair; see troupe status";
+  if (!has_or_gets_shards(group, map))
+    return name + " holds no shards, so it needs no repair";
   if (facts.level < first_repair_level)
     return "a repair needs feature level 3; run troupe upgrade finish, or see troupe recover --help";
   const auto& lost = asked.silent;
@@ -114,10 +132,14 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
   for (const auto& [id, each] : map.groups) {
     const auto census = take_census(id, facts);
     // A group with another silent member may get its majority, or a better survivor, back.
-    const bool falls_with_them = !each.repair && !has_majority(id, census) && !census.silent.empty()
-        && std::ranges::all_of(census.silent, is_lost);
-    if (id != group && !falls_with_them)
+    const bool falls_with_them = each.repair
+        ? std::ranges::count(lost, each.repair->survivor, &group_member::id) > 0
+        : !has_majority(id, census) && !census.silent.empty() && std::ranges::all_of(census.silent, is_lost);
+    if (id != group && !(falls_with_them && has_or_gets_shards(id, map)))
       continue;
+    for (const auto& member : census.connected)
+      if (facts.report_of(member.id)->leads.contains(id))
+        return "node " + text(member.id) + " still leads group " + text(id) + "; try again, and see troupe status";
     const auto survivor = choose_survivor(id, census, facts);
     if (!survivor)
       return "a member of group " + text(id) + " has not opened its replica yet; try again, and see troupe status";
@@ -127,6 +149,10 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
   }
   if (!accepts_loss)
     return loss_in_words(command, lost, map);
+  for (const auto& each : lost)
+    if (!facts.is_silent_for(each.id, least_silence))
+      return "node " + text(each.id) + " counts as lost only after " + std::to_string(least_silence.count())
+          + " seconds of silence, since it may be restarting; try again then";
   return command;
 }
 

@@ -12,6 +12,23 @@ namespace {
 constexpr auto between_salvage_polls = std::chrono::milliseconds{5};
 constexpr auto between_salvage_retries = std::chrono::milliseconds{200};
 
+/// Returns a number that is higher for a newer copy. A count cannot say that: a survivor's log may end in commands that
+/// were never committed. A step of a move can (see newest_copies.hpp). A salvaged copy keeps its original's rank.
+std::uint64_t rank_of_copy(const move_report& copy) {
+  constexpr std::uint64_t ranks_per_move = 4;
+  const auto lowest = copy.move * ranks_per_move;
+  switch (copy.phase) {
+  case move_phase::sealed: return copy.epoch == first_epoch_of(copy.move) ? copy.attempt : lowest + 1;
+  case move_phase::cancelled: return lowest + 2;
+  case move_phase::activated: return lowest + 3;
+  default: return lowest;
+  }
+}
+
+bool is_newer_copy(const move_report& one, const move_report& other) {
+  return std::pair{rank_of_copy(one), one.count} > std::pair{rank_of_copy(other), other.count};
+}
+
 } // namespace
 
 salvager::salvager(shard_id shard, const shard_map& map, bool is_survivor)
@@ -73,14 +90,18 @@ void salvager::receive_from_target(const move_report& report) {
   } else if (stage_ == stage::sealing) {
     if (!is_this_move || report.phase != move_phase::sealed)
       return fail("the target's copy differs from the shard; its state machine may not be deterministic");
-    sealed_count_ = report.count;
+    sealed_ = report;
     finish();
   } else if (!is_this_move || report.parts != part_ + (stage_ == stage::adding ? 1 : 0)) {
     fail("the target refuses a part");
   } else {
     part_ = report.parts;
     if (read_.kind == part_kind::commands && read_.backlog_bytes == 0)
-      enter(stage::sealing, operation_kind::seal, {.count = read_.count, .hash = read_.hash});
+      enter(stage::sealing, operation_kind::seal,
+            {.attempt = rank_of_copy(read_),
+             .epoch = first_epoch_of(move_.number),
+             .count = read_.count,
+             .hash = read_.hash});
     else if (read_.kind != part_kind::view_end || (stage_ == stage::awaiting_build && report.is_built))
       enter(stage::reading, operation_kind::read_remains);
     else if (stage_ == stage::adding)
@@ -92,7 +113,7 @@ void salvager::receive_from_target(const move_report& report) {
 
 void salvager::receive_probe(const move_report& report) {
   if (report.phase == move_phase::sealed && !TROUPE_MUTANT(H33))
-    sealed_count_ = report.count;
+    sealed_ = report;
   else if (report.move == move_.number)
     return fail("an earlier attempt has begun it");
   if (is_survivor_ && !TROUPE_MUTANT(H34))
@@ -103,7 +124,7 @@ void salvager::receive_probe(const move_report& report) {
 
 void salvager::receive_part(const move_report& report) {
   const bool is_missing = report.kind == part_kind::missing;
-  if (part_ == 0 && (is_missing || (sealed_count_ && *sealed_count_ >= report.count)))
+  if (part_ == 0 && (is_missing || (sealed_ && !is_newer_copy(report, *sealed_))))
     return finish();
   if (is_missing)
     return fail("the survivor has lost its view of the shard");
@@ -115,10 +136,10 @@ void salvager::receive_part(const move_report& report) {
 void salvager::finish() {
   if (!is_last_source_)
     return close(salvage_end::searched);
-  if (!sealed_count_ && !is_noted_empty_)
+  if (!sealed_ && !is_noted_empty_)
     return close(salvage_end::not_found);
   enter(stage::activating, operation_kind::activate,
-        {.epoch = first_epoch_of(TROUPE_MUTANT(H30) ? 0 : move_.number), .count = sealed_count_.value_or(0)});
+        {.epoch = first_epoch_of(TROUPE_MUTANT(H30) ? 0 : move_.number), .count = sealed_ ? sealed_->count : 0});
 }
 
 // The move opens again at once, and may fail for the same reason. So the close waits.

@@ -70,8 +70,8 @@ private:
   request request_; ///< Of the stage.
   instant due_{};
   std::uint64_t part_ = 0;
-  move_report read_;                          ///< The survivor's last answer, without its bytes.
-  std::optional<std::uint64_t> sealed_count_; ///< Of the target's sealed copy.
+  move_report read_;                  ///< The survivor's last answer, without its bytes.
+  std::optional<move_report> sealed_; ///< The target's record of its sealed copy.
   instant now_{};
   output out_;
 };

@@ -79,7 +79,7 @@ std::uint64_t operation_ledger::begin_generation(std::uint64_t position, std::ui
         later != later_hashes_.end() && later->first == position)
       later_hashes_.emplace(origin + count_at(position), later->second);
     if (on_generation)
-      on_generation(store - 1, generation_of(position), count_at(position));
+      on_generation(store - 1, generation_of(position), count_at(position), in_tail_of == no_group);
   }
   return origin + count_at(position);
 }
@@ -124,7 +124,9 @@ std::string_view operation_ledger::is_answered(operation_id id, std::string_view
   const auto who = name(asked.what, id);
   asked.seen = position;
   auto& answers = stores_[store_of(position)].answers;
-  const auto floor = floor_of(id, store_of(position));
+  auto floor = floor_of(id, store_of(position));
+  if (lost_nodes.contains(asked.at) && generation_of(position) < generation_of(floor.seen))
+    floor = {0, origin_of(position), {}};
   if (asked.what == operation::command) {
     const auto* there = place_at(position);
     if (there == nullptr || there->id != id)
@@ -264,7 +266,7 @@ void operation_ledger::applies(peer_id node, std::uint64_t position, const comma
   if (store != 0 && on_each_of_shard)
     on_each_of_shard(store - 1, generation_of(position), id, what);
   if (position == last_place(position) + 1) {
-    if (is_numbered)
+    if (is_numbered && in_tail_of == no_group)
       give_place(id, position, what);
     if (judge_.failed())
       return;
@@ -401,6 +403,8 @@ public:
       answer_list answer;
       const auto count = inner_->apply({&inside, 1}, answer);
       TROUPE_ASSERT(count == 1 && answer.count() == 1, "a state machine applies and answers what it is given");
+      if (ledger_.in_tail_of != no_group)
+        begin_generation(ledger_.in_tail_of.value());
       ledger_.applies(node_, ++position_, commands[done], answer.at(0), inner_->state_hash());
       pass_on(answer, answers);
       show_agenda(inside);

@@ -71,6 +71,12 @@ public:
   /// The ledger still compares the nodes with each other, and sees that each operation has one end.
   bool is_numbered = true;
 
+  /// Set while a given-up group's survivor applies an entry that is not known to be committed. Another command may
+  /// have that place already. So such commands form a generation of their own, which serves nobody.
+  group_id in_tail_of;
+  /// The nodes that a repair has declared lost. Their clients may go on in the old generation.
+  std::set<peer_id> lost_nodes;
+
   /// A command is applied for the first time anywhere; in order of their places.
   std::function<void(operation_id, std::string_view content, std::string_view answer)> on_applied;
 
@@ -79,7 +85,7 @@ public:
   /// The same for any copy of a shard.
   std::function<void(shard_id shard, std::size_t generation, operation_id id, const command& what)> on_each_of_shard;
   /// A shard's next generation begins with so many commands of an earlier one.
-  std::function<void(shard_id shard, std::size_t earlier, std::uint64_t kept)> on_generation;
+  std::function<void(shard_id shard, std::size_t earlier, std::uint64_t kept, bool is_served)> on_generation;
   /// A node loads group 0's state behind so many commands.
   std::function<void(peer_id node, std::uint64_t position)> on_loaded;
   /// A node with an agenda has applied a command or a timer, after `earlier` timers with the same index.
@@ -114,6 +120,7 @@ public:
   /// A node loads the state behind so many commands.
   void loads(peer_id node, std::uint64_t position, std::optional<std::uint64_t> state_hash);
   /// A repair activates a copy that stands at `position`. Returns its position in the generation of that epoch.
+  /// Within a tail, the group's id stands for the epoch.
   [[nodiscard]] std::uint64_t begin_generation(std::uint64_t position, std::uint64_t epoch);
   /// An entry that is no command has changed the state behind the command at `position`.
   void changes_behind(std::uint64_t position, std::optional<std::uint64_t> state_hash) {

@@ -15,15 +15,18 @@ namespace troupe {
 
 class observed_machine final : public state_machine, public fork_source, public part_builder, public composite_machine {
 public:
-  /// `observe` is not called for timers.
-  observed_machine(std::shared_ptr<state_machine> inner, std::function<void(const command&)> observe)
-      : inner_{std::move(inner)}, observe_{std::move(observe)} {}
+  /// `announce` is called ahead of an entry, and `observe` behind it. Neither is called for timers.
+  observed_machine(std::shared_ptr<state_machine> inner, std::function<void(const command&)> observe,
+                   std::function<void(const command&)> announce = {})
+      : inner_{std::move(inner)}, observe_{std::move(observe)}, announce_{std::move(announce)} {}
 
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     if (commands.front().is_timer)
       return inner_->apply(commands, answers);
     std::size_t done = 0;
     for (; done < commands.size() && (done == 0 || !answers.is_full()); ++done) {
+      if (announce_)
+        announce_(commands[done]);
       static_cast<void>(inner_->apply(commands.subspan(done, 1), answers));
       observe_(commands[done]);
     }
@@ -56,6 +59,7 @@ public:
 private:
   std::shared_ptr<state_machine> inner_;
   std::function<void(const command&)> observe_;
+  std::function<void(const command&)> announce_;
 };
 
 } // namespace troupe

@@ -1,5 +1,6 @@
 #include "stage/shards/repair_story.hpp"
 
+#include "actors/shards/repair_rules.hpp"
 #include "messages/text.hpp"
 #include "stage/shards/lab_workload.hpp"
 
@@ -64,32 +65,32 @@ private:
   void choose_victims() {
     shard_ = static_cast<shard_id>(chance_.below(map().owners.size()));
     group_ = map().owners[shard_];
-    const auto& members = map().groups.at(group_).members;
+    auto members = map().groups.at(group_).members;
+    std::ranges::rotate(members, members.begin() + static_cast<std::ptrdiff_t>(chance_.below(members.size())));
     const std::size_t count = world_.nodes() >= 7 && chance_.chance(30) ? 3 : 2;
-    for (std::size_t i = 0; i < count; ++i)
+    for (std::size_t i = 0; i < count; ++i) {
       lost_.push_back(members[i].id);
+      lost_disks_[members[i].id] = world_.files(members[i].id).disk();
+    }
     lagging_ = count == 2 && chance_.chance(60) ? members.back().id : nobody;
+    keep_running_ = chance_.chance(35);
   }
 
-  // The ledgers know one history of each shard before a repair. A deposed leader's log would hold another.
-  void cut_off_survivor(bool is_cut) {
-    const auto is_led_by_it = [&](const auto& each) {
-      return world_.group(each.first).leader() == lagging_
-          && std::ranges::count_if(each.second.members, [&](const auto& one) { return is_lost(one.id); }) > 1;
-    };
-    if (lagging_ == nobody || (is_cut && std::ranges::any_of(map().groups, is_led_by_it)))
+  /// A survivor that is cut off lags. If it leads, its log ends in entries that are never committed.
+  void cut_from_lost(peer_id node, bool is_cut) {
+    if (node == nobody || is_lost(node))
       return;
     for (const auto id : lost_) {
-      world_.network().cut(id, lagging_, is_cut);
-      world_.network().cut(lagging_, id, is_cut);
+      world_.network().cut(id, node, is_cut);
+      world_.network().cut(node, id, is_cut);
     }
   }
 
-  /// Moves a shard from or to the group, and ends the nodes soon behind one of the steps.
+  /// Moves a shard from or to the group, and loses the nodes soon behind one of the steps.
   void lose_during_move() {
     using kind = sharding::operation_kind;
     constexpr std::array steps{kind::add_part, kind::freeze, kind::seal, kind::seal, kind::release, kind::activate};
-    cut_off_survivor(true);
+    cut_from_lost(lagging_, true);
     runtime_.run_for(up_to(1000));
     const auto other = static_cast<shard_id>(chance_.below(map().owners.size()));
     const auto step = steps.at(chance_.below(steps.size()));
@@ -101,14 +102,19 @@ private:
     static_cast<void>(runtime_.run_until(runtime_.now() + std::chrono::seconds{2},
                                          [&] { return world_.shards().ledger().steps(step) > before; }));
     runtime_.run_for(up_to(2));
-    for (const auto id : lost_)
-      chance_.chance(50) ? world_.crash(id) : world_.kill(id);
-    cut_off_survivor(false);
+    for (const auto id : world_.ids()) {
+      cut_from_lost(id, keep_running_);
+      if (is_lost(id) && !keep_running_)
+        chance_.chance(50) ? world_.crash(id) : world_.kill(id);
+    }
   }
 
   /// Two operators ask at once, until one of them succeeds.
   void repair() {
     runtime_.run_for(std::chrono::seconds{5});
+    if (answer_to(ask_for_repair(true)).what == change_result::kind::done)
+      throw story_failed{"I44: a group is given up while its members may be restarting"};
+    runtime_.run_for(sharding::least_silence - std::chrono::seconds{2});
     if (answer_to(ask_for_repair(false)).what == change_result::kind::done || map().is_given_up(group_))
       throw story_failed{"I44: a group is given up without the operator's consent"};
     for (int tries = 1; !map().is_given_up(group_); ++tries) {
@@ -139,13 +145,16 @@ private:
   void bring_back_lost_nodes() {
     const auto refuses_them = [&](peer_id id) {
       const auto& members = world_.identities().members_at(id);
-      return is_lost(id) || std::ranges::none_of(lost_, [&](peer_id each) { return members.find(each) != nullptr; });
+      return is_lost(id)
+          || std::ranges::none_of(lost_, [&](peer_id each) { return members.has(each, lost_disks_.at(each)); });
     };
     const auto all = world_.ids();
     if (!runtime_.run_until(runtime_.now() + shards_settle_within,
                             [&] { return std::ranges::all_of(all, refuses_them); }))
       throw story_failed{"I44: the lost nodes could still serve group " + text(group_) + " to the others"};
     runtime_.run_for(up_to(3000));
+    for (const auto id : world_.ids())
+      cut_from_lost(id, false);
     for (const auto id : lost_)
       world_.start(id);
     await("the shards have not left the given-up groups", [&] { return is_repaired(); });
@@ -170,7 +179,9 @@ private:
   shard_id shard_ = 0;
   group_id group_;
   std::vector<peer_id> lost_;
+  std::map<peer_id, uuid> lost_disks_; ///< The operator adds a removed node again, with a new one.
   peer_id lagging_;
+  bool keep_running_ = false; ///< The lost nodes are only cut off from all others, and serve their own clients.
 };
 
 } // namespace

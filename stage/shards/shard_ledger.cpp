@@ -41,7 +41,8 @@ void shard_ledger::note_command(shard_id shard, std::size_t generation, operatio
     fail("I30", "has an earlier time than the one before it");
   if (applied.level < (history.empty() ? 2 : std::get<2>(history.back())))
     fail("I30", "has a lower feature level than the shard");
-  if (const auto by = senders_.extract(id); by && std::exchange(record.last_commands[by.mapped()], id) > id)
+  if (const auto by = senders_.extract(id);
+      by && generation == record.served && std::exchange(record.last_commands[by.mapped()], id) > id)
     fail("I31", "was overtaken by a later command of its node");
   history.push_back(next);
   last_shard_ = shard;
@@ -59,6 +60,8 @@ std::optional<sharding::operation_kind> shard_ledger::note_entry(group_id group,
     return std::nullopt;
   const auto& own = host.shards()[header.shard];
   auto& record = shards_[header.shard];
+  if (given_up_.contains(group) && record.served != 0) // Lost nodes may go on.
+    return std::nullopt;
   if (own.machine())
     record.built_move = std::max(record.built_move, own.copied_move());
   if (header.kind == sharding::operation_kind::freeze && own.is_owned() && own.served_epoch() == 0
@@ -68,7 +71,7 @@ std::optional<sharding::operation_kind> shard_ledger::note_entry(group_id group,
   record.copies[group] = {own.served_epoch() != 0 && !given_up_.contains(group), own.copied_move() != 0,
                           own.machine() ? now.count : 0, now.phase == sharding::move_phase::sealed ? now.move : 0};
   record.counts[group][applied.index] = record.copies[group].count;
-  const auto commands = record.generations.back().size();
+  const auto commands = record.generations.at(record.served).size();
   if (std::ranges::count_if(record.copies, [](const auto& each) { return each.second.is_served; }) > 1)
     judge_.fail("I29: two groups serve shard " + text(header.shard));
   if (std::ranges::none_of(record.copies, [&](const auto& each) { return each.second.count >= commands; }))
@@ -89,9 +92,10 @@ void shard_ledger::check_times(group_id group, const command& applied, const sha
     return;
   for (shard_id shard = 0; shard < host.shards().size(); ++shard) {
     const auto& own = host.shards()[shard];
-    if (own.served_epoch() == 0 || (!is_set_back && shard != header.shard) || shards_[shard].history.empty())
+    const auto& history = shards_[shard].generations.at(shards_[shard].served);
+    if (own.served_epoch() == 0 || (!is_set_back && shard != header.shard) || history.empty())
       continue;
-    const auto time = std::get<1>(shards_[shard].history.back()) - own.machine()->time_offset().value_or(0);
+    const auto time = std::get<1>(history.back()) - own.machine()->time_offset().value_or(0);
     if (time > applied.leader_time - *offset + tolerance)
       judge_.fail("I30: the time of shard " + text(shard) + " stays ahead of its group's");
   }
@@ -120,14 +124,20 @@ void shard_ledger::note_remains(group_id group, log_index survives, const shard_
   }
 }
 
-void shard_ledger::note_generation(shard_id shard, std::size_t earlier, std::uint64_t kept) {
+void shard_ledger::note_generation(shard_id shard, std::size_t earlier, std::uint64_t kept, bool is_served) {
   auto& record = shards_[shard];
-  if (const auto least = std::exchange(record.must_keep, 0); kept < least)
-    judge_.fail("I44: the repair of shard " + text(shard) + " keeps " + text(kept) + " commands, and " + text(least)
-                + " have survived");
   auto prefix = record.generations.at(earlier);
   prefix.resize(kept);
   record.generations.push_back(std::move(prefix));
+  if (!is_served) {
+    record.tails[record.generations.size() - 1] = kept;
+    return;
+  }
+  record.served = record.generations.size() - 1;
+  const auto committed = record.tails.contains(earlier) ? std::min(kept, record.tails.at(earlier)) : kept;
+  if (const auto least = std::exchange(record.must_keep, 0); committed < least)
+    judge_.fail("I44: the repair of shard " + text(shard) + " keeps " + text(committed) + " commands, and "
+                + text(least) + " have survived");
   std::erase_if(record.copies, [this](const auto& each) { return given_up_.contains(each.first); });
 }
 

@@ -33,10 +33,10 @@ public:
   std::optional<sharding::operation_kind> note_entry(group_id group, const command& applied,
                                                      const sharding::host& host);
 
-  /// A repair gives up groups. `survives` has the end of each one's longest durable log that is not lost.
+  /// A repair gives up groups. `survives` has each one's last committed entry that is durable at a survivor.
   void give_up(const std::map<group_id, log_index>& survives, const shard_map& before);
-  /// A repair activates a copy with the first `kept` commands of that generation.
-  void note_generation(shard_id shard, std::size_t earlier, std::uint64_t kept);
+  /// A repair activates a copy with the first `kept` commands of that generation. Or a survivor's tail begins there.
+  void note_generation(shard_id shard, std::size_t earlier, std::uint64_t kept, bool is_served);
 
   /// Returns the shard of the newest command.
   [[nodiscard]] shard_id last_shard() const { return last_shard_; }
@@ -58,6 +58,8 @@ private:
       std::vector<std::tuple<std::uint32_t, std::int64_t, feature_level>>; ///< Checksum, time, level.
   struct shard_record {
     std::vector<command_history> generations = std::vector<command_history>(1);
+    std::size_t served = 0;                                        ///< The generation.
+    std::map<std::size_t, std::uint64_t> tails;                    ///< By generation: the commands ahead of the tail.
     std::map<group_id, held_copy> copies;                          ///< By each group's furthest replica.
     std::map<group_id, std::map<log_index, std::uint64_t>> counts; ///< Of each group's copy, behind each entry.
     std::uint64_t must_keep = 0;                                   ///< The commands that its repair may not lose.

@@ -18,6 +18,13 @@ sharding::shard_client::behavior_type listen_for_views(std::function<void(const 
           [receive = std::move(receive)](const sharding::shard_news& m) { receive(m); }};
 }
 
+log_index last_committed_in(const durable_model& disk) {
+  for (auto index = disk.last(); index > disk.start(); index = index.before())
+    if (const auto committed = disk.committed_at(index); committed && committed->term == disk.durable_at(index)->term)
+      return index;
+  return disk.start();
+}
+
 /// A shard that a repair activates begins a new generation of its history, at each replica.
 void note_activation(const command& applied, const sharding::host& host) {
   number_reader in{applied.content};
@@ -34,8 +41,8 @@ void note_activation(const command& applied, const sharding::host& host) {
 shard_watch::shard_watch(stage_world& world) : world_{world}, ledger_{world.runtime().judge()} {
   world.ledger().on_each_of_shard = [this](shard_id shard, std::size_t generation, operation_id id,
                                            const command& what) { ledger_.note_command(shard, generation, id, what); };
-  world.ledger().on_generation = [this](shard_id shard, std::size_t earlier, std::uint64_t kept) {
-    ledger_.note_generation(shard, earlier, kept);
+  world.ledger().on_generation = [this](shard_id shard, std::size_t earlier, std::uint64_t kept, bool is_served) {
+    ledger_.note_generation(shard, earlier, kept, is_served);
   };
 }
 
@@ -117,17 +124,24 @@ std::shared_ptr<state_machine> shard_watch::observe_host(peer_id id, group_id gr
                                                          const std::shared_ptr<sharding::host>& host) {
   nodes_[id].hosts[group] = host;
   replicas_.emplace(world_.files(id).disk(), group);
-  return std::make_shared<observed_machine>(host, [this, id, group, &host = *host](const command& applied) {
+  const auto announce = [this, id, group](const command& next) {
+    if (const auto tail = tails_behind_.find({id, group}); tail != tails_behind_.end() && next.index > tail->second)
+      world_.ledger().in_tail_of = group;
+  };
+  const auto observe = [this, id, group, &host = *host](const command& applied) {
     world_.group(group).applies(id, applied);
+    if (std::exchange(world_.ledger().in_tail_of, no_group) != no_group)
+      return;
     note_activation(applied, host);
     if (const auto step = ledger_.note_entry(group, applied, host))
       world_.moves().note_step(group, *step);
-  });
+  };
+  return std::make_shared<observed_machine>(host, observe, announce);
 }
 
 // -- the map ---------------------------------------------------------------------------------------------------------
 
-// A survivor applies entries that no quorum has. Which nodes survive is the world's own knowledge.
+// A survivor applies entries that no quorum has.
 void shard_watch::note_given_up(const shard_map& map) {
   std::map<group_id, log_index> survives;
   for (const auto& [id, group] : map.groups) {
@@ -137,8 +151,10 @@ void shard_watch::note_given_up(const shard_map& map) {
     checker.trust_commits();
     auto& last = survives[id];
     for (const auto& each : group.members)
-      if (world_.is_alive(each.id))
-        last = std::max(last, checker.disk_of(each.id)->last());
+      if (std::ranges::count(group.repair->lost, each) > 0)
+        world_.ledger().lost_nodes.insert(each.id);
+      else if (world_.is_alive(each.id))
+        last = std::max(last, tails_behind_[{each.id, id}] = last_committed_in(*checker.disk_of(each.id)));
   }
   ledger_.give_up(survives, map_);
 }

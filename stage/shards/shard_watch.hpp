@@ -65,7 +65,8 @@ private:
   log_index map_index_;
   std::map<shard_id, std::map<group_id, instant>> needed_until_;
   std::map<peer_id, node_record> nodes_;
-  std::set<std::pair<uuid, group_id>> replicas_; ///< All that have ever run, by disk.
+  std::map<std::pair<peer_id, group_id>, log_index> tails_behind_; ///< Of survivors: their last committed entry.
+  std::set<std::pair<uuid, group_id>> replicas_;                   ///< All that have ever run, by disk.
 };
 
 } // namespace troupe

@@ -95,7 +95,8 @@ struct five_nodes {
   }
 
   [[nodiscard]] repair_facts facts() const {
-    return {map, roster, level, [this](peer_id id) { return reports.contains(id) ? &reports.at(id) : nullptr; }};
+    return {map, roster, level, [this](peer_id id) { return reports.contains(id) ? &reports.at(id) : nullptr; },
+            [this](peer_id id, duration span) { return id != nobody && !reports.contains(id) && span <= silence; }};
   }
   [[nodiscard]] bool refuses(std::uint32_t group, std::string_view words, bool accepts_loss = true) const {
     const auto plan = plan_repair(group_id{group}, accepts_loss, facts());
@@ -109,6 +110,7 @@ struct five_nodes {
   shard_map map;
   membership roster;
   feature_level level = 3;
+  duration silence = least_silence;
   std::map<peer_id, node_report> reports;
 };
 
@@ -149,6 +151,11 @@ TEST_CASE("repair: an open move from the group ends with the newest copy") {
   SUBCASE("the target has a sealed one") {
     all.move_until(operation_kind::activate);
   }
+  SUBCASE("the survivor has more commands than the sealed copy, which were never committed") {
+    survivor.write("x");
+    survivor.write("y");
+    all.move_until(operation_kind::activate);
+  }
   SUBCASE("the source has cancelled, and served on") {
     all.move_until(operation_kind::release);
     all.at(1).step(operation_kind::cancel, {all.map().last_move});
@@ -175,11 +182,13 @@ TEST_CASE("repair: an open move from the group ends with the newest copy") {
 TEST_CASE("repair: a move between two given-up groups takes the better of their copies") {
   for (const bool has_arrived : {false, true}) {
     three_groups all;
-    const auto lagging = all.at(1).replica();
+    auto diverged = all.at(1).replica();
+    diverged.write("x");
+    diverged.write("y");
     all.at(1).write("b");
     all.move_until(has_arrived ? operation_kind::activate : operation_kind::add_part);
     if (has_arrived)
-      all.at(1) = lagging;
+      all.at(1) = diverged;
     all.give_up(1);
     all.give_up(2);
     CHECK(all.map().is_in_use(group_id{2}));
@@ -229,6 +238,19 @@ TEST_CASE("repair: each bad request is refused with its cause") {
     all.reports.at(peer_id{4}).senders.insert(peer_id{2});
     CHECK(all.refuses(1, "node 2 is not lost"));
   }
+  SUBCASE("a restart") {
+    all.silence = least_silence - std::chrono::seconds{1};
+    CHECK(all.refuses(1, "may be restarting"));
+    CHECK(all.refuses(1, "--accept-loss", false));
+  }
+  SUBCASE("a leader") {
+    all.reports.at(peer_id{3}).leads[group_id{1}] = {};
+    CHECK(all.refuses(1, "node 3 still leads group 1"));
+  }
+  SUBCASE("an empty group") {
+    all.map.owners[0] = group_id{2};
+    CHECK(all.refuses(1, "holds no shards"));
+  }
   SUBCASE("too few nodes") {
     all.map.replicas = 5;
     CHECK(all.refuses(1, "troupe member add"));
@@ -269,11 +291,21 @@ TEST_CASE("repair: the survivor applies its log only once the lost members are r
   CHECK(fenced.requests.empty());
   state.applied = state.last;
   CHECK(round().requests.size() == 1);
+}
 
+TEST_CASE("repair: a silent survivor is given up only after a minute, or with a warning") {
+  five_nodes all;
+  all.map.groups.at(group_id{1}).repair = all.command_for(1).groups.at(group_id{1});
   all.reports.erase(peer_id{3});
-  static_cast<void>(round());
-  CHECK(driver.is_under_way(group_id{1}, all.map, instant{} + std::chrono::seconds{5}));
-  CHECK(!driver.is_under_way(group_id{1}, all.map, instant{} + repair_driver::patience_with_survivor));
+  CHECK(is_repair_under_way(group_id{1}, all.facts()));
+  all.silence = least_silence_of_survivor;
+  CHECK(!is_repair_under_way(group_id{1}, all.facts()));
+
+  for (const auto id : {peer_id{1}, peer_id{2}})
+    all.roster.members.erase(id);
+  all.roster.members[peer_id{6}].votes = true;
+  all.reports[peer_id{6}] = {};
+  CHECK(all.refuses(2, "group 1 has lost its majority, and no copy is connected", false));
 }
 
 TEST_CASE("repair: a node ignores whoever claims to lead a given-up group") {

@@ -148,20 +148,35 @@ void print_repair(std::uint64_t group, const nlohmann::json& repair, const std::
               << "  troupe restore FILE --at " << at << " --shards " << emptied << " --replace\n";
 }
 
+constexpr std::string_view not_done_head = "ERR not done: ";
+
+std::string refusal_before(const resp_reply& answer, std::size_t end) {
+  return in_plain(answer.text.substr(not_done_head.size(), end - not_done_head.size()), 4000);
+}
+
+/// Repeats the command for so long, while its refusal says that waiting helps.
+resp_reply call_patiently(tool_client& client, const std::vector<std::string>& command, duration patience) {
+  const auto until = std::chrono::steady_clock::now() + patience;
+  for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds{200})) {
+    auto answer = client.call(command);
+    const auto advice = answer.text.find("; try again");
+    if (!answer.text.starts_with(not_done_head) || advice == std::string::npos
+        || std::chrono::steady_clock::now() >= until)
+      return answer;
+    if (const auto cause = refusal_before(answer, advice); std::exchange(shown, cause) != cause)
+      std::cerr << "troupe shard: waiting: " << cause << '\n';
+  }
+}
+
 // It asks without consent first, to show the cost. The nodes need a moment to agree that others are gone.
 exit_code repair_group(tool_client& client, shard_tool& tool, const shard_settings& settings) {
   std::vector<std::string> command{"TROUPE", "SHARD", "REPAIR", std::to_string(settings.group)};
-  auto answer = client.call(command);
-  for (int tries = 0; tries < 25 && answer.text.find("; try again") != std::string::npos; ++tries) {
-    std::this_thread::sleep_for(std::chrono::milliseconds{200});
-    answer = client.call(command);
-  }
-  constexpr std::string_view head = "ERR not done: ";
+  auto answer = call_patiently(client, command, std::min<duration>(settings.timeout, std::chrono::seconds{5}));
   const auto advice = answer.text.find(" If the missing disks");
-  if (settings.accepts_loss && answer.is_error("ERR") && advice != std::string::npos) {
-    std::cerr << "troupe shard: " << in_plain(answer.text.substr(head.size(), advice - head.size()), 4000) << '\n';
+  if (settings.accepts_loss && answer.text.starts_with(not_done_head) && advice != std::string::npos) {
+    std::cerr << "troupe shard: " << refusal_before(answer, advice) << '\n';
     command.emplace_back("ACCEPT-LOSS");
-    answer = client.call(command);
+    answer = call_patiently(client, command, std::max<duration>(settings.timeout, std::chrono::seconds{15}));
   } else if (answer.what != resp_reply::kind::error && !answer.is_lost()) {
     std::cerr << "troupe shard: a repair of group " << settings.group
               << " has begun already; this command follows it\n";

@@ -64,7 +64,6 @@ std::vector<setting> backup_table() {
   auto table = common_table<backup_settings>(
       "Where to write it. Nothing may be there yet; only you may read it. - stands for stdout.",
       "How long to go on trying while there is no leader, or no answer.");
-  table.push_back(restored_shards());
   table.front().required = false; // See `validate`.
   table.push_back(
       a_count(named("keep", "Settings",
@@ -104,6 +103,7 @@ std::vector<setting> restore_table() {
   table.push_back(
       a_toggle(named("keys-only", "Settings", "Leave out the users and functions that the backup has."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).keys_only; }));
+  table.push_back(restored_shards());
   table.front().required = false; // See `choose_target`.
   const std::string section = "A new cluster, instead of --at";
   table.push_back(a_directory(
