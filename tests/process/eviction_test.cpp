@@ -41,9 +41,13 @@ TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evic
   REQUIRE(comes_true([&] {
     return three.call(follower, {"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"}).is_ok();
   }));
-  three.set(follower, "first", "v");
+  REQUIRE(three.call(follower, {"CONFIG", "SET", "notify-keyspace-events", "Ee"}).is_ok());
+  auto subscriber = resp_client::connect(three.cluster.at(follower).client, fault_patience);
+  REQUIRE(subscriber.call({"SUBSCRIBE", "__keyevent@0__:evicted"}, fault_patience).elements.size() == 3);
 
   CHECK(flood(three, follower, "a") == 0);
+  CHECK(subscriber.receive_bytes(fault_patience).find("__keyevent@0__:evicted") != std::string::npos);
+  subscriber.close();
   CHECK(comes_true([&] { return info_number(three, leader, "raft_snapshot_index:") > 0; }));
   check_filled(three, leader);
 

@@ -399,6 +399,19 @@ TEST_CASE("A move needs room only at the nodes that lack its shard, beside the e
   CHECK(why_with(three, 170 * mib).starts_with("node 3 needs 179 MiB"));
 }
 
+TEST_CASE("A plan counts on what a cache would evict") {
+  router routes{router_options{}};
+  cluster_picture picture{one, 2, routes};
+  node_report own;
+  own.room = 5 * mib;
+  own.evictable = 90 * mib;
+  const auto sent = status_exchange{1}.encode(own, {one}).front();
+  picture.receive(two, status_exchange{1}.decode(two, sent.bytes).report.value(), {});
+  membership roster;
+  roster.members[two] = {};
+  CHECK(picture.facts({}, roster).nodes.at(two).room == 95 * mib);
+}
+
 TEST_CASE("A report carries paces and the last cancellation, also through a relay") {
   node_report own;
   own.paces = {{4, 1000}};

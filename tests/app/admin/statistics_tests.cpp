@@ -50,6 +50,22 @@ TEST_CASE("commands are counted by number, and errors by their code words") {
   CHECK(info_text({}, records, "commandstats ", 0) == "# Commandstats\r\n");
 }
 
+TEST_CASE("avg_ttl is the mean time to live of the keys that have one, over all stores") {
+  auto records = node_state{all_commands()};
+  for (const std::int64_t deadline : {11'000, 31'000}) {
+    auto store = troupe::kv::store{};
+    auto& all = store.state().all;
+    all.begin_entry(1, 1000);
+    all.at(0).put("stays", "1");
+    all.at(0).put("goes", "1");
+    all.at(0).set_deadline("goes", 99'000);
+    all.at(0).set_deadline("goes", deadline);
+    store.add_statistics(records.stores);
+  }
+  records.store_time = 2000;
+  CHECK(info_text({}, records, "keyspace ", 0) == "# Keyspace\r\ndb0:keys=4,expires=2,avg_ttl=19000\r\n");
+}
+
 TEST_CASE("INFO tells the sections that were asked for, the usual ones, or all") {
   auto records = node_state{all_commands()};
   const auto status = node_status{};

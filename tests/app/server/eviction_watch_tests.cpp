@@ -43,12 +43,13 @@ struct evicting_leader : fake_gateway {
       passed += std::chrono::seconds{1};
       wakes();
       step(node_status{});
-      ask("PING");
+      late_replies += ask("");
     }
   }
 
   std::uint64_t client = client_comes();
   int written = 0;
+  std::string late_replies; ///< Those that came while it measured.
 };
 
 } // namespace
@@ -95,6 +96,37 @@ TEST_CASE("A pipeline waits for its own writes while it could outrun eviction") 
     replies += one.ask("");
   CHECK(replies.size() == 1000);
   CHECK(replies.find("OOM") == std::string::npos);
+}
+
+TEST_CASE("Writers wait for a view that keeps too many evicted keys, and get OOM only after half a minute") {
+  for (const bool is_released : {true, false}) {
+    evicting_leader one{"allkeys-lru"};
+    one.fill(80);
+    one.measure();
+    auto view = one.store.save();
+    one.measure(usual_memory_margin);
+    CHECK(one.ask("SET k v").empty());
+    one.measure(usual_memory_margin);
+    CHECK(one.late_replies.empty());
+    if (is_released)
+      view.reset();
+    for (int times = 0; times < 8; ++times)
+      one.measure(is_released ? 0 : usual_memory_margin);
+    CHECK(one.late_replies.starts_with(is_released ? "+OK" : "-OOM"));
+    CHECK(one.store.size() == (is_released ? 81 : 80));
+  }
+}
+
+TEST_CASE("A value larger than the room costs the least recently used keys") {
+  evicting_leader one{"allkeys-lru"};
+  one.fill(80);
+  one.measure();
+  for (int key = 1; key <= 10; ++key)
+    one.ask("STRLEN k" + std::to_string(key));
+  CHECK(one.ask("SETRANGE large 499999 x") == ":500000\r\n");
+  one.measure();
+  CHECK(one.live() <= 900'000);
+  CHECK(one.ask("EXISTS k1 k2 k3 k4 k5 k6 k7 k8 k9 k10") == ":10\r\n");
 }
 
 TEST_CASE("Eviction is refused below feature level 3, with the remedy") {

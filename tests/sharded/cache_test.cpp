@@ -1,0 +1,36 @@
+// A sharded cluster as a cache.
+#include "tests/sharded/sharded_nodes.hpp"
+
+namespace troupe::sharded_tests {
+
+namespace {
+
+constexpr int keys_of_flood = 1200;
+
+/// Writes about twice what the nodes have room for.
+void flood_cache(sharded_nodes& nodes, const std::string& prefix) {
+  std::vector<words> writes;
+  writes.reserve(keys_of_flood);
+  for (int i = 0; i < keys_of_flood; ++i)
+    writes.push_back({"SETRANGE", prefix + std::to_string(i), "99999", "x"});
+  for (const auto& reply : nodes.client(2).connection.call_all(writes, fault_patience))
+    REQUIRE(shown(reply) == "100000");
+}
+
+} // namespace
+
+TEST_CASE("A sharded cache evicts in all its groups, and moves a shard while it is full") {
+  sharded_nodes three{3, {"--max-memory", "96MiB", "--max-memory-policy", "allkeys-lru"}};
+  three.await_moves(1);
+  const auto is_filled = [&] {
+    const auto keys = three.ask(1, {"DBSIZE"}).number;
+    return keys > keys_of_flood / 8 && keys < 3 * keys_of_flood / 4;
+  };
+  flood_cache(three, "a");
+  CHECK_MESSAGE(comes_true(is_filled), three.log_tails());
+  three.move_around("a0");
+  flood_cache(three, "b");
+  CHECK_MESSAGE(comes_true(is_filled), three.log_tails());
+}
+
+} // namespace troupe::sharded_tests
