@@ -64,4 +64,19 @@ TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evic
   }));
 }
 
+TEST_CASE("A restore fails if another node's limit has evicted keys") {
+  real_cluster two{2, {"--max-memory-policy", "allkeys-random"}};
+  two.start_all();
+  const auto leader = two.await_leader();
+  const auto at = to_string(two.cluster.at(leader).client);
+  const auto file = two.scratch / "backup.rdb";
+  REQUIRE(flood(two, leader, "a") == 0);
+  REQUIRE(run_to_end({"backup", "--at", at, file}).end.words() == "exit code 0");
+  REQUIRE(two.call(two.other_than(leader), {"CONFIG", "SET", "maxmemory", "40mb"}).is_ok());
+  check_filled(two, leader);
+  const auto restored = run_to_end({"restore", "--at", at, "--replace", file});
+  CHECK(restored.end.words() == "exit code 1");
+  CHECK_MESSAGE(restored.err.find("has evicted") != std::string::npos, restored.err);
+}
+
 } // namespace troupe::eviction_test

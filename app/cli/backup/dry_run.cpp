@@ -104,7 +104,8 @@ void dry_run::check_permissions() {
 }
 
 bool dry_run::evicts() const {
-  return info_field("maxmemory") != 0 && info_.find("\nmaxmemory_policy:noeviction\r") == std::string::npos;
+  return info_.find("\nmaxmemory_policy:allkeys") != std::string::npos
+      || info_.find("\nmaxmemory_policy:volatile") != std::string::npos;
 }
 
 /// A node that was full for a moment accepts writes again when a 64th of its limit is free.

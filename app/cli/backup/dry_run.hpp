@@ -34,7 +34,7 @@ public:
   /// Likewise for the code of each library of functions.
   void add_functions(const std::vector<std::string>& libraries);
 
-  /// Returns whether the node has a limit and a policy that evicts.
+  /// Returns whether the node has a policy that evicts.
   [[nodiscard]] bool evicts() const;
   /// Returns how many bytes `maxmemory` leaves before writes fail or keys are evicted; nothing without a limit.
   [[nodiscard]] std::optional<std::uint64_t> memory_room() const;
