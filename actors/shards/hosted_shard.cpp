@@ -65,7 +65,7 @@ void hosted_shard::set_machine(std::shared_ptr<state_machine> machine) {
 
 void hosted_shard::execute(std::int64_t time, std::string_view content, memory_account& account, answer_list& answers,
                            bool is_awaited, bool is_kept_for_retry) {
-  const auto account_before = export_ ? std::optional{account} : std::nullopt;
+  const auto account_before = account;
   if (account_user_ != nullptr)
     account_user_->use_account(account);
   auto next = next_command(time, content);
@@ -75,8 +75,8 @@ void hosted_shard::execute(std::int64_t time, std::string_view content, memory_a
   const auto began = export_ ? around_->now() : instant{};
   const auto applied = machine_->apply({&next, 1}, answers);
   TROUPE_ASSERT(applied == 1 && answers.count() == before + 1, "a state machine answers each command it applies, once");
-  if (account_before && account_before->is_set)
-    export_->record(time_ - time_offset(), content, *account_before, around_->now() - began);
+  if (export_ && account_before.is_set)
+    export_->record(time_ - time_offset(), content, account_before, around_->now() - began);
   else if (export_)
     export_->record(time_ - time_offset(), content, around_->now() - began);
 }

@@ -5,6 +5,8 @@
 #include "app/protocol/integer.hpp"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 #include <vector>
 
 namespace troupe::commands {
@@ -37,18 +39,29 @@ bool copies_values(std::string_view name) {
       || name.starts_with("georadius") || name == "troupe|merge-from" || adds_deliveries(name);
 }
 
-/// Returns the most that a write adds, beside what it copies from other values.
+/// Returns the most that a write adds, beside what it copies from other values and the gap before an offset.
 std::uint64_t most_added_by(const planned_write& write) {
   const auto name = write.row->name;
   const auto bytes = bytes_of_arguments(write.arguments);
   const auto plain = most_bytes_of_new_form + most_bytes_beside_argument * write.arguments.size()
       + (name == "restore" || name == "troupe|merge" ? most_growth_of_payload : most_copies_of_argument) * bytes;
-  if (name == "bitfield" || name == "sort")
-    return plain + 2 * kv::max_answer_bytes;
-  if (name != "setbit" && name != "setrange")
-    return plain;
-  const auto offset = static_cast<std::uint64_t>(strict_integer(write.arguments[2]).value_or(0));
-  return plain + std::min<std::uint64_t>(name == "setbit" ? offset / 8 : offset, kv::max_answer_bytes);
+  return name == "sort" ? plain + 2 * kv::max_answer_bytes : plain;
+}
+
+/// Returns the highest offset, in bytes, at which a write may change a string; 0 if it has none.
+std::uint64_t highest_offset_of(const planned_write& write) {
+  const auto number = [](std::string_view text) {
+    return std::min(static_cast<std::uint64_t>(strict_integer(text).value_or(0)), std::uint64_t{1} << 40);
+  };
+  const auto name = write.row->name;
+  if (name == "setbit" || name == "setrange")
+    return number(write.arguments[2]) / (name == "setbit" ? 8 : 1);
+  const auto is_type = [](std::string_view text) { return text.find_first_of("iuIU") == 0; };
+  std::uint64_t highest = 0;
+  for (std::size_t i = 3; name == "bitfield" && i < write.arguments.size(); ++i)
+    if (const auto offset = write.arguments[i]; is_type(write.arguments[i - 1]))
+      highest = std::max(highest, offset.starts_with('#') ? 8 * number(offset.substr(1)) : number(offset) / 8);
+  return highest;
 }
 
 std::uint64_t live_bytes_named_by(const kv::databases& all, const planned_write& write) {
@@ -69,7 +82,15 @@ bool surely_fit(const kv::databases& all, std::span<const planned_write> writes,
   const bool has_copies = std::ranges::any_of(writes, copies);
   std::uint64_t added = 0;
   std::uint64_t named = 0;
+  std::map<std::pair<unsigned, std::string_view>, std::uint64_t> offsets; // Those that `added` has, by key.
   for (const auto& each : writes) {
+    if (const auto offset = highest_offset_of(each); offset != 0) {
+      auto& counted = offsets[{each.database, each.arguments[1]}];
+      added += offset - std::min(offset, counted);
+      counted = std::max(counted, offset);
+    } else if (const auto name = each.row->name; name.starts_with("rename") || name == "move" || name == "swapdb") {
+      offsets.clear();
+    }
     if (has_copies)
       named += live_bytes_named_by(all, each);
     if (copies(each))

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 namespace troupe::resp {
 
@@ -61,6 +62,8 @@ public:
 
   /// The state machine did not keep a piece. The command is then submitted as one entry.
   bool is_declined = false;
+  /// The error, if it was declined for lack of memory. A command that may take memory ends with it.
+  std::string memory_error;
   /// Why a piece got no answer. The command ends then, and has certainly not run.
   std::optional<refusal> refused;
 

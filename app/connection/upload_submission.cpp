@@ -24,6 +24,8 @@ public:
     auto& value = *connection.prepared.large_value;
     value.is_declined = answer->refused ? *answer->refused == refusal::too_large : answer->reply != reply::ok;
     value.refused = answer->refused;
+    if (!answer->refused && answer->reply.starts_with("-OOM"))
+      value.memory_error = answer->reply.substr(1, answer->reply.size() - 3);
     connection.client.last_active = connection.node.now;
     return {.is_done = true};
   }
@@ -70,6 +72,8 @@ dispatch_result submit_piece(const connection_call& c, upload& value, std::size_
 
 bool needs_upload(const connection_call& c) {
   const auto& begun = c.connection.prepared.large_value;
+  if (begun && !begun->memory_error.empty())
+    return c.row.takes_memory();
   return c.row.is_write() && !c.row.has(blocking | evaluated) && c.connection.node.allows_uploads()
       && c[position_of_longest(c.arguments)].size() > c.connection.limits.piece_bytes
       && !(begun && (begun->is_declined || begun->is_stale(c.connection.node.now)));
@@ -85,6 +89,8 @@ dispatch_result submit_upload(const connection_call& c) {
     value = std::make_unique<upload>(c[position].size(), connection.limits);
     connection.encoder.begin_upload();
   }
+  if (!value->memory_error.empty())
+    return c.error(std::string{value->memory_error});
   if (value->refused == refusal::uncertain)
     return c.error("CLUSTERDOWN the leader was lost while the large value was sent; nothing was done, try again");
   if (value->refused)

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 namespace troupe::resp {
 
@@ -12,6 +13,8 @@ namespace {
 /// Scripts that may run with full memory keep this much, however low the limit is.
 constexpr std::int64_t least_entry_room = std::int64_t{1} << 20;
 constexpr std::int64_t least_renewal_bytes = std::int64_t{64} << 10;
+/// A leader that runs scripts holds new data twice, and the log may hold it once more.
+constexpr std::int64_t most_copies_of_new_data = 3;
 
 // An even share would stop the writers of one busy group early. So the groups together get half the margin on top.
 std::int64_t share_of_room(const memory_report& of) {
@@ -48,31 +51,55 @@ std::int64_t margin_within(std::int64_t allowed, std::int64_t limit) {
   return allowed == 0 ? usual_memory_margin : std::clamp((allowed - limit) / 4, least_entry_room, usual_memory_margin);
 }
 
+// The allocator cannot use the last bytes, and reads and deletions need some.
+std::int64_t most_room_within(std::int64_t allowed, std::int64_t used) {
+  const auto usable = allowed - std::min(allowed / 16, usual_memory_margin);
+  return allowed == 0 ? 0 : ((usable - used) / most_copies_of_new_data) | 1; // Never 0.
+}
+
+void add_later_growth(memory_report& voter, std::span<const memory_account> accounts) {
+  auto later = voter;
+  std::int64_t added = 0;
+  for (auto& [group, growth] : later.growth) {
+    const auto known = std::ranges::find(accounts, group, &memory_account::group);
+    if (known == accounts.end() || (!known->is_set && group != 0))
+      return;
+    if (known->growth > growth)
+      added += known->growth - std::exchange(growth, known->growth);
+  }
+  later.used += added;
+  later.used_without_views += added;
+  later.live_bytes += added;
+  if (later.most_room != 0)
+    later.most_room = (later.most_room - added / most_copies_of_new_data) | 1;
+  voter = std::move(later);
+}
+
 // Each voter's room is added to its own growth at that time. So an old report grants nothing twice.
-memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters,
+memory_limits plan_limits(const memory_account& own, std::span<const memory_report> voters,
                           const eviction_facts& eviction) {
-  const bool evicts = eviction.policy != kv::eviction_policy::noeviction
-      && std::ranges::none_of(voters, [](const memory_report* each) { return forbids_eviction(*each); });
+  const bool evicts =
+      eviction.policy != kv::eviction_policy::noeviction && std::ranges::none_of(voters, forbids_eviction);
   memory_limits planned;
   auto lowest_limit = memory_limits::unbounded;
-  for (const auto* each : voters) {
-    if (each->limit <= 0 || each->groups <= 0)
+  for (const auto& each : voters) {
+    if (each.limit <= 0 || each.groups <= 0)
       continue;
-    const auto its = std::ranges::find(each->growth, own.group, &std::pair<std::uint64_t, std::int64_t>::first);
-    const auto growth = its != each->growth.end() ? its->second : own.growth;
-    const auto margin = each->margin / each->groups;
-    const bool has_policy = evicts && !each->is_backstop;
+    const auto its = std::ranges::find(each.growth, own.group, &std::pair<std::uint64_t, std::int64_t>::first);
+    const auto growth = its != each.growth.end() ? its->second : own.growth;
+    const auto margin = each.margin / each.groups;
+    const bool has_policy = evicts && !each.is_backstop;
     const bool is_first = planned.limit == 0;
     planned.most_growth =
-        std::min(planned.most_growth, growth + (has_policy ? share_of_evicting(*each) : share_of_room(*each)));
-    if (has_policy && each->limit <= lowest_limit) {
-      lowest_limit = each->limit;
-      planned.reserve = std::max<std::int64_t>(each->limit / reserve_part / each->groups, 1);
+        std::min(planned.most_growth, growth + (has_policy ? share_of_evicting(each) : share_of_room(each)));
+    if (has_policy && each.limit <= lowest_limit) {
+      lowest_limit = each.limit;
+      planned.reserve = std::max<std::int64_t>(each.limit / reserve_part / each.groups, 1);
     }
     planned.margin = is_first ? margin : std::min(planned.margin, margin);
-    planned.capacity = std::min(planned.capacity,
-                                std::max(each->limit - each->used_without_views + each->live_bytes, least_entry_room));
-    planned.limit = is_first ? each->limit : std::min(planned.limit, each->limit);
+    planned.capacity =
+        std::min(planned.capacity, std::max(each.limit - each.used_without_views + each.live_bytes, least_entry_room));
+    planned.limit = is_first ? each.limit : std::min(planned.limit, each.limit);
   }
   if (planned.reserve > 0) {
     planned.policy = static_cast<std::uint64_t>(eviction.policy);

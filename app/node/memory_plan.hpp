@@ -19,6 +19,13 @@ inline constexpr std::int64_t usual_memory_margin = std::int64_t{64} << 20;
 /// Returns the margin of a node with that limit. `allowed` is 0 if the system sets no limit.
 [[nodiscard]] std::int64_t margin_within(std::int64_t allowed, std::int64_t limit);
 
+/// Returns `memory_report::most_room` of a node that has allocated `used` bytes.
+[[nodiscard]] std::int64_t most_room_within(std::int64_t allowed, std::int64_t used);
+
+/// Adds to a voter's report what its groups have grown since, as the leader's node knows from its own `accounts`.
+/// So neither a late report nor a lagging voter stops writers early. It changes nothing unless all groups are known.
+void add_later_growth(memory_report& voter, std::span<const memory_account> accounts);
+
 /// What a leader knows of eviction in a group.
 struct eviction_facts {
   kv::eviction_policy policy = kv::eviction_policy::noeviction;
@@ -29,7 +36,7 @@ struct eviction_facts {
 [[nodiscard]] bool is_strained(const memory_report& node, std::int64_t part);
 
 /// Returns the limits that the fullest of `voters` sets for a group. `own` is the account of the leader's replica.
-[[nodiscard]] memory_limits plan_limits(const memory_account& own, std::span<const memory_report* const> voters,
+[[nodiscard]] memory_limits plan_limits(const memory_account& own, std::span<const memory_report> voters,
                                         const eviction_facts& eviction = {});
 
 /// Returns `memory_limits::most_session_growth` for `planned`. It stays as it is unless it changes much.

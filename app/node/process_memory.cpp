@@ -90,8 +90,9 @@ void advise_whole_pages(std::string_view within, int advice) {
 } // namespace
 
 std::uint64_t memory_in_use(std::uint64_t bound) {
+  constexpr std::uint64_t small_heap_bytes = std::uint64_t{64} << 20; // It is measured quickly.
   const auto resident = resident_bytes();
-  if (resident < bound / 2)
+  if (resident < bound / 2 && resident > small_heap_bytes)
     return resident;
 #ifdef __GLIBC__
   const auto figures = ::mallinfo2();

@@ -21,8 +21,8 @@ struct process_memory {
 
 [[nodiscard]] std::uint64_t resident_bytes();
 
-/// Returns the bytes that malloc has allocated, for comparison with `bound`. If the resident size is below half of
-/// `bound`, returns that size instead, which is faster.
+/// Returns the bytes that malloc has allocated, for comparison with `bound`. If a large resident size is below half
+/// of `bound`, returns that size instead, which is faster.
 [[nodiscard]] std::uint64_t memory_in_use(std::uint64_t bound);
 
 /// Returns the bytes that malloc may allocate before the system ends the process or refuses.

@@ -32,6 +32,10 @@ std::int64_t evictable_bytes(const commands::store_statistics& stores, kv::evict
   return as_memory_size(key_bytes * sum(kv::is_volatile(policy) ? stores.expiring : stores.keys));
 }
 
+bool has_member(const data_group& group, peer_id node) {
+  return std::ranges::any_of(group.members, [node](const auto& each) { return each.id == node; });
+}
+
 } // namespace
 
 // -- measuring -------------------------------------------------------------------------------------------------------
@@ -46,8 +50,9 @@ void memory_watch::begin_check(std::size_t buffer_bytes) {
   const bool is_first = !began_at_;
   began_at_ = began_at_.value_or(node_.now);
   if (is_limit_new_ || is_first)
-    measure(buffer_bytes); // By the last status, so that a new limit counts for the next command.
-  awaits_statistics_ = awaits_status_ = true;
+    measure(buffer_bytes);                    // By the last status, so that a new limit counts for the next command.
+  if (!awaits_statistics_ && !awaits_status_) // On a busy node, one check may last until the next is due.
+    awaits_statistics_ = awaits_status_ = true;
   // A node without a limit checks for a mark that an earlier leader has left.
   const auto own = node_.memory.find(peer_id{node_.home.node});
   const bool nears_backstop = own != node_.memory.end() && own->second.limit != 0
@@ -72,6 +77,17 @@ void memory_watch::note_status(std::size_t buffer_bytes) {
     measure(buffer_bytes);
 }
 
+// Writers set the pace of renewals, so they cannot outrun them on a slow machine.
+bool memory_watch::note_shrinking(const memory_account& account) {
+  const auto own = node_.memory.find(peer_id{node_.home.node});
+  const auto has_grown = [&](const auto& measured) {
+    return measured.first == account.group && account.growth - measured.second > account.room() / 8;
+  };
+  const bool is_due = own != node_.memory.end() && std::ranges::any_of(own->second.growth, has_grown);
+  is_report_urgent_ = is_report_urgent_ || is_due;
+  return is_due;
+}
+
 void memory_watch::measure(std::size_t buffer_bytes) {
   const peer_id self{node_.home.node};
   const bool is_limit_new = std::exchange(is_limit_new_, false);
@@ -91,7 +107,8 @@ void memory_watch::measure(std::size_t buffer_bytes) {
   update_fullness(own, is_limit_new);
   if (limit != 0 || node_.memory.contains(self)) {
     const bool was_strained = is_strained(std::exchange(node_.memory[self], own), 4);
-    const bool is_urgent = is_limit_new || is_full_ != was_full || is_strained(own, 4) != was_strained;
+    const bool is_urgent = std::exchange(is_report_urgent_, false) || is_limit_new || is_full_ != was_full
+        || is_strained(own, 4) != was_strained;
     out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_urgent});
   }
   if (node_.level < commands::memory_room_level)
@@ -127,8 +144,7 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
   own.used_without_views = own.live_bytes + other_bytes_;
   least_other_bytes_ = std::min(least_other_bytes_.value_or(other_bytes_), other_bytes_);
   own.margin = std::min(node_.memory_margin, margin_within(allowed_, limit));
-  // A leader that runs scripts holds new data twice, and the log may hold it once more.
-  own.most_room = allowed_ == 0 ? 0 : std::max<std::int64_t>((allowed_ - as_memory_size(all)) / 3, 1);
+  own.most_room = most_room_within(allowed_, as_memory_size(all));
   const auto& accounts = node_.stores.accounts;
   own.groups = std::max<std::int64_t>(std::ranges::count_if(accounts, &memory_account::group), 1);
   for (const auto& each : accounts)
@@ -149,7 +165,7 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
   const auto kept_free = !is_limit_new && (was_full || is_refusing) ? own.limit / 64 : 0;
   const bool evicts =
       std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.overdraft > 0; });
-  is_full_ = is_limited && own.used > own.limit - kept_free && (is_refusing || !evicts);
+  is_full_ = is_limited && (own.used > own.limit - kept_free || own.most_room < 0) && (is_refusing || !evicts);
   if (sets_mark || (!node_.shards && !is_limited && !account_of(0).is_set))
     upkeep_.set_full(root_store, is_full_);
   if (is_full_ != was_full)
@@ -201,6 +217,8 @@ std::vector<memory_watch::known_group> memory_watch::groups() const {
   if (view == nullptr)
     return all;
   for (const auto& [id, group] : view->map->groups) {
+    if (!has_member(group, self))
+      continue;
     // A shard that is moving may be frozen, and its commands wait.
     std::optional<store_id> store;
     for (store_id shard = 0; shard < view->groups.size() && (!store || view->map->moves.contains(*store)); ++shard)
@@ -239,19 +257,34 @@ bool memory_watch::has_measured(std::uint64_t group) const {
       || std::ranges::any_of(own->second.growth, [group](const auto& each) { return each.first == group; });
 }
 
+/// Returns the reports of the group's voters, with what this node has learned since.
+std::vector<memory_report> memory_watch::reports_of(const known_group& group) const {
+  std::vector<memory_report> reports;
+  for (const auto voter : group.voters) {
+    const auto found = node_.memory.find(voter);
+    if (found == node_.memory.end())
+      continue;
+    auto& report = reports.emplace_back(found->second);
+    add_later_growth(report, node_.stores.accounts);
+    if (node_.shards) { // The report may be older than some of the voter's groups.
+      const auto has_voter = [voter](const auto& each) { return has_member(each.second, voter); };
+      const auto count = std::ranges::count_if(node_.shards->view->map->groups, has_voter);
+      report.groups = std::max<std::int64_t>(report.groups, count);
+    }
+  }
+  return reports;
+}
+
 void memory_watch::renew(const known_group& group) {
   const auto account = account_of(group.id);
   // This node's clients may reach a new group before its leader's first limits do. So a voter proposes some, once.
   // A leader does no more, until it has measured its replica.
   const bool is_proposal = !group.is_led || !has_measured(group.id);
   if (is_proposal
-      && (limit_ == 0 || account.is_set || sent_.contains(group.id)
+      && ((limit_ == 0 && !node_.shards) || account.is_set || sent_.contains(group.id)
           || std::ranges::count(group.voters, peer_id{node_.home.node}) == 0))
     return;
-  std::vector<const memory_report*> reports;
-  for (const auto voter : group.voters)
-    if (const auto found = node_.memory.find(voter); found != node_.memory.end())
-      reports.push_back(&found->second);
+  const auto reports = reports_of(group);
   auto planned = plan_limits(account, reports, {node_.settings.now().policy, eviction_.is_exhausted(group.id)});
   planned.most_session_growth = plan_session_growth(
       account, planned, as_memory_size(node_.stores.session_bytes),

@@ -32,6 +32,8 @@ public:
   void begin_check(std::size_t buffer_bytes);
   void note_statistics(std::size_t buffer_bytes);
   void note_status(std::size_t buffer_bytes);
+  /// Returns whether a check is due at once, because writers have taken much of the room since the last one.
+  [[nodiscard]] bool note_shrinking(const memory_account& account);
 
   /// Replaces the other nodes' reports.
   void receive(const event::memory_reported& others);
@@ -56,6 +58,7 @@ private:
   [[nodiscard]] std::vector<known_group> groups() const;
   [[nodiscard]] memory_account account_of(std::uint64_t group) const;
   [[nodiscard]] bool has_measured(std::uint64_t group) const;
+  [[nodiscard]] std::vector<memory_report> reports_of(const known_group& group) const;
   void renew(const known_group& group);
 
   const gauges& gauges_;
@@ -73,9 +76,10 @@ private:
 
   bool awaits_statistics_ = false;
   bool awaits_status_ = false;
-  duration took_{};                               ///< How long the last measurement took.
-  std::int64_t other_bytes_ = 0;                  ///< Used beside the keys, as last measured without a view.
-  std::optional<std::int64_t> last_other_bytes_;  ///< The same at the last measurement, with or without a view.
+  bool is_report_urgent_ = false;
+  duration took_{};                              ///< How long the last measurement took.
+  std::int64_t other_bytes_ = 0;                 ///< Used beside the keys, as last measured without a view.
+  std::optional<std::int64_t> last_other_bytes_; ///< The same at the last measurement, with or without a view.
   bool has_warned_of_level_ = false;
   std::optional<std::int64_t> least_other_bytes_; ///< What the node needs without keys.
   bool is_full_ = false;                          ///< By its own memory.

@@ -518,6 +518,13 @@ void server::handle(store_id /*store*/, const commands::strings_dropped& dropped
     timers_.set(timer_kind::release, *due);
 }
 
+void server::handle(store_id /*store*/, const commands::account_changed& change) {
+  if (change.account.limits.reserve > 0)
+    eviction_.note_account(change.account);
+  else if (memory_.note_shrinking(change.account))
+    check_memory();
+}
+
 void server::handle(store_id /*store*/, const commands::script_limit_hit& hit) {
   ++node_.scripts.limits_hit;
   log_.script_limit(hit);

@@ -127,7 +127,7 @@ private:
   void handle(store_id store, const commands::waiters_changed& change);
   void handle(store_id, const commands::strings_dropped& dropped);
   void handle(store_id store, commands::entry_due due) { upkeep_.set_due(store, due.unix_time); }
-  void handle(store_id /*store*/, const commands::account_changed& change) { eviction_.note_account(change.account); }
+  void handle(store_id, const commands::account_changed& change);
   void handle(store_id /*store*/, commands::scripts_changed) { shards_.forget_scripts(); }
   void handle(store_id, const commands::script_limit_hit& hit);
 

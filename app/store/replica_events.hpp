@@ -59,7 +59,7 @@ struct entry_due {
   std::int64_t unix_time = 0;
 };
 
-/// The room of a group that evicts has changed by a good part of its reserve.
+/// A group's room has fallen below a power of two. If it evicts: the room has changed by a good part of its reserve.
 struct account_changed {
   memory_account account;
 };

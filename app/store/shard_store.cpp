@@ -134,10 +134,12 @@ private:
         upload_bytes_ += uploads->bytes;
         own.push_back(each);
       }
+      const auto* changed = std::get_if<commands::account_changed>(&each);
+      const bool is_for_all = std::holds_alternative<commands::strings_dropped>(each)
+          || (changed != nullptr && changed->account.limits.reserve == 0); // Each voter measures its memory.
       const bool is_news = (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(H14))
-          || std::holds_alternative<commands::entry_due>(each)
-          || std::holds_alternative<commands::account_changed>(each);
-      if (std::holds_alternative<commands::strings_dropped>(each) || (is_news && !is_replaying_))
+          || std::holds_alternative<commands::entry_due>(each) || changed != nullptr;
+      if (is_for_all || (is_news && !is_replaying_))
         own.push_back(each);
       if (const auto* published = std::get_if<commands::messages_published>(&each))
         for (const auto& item : published->feed->items)

@@ -97,6 +97,9 @@ inline void store::settle_account() {
     };
     if (step(room_before_) != step(account_->room()) || (room_before_ < reserve) != (account_->room() < reserve))
       changed_account_ = *account_;
+  } else if (const auto room = account_->room(); room < room_before_ && (room ^ room_before_) > room) [[unlikely]] {
+    if (account_->is_set && room > account_->limits.limit / 256) // The highest bit of the room is gone.
+      changed_account_ = *account_;
   }
 }
 

@@ -1,5 +1,6 @@
 #include "app/store/uploads.hpp"
 
+#include "app/commands/call.hpp"
 #include "app/commands/growth.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/protocol/reply.hpp"
@@ -79,8 +80,11 @@ bool uploads::take_piece(kv::databases& all, std::string_view content, std::stri
   // A deposed leader may deliver a piece late, when its client has begun the next upload.
   if (const auto old = all_.find(owner); offset == 0 && old != all_.end() && old->second.number <= number)
     all_.erase(old);
-  if (offset == 0 && size > 0 && !all.shared().is_full && has_room(size)
-      && has_room_for(all, this->bytes() + size))
+  if (offset == 0 && all.context().account != nullptr && (all.shared().is_full || !has_room_for(all, size))) {
+    reply::append_error(out, all.shared().is_full ? std::string{out_of_memory} : cannot_fit(all, size));
+    return true;
+  }
+  if (offset == 0 && size > 0 && !all.shared().is_full && has_room(size) && has_room_for(all, this->bytes() + size))
     all_.try_emplace(std::string{owner}, upload{number, size, 0, {now, *key, std::string_view{}}});
   const auto found = all_.find(owner);
   auto* one = found != all_.end() ? &found->second : nullptr;

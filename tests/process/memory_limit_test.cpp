@@ -1,8 +1,10 @@
 // Real nodes under a resource limit, and commands with large effects.
-#include "tests/process/real_cluster.hpp"
+#include "tests/process/growing_cluster.hpp"
 #include "troupe/dice.hpp"
 
 #include <sys/resource.h>
+
+#include <array>
 
 namespace troupe::memory_limit_test {
 
@@ -10,34 +12,41 @@ namespace {
 
 using words = std::vector<std::string>;
 
+/// The nodes inherit the limit.
 void start_under_limit(real_cluster& three) {
-  three.start_all();
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_DATA, &before) == 0);
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) // Sanitizers map far more.
-  constexpr rlim_t bytes = rlim_t{512} << 20;
-  const rlimit limit{bytes, bytes};
-  for (const auto& each : three.cluster.members())
-    REQUIRE(::prlimit(each.process->id(), RLIMIT_DATA, &limit, nullptr) == 0);
+  const rlimit limit{std::min(rlim_t{512} << 20, before.rlim_max), before.rlim_max};
+  REQUIRE(::setrlimit(RLIMIT_DATA, &limit) == 0);
 #endif
-  three.await_leader();
+  const auto wrong = three.cluster.start_all(fault_patience);
+  REQUIRE(::setrlimit(RLIMIT_DATA, &before) == 0);
+  REQUIRE_MESSAGE(!wrong, *wrong, three.log_tails());
+  require_end(run_to_end({"status", "--at", to_string(three.doors().front()), "--wait", "--timeout", "60s"}), 0);
 }
+
+constexpr std::array tags{"{a}", "{b}", "{c}"};
 
 /// Together these would take several GiB.
 std::vector<words> large_effects(dice& chance) {
-  const auto key = [&] { return 'k' + std::to_string(chance.below(200)); };
+  std::string tag;
+  const auto key = [&] { return tag + std::to_string(chance.below(60)); };
   const auto offset = [&] { return std::to_string(chance.below(16'000'000)); };
   const auto growing = [&]() -> words {
     switch (chance.below(4)) {
     case 0: return {"SETBIT", key(), "120000000", "1"};
-    case 1: return {"COPY", "first", key(), "REPLACE"};
-    case 2: return {"BITOP", "OR", key(), "first", key()};
+    case 1: return {"COPY", tag, key(), "REPLACE"};
+    case 2: return {"BITOP", "OR", key(), tag, key()};
     default: return {"SETRANGE", key(), offset(), "x"};
     }
   };
   std::vector<words> all;
   for (int step = 0; step < 200; ++step) {
+    tag = tags.at(chance.below(tags.size()));
     const auto kind = chance.below(20);
     if (kind == 0) {
-      all.push_back({"EVAL", "for i=1,50 do redis.call('setrange','s'..i,ARGV[1],'x') end", "0", offset()});
+      all.push_back({"EVAL", "for i=1,50 do redis.call('setrange',KEYS[1]..i,ARGV[1],'x') end", "1", tag, offset()});
     } else if (kind == 1) {
       all.push_back({"MULTI"});
       for (auto left = chance.below(50); left > 0; --left)
@@ -50,16 +59,15 @@ std::vector<words> large_effects(dice& chance) {
   return all;
 }
 
-} // namespace
-
-TEST_CASE("Random commands with large effects end no node, and the full cluster starts again") {
+void survive_large_effects(const words& flags) {
   constexpr std::uint64_t seed = 1;
   CAPTURE(seed);
   dice chance{seed};
-  real_cluster three{3, {"--max-memory", "48MiB"}};
+  real_cluster three{3, flags};
   start_under_limit(three);
   three.set(peer_id{1}, "kept", "1");
-  REQUIRE(three.call(peer_id{1}, {"SETRANGE", "first", "8000000", "x"}).number == 8'000'001);
+  for (const auto* tag : tags)
+    REQUIRE(three.call(peer_id{1}, {"SETRANGE", tag, "4000000", "x"}).number == 4'000'001);
   auto client = resp_client::connect(three.cluster.at(peer_id{2}).client, fault_patience);
   const auto replies = client.call_all(large_effects(chance), fault_patience);
   CHECK(std::ranges::any_of(replies, [](const resp_reply& each) { return each.is_error("OOM"); }));
@@ -73,6 +81,16 @@ TEST_CASE("Random commands with large effects end no node, and the full cluster 
     CHECK(three.get(each.id, "kept") == "1");
   CHECK(comes_true([&] { return three.call(peer_id{3}, {"FLUSHALL"}).is_ok(); }));
   three.set(peer_id{3}, "again", "1");
+}
+
+} // namespace
+
+TEST_CASE("Random commands with large effects end no node, and the full cluster starts again") {
+  survive_large_effects({"--max-memory", "48MiB"});
+}
+
+TEST_CASE("Random commands with large effects end no sharded node, and the full cluster starts again") {
+  survive_large_effects({"--max-memory", "48MiB", "--sharded"});
 }
 
 } // namespace troupe::memory_limit_test

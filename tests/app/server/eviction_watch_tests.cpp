@@ -139,7 +139,7 @@ TEST_CASE("Eviction is refused below feature level 3, with the remedy") {
 
 TEST_CASE("Nothing is evicted for a backstop, or once a view has used half of the margin") {
   const auto policy_for = [](const memory_report& voter) {
-    const std::array voters{&voter};
+    const std::array voters{voter};
     return plan_limits({}, voters, {kv::eviction_policy::allkeys_lru}).policy;
   };
   memory_report voter{.limit = 1000, .used = 1000, .used_without_views = 900, .is_view_held = true, .margin = 100};

@@ -46,11 +46,7 @@ struct measured_leader : fake_gateway {
 };
 
 memory_limits plan_for(const memory_account& own, const std::vector<memory_report>& voters) {
-  std::vector<const memory_report*> all;
-  all.reserve(voters.size());
-  for (const auto& each : voters)
-    all.push_back(&each);
-  return plan_limits(own, all);
+  return plan_limits(own, voters);
 }
 
 } // namespace
@@ -63,6 +59,26 @@ TEST_CASE("The fullest voter sets the room, by its own growth at the time of its
   CHECK(planned.most_growth == 90 * mib);
   CHECK(planned.limit == 100 * mib);
   CHECK(plan_for(own, {memory_report{}}) == memory_limits{});
+}
+
+TEST_CASE("A late report stops no writer early, and grants nothing twice") {
+  const memory_report late{.limit = 400 * mib,
+                           .used = 100 * mib,
+                           .most_room = 120 * mib,
+                           .groups = 2,
+                           .growth = {{1, 10 * mib}, {2, 20 * mib}}};
+  const auto room_at = [&](std::int64_t first, std::int64_t second) {
+    const std::vector<memory_account> own{{1, true, first}, {2, true, second}};
+    auto report = late;
+    add_later_growth(report, own);
+    return plan_for(own[0], {report}).most_growth - first;
+  };
+  CHECK(room_at(210 * mib, 20 * mib) > 20 * mib);
+  CHECK(room_at(210 * mib, 120 * mib) == 0);
+  CHECK(room_at(310 * mib, 0) == 0); // The voter still holds what group 2 has deleted.
+  auto unknown = late;
+  add_later_growth(unknown, std::vector<memory_account>{{1, true, 210 * mib}});
+  CHECK(unknown.growth == late.growth);
 }
 
 TEST_CASE("A node's groups together get its room and one and a half margins at most") {
@@ -103,6 +119,40 @@ TEST_CASE("A steady writer reaches the backstop before it meets OOM, and an idle
     node.measure();
   CHECK(node.memory >= (16U << 20));
   CHECK(node.memory < (18U << 20));
+}
+
+TEST_CASE("A writer that is faster than the timer reaches the backstop, too") {
+  measured_leader node{64 * mib};
+  while (node.keys < 100 && node.writes(mib)) {
+    node.memory = other_bytes + node.store.state().all.live_bytes();
+    const auto questions = node.questions;
+    for (const auto& each : std::exchange(node.news, {}))
+      node.step(each);
+    if (node.questions != questions)
+      node.step(node_status{});
+    node.ask("PING");
+  }
+  CHECK(node.memory >= (32U << 20));
+  CHECK(node.memory < (34U << 20));
+}
+
+TEST_CASE("A limit above what the system allows is not reached") {
+  measured_leader node{32 * mib};
+  node.ask("CONFIG SET maxmemory 1gb");
+  while (node.keys < 100 && node.writes(mib / 2))
+    node.measure();
+  CHECK(node.memory > (28U << 20));
+  CHECK(node.memory < (31U << 20));
+}
+
+TEST_CASE("A large value that cannot fit gets OOM before it is sent") {
+  measured_leader node;
+  node.ask("CONFIG SET maxmemory 3mb");
+  REQUIRE(node.writes(1)); // Uploads need a log that release 0.1 cannot read.
+  const auto value = "$4000000\r\n" + std::string(4'000'000, 'v');
+  CHECK(node.ask("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n" + value).find("needs 4000000 bytes") != std::string::npos);
+  CHECK(node.ask("*3\r\n$4\r\nSREM\r\n$1\r\nk\r\n" + value) == ":0\r\n");
+  CHECK(node.writes(1));
 }
 
 TEST_CASE("A follower's limit counts until it falls silent") {

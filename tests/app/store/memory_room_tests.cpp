@@ -170,6 +170,14 @@ TEST_CASE("A transaction runs whole within the margin, and not at all beyond it"
   CHECK(fork->state_hash() == one.store.state_hash());
 }
 
+TEST_CASE("A transaction's offsets count once for each string, also if it is renamed") {
+  replica one;
+  one.grant(limits_of(1024 * kib));
+  const words field{"BITFIELD", "a", "GET", "u8", "0", "INCRBY", "i64", "#90000", "1"};
+  CHECK(one.apply(transaction({field, {"RENAME", "a", "b"}, field})).starts_with("-EXECABORT"));
+  CHECK(one.apply(transaction({field, field, field})).starts_with("*3"));
+}
+
 TEST_CASE("A step of an import that does not fit can be repeated") {
   replica one;
   REQUIRE(one.ask({"TROUPE", "IMPORT", "BEGIN", "1"}) == "+OK\r\n");
