@@ -19,6 +19,14 @@ enum class host_format : std::uint64_t { without_levels = 1, with_levels = 2, wi
 
 constexpr std::size_t most_prefetched = 32;
 
+/// Each round removes some of the keys that are due.
+void set_back_at_once(hosted_shard& shard, std::int64_t time) {
+  constexpr int most_rounds = 1000;
+  for (int round = 0; round < most_rounds; ++round)
+    if (shard.set_time_back(time))
+      return;
+}
+
 void add_verdict(answer_list& answers, verdict what) {
   answers.bytes += static_cast<char>(what);
   answers.end_answer();
@@ -115,7 +123,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
     load_.commands += entry.is_awaited ? 1 : 0;
     is_repeatable = is_bounded && parts_.around.factory->is_repeatable(in.rest());
     shard->raise_level(header.level);
-    note_level(*shard);
+    note_level(*shard, entry);
     shard->execute(time_of(entry), in.rest(), account_, scratch_, !is_fork_ && (entry.is_awaited || !is_repeatable),
                    !entry.is_awaited);
     if (scratch_.shared.empty())
@@ -224,9 +232,14 @@ void host_meter::visit(state_machine& machine) {
 
 // -- time ------------------------------------------------------------------------------------------------------------
 
-void host::note_level(const hosted_shard& shard) {
-  if (!offset_ && shard.level() >= set_back_level && shard.machine()->time_offset()) [[unlikely]]
-    offset_ = 0;
+// Below level 3, a shard may have come from a group that was ahead.
+void host::note_level(const hosted_shard& shard, const command& entry) {
+  if (offset_ || shard.level() < set_back_level || !shard.machine()->time_offset()) [[likely]]
+    return;
+  offset_ = 0;
+  for (auto& each : shards_)
+    if (each.served_epoch() != 0)
+      set_back_at_once(each, time_of(entry));
 }
 
 // The group keeps its offset until all shards have followed. A shard that has followed skips the repeated entry.
@@ -241,13 +254,11 @@ void host::set_time_back(const command& at, std::int64_t offset) {
 
 // A shard that begins to serve may have been frozen while the time was set back, or come from a group that is ahead.
 void host::catch_up_time(shard_id id, const command& entry) {
-  constexpr int most_rounds = 1000;
   if (id >= shards_.size() || shards_[id].served_epoch() == 0)
     return;
-  note_level(shards_[id]);
-  for (int round = 0; offset_ && round < most_rounds; ++round)
-    if (shards_[id].set_time_back(time_of(entry)))
-      return;
+  note_level(shards_[id], entry);
+  if (offset_)
+    set_back_at_once(shards_[id], time_of(entry));
 }
 
 void host_reader::visit(state_machine& machine) {
@@ -305,7 +316,7 @@ evaluation host::evaluate(const command& request, const evaluation_limits& limit
   left.bytes -= std::min(limits.bytes, head.size());
   left.is_resent = by.is_resent;
   shard->raise_level(header.level);
-  note_level(*shard);
+  note_level(*shard, request);
   auto result = shard->evaluate(time_of(request), in.rest(), account_, left);
   if (result.wants_mark)
     replies_.retract(by);

@@ -103,7 +103,7 @@ private:
   void step(const operation_header& header, const command_number& by, std::string_view content, std::string& reply);
   /// Returns the group's time at an entry.
   [[nodiscard]] std::int64_t time_of(const command& entry) const { return entry.leader_time - offset_.value_or(0); }
-  void note_level(const hosted_shard& shard);
+  void note_level(const hosted_shard& shard, const command& entry);
   void catch_up_time(shard_id id, const command& entry);
   void notify();
 

@@ -57,6 +57,15 @@ TEST_CASE("A shard gets the right time in its next group, whenever its first gro
   }
 }
 
+TEST_CASE("A shard that has moved with a wrong time at level 2 gets the right one at level 3") {
+  auto source = a_day_ahead(2);
+  plain::group target;
+  target.log_time = right_time;
+  REQUIRE(plain::move_shard(source, target, 2));
+  CHECK(target.write("b", 2) == std::to_string(right_time + day));
+  CHECK(target.write("c") == std::to_string(right_time));
+}
+
 TEST_CASE("A shard that was frozen while the time was set back follows when its move is cancelled") {
   auto ahead = a_day_ahead();
   ahead.step(operation_kind::begin_export, {2, 2});
