@@ -22,11 +22,6 @@ constexpr std::string_view transaction_unconfirmed =
     "UNCERTAIN the transaction has run, but its subscriptions have ended and its CONFIG SET may be lost; "
     "do not repeat its writes";
 
-std::string_view once_unconfirmed() {
-  static const auto text = error_reply("ERR " + std::string{messages_unconfirmed});
-  return text;
-}
-
 /// Returns whether `word` begins a line of an HTTP request. A web page could otherwise send commands to localhost.
 bool is_http(std::string_view word) {
   return is_word(word, "post") || is_word(word, "host:");
@@ -217,9 +212,6 @@ void connection::use_outcome(const operation_outcome& ended) {
     if (const auto denied = commands::take_denial(answer))
       log_denial(state_.node, state_.client, {denied->reason, std::string{denied->object}, {}}, state_.client.as.user,
                  "lua");
-  if (answer.starts_with('-') && answer.find(messages_unconfirmed) != std::string_view::npos
-      && sequence != pipeline::preparation_sequence && state_.requests.replies().at(sequence).is_once) [[unlikely]]
-    answer = once_unconfirmed();
   if (answer.starts_with('-') && commands::is_failed_guard(answer)) [[unlikely]]
     state_.actions.emplace_back(client_action::log_failed_guard{});
   if (const auto query = commands::query_for_log(answer); query && sequence != pipeline::preparation_sequence

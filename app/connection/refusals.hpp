@@ -17,10 +17,6 @@ struct node_state;
 inline constexpr std::string_view gateway_busy_text = "BUSY too many operations wait at this node (--max-gathered, "
                                                       "--max-unanswered); nothing was done, try again later";
 
-/// Follows `UNCERTAIN`. Under TROUPE.ONCE it follows `ERR`: a retry would get the kept reply, and hide the doubt.
-inline constexpr std::string_view messages_unconfirmed =
-    "the command has run, but its messages may be lost, because group 0 did not confirm them; do not repeat its writes";
-
 /// Returns that text, or names the trouble of the shard whose operations have used up the room.
 [[nodiscard]] std::string gateway_busy_error(const node_state& node, store_id store);
 

@@ -32,17 +32,17 @@ public:
         || (answer.starts_with('?') && answer.starts_with(commands::completed_mark));
   }
 
-  /// Submits the entries of such an answer as `own_follow_up`, and keeps the rest of it.
-  void hold(const operation_outcome& ended);
+  /// Submits the entries of such an answer as `own_follow_up`, and keeps the rest of it. `level` is the cluster's.
+  void hold(const operation_outcome& ended, feature_level level);
   /// Takes the outcome of one of these entries. Returns the reply behind the last one.
-  /// It is an `UNCERTAIN` error if a message may be lost.
+  /// It is an error if a message may be lost.
   [[nodiscard]] std::optional<reply> receive(const operation_outcome& ended);
 
 private:
   struct held {
     reply kept;
     std::size_t open_entries = 0;
-    bool has_messages = false;
+    std::string_view error = {}; ///< Replaces the reply if an entry fails; empty without messages.
     bool has_failed = false;
   };
 

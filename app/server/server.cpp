@@ -355,7 +355,7 @@ void server::handle(const sharding::shard_outcomes& m) {
 // A connection resumes once, behind a run of its outcomes.
 inline void server::receive(const operation_outcome& ended) {
   if (ended.store != root_store && held_replies::has_entries(ended.answer)) [[unlikely]]
-    return held_.hold(ended);
+    return held_.hold(ended, node_.level);
   if (ended.answer.starts_with('?') && ended.answer.starts_with(commands::shown_mark)) [[unlikely]]
     return receive_with_commands(ended);
   const auto client = ended.tag.client;

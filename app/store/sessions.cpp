@@ -2,6 +2,7 @@
 
 #include "app/commands/call.hpp"
 #include "app/kv/command.hpp"
+#include "app/kv/message_feed.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/protocol/slots.hpp"
 #include "app/store/execute.hpp"
@@ -20,6 +21,10 @@ namespace {
 
 constexpr std::size_t u64_bytes = 8;
 constexpr std::size_t session_head_bytes = 2 * u64_bytes;
+/// From this level on, a shard's row holds the command's messages ahead of the reply. A retry returns them again.
+constexpr feature_level stored_messages_level = 3;
+/// Precedes each message in a row. No reply begins with it.
+constexpr char stored_message = '^';
 
 constexpr std::string_view only_this_try = "; this try did not run, but an earlier one may have";
 constexpr std::string_view reply_lost =
@@ -120,8 +125,53 @@ private:
   bool may_be_large_ = false; ///< The reply.
 };
 
+/// Collects the messages that a command publishes in a shard. A fork has no feed, but must store the same row.
+class message_recorder {
+public:
+  explicit message_recorder(kv::apply_context& context) : context_{context}, outer_{context.feed} {
+    if (context.is_shard && context.level >= stored_messages_level)
+      context.feed = &own_;
+  }
+  message_recorder(const message_recorder&) = delete;
+  message_recorder& operator=(const message_recorder&) = delete;
+  ~message_recorder() { context_.feed = outer_; }
+
+  /// Passes the messages on to the entry's feed, and returns them as a row holds them.
+  std::string finish() {
+    std::string stored;
+    for (auto& each : own_.items) {
+      if (const auto* message = std::get_if<kv::message_feed::message>(&each)) {
+        kv::append_argument(stored += stored_message, message->key);
+        kv::append_argument(stored, message->body.view());
+      }
+      if (outer_ != nullptr)
+        outer_->items.push_back(std::move(each));
+    }
+    return stored;
+  }
+
+private:
+  kv::apply_context& context_;
+  kv::message_feed* outer_;
+  kv::message_feed own_;
+};
+
+/// Adds the messages that begin `stored` to `feed`, which may be null. Returns the reply behind them.
+std::string_view repeat_messages(std::string_view stored, kv::message_feed* feed) {
+  while (stored.starts_with(stored_message)) {
+    kv::command_reader parts{stored.substr(1)};
+    const auto key = parts.next();
+    const auto body = parts.next();
+    if (key && body && feed != nullptr)
+      feed->items.emplace_back(kv::message_feed::message{std::string{*key}, shared_bytes{std::string{*body}}});
+    stored = parts.rest();
+  }
+  return stored;
+}
+
 /// Answers a number that is not above the last one in `row`.
-void answer_again(std::string_view row, std::uint64_t number, std::uint64_t hash, std::string& out) {
+void answer_again(std::string_view row, std::uint64_t number, std::uint64_t hash, kv::message_feed* feed,
+                  std::string& out) {
   const auto last = kv::ordered_at(row);
   if (number < last)
     reply::append_error(out,
@@ -134,7 +184,7 @@ void answer_again(std::string_view row, std::uint64_t number, std::uint64_t hash
   else if (row.size() == session_head_bytes)
     reply::append_error(out, reply_lost);
   else
-    out += row.substr(session_head_bytes);
+    out += repeat_messages(row.substr(session_head_bytes), feed);
 }
 
 } // namespace
@@ -179,7 +229,7 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   const auto number = kv::ordered_at(head);
   const auto known = rows_.find(key);
   if (known && number <= kv::ordered_at(*known)) {
-    answer_again(*known, number, wrapped->hash(), out);
+    answer_again(*known, number, wrapped->hash(), all.context().feed, out);
     if (auto* log = all.context().keys) // The keys of a stored reply may have changed since.
       log->note_other_reads();
     return true;
@@ -197,7 +247,9 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
       || (room <= 0 && wrapped->may_be_large() && !wrapped->is_pure_read()))
     return refuse(session_share_is_used);
   const auto before = out.size();
+  message_recorder recorder{all.context()};
   wrapped->execute(all, out);
+  const auto messages = recorder.finish();
   if (const auto bytes = out.size() - before; wrapped->is_pure_read() && bytes > small_reply_bytes
       && bytes <= most_reply_bytes && static_cast<std::int64_t>(bytes) > room) {
     out.resize(before);
@@ -206,8 +258,8 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   std::string row;
   kv::append_ordered(row, number);
   kv::append_ordered(row, wrapped->hash());
-  if (out.size() - before <= most_reply_bytes)
-    row.append(out, before);
+  if (messages.size() + out.size() - before <= most_reply_bytes)
+    row.append(messages).append(out, before);
   put(key, row);
   return true;
 }

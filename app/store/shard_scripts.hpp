@@ -11,9 +11,9 @@
 ///
 ///     query     `c` and a digest. The code of a script that has completed then begins with `c` instead of `s`
 ///     code      `e` instead of `s` for an EVAL whose source group 0 lacks
-///     answer    of a shard: `completed_mark` | { step } as one argument | the rest. The steps are `m` and `f` of
-///     effects.hpp entry     opcode::script_code | an empty argument | { completion } completion  `e`, a digest and its
-///     source; or `m` and a digest; or `f`, a library's digest and a function's name
+///     answer    of a shard: `completed_mark` | { step `m` or `f` of effects.hpp } as one argument | the rest
+///     entry     opcode::script_code | an empty argument | { done }
+///     done      `e`, a digest and its source; or `m` and a digest; or `f`, a library's digest and a function's name
 #pragma once
 
 #include "app/kv/script_catalog.hpp"

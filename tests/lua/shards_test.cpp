@@ -11,6 +11,8 @@ namespace troupe::resp::shards_test {
 
 namespace {
 
+const std::string once = "TROUPE.ONCE 0123456789abcdef 600000 ";
+
 struct sharded_gateway : sharded_mode, scripted_gateway {
   /// Returns whether the last request for a shard would wait for a mark in one that has seen no script.
   bool is_last_a_first_call() {
@@ -28,6 +30,20 @@ struct sharded_gateway : sharded_mode, scripted_gateway {
     for (const auto& each : std::exchange(news, {}))
       step(each);
     return reply;
+  }
+
+  /// Runs a command while group 0 refuses all entries.
+  std::string call_without_group_0(const std::string& text) {
+    says(client, text + "\r\n");
+    for (turn_ends(); answered < last_batch; turn_ends()) {
+      if (!lists.contains(++answered) && batches.at(answered).what == operation::command) {
+        refuses(answered, refusal::uncertain);
+      } else {
+        evaluate(answered);
+        answers(answered);
+      }
+    }
+    return hears(client);
   }
 
   std::uint64_t client = client_comes();
@@ -50,17 +66,36 @@ TEST_CASE("I33: A sharded transaction is acknowledged only when group 0 has its 
   }
 }
 
-TEST_CASE("Under TROUPE.ONCE a message in doubt gets an error that no client retries") {
+TEST_CASE("I33: A retry under TROUPE.ONCE publishes a message in doubt, and no retry publishes it twice") {
+  for (const auto& request : {once + "1 EVAL \"return redis.call('publish','news','m')\" 1 k",
+                              "MULTI\r\nINCR k\r\nPUBLISH news m\r\n" + once + "1 EXEC"}) {
+    CAPTURE(request);
+    sharded_gateway node;
+    const auto subscriber = node.client_comes();
+    node.run(subscriber, "SUBSCRIBE news");
+    node.call("PING");
+    node.hears(subscriber);
+    CHECK(node.call_without_group_0(request).find("send the same TROUPE.ONCE again") != std::string::npos);
+    CHECK(node.hears(subscriber).empty());
+    const auto reply = node.call(request);
+    CHECK(reply.ends_with(":0\r\n"));
+    CHECK(node.hears(subscriber) == "*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nm\r\n");
+    CHECK(node.call(request) == reply);
+    CHECK(node.hears(subscriber).empty());
+  }
+}
+
+TEST_CASE("The messages of a session are published although another shard has had its next number") {
   sharded_gateway node;
-  node.says(node.client,
-            "TROUPE.ONCE 0123456789abcdef 600000 1 EVAL \"return redis.call('publish','news','m')\" 1 k\r\n");
-  node.turn_ends();
-  node.answers(node.last_batch);
-  REQUIRE(node.lists.contains(node.last_batch));
-  node.evaluate(node.last_batch);
-  node.answers(node.last_batch);
-  node.refuses(node.last_batch, refusal::uncertain);
-  CHECK(node.hears(node.client).starts_with("-ERR the command has run"));
+  CHECK(node.call(once + "2 EVAL \"return redis.call('publish','news','m')\" 1 a") == ":0\r\n");
+  CHECK(node.call(once + "1 EVAL \"return redis.call('publish','news','m')\" 1 b") == ":0\r\n");
+}
+
+TEST_CASE("Below level 3, a session's message in doubt gets an error that no client retries") {
+  sharded_gateway node;
+  node.core.node().level = 2;
+  const auto replies = node.call_without_group_0("MULTI\r\nINCR k\r\nPUBLISH news m\r\n" + once + "1 EXEC");
+  CHECK(replies.find("-ERR the command has run") != std::string::npos);
 }
 
 TEST_CASE("A script or function that has completed in one shard is known in all") {

@@ -1,6 +1,7 @@
 // Publishers and subscribers of one channel.
 #include "app/cli/sim/served/channel_checker.hpp"
 #include "app/cli/sim/served/redis_clients.hpp"
+#include "app/store/sessions.hpp"
 
 #include <algorithm>
 #include <map>
@@ -11,16 +12,20 @@ namespace troupe::served {
 namespace {
 
 constexpr std::size_t most_subscribers = 4;
+constexpr unsigned most_tries = 4;
 
 class channel_clients final : public redis_clients {
 public:
-  using redis_clients::redis_clients;
+  channel_clients(redis_cluster& cluster, dice& chance, feature_level wanted_level)
+      : redis_clients{cluster, chance}, has_level_3_{wanted_level >= 3} {}
 
   void ask(line_id line, peer_id node) override {
     if (subscribers_.size() < most_subscribers && chance_.chance(30))
       return subscribe(node);
     const auto message = seen_.begin_publish();
     const auto key = key_in(chance_.below(2), "published");
+    if (cluster_.is_sharded() && has_level_3_ && chance_.chance(25))
+      return publish_once(node, message, key);
     switch (chance_.below(5)) {
     case 0:
       return cluster_.send(line, publish(message, {{"MULTI"}, {"INCR", key}, {"PUBLISH", "news", message}, {"EXEC"}}));
@@ -69,6 +74,29 @@ private:
             }};
   }
 
+  void publish_once(peer_id node, const std::string& message, const std::string& key) {
+    auto id = message;
+    id.resize(commands::session_id_bytes, 's');
+    const auto end = std::to_string(cluster_.unix_milliseconds(node) + 600'000);
+    try_once(node, message,
+             {{"MULTI"}, {"INCR", key}, {"PUBLISH", "news", message}, {"TROUPE.ONCE", id, end, "1", "EXEC"}},
+             most_tries);
+  }
+
+  /// Retries at any node, and sometimes even behind a reply.
+  void try_once(peer_id node, const std::string& message, const std::vector<words>& commands, unsigned tries) {
+    const auto on_end = [this, message, commands, tries](const call_end& end) {
+      const bool is_answered = end.how == call_end::answered && !end.reply.is_error();
+      if (is_answered)
+        seen_.acknowledged(message);
+      if (tries > 1 && (!is_answered || chance_.chance(30)))
+        cluster_.after(up_to(300), [this, message, commands, tries] {
+          try_once(cluster_.any_node(), message, commands, tries - 1);
+        });
+    };
+    cluster_.call(node, {commands, on_end});
+  }
+
   void subscribe(peer_id node) {
     const auto line = cluster_.connect(node);
     subscribers_[line] = {node};
@@ -90,6 +118,7 @@ private:
       cluster_.after(up_to(10'000), [this, line] { cluster_.hang_up(line); });
   }
 
+  bool has_level_3_; ///< Below it, a retry publishes no message of a shard.
   channel_checker seen_;
   std::string last_acknowledged_;
   std::map<line_id, subscription> subscribers_;
@@ -97,8 +126,8 @@ private:
 
 } // namespace
 
-std::unique_ptr<redis_clients> make_channel_clients(redis_cluster& cluster, dice& chance) {
-  return std::make_unique<channel_clients>(cluster, chance);
+std::unique_ptr<redis_clients> make_channel_clients(redis_cluster& cluster, dice& chance, feature_level wanted_level) {
+  return std::make_unique<channel_clients>(cluster, chance, wanted_level);
 }
 
 } // namespace troupe::served

@@ -110,7 +110,8 @@ protected:
 [[nodiscard]] std::unique_ptr<redis_clients> make_eviction_clients(redis_cluster& cluster, dice& chance,
                                                                    simulated_memory& memory);
 [[nodiscard]] std::unique_ptr<redis_clients> make_queue_clients(redis_cluster& cluster, dice& chance);
-[[nodiscard]] std::unique_ptr<redis_clients> make_channel_clients(redis_cluster& cluster, dice& chance);
+[[nodiscard]] std::unique_ptr<redis_clients> make_channel_clients(redis_cluster& cluster, dice& chance,
+                                                                  feature_level wanted_level);
 [[nodiscard]] std::unique_ptr<redis_clients> make_script_clients(redis_cluster& cluster, dice& chance);
 [[nodiscard]] std::unique_ptr<redis_clients> make_cache_clients(redis_cluster& cluster, dice& chance,
                                                                 bool uses_level_2);

@@ -46,7 +46,7 @@ public:
     if (has(client_kind::queues))
       kinds_.push_back(make_queue_clients(*cluster_, chance_));
     if (uses_level_2 && has(client_kind::channels))
-      kinds_.push_back(make_channel_clients(*cluster_, chance_));
+      kinds_.push_back(make_channel_clients(*cluster_, chance_, around.knobs.wanted_level));
     if (uses_level_2 && has(client_kind::scripts)) {
       kinds_.push_back(make_script_clients(*cluster_, chance_));
       has_twins_ = !cluster_->is_sharded();
