@@ -112,21 +112,48 @@ replica_health cluster_picture::health_of(group_id group, peer_id node) const {
   return own == replica_health::sound && led != nullptr && led->lagging.contains(node) ? replica_health::lagging : own;
 }
 
-bool cluster_picture::is_full(const data_group& group, const data_group& source) const {
-  return std::ranges::any_of(group.members, [&](const group_member& each) {
-    const auto found = connected_.find(each.id);
-    return found != connected_.end()
-        && (found->second.is_disk_full || (found->second.is_full && std::ranges::count(source.members, each) == 0));
+// The old disk of a full node has used its margin, too. Without that, its last shards would never get their copy.
+bool cluster_picture::inherits(const shard_map& map, const group_member& disk) const {
+  const auto is_old_disk = [&](const group_member& each) { return each.id == disk.id && each.since < disk.since; };
+  std::set<group_id> groups;
+  for (const auto& [id, group] : map.groups)
+    if (std::ranges::any_of(group.members, is_old_disk))
+      groups.insert(id);
+  const auto* report = report_of(disk.id);
+  if (groups.empty() || report == nullptr || !report->room || report->is_disk_full)
+    return false;
+  std::uint64_t bytes = 0;
+  std::uint64_t largest = 0;
+  for (const auto& [shard, size] : sizes_)
+    if (groups.contains(map.owners[shard])) {
+      bytes += size.bytes;
+      largest = std::max(largest, size.bytes);
+    }
+  return bytes - largest + room_for_move(largest) <= *report->room + 2 * spare_memory;
+}
+
+// A member of the source shares its copy.
+bool cluster_picture::needs_room(const shard_map& map, const group_member& node, group_id source) const {
+  const auto found = map.groups.find(source);
+  if (found == map.groups.end())
+    return true;
+  const auto same = std::ranges::find(found->second.members, node.id, &group_member::id);
+  return same == found->second.members.end() || (*same != node && !inherits(map, node));
+}
+
+bool cluster_picture::is_full(const shard_map& map, group_id to, group_id from) const {
+  return std::ranges::any_of(map.groups.at(to).members, [&](const group_member& each) {
+    const auto* report = report_of(each.id);
+    return report != nullptr && (report->is_disk_full || (report->is_full && needs_room(map, each, from)));
   });
 }
 
-// A member of the source shares its copy. Any other holds the view's bytes beside the copy, until that is built.
+// A node holds the view's bytes beside the copy, until that is built. A cache evicts only once the shard has arrived.
 std::string cluster_picture::why_no_room(const shard_map& map, shard_id shard, const shard_move& move) const {
   const auto need_of = [&](const group_member& node, shard_id which, const shard_move& by) -> std::uint64_t {
-    const auto is_in = [&](group_id group) {
-      return map.groups.contains(group) && std::ranges::count(map.groups.at(group).members, node) > 0;
-    };
-    const auto bytes = sizes_.contains(which) && is_in(by.to) && !is_in(by.from) ? sizes_.at(which).bytes : 0;
+    const bool receives = map.groups.contains(by.to) && std::ranges::count(map.groups.at(by.to).members, node) > 0;
+    const auto bytes =
+        receives && sizes_.contains(which) && needs_room(map, node, by.from) ? sizes_.at(which).bytes : 0;
     return room_for_move(bytes);
   };
   for (const auto& node : map.groups.at(move.to).members) {
@@ -136,7 +163,7 @@ std::string cluster_picture::why_no_room(const shard_map& map, shard_id shard, c
       continue;
     for (const auto& [other, earlier] : map.moves)
       need += earlier.number < move.number ? need_of(node, other, earlier) : 0;
-    if (need > *report->room)
+    if (need > *report->room + std::min(report->evictable, spare_memory))
       return "node " + text(node.id) + " needs " + text((need >> 20) + 1) + " MiB of memory for the move, and has "
           + text(*report->room >> 20) + "; raise its --max-memory, or choose another group";
   }
@@ -155,6 +182,7 @@ cluster_facts cluster_picture::facts(const shard_map& map, const membership& ros
       continue;
     auto& own = known.nodes[id];
     own = {{id, member.since}, report != nullptr};
+    own.inherits = inherits(map, own.disk);
     if (report != nullptr && (report->is_full || report->is_disk_full))
       own.room = 0;
     else if (report != nullptr && report->room)

@@ -200,7 +200,7 @@ std::string coordinator::why_not_now(const shard_change& change) const {
   }
   for (const auto id : change.groups)
     if (const auto to = map_->groups.find(id); change.what == shard_change::kind::move && to != map_->groups.end()) {
-      if (picture_.is_full(to->second))
+      if (picture_.is_full(*map_, id))
         return "group " + text(id) + " has a member whose memory or disk is full; troupe status names it";
       if (change.shard < map_->owners.size())
         if (auto why = picture_.why_no_room(*map_, change.shard, {0, map_->owners[change.shard], id}); !why.empty())

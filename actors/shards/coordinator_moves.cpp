@@ -41,7 +41,7 @@ void coordinator::match_movers() {
       run_mover(shard, mover::released{release->epoch, leads(move.from) ? duration::zero() : pause_for_leader});
     if (map_->configuration.wanted[shard] != move.to)
       run_mover(shard, mover::called_off{"the shard is no longer wanted there"});
-    else if (move.from != no_group && picture_.is_full(map_->groups.at(move.to), map_->groups.at(move.from)))
+    else if (move.from != no_group && picture_.is_full(*map_, move.to, move.from))
       run_mover(shard, mover::called_off{"the target has a member whose memory or disk is full", pause_for_room});
     else if (const auto why = is_new ? picture_.why_no_room(*map_, shard, move) : ""; !why.empty())
       run_mover(shard, mover::called_off{why, pause_for_room});

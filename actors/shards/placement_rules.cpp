@@ -88,8 +88,6 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
   if (facts.nodes.size() < replicas)
     return too_few_nodes(replicas, facts.nodes.size());
   std::erase_if(map.notes.absent, [&](peer_id id) { return !drains || named.contains(id); });
-  if (change.unpins)
-    map.notes.pinned.clear();
   std::set<group_member> leaving;
   for (const auto& [id, group] : map.groups)
     for (const auto& each : group.members)

@@ -73,10 +73,15 @@ bool plan_draft::holds(const group_member& member, shard_id shard) const {
 bool plan_draft::has_room(const group_member& member, shard_id shard) const {
   if (holds(member, shard))
     return true;
+  if (!facts_.has(member))
+    return false;
+  const auto& node = facts_.nodes.at(member.id);
+  if (node.inherits && std::ranges::count(holders(shard), member.id, &group_member::id) > 0)
+    return true;
   const bool is_counted = wanted_[shard] != nowhere && std::ranges::count(groups_[wanted_[shard]], member) > 0;
   const auto found = arriving_bytes_.find(member);
   const auto others = (found != arriving_bytes_.end() ? found->second : 0) - (is_counted ? bytes_[shard] : 0);
-  return facts_.has(member) && others + room_for_move(bytes_[shard]) < facts_.nodes.at(member.id).room;
+  return others + room_for_move(bytes_[shard]) < node.room;
 }
 
 bool plan_draft::fits(shard_id shard, std::size_t group) const {

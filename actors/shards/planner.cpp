@@ -4,7 +4,6 @@
 #include "messages/mutant.hpp"
 
 #include <algorithm>
-#include <numeric>
 #include <tuple>
 
 namespace troupe::sharding {
@@ -153,8 +152,8 @@ void call_off_blocked_moves(plan_draft& draft, const shard_map& map) {
 /// Spreads the shards over the `targets`.
 class shard_balancer {
 public:
-  shard_balancer(plan_draft& draft, std::vector<std::size_t> targets, const std::set<shard_id>& pinned)
-      : draft_{draft}, targets_{std::move(targets)}, pinned_{pinned} {}
+  shard_balancer(plan_draft& draft, std::vector<std::size_t> targets, std::set<shard_id> pinned)
+      : draft_{draft}, targets_{std::move(targets)}, pinned_{std::move(pinned)} {}
 
   /// Moves the shards of a replaced group to targets with room. The others stay.
   void empty_group(std::size_t group) {
@@ -177,6 +176,26 @@ public:
       return;
     while (std::ranges::any_of(targets_, relieves))
       std::ranges::stable_sort(targets_, std::greater{}, load_of);
+  }
+
+  /// Evens out again, and also moves the shards of groups that are too large with pinned ones alone. Returns those.
+  [[nodiscard]] std::set<shard_id> move_pinned() {
+    std::map<shard_id, std::size_t> released;
+    const auto is_pinned = [this](shard_id shard) { return pinned_.contains(shard); };
+    for (const auto group : targets_)
+      if (const auto shards = draft_.shards_of(group);
+          draft_.load_of_group(group) > mean_ + mean_ / 20 && std::ranges::all_of(shards, is_pinned))
+        for (const auto shard : shards) {
+          pinned_.erase(shard);
+          released[shard] = group;
+        }
+    if (!released.empty())
+      even_out();
+    std::set<shard_id> moved;
+    for (const auto& [shard, group] : released)
+      if (draft_.group_of(shard) != group)
+        moved.insert(shard);
+    return moved;
   }
 
 private:
@@ -222,40 +241,42 @@ private:
 
   plan_draft& draft_;
   std::vector<std::size_t> targets_;
-  const std::set<shard_id>& pinned_;
+  std::set<shard_id> pinned_;
   std::uint64_t mean_ = draft_.total_weight() / targets_.size();
 };
 
 // -- successors ------------------------------------------------------------------------------------------------------
 
+/// How scarce each node's room is. A shard prefers the nodes with the lowest price.
+using room_prices = std::map<peer_id, int>;
+
 /// One attempt to give shards their successors.
 class successor_finder {
 public:
-  successor_finder(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving)
-      : draft_{map, facts}, facts_{facts}, leaving_{leaving}, replicas_{map.replicas} {}
+  successor_finder(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
+                   const room_prices& prices)
+      : draft_{map, facts}, facts_{facts}, leaving_{leaving}, prices_{prices}, replicas_{map.replicas} {}
 
-  /// Takes the groups in `order`. The first whose shards do not all fit becomes the first of `order`.
-  [[nodiscard]] planned find(std::vector<std::size_t>& order) {
+  [[nodiscard]] planned find() {
     std::set<std::size_t> kept;
     std::size_t unplaced = 0;
-    std::vector<std::vector<shard_id>> shards;
-    shards.reserve(order.size());
-    for (const auto group : order)
-      shards.push_back(draft_.shards_of(group));
-    auto first_failure = order.end();
-    for (std::size_t i = 0; i < order.size(); ++i) {
-      const auto members = draft_.groups()[order[i]];
+    std::vector<std::vector<shard_id>> shards(draft_.groups().size());
+    for (std::size_t group = 0; group < shards.size(); ++group)
+      shards[group] = draft_.shards_of(group);
+    for (std::size_t group = 0; group < shards.size(); ++group) {
+      const auto members = draft_.groups()[group];
       if (!loses_member(members))
-        kept.insert(order[i]);
+        kept.insert(group);
       substitutes_.clear();
-      for (const auto shard : shards[i])
-        if (must_move(shard, members) && !move_to_successor(shard, members) && unplaced++ == 0)
-          first_failure = order.begin() + static_cast<std::ptrdiff_t>(i);
+      for (const auto shard : shards[group])
+        if (must_move(shard, members) && !move_to_successor(shard, members))
+          ++unplaced;
     }
-    if (first_failure != order.end())
-      std::rotate(order.begin(), first_failure, first_failure + 1);
     return {draft_.finish(kept, replicas_), unplaced};
   }
+
+  /// Returns the nodes that `find` has filled, and that would have served a later shard better.
+  [[nodiscard]] const std::set<peer_id>& scarce_nodes() const { return scarce_; }
 
 private:
   [[nodiscard]] bool loses_member(const member_list& members) const {
@@ -284,6 +305,7 @@ private:
         return false;
       chosen.push_back(each = *substitute);
       substitutes_.insert(each.id);
+      used_.insert(each.id);
     }
     const auto connected =
         std::ranges::count_if(chosen, [this](const auto& each) { return facts_.is_connected(each); });
@@ -297,23 +319,36 @@ private:
 
   // A node's new disk comes first. One substitute takes all it has room for, since each further one needs a group.
   [[nodiscard]] std::optional<group_member> substitute_for(peer_id lost, shard_id shard, const member_list& chosen,
-                                                           std::size_t limit) const {
-    return best_ranked(disks_, [&](const group_member& each) {
+                                                           std::size_t limit) {
+    std::vector<peer_id> filled;
+    const auto best = best_ranked(disks_, [&](const group_member& each) {
       const auto in_zone = TROUPE_MUTANT(H25) ? 0 : members_in_zone_of(facts_.zones, chosen, each.id);
-      const bool is_possible = facts_.is_connected(each) && !leaving_.contains(each) && !has_node(chosen, each.id)
-          && in_zone < limit && draft_.has_room(each, shard);
-      return rank_if(is_possible, each.id != lost, in_zone, !draft_.holds(each, shard), !substitutes_.contains(each.id),
-                     draft_.load_of_node(each.id));
+      const bool is_suitable =
+          facts_.is_connected(each) && !leaving_.contains(each) && !has_node(chosen, each.id) && in_zone < limit;
+      const bool is_possible = is_suitable && draft_.has_room(each, shard);
+      if (is_suitable && !is_possible && used_.contains(each.id))
+        filled.push_back(each.id);
+      return rank_if(is_possible, each.id != lost, in_zone, !draft_.holds(each, shard), price_of(each.id),
+                     !substitutes_.contains(each.id), draft_.load_of_node(each.id));
     });
+    for (const auto id : filled)
+      if (!best || price_of(id) < price_of(best->id))
+        scarce_.insert(id);
+    return best;
   }
+
+  [[nodiscard]] int price_of(peer_id node) const { return prices_.contains(node) ? prices_.at(node) : 0; }
 
   plan_draft draft_;
   const cluster_facts& facts_;
   const std::set<group_member>& leaving_;
+  const room_prices& prices_;
   std::uint32_t replicas_;
   std::size_t zone_limit_ = zone_limit(facts_, replicas_);
   member_list disks_ = disks_in(facts_);
   std::set<peer_id> substitutes_; ///< In the present group.
+  std::set<peer_id> used_;        ///< The substitutes of all groups.
+  std::set<peer_id> scarce_;
 };
 
 } // namespace
@@ -328,8 +363,7 @@ bool cluster_facts::is_connected(const group_member& member) const {
 }
 
 std::uint64_t room_for_move(std::uint64_t bytes) {
-  constexpr std::uint64_t within_margin = std::uint64_t{32} << 20; // A node may pass its limit by more than this.
-  return 2 * bytes - std::min(bytes, within_margin);
+  return 2 * bytes - std::min(bytes, spare_memory);
 }
 
 bool share_zone(const zone_names& zones, peer_id a, peer_id b) {
@@ -379,20 +413,26 @@ planned plan_rebalance(const shard_map& map, const cluster_facts& facts, std::ui
       unplaced += draft.shards_of(group).size();
   }
   balancer.even_out();
-  return {draft.finish(kept, replicas), unplaced};
+  const auto unpinned = balancer.move_pinned();
+  auto plan = draft.finish(kept, replicas);
+  std::erase_if(plan.notes.pinned, [&](shard_id shard) { return unpinned.contains(shard); });
+  return {std::move(plan), unplaced};
 }
 
-// An early group may take the room that a later one needs. So further attempts begin with the group that has failed.
+// An early group may take the room that a later one needs. So that room costs more in the next attempt, as in an
+// auction.
 planned plan_successors(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving) {
-  constexpr int most_attempts = 6;
-  std::vector<std::size_t> order(plan_draft{map, facts}.groups().size());
-  std::iota(order.begin(), order.end(), std::size_t{});
-  auto tried = order;
-  auto best = successor_finder{map, facts, leaving}.find(order);
-  for (int attempts = 1; attempts < most_attempts && best.unplaced > 0 && order != tried; ++attempts) {
-    tried = order;
-    if (auto next = successor_finder{map, facts, leaving}.find(order); next.unplaced < best.unplaced)
+  constexpr int most_attempts = 8;
+  room_prices prices;
+  planned best;
+  for (int attempts = 0; attempts < most_attempts; ++attempts) {
+    successor_finder finder{map, facts, leaving, prices};
+    if (auto next = finder.find(); attempts == 0 || next.unplaced < best.unplaced)
       best = std::move(next);
+    if (best.unplaced == 0 || finder.scarce_nodes().empty())
+      break;
+    for (const auto id : finder.scarce_nodes())
+      ++prices[id];
   }
   return best;
 }

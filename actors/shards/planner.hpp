@@ -14,6 +14,7 @@ struct cluster_facts {
     group_member disk;
     bool is_connected = true;
     std::uint64_t room = std::numeric_limits<std::uint64_t>::max(); ///< The bytes that it can still take.
+    bool inherits = false; ///< It is a new disk, and takes the shards of its old one whatever its `room`.
   };
 
   std::map<peer_id, node> nodes; ///< Those that may hold shards.
@@ -23,6 +24,9 @@ struct cluster_facts {
   [[nodiscard]] bool has(const group_member& member) const;
   [[nodiscard]] bool is_connected(const group_member& member) const;
 };
+
+/// A node may pass its memory limit by more than twice this.
+inline constexpr std::uint64_t spare_memory = std::uint64_t{32} << 20;
 
 /// Returns the room that a node needs while a shard of that size arrives.
 [[nodiscard]] std::uint64_t room_for_move(std::uint64_t bytes);
@@ -40,7 +44,8 @@ struct planned {
 };
 
 /// Gives each node a group to lead, and evens out the groups' bytes. It keeps as many groups and shards as it can.
-/// A pinned shard moves only if its group is replaced. `facts` must have at least `replicas` nodes.
+/// A pinned shard moves only if its group is replaced, or is too large with its pinned shards alone.
+/// `facts` must have at least `replicas` nodes.
 [[nodiscard]] planned plan_rebalance(const shard_map& map, const cluster_facts& facts, std::uint32_t replicas);
 
 /// Moves only the shards of groups with a member in `leaving`. Each goes to a successor, where a connected node

@@ -86,7 +86,7 @@ void troupe_help(node_call& c) {
       "MERGE KEY PAYLOAD",
       "MERGE-FROM KEY LIST",
       "READS LINEARIZABLE | STALE MILLISECONDS",
-      "SHARD REBALANCE [DRYRUN] [UNPIN] [NODE ...] | DRAIN NODE ... | MOVE SHARD GROUP (in a sharded cluster)",
+      "SHARD REBALANCE [DRYRUN] [NODE ...] | DRAIN NODE ... | MOVE SHARD GROUP (in a sharded cluster)",
       "SHARD REPAIR GROUP [ACCEPT-LOSS] (in a sharded cluster)",
       "STATUS",
       "TRANSFER [ID] | GROUP NUMBER [ID] | FROM ID",

@@ -213,8 +213,6 @@ dispatch_result troupe_shard(connection_call& c) {
   for (const auto word : c.arguments.subspan(3))
     if (is_word(word, "dryrun"))
       change.is_dry_run = true;
-    else if (is_word(word, "unpin") && c.is(2, "rebalance"))
-      change.unpins = true;
     else if (is_word(word, "accept-loss") && c.is(2, "repair"))
       change.accepts_loss = true;
     else if (const auto read = std::from_chars(word.begin(), word.end(), numbers.emplace_back());
@@ -234,7 +232,7 @@ dispatch_result troupe_shard(connection_call& c) {
   } else {
     return reply_at_once(
         c,
-        not_done("TROUPE SHARD takes REBALANCE [DRYRUN] [UNPIN] [NODE ...], DRAIN NODE ..., REPAIR GROUP "
+        not_done("TROUPE SHARD takes REBALANCE [DRYRUN] [NODE ...], DRAIN NODE ..., REPAIR GROUP "
                  "[ACCEPT-LOSS], or MOVE SHARD GROUP"));
   }
   if (!c.connection.requests.is_idle())

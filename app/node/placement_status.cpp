@@ -33,6 +33,17 @@ std::set<shard_id> shards_stopped_without(const shard_map& map, const std::set<p
   return shards;
 }
 
+bool has_half_of_voters(const peer_state& root, const std::set<peer_id>& nodes) {
+  std::size_t voters = 0;
+  std::size_t among = 0;
+  for (const auto& each : root.members)
+    if (each.role == member_role::voter) {
+      ++voters;
+      among += nodes.count(each.id);
+    }
+  return among > 0 && 2 * among >= voters;
+}
+
 std::string remedy_for_zones(const sharding::shard_view& view) {
   sharding::cluster_facts facts{.nodes = {}, .zones = view.zones};
   for (const auto id : view.connected)
@@ -64,7 +75,7 @@ nlohmann::ordered_json zones_json(const sharding::shard_view& view) {
   return all;
 }
 
-std::vector<cluster_problem> placement_problems(const sharding::shard_view& view) {
+std::vector<cluster_problem> placement_problems(const sharding::shard_view& view, const peer_state& root) {
   std::vector<cluster_problem> problems;
   if (!view.repair_obstacle.why.empty())
     problems.push_back({"repair_blocked", nobody, "shards lack a copy, and get none: " + view.repair_obstacle.why,
@@ -76,6 +87,11 @@ std::vector<cluster_problem> placement_problems(const sharding::shard_view& view
           {"zone_risk", nobody,
            "the loss of zone " + name + " would stop " + troupe::text(count) + " shards: " + as_ranges(stopped),
            remedy_for_zones(view)});
+    else if (has_half_of_voters(root, nodes))
+      problems.push_back(
+          {"zone_risk", nobody,
+           "the loss of zone " + name + " would stop group 0, which messages, users, new scripts and repairs need",
+           "add or promote voters in other zones, until this one has fewer than half"});
   }
   for (const auto id : view.connected)
     if (!view.zones.empty() && !view.zones.contains(id))
@@ -95,7 +111,6 @@ std::string dry_run_json(const shard_result& result) {
   };
   nlohmann::ordered_json json{{"to_move", map.shards_to_move()},
                               {"bytes_to_move", bytes_where([&](shard_id i) { return map.owners[i] != wanted[i]; })},
-                              {"pinned", map.notes.pinned.size()},
                               {"groups", nlohmann::ordered_json::array()}};
   for (const auto& each : map.groups) {
     const auto id = each.first;

@@ -13,7 +13,7 @@ namespace troupe::resp {
 [[nodiscard]] nlohmann::ordered_json zones_json(const sharding::shard_view& view);
 
 /// Returns the warnings about zones, and what keeps a repair from beginning.
-[[nodiscard]] std::vector<cluster_problem> placement_problems(const sharding::shard_view& view);
+[[nodiscard]] std::vector<cluster_problem> placement_problems(const sharding::shard_view& view, const peer_state& root);
 
 /// Returns the result of a dry run as JSON: each group's shards and bytes now and afterwards, and what would move.
 [[nodiscard]] std::string dry_run_json(const shard_result& result);

@@ -157,7 +157,7 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
       problems.push_back({"no_shards", each.id, "node " + troupe::text(each.id) + " holds no shards",
                           map.notes.absent.contains(each.id) ? "wait: it was silent, and gets shards again by itself"
                                                              : "run troupe shard rebalance, or remove the node"});
-  for (auto& each : placement_problems(view))
+  for (auto& each : placement_problems(view, root))
     problems.push_back(std::move(each));
   return problems;
 }

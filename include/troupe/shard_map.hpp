@@ -69,7 +69,7 @@ using zone_names = std::map<peer_id, std::string>;
 /// What later placements must remember. It is empty below feature level 3.
 struct placement_notes {
   zone_names zones = {};
-  std::set<shard_id> pinned = {}; ///< They were moved by hand, so a rebalance leaves them in their group.
+  std::set<shard_id> pinned = {}; ///< They were moved by hand, so a rebalance moves their group's others first.
   std::set<peer_id> absent = {};  ///< Their shards were repaired without them. They get shards again when they return.
   friend bool operator==(const placement_notes&, const placement_notes&) = default;
 };
@@ -116,7 +116,6 @@ struct shard_change {
   std::vector<peer_id> nodes = {};
   shard_id shard = 0;
   bool is_dry_run = false; ///< Nothing changes. The result has the map as it would be.
-  bool unpins = false;     ///< A rebalance also moves the shards that were moved by hand.
   /// Without it, a `repair` is not done, and `shard_result::why` says which acknowledged commands may be lost.
   bool accepts_loss = false;
 

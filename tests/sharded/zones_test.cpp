@@ -102,11 +102,23 @@ TEST_CASE("shards: status warns of too few zones and of a node without one, and 
     require_end(all.tool({"shard", "move", shard, "3"}), 0, "done");
   const auto before = all.shards();
   CHECK(before.at("pinned").size() == 4);
-  require_end(all.tool({"shard", "rebalance", "--dry-run"}), 0, "pinned shards: 4");
-  const auto plan = all.tool({"shard", "rebalance", "--unpin", "--dry-run", "--output", "json"});
+  require_end(all.tool({"shard", "rebalance", "--dry-run"}), 0, "nothing was changed");
+  const auto plan = all.tool({"shard", "rebalance", "--dry-run", "--output", "json"});
   CHECK(nlohmann::json::parse(plan.out).at("to_move") > 0);
   CHECK(all.shards().at("configuration") == before.at("configuration"));
   require_end(all.tool({"shard", "status", "--dry-run"}), 2, "does not take it");
+}
+
+TEST_CASE("shards: status warns of a zone with half of the voters, and its loss stops no key") {
+  zoned_nodes all{"abcc"};
+  const auto status = all.tool({"status"}).out;
+  CHECK_MESSAGE(has(status, "the loss of zone c would stop group 0"), status);
+  steady_client client{all.node(1).client, 500};
+  all.node(3).process.reset();
+  all.node(4).process.reset();
+  const auto written = client.written();
+  CHECK(comes_true([&] { return client.written() > written + 1000; }));
+  CHECK_MESSAGE(client.stop().empty(), listed(client.stop()));
 }
 
 } // namespace troupe::sharded_tests

@@ -1,3 +1,4 @@
+#include "actors/shards/cluster_picture.hpp"
 #include "actors/shards/placement_rules.hpp"
 #include "actors/shards/placer.hpp"
 #include "stage/shards/healing_story.hpp"
@@ -151,16 +152,21 @@ TEST_CASE("Growing copies only what the new nodes are to hold") {
   CHECK(full.copied == full.held_by(6));
 }
 
-TEST_CASE("A rebalance evens out bytes with few moves, and leaves pinned shards until it may unpin them") {
-  placed_cluster all{"---"};
-  std::fill_n(all.facts.bytes.begin(), 30, 1'000'000);
-  for (shard_id shard = 0; shard < 25; ++shard)
-    all.apply(encode(
-        change_command{.what = shard_change::kind::move, .groups = {group_id{1}}, .shard = shard, .pins = true}));
-  REQUIRE(all.change({}) == "");
-  CHECK(std::count(all.map().owners.begin(), all.map().owners.begin() + 25, group_id{1}) == 25);
-  REQUIRE(all.change({.unpins = true}) == "");
-  CHECK(all.gap() < 1'000'000);
+TEST_CASE("A rebalance evens out bytes with few moves, and moves pinned shards only if nothing else helps") {
+  const auto kept_of = [](shard_id pins) {
+    placed_cluster all{"---"};
+    std::fill_n(all.facts.bytes.begin(), 30, 1'000'000);
+    for (shard_id shard = 0; shard < pins; ++shard)
+      all.apply(encode(
+          change_command{.what = shard_change::kind::move, .groups = {group_id{1}}, .shard = shard, .pins = true}));
+    REQUIRE(all.change({}) == "");
+    CHECK(all.gap() < 2'000'000);
+    for (const auto shard : all.map().notes.pinned)
+      CHECK(all.map().owners[shard] == group_id{1});
+    return all.map().notes.pinned.size();
+  };
+  CHECK(kept_of(8) == 8);
+  CHECK(kept_of(25) == 10);
 
   placed_cluster skewed{"---"};
   std::fill_n(skewed.facts.bytes.begin(), 30, 1'000'000);
@@ -236,6 +242,75 @@ TEST_CASE("A repair splits a group among the nodes with room, and plans anew if 
   CHECK(all.held_by(3) == 0);
   CHECK(all.held_by(4) == 0);
   CHECK(std::max(all.held_by(5), all.held_by(6)) < 130);
+}
+
+TEST_CASE("A new disk may pass its limit for the shards of its old one, if they all fit its margin") {
+  placed_cluster all{"---"};
+  all.node(1).disk.since = all.roster.members.at(peer_id{1}).since = all.roster.version = 7;
+  router_options options;
+  options.shards = 256;
+  router routes{options};
+  cluster_picture picture{peer_id{2}, 256, routes};
+  const auto repair_with = [&](std::uint64_t room_in_mib) {
+    node_report report;
+    for (shard_id shard = 0; shard < 256; ++shard)
+      report.sizes[all.map().owners[shard]][shard].bytes = 1 << 20;
+    report.room = 0;
+    report.is_full = true;
+    picture.receive(peer_id{2}, report, {});
+    picture.receive(peer_id{3}, report, {});
+    report.room = room_in_mib << 20;
+    report.is_full = false;
+    picture.receive(peer_id{1}, report, {});
+    return plan_successors(all.map(), picture.facts(all.map(), all.roster), {group_member{peer_id{1}}});
+  };
+  CHECK(repair_with(100).unplaced == 157);
+  const auto whole = repair_with(240);
+  CHECK(whole.unplaced == 0);
+  all.finishes_moves = false;
+  all.apply(encode(whole.plan));
+  for (const auto& [shard, move] : all.map().moves) {
+    CHECK(!picture.is_full(all.map(), move.to, move.from));
+    CHECK(picture.why_no_room(all.map(), shard, move) == "");
+  }
+}
+
+// Each node gets the room for what some placement gives it, and for three shards more.
+TEST_CASE("A repair finds a placement if one fits") {
+  over_seeds(100, [](std::uint64_t seed) {
+    INFO("seed ", seed);
+    dice chance{seed};
+    placed_cluster all{std::string(5 + chance.below(4), '-')};
+    const group_member lost{peer_id{1 + chance.below(all.last_node)}};
+    for (auto& [id, node] : all.facts.nodes)
+      node.room = 3000;
+    for (const auto& [id, group] : all.map().groups) {
+      const auto has_member = [&members = group.members](std::uint64_t node) {
+        return std::ranges::count(members, peer_id{node}, &group_member::id) > 0;
+      };
+      std::uint64_t to = lost.id.value();
+      for (auto left = has_member(to) ? std::ranges::count(all.map().owners, id) : 0; left > 0; --left) {
+        while (has_member(to) || chance.chance(3))
+          to = 1 + chance.below(all.last_node);
+        all.node(to).room += 1000;
+      }
+    }
+    CHECK(plan_successors(all.map(), all.facts, {lost}).unplaced == 0);
+  });
+}
+
+TEST_CASE("The largest cluster is planned like a small one") {
+  placed_cluster all{"abc"};
+  dice chance{1};
+  for (auto& bytes : all.facts.bytes)
+    bytes = 1000 + chance.below(1000);
+  all.add("aaaaaaaaaaaaaabbbbbbbbbcccccc");
+  REQUIRE(all.change({}) == "");
+  CHECK(all.map().configuration.joined.size() == 32);
+  CHECK(all.most_in_a_zone() == 1);
+  CHECK(all.gap() < 3000);
+  REQUIRE(all.change(drain_of(3)) == "");
+  CHECK(all.held_by(3) == 0);
 }
 
 TEST_CASE("A drain moves only its node's shards, also while another node is down") {

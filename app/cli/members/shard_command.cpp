@@ -42,8 +42,6 @@ std::string shard_plan_text(const nlohmann::json& plan) {
                 fmt::format("{}", fmt::join(each.at("members").get<std::vector<std::uint64_t>>(), ",")),
                 each.at("shards").dump(), each.at("wanted").dump(), group_figure(each, "bytes", size_in_words),
                 group_figure(each, "wanted_bytes", size_in_words));
-  if (plan.at("pinned") > 0)
-    text += "pinned shards: " + plan.at("pinned").dump() + "; --unpin lets them move\n";
   return text + "dry run: " + plan.at("to_move").dump() + " shards with "
       + group_figure(plan, "bytes_to_move", size_in_words) + " would move; nothing was changed\n";
 }
@@ -255,14 +253,22 @@ exit_code drain_node(tool_client& client, const node_status& status, peer_id nod
   const auto whole = nlohmann::json::parse(status.json);
   if (whole.value("feature_level", feature_level{}) >= sharding::planning_level)
     return tool.change({"TROUPE", "SHARD", "DRAIN", std::to_string(node.value())});
-  // A node of the ring stays in it. If it is down, the rebalance is refused.
-  for (const auto& each : whole.value("cluster", nlohmann::json::array()))
-    if (each.at("reachable") == true)
-      ring.insert(each.at("id").get<std::uint64_t>());
-  ring.erase(node.value());
+  // Below that level only a rebalance moves replicas. It would also drain the nodes that are down.
   std::vector<std::string> command{"TROUPE", "SHARD", "REBALANCE"};
-  for (const auto id : ring)
-    command.push_back(std::to_string(id));
+  std::vector<std::uint64_t> down;
+  for (const auto& each : whole.value("cluster", nlohmann::json::array())) {
+    const auto id = each.at("id").get<std::uint64_t>();
+    if (id != node.value() && each.at("reachable") == true)
+      command.push_back(std::to_string(id));
+    else if (id != node.value() && ring.contains(id))
+      down.push_back(id);
+  }
+  if (!down.empty())
+    return tool.fail(
+        exit_code::failed,
+        fmt::format("not done: node {} is not connected, and below feature level 3 it would lose its shards, "
+                    "too; start it. If it is lost as well, first send {} with redis-cli",
+                    fmt::join(down, ","), fmt::join(command, " ")));
   return tool.change(command);
 } catch (const nlohmann::json::exception&) {
   return exit_code::ok; // The node itself refuses to remove a member that holds shards.
@@ -284,8 +290,6 @@ exit_code run_shard(const shard_settings& settings) try {
   std::vector<std::string> command{"TROUPE", "SHARD", settings.action};
   if (settings.action == "move")
     command.insert(command.end(), {std::to_string(settings.shard), std::to_string(settings.group)});
-  if (settings.unpins)
-    command.emplace_back("UNPIN");
   if (settings.is_dry_run) {
     command.emplace_back("DRYRUN");
     return tool.dry_run(command, settings.output);

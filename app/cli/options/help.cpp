@@ -185,7 +185,7 @@ constexpr std::string_view shard_about = R"(troupe shard - show or move the shar
 
 usage: troupe shard status             each group with its nodes, its leader and its shards, and the open moves
        troupe shard rebalance          gives each node a group to lead, and evens out the groups' bytes
-       troupe shard move SHARD GROUP   moves one shard, and pins it: a rebalance leaves it there
+       troupe shard move SHARD GROUP   moves one shard, and pins it: a rebalance moves it last
        troupe shard repair GROUP       brings back the shards of a group that has lost its majority for good
 
 Each needs --at. A cluster that was founded with --sharded has 256 shards of 64 slots each. Each shard is in one Raft

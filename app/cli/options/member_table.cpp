@@ -100,8 +100,6 @@ std::vector<setting> shard_table() {
       node_addresses(section, [own](program_options& options) -> endpoint_list& { return own(options).at; }));
   table.push_back(a_toggle(named("dry-run", section, "rebalance: show what would move, and change nothing."),
                            [own](program_options& options) -> bool& { return own(options).is_dry_run; }));
-  table.push_back(a_toggle(named("unpin", section, "rebalance: also move the shards that were moved by hand."),
-                           [own](program_options& options) -> bool& { return own(options).unpins; }));
   table.push_back(a_toggle(named("accept-loss", section, "repair: go on, though acknowledged writes may be lost."),
                            [own](program_options& options) -> bool& { return own(options).accepts_loss; }));
   table.push_back(an_output<shard_settings>(section, "status and --dry-run: how to print it."));
@@ -127,9 +125,8 @@ std::vector<std::string> validate(const shard_settings& shard, const std::vector
     check("accept-loss", false);
   if (shard.accepts_loss && value_of(values, "accept-loss").from != source::flag)
     wrong.emplace_back("accept-loss: only the command line can give it");
-  for (const auto& [name, is_set] : {std::pair{"--dry-run", shard.is_dry_run}, {"--unpin", shard.unpins}})
-    if (is_set && shard.action != "rebalance")
-      wrong.push_back(std::string{name} + ": troupe shard " + shard.action + " does not take it");
+  if (shard.is_dry_run && shard.action != "rebalance")
+    wrong.push_back("--dry-run: troupe shard " + shard.action + " does not take it");
   return wrong;
 }
 

@@ -115,7 +115,6 @@ struct shard_settings {
   std::uint64_t shard = 0;
   std::uint64_t group = 0;
   bool is_dry_run = false;
-  bool unpins = false;
   bool accepts_loss = false;
   endpoint_list at;
   output_format output = output_format::table;
