@@ -52,7 +52,7 @@ void coordinator::match_movers() {
 void coordinator::run_mover(shard_id shard, const auto& event) {
   auto& running = movers_.at(shard);
   const auto pace = running.core.pace();
-  running.core.set_room(room_);
+  running.core.set_room(room_.room);
   auto [next, log, why_cancelled] = running.core.step(event, now_);
   is_report_due_ = is_report_due_ || pace != running.core.pace() || !why_cancelled.empty();
   if (!why_cancelled.empty()) {

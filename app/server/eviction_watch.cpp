@@ -184,7 +184,7 @@ bool eviction_watch::takes_writes(std::uint64_t group) const {
   if (!node_.shards)
     return true;
   const auto* view = node_.shards->view.get();
-  return group != 0 && view != nullptr && live_leader_of(*view, group_id{group}) != nobody;
+  return group != 0 && view != nullptr && live_leader_of(*view, group_id{static_cast<std::uint32_t>(group)}) != nobody;
 }
 
 void eviction_watch::limit_writers() {

@@ -60,7 +60,7 @@ void idletime(call& c) {
     if (meter.counts_frequency)
       call::refuse(
           std::string{"ERR An LFU maxmemory policy is selected, idle time not tracked."}.append(policies_take_time));
-    c.reply.integer(meter.idle_seconds(value.use()));
+    c.reply.integer(std::int64_t{meter.idle_seconds(value.use())});
   });
 }
 void freq(call& c) {
@@ -69,7 +69,7 @@ void freq(call& c) {
     if (!meter.counts_frequency)
       call::refuse(std::string{"ERR An LFU maxmemory policy is not selected, access frequency not tracked."}.append(
           policies_take_time));
-    c.reply.integer(meter.frequency(value.use()));
+    c.reply.integer(std::int64_t{meter.frequency(value.use())});
   });
 }
 

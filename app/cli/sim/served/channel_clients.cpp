@@ -12,7 +12,7 @@ namespace troupe::served {
 namespace {
 
 constexpr std::size_t most_subscribers = 4;
-constexpr unsigned most_tries = 4;
+constexpr unsigned most_channel_tries = 4;
 
 class channel_clients final : public redis_clients {
 public:
@@ -80,7 +80,7 @@ private:
     const auto end = std::to_string(cluster_.unix_milliseconds(node) + 600'000);
     try_once(node, message,
              {{"MULTI"}, {"INCR", key}, {"PUBLISH", "news", message}, {"TROUPE.ONCE", id, end, "1", "EXEC"}},
-             most_tries);
+             most_channel_tries);
   }
 
   /// Retries at any node, and sometimes even behind a reply.
