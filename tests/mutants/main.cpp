@@ -68,7 +68,8 @@ std::optional<served::client_kind> clients_for(mutant awake) {
     return kind::data;
   if (awake == mutant::D11 || awake == mutant::D12)
     return kind::caches;
-  if (awake == mutant::D7 || awake == mutant::H12 || awake == mutant::N21 || awake == mutant::N22)
+  if (awake == mutant::D7 || awake == mutant::H12 || awake == mutant::H17 || awake == mutant::N21
+      || awake == mutant::N22)
     return kind::journals;
   return awake == mutant::H13 || awake == mutant::H15 ? std::optional{kind::channels} : std::nullopt;
 }
@@ -100,10 +101,6 @@ run_options run_for(mutant awake, std::uint64_t seed) {
   options.wall_clock_percent = data_percent;
   if (awake == mutant::T2) { // Only the data workload's oracle knows the log's time.
     options.served_percent = 0;
-    options.wall_clock_percent = 100;
-  }
-  if (awake == mutant::H17) {
-    options.served_percent = 100;
     options.wall_clock_percent = 100;
   }
   if (awake != mutant::R12)
