@@ -84,6 +84,56 @@ void coordinator::handle(event::flush) {
   wants_flush_ = false;
 }
 
+// -- leaders and moves -----------------------------------------------------------------------------------------------
+
+void coordinator::step_leaders(const auto& event) {
+  const auto orders = leaders_.step(event, {*map_, roster_, picture_, relays_}, now_);
+  out_.hand_overs.insert(out_.hand_overs.end(), orders.hand_overs.begin(), orders.hand_overs.end());
+  is_report_due_ = is_report_due_ || orders.needs_report;
+}
+
+void coordinator::handle(const transfer_order& order) {
+  for (const auto& [node, member] : roster_.members)
+    if (node != options_.self)
+      send_frame(status_exchange::encode_transfer(node, order));
+  step_leaders(order);
+}
+
+void coordinator::handle(event::leave) {
+  step_leaders(leader_choice::leave{});
+}
+
+void coordinator::step_moves(const auto& event) {
+  auto orders = moves_.step(event, {*map_, picture_, room_.room}, now_);
+  for (auto& [tag, request] : orders.requests)
+    submit_step(tag, std::move(request));
+  out_.log.insert(out_.log.end(), orders.log.begin(), orders.log.end());
+  is_report_due_ = is_report_due_ || orders.needs_report;
+}
+
+void coordinator::submit_step(operation_tag tag, mover::request step) {
+  if (step.group == no_group)
+    return send_to_controller(step.what, step.content, {0, tag});
+  const operation_header header{step.kind, static_cast<shard_id>(tag.client)};
+  router_.submit(step.group,
+                 {origin::own,
+                  step.what,
+                  header,
+                  tag,
+                  shared_bytes{std::move(step.content)},
+                  0,
+                  {},
+                  now_ + options_.moves.patience});
+  wants_flush_ = true;
+}
+
+void coordinator::answer_mover(operation_tag tag, std::optional<std::string_view> answer) {
+  if (tag.batch == repair_driver::tag_mark)
+    execute(repairs_.receive(tag, answer, now_));
+  else
+    step_moves(move_driver::answered{tag, answer});
+}
+
 // -- operations ------------------------------------------------------------------------------------------------------
 
 void coordinator::submit(routed_operation next) {
@@ -176,7 +226,7 @@ void coordinator::handle(const evaluation_report& report) {
 }
 
 void coordinator::handle(event::stop) {
-  movers_.clear();
+  moves_.stop();
   submit_paced(instant::max());
   repairs_.stop();
   router_.tick(instant::max());
@@ -291,7 +341,7 @@ void coordinator::handle(const event::map_applied& applied) {
   std::erase_if(delays_, [this](const auto& each) {
     return each.first <= map_->last_group && !map_->groups.contains(each.first);
   });
-  match_movers();
+  step_moves(move_driver::map_changed{});
   execute(repairs_.follow(facts_for_repairs(), own_replicas(), now_));
 }
 
@@ -327,23 +377,24 @@ bool coordinator::leads_data_groups() const {
 }
 
 void coordinator::handle(event::role_changed change) {
+  const bool is_leader = change.term != term_number{};
+  step_leaders(leader_choice::role{change.group, is_leader});
   if (change.group == no_group) {
-    leads_root_ = change.term != term_number{};
+    leads_root_ = is_leader;
     return place_groups();
   }
   if (std::exchange(replicas_[change.group].leading_term, change.term) == change.term)
     return;
   replicas_[change.group].watch = {}; // A new leader does not know yet what its followers have.
-  wanted_to_lead_.erase(change.group);
   is_report_due_ = true;
-  std::erase_if(movers_, [&](const auto& each) { return each.second.core.move().from == change.group; });
-  match_movers();
+  step_moves(move_driver::role{change.group, is_leader});
 }
 
 void coordinator::handle(const event::holdings_applied& applied) {
-  auto& held = replicas_[applied.group].held;
-  is_report_due_ = is_report_due_ || (leads(applied.group) && held.served != applied.held.served);
-  held = applied.held;
+  auto& served = replicas_[applied.group].served;
+  is_report_due_ = is_report_due_ || (leads(applied.group) && served != applied.held.served);
+  served = applied.held.served;
+  moves_.note_holdings(applied.group, applied.held);
 }
 
 bool coordinator::has_caught_up(const peer_state& state) const {
@@ -373,7 +424,7 @@ void coordinator::handle(const event::replica_described& described) {
   record.health = health_by(state);
   record.lagging = record.watch.step(state, now_);
   is_report_due_ = is_report_due_ || before != std::pair{record.health, record.lagging} || was_behind_ != is_behind();
-  choose_leader(group, record);
+  step_leaders(leader_choice::described{group, state});
 }
 
 void coordinator::handle(const event::replica_measured& measured) {
@@ -383,6 +434,8 @@ void coordinator::handle(const event::replica_measured& measured) {
 
 void coordinator::handle(event::replica_ended end) {
   handle(event::role_changed{end.group, {}});
+  leaders_.forget(end.group);
+  moves_.forget(end.group);
   const auto ended = replicas_.extract(end.group);
   add_counts(ended_syncs_, ended.mapped().state.sync_times);
   add_counts(ended_commits_, ended.mapped().state.commit_times);
@@ -405,23 +458,23 @@ peer_state coordinator::node_state(peer_state root) const {
 void coordinator::report() {
   is_report_due_ = false;
   was_behind_ = is_behind();
-  node_report own{is_full_, false, was_behind_, std::exchange(wanted_to_lead_, {}), {}};
+  node_report own{is_full_, false, was_behind_, {}, {}};
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || each.state.is_disk_full;
     own.replicas[group] = each.health;
-    if (is_leaving_ || !each.ready.can_serve())
-      own.unready.insert(group);
     if (each.health != replica_health::not_open)
       own.log_ends[group] = {each.state.last_term, each.state.last};
     own.figures[group] = figures_of(each.state, each.measured.load);
     own.sizes[group] = each.measured.sizes;
     if (leads(group))
-      own.leads[group] = {each.leading_term, each.held.served, each.state.time_ahead > 0, each.lagging};
+      own.leads[group] = {each.leading_term, each.served, each.state.time_ahead > 0, each.lagging};
   }
   own.room = room_.room;
   own.evictable = room_.evictable;
   own.senders = relays_.senders();
-  report_moves(own);
+  leaders_.report(own);
+  moves_.report(own, now_);
+  pacer_.follow(options_.self, own.paces, now_);
   own.zone = options_.shards.zone;
   picture_.receive(options_.self, own, now_);
   auto others = roster_.ids().members();
@@ -475,11 +528,13 @@ void coordinator::receive_frame(peer_id origin, std::string_view bytes) {
     picture_.receive(origin, *received.report, now_);
     relays_.note_senders(origin, received.report->senders);
     pacer_.follow(origin, received.report->paces, now_);
-    hand_over_to(origin, received.report->wants_to_lead);
+    for (const auto group : received.report->wants_to_lead)
+      if (!moves_.is_moving_from(group))
+        step_leaders(leader_choice::asked{group, origin});
     wants_flush_ = true;
   }
   if (received.transfer)
-    execute(*received.transfer);
+    step_leaders(*received.transfer);
   if (received.has_lost_notices)
     picture_.lose_notices(origin);
   if (received.notice)
@@ -542,15 +597,12 @@ void coordinator::ask_for_repair(std::uint64_t asker, const shard_change& change
 
 void coordinator::execute(repair_driver::output orders) {
   for (auto& [tag, request] : orders.requests) {
-    const operation_header header{request.kind, static_cast<shard_id>(tag.client)};
-    if (request.group == no_group) {
-      send_to_controller(request.what, request.content, {0, tag});
-    } else if (request.kind == operation_kind::read_remains) {
+    if (request.kind == operation_kind::read_remains) {
       auto& query = out_.local_queries.emplace_back(local_query{request.group, tag, {}}).content;
-      put_query_header(query, header);
+      put_query_header(query, {request.kind, static_cast<shard_id>(tag.client)});
       query += request.content;
     } else {
-      submit_step(request.group, request.what, header, tag, std::move(request.content));
+      submit_step(tag, std::move(request));
     }
   }
   out_.whole_logs.insert(out_.whole_logs.end(), orders.whole_logs.begin(), orders.whole_logs.end());
@@ -565,7 +617,7 @@ void coordinator::handle(event::tick) {
   submit_paced(now_);
   router_.tick(now_);
   wants_flush_ = true;
-  tick_movers();
+  step_moves(move_driver::tick{});
   execute(repairs_.tick(now_));
   if (now_ < round_due_)
     return;
@@ -574,19 +626,14 @@ void coordinator::handle(event::tick) {
   picture_.tick(now_);
   relays_.tick(now_);
   follow_relays();
-  choose_root_leader();
-  match_movers();
+  step_leaders(leader_choice::round{});
+  step_moves(move_driver::round{});
   place_groups();
-  discard_copies();
-  cancel_orphans();
   execute(repairs_.round(facts_for_repairs(), own_replicas(), now_));
 }
 
 instant coordinator::deadline() const {
-  auto due = std::min({round_due_, router_.deadline(now_), pacer_.deadline(), repairs_.deadline()});
-  for (const auto& [shard, running] : movers_)
-    due = std::min(due, running.core.deadline());
-  return due;
+  return std::min({round_due_, router_.deadline(now_), pacer_.deadline(), repairs_.deadline(), moves_.deadline()});
 }
 
 } // namespace troupe::sharding

@@ -6,8 +6,8 @@
 #include "actors/shards/cluster_picture.hpp"
 #include "actors/shards/host.hpp"
 #include "actors/shards/lag_watch.hpp"
-#include "actors/shards/leadership.hpp"
-#include "actors/shards/mover.hpp"
+#include "actors/shards/leader_choice.hpp"
+#include "actors/shards/move_driver.hpp"
 #include "actors/shards/placement_rules.hpp"
 #include "actors/shards/placer.hpp"
 #include "actors/shards/relay_routes.hpp"
@@ -102,7 +102,6 @@ struct stop {};
 
 } // namespace event
 
-/// The choice of leaders is in coordinator_leaders.cpp, and the moves are in coordinator_moves.cpp.
 class coordinator {
 public:
   /// For this node's replica, whoever leads.
@@ -151,19 +150,12 @@ public:
 private:
   struct replica {
     term_number leading_term; ///< 0 unless it leads.
-    holdings held;
+    std::map<shard_id, epoch_number> served;
     peer_state state;
     host_figures measured;
     replica_health health = replica_health::not_open; ///< Until it is described.
     lag_watch watch;
     std::set<peer_id> lagging;
-    readiness ready;
-    handover_backoff handovers;
-    instant yields_until{}; ///< An operator has chosen another leader, so it does not ask to lead until then.
-  };
-  struct running_move {
-    mover core;
-    std::uint64_t request = 0; ///< The number of the one whose answer it awaits.
   };
   /// What keeps a data group's operations waiting.
   struct delay {
@@ -216,18 +208,8 @@ private:
   void follow_relays();
   void submit(routed_operation next);
   void submit_paced(instant until);
-  void choose_leader(group_id group, replica& own);
-  void choose_root_leader();
-  void hand_over_to(peer_id node, const std::set<group_id>& wanted);
-  void execute(const transfer_order& order);
-  /// Returns another member that could serve at once; `nobody` if there is none.
-  [[nodiscard]] peer_id ready_successor(group_id group) const;
-  /// Returns null unless this node's replica of the source has applied the move's `release`.
-  [[nodiscard]] const holdings::departure* release_of(shard_id shard, const shard_move& move) const;
-  /// Returns whether this node needs a mover for the move.
-  [[nodiscard]] bool drives(shard_id shard, const shard_move& move) const;
-  void report_moves(node_report& own);
-  void cancel_orphans();
+  void step_leaders(const auto& event);
+  void step_moves(const auto& event);
   [[nodiscard]] std::string why_not_now(const shard_change& change) const;
   [[nodiscard]] cluster_facts facts() const { return picture_.facts(*map_, roster_); }
   [[nodiscard]] bool is_planned(const shard_change& change) const;
@@ -236,13 +218,10 @@ private:
                                                                     const shard_map& map) const;
   void answer_asker(controller_request request, std::string_view answer);
   void place_groups();
-  void discard_copies();
   void send_to_controller(operation what, std::string_view content, const controller_request& by);
-  void submit_step(group_id group, operation what, operation_header header, operation_tag tag, std::string content);
+  /// Sends a request of a mover or a salvager. The tag's `client` is the shard.
+  void submit_step(operation_tag tag, mover::request step);
   [[nodiscard]] shard_result result_of(const controller_request& request, std::string_view answer) const;
-  void match_movers();
-  void tick_movers();
-  void run_mover(shard_id shard, const auto& event);
   void answer_mover(operation_tag tag, std::optional<std::string_view> answer);
   void ask_for_repair(std::uint64_t asker, const shard_change& change);
   [[nodiscard]] repair_facts facts_for_repairs() const;
@@ -266,20 +245,15 @@ private:
   duration_histogram ended_commits_;
   std::uint64_t ended_lease_reads_ = 0;
   std::map<group_id, delay> delays_;
-  std::map<shard_id, running_move> movers_;
   std::map<std::uint64_t, controller_request> controller_requests_;
   std::vector<transmission> root_sends_; ///< For group 0, of the present step.
   std::uint64_t last_request_;
-  std::set<group_id> wanted_to_lead_;
-  handover_backoff root_handovers_;
-  std::optional<cancelled_move> last_cancelled_;
-  instant cancelled_at_{};
+  leader_choice leaders_{options_.self, options_.peer.times};
+  move_driver moves_{options_.moves, last_request_};
   bool leads_root_ = false;
-  bool had_better_root_ = false; ///< In the last round, another node was better connected.
   room_changed room_;
   bool is_full_ = false;
   bool was_behind_ = true; ///< By the last report.
-  bool is_leaving_ = false;
   bool is_report_due_ = false;
   bool wants_flush_ = false;
   instant round_due_{};

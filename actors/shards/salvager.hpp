@@ -2,7 +2,7 @@
 /// Drives one move from a given-up group. It runs at the survivor; without one, at the target's leader.
 #pragma once
 
-#include "actors/shards/operations.hpp"
+#include "actors/shards/mover.hpp"
 #include "actors/shards/repair_entries.hpp"
 #include "troupe/raft_messages.hpp"
 
@@ -15,12 +15,7 @@ namespace troupe::sharding {
 /// One request is under way at a time, and a refused one is repeated.
 class salvager {
 public:
-  struct request {
-    group_id group; ///< `no_group`: the content is a command for the controller.
-    operation what = operation::command;
-    operation_kind kind = operation_kind::receipt; ///< `read_remains` goes to this node's own replica.
-    std::string content;
-  };
+  using request = mover::request; ///< `read_remains` goes to this node's own replica.
   struct output {
     std::optional<request> next;
     std::string log; ///< A line for the node's log, if not empty.
