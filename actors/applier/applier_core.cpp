@@ -251,8 +251,7 @@ void applier_core::finish_front() {
 
 applied applier_core::report_applied(std::size_t bytes) const {
   const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
-  const auto offset = level_ >= 2 ? machine_->time_offset() : std::nullopt;
-  return {group_, applied_, bytes, hashed, level_, offset, report_agenda()};
+  return {group_, applied_, bytes, hashed, level_, machine_->time_offset(), report_agenda()};
 }
 
 std::shared_ptr<const agenda_report> applier_core::report_agenda() const {

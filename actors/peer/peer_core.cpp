@@ -312,7 +312,8 @@ void peer_core::pass_on(const level_agreement::output& out) {
 
 // Now and then the leader has everyone hash the state. The entry also tells its own hash of the time before.
 void peer_core::handle(const applied& report) {
-  raft_.set_applied(report.up_to, report.time_offset);
+  const auto level = std::max(report.level, levels_.state().in_force); // A data group's level is in no entry.
+  raft_.set_applied(report.up_to, level >= 2 ? report.time_offset : std::nullopt);
   agenda_.handle(report);
   feed_.handle(report);
   snapshots_.handle(report);

@@ -20,7 +20,7 @@ enum class host_format : std::uint64_t { without_levels = 1, with_levels = 2, wi
 constexpr std::size_t most_prefetched = 32;
 
 /// Each round removes some of the keys that are due.
-void set_back_at_once(hosted_shard& shard, std::int64_t time) {
+[[gnu::noinline]] void set_back_at_once(hosted_shard& shard, std::int64_t time) {
   constexpr int most_rounds = 1000;
   for (int round = 0; round < most_rounds; ++round)
     if (shard.set_time_back(time))
