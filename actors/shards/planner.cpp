@@ -178,24 +178,17 @@ public:
       std::ranges::stable_sort(targets_, std::greater{}, load_of);
   }
 
-  /// Evens out again, and also moves the shards of groups that are too large with pinned ones alone. Returns those.
-  [[nodiscard]] std::set<shard_id> move_pinned() {
+  /// Frees the pinned shards of each group that they alone make too large. Returns them with their groups.
+  [[nodiscard]] std::map<shard_id, std::size_t> release_pins() {
+    std::map<std::size_t, std::uint64_t> loads;
+    for (const auto shard : pinned_)
+      loads[draft_.group_of(shard)] += draft_.weight(shard);
     std::map<shard_id, std::size_t> released;
-    const auto is_pinned = [this](shard_id shard) { return pinned_.contains(shard); };
-    for (const auto group : targets_)
-      if (const auto shards = draft_.shards_of(group);
-          draft_.load_of_group(group) > mean_ + mean_ / 20 && std::ranges::all_of(shards, is_pinned))
-        for (const auto shard : shards) {
-          pinned_.erase(shard);
-          released[shard] = group;
-        }
-    if (!released.empty())
-      even_out();
-    std::set<shard_id> moved;
-    for (const auto& [shard, group] : released)
-      if (draft_.group_of(shard) != group)
-        moved.insert(shard);
-    return moved;
+    for (const auto shard : pinned_)
+      if (const auto group = draft_.group_of(shard); loads.at(group) > mean_ + mean_ / 20)
+        released[shard] = group;
+    std::erase_if(pinned_, [&](shard_id shard) { return released.contains(shard); });
+    return released;
   }
 
 private:
@@ -247,15 +240,11 @@ private:
 
 // -- successors ------------------------------------------------------------------------------------------------------
 
-/// How scarce each node's room is. A shard prefers the nodes with the lowest price.
-using room_prices = std::map<peer_id, int>;
-
-/// One attempt to give shards their successors.
+/// Gives shards their successors. If a shard finds no room, earlier ones give way, as along an augmenting path.
 class successor_finder {
 public:
-  successor_finder(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
-                   const room_prices& prices)
-      : draft_{map, facts}, facts_{facts}, leaving_{leaving}, prices_{prices}, replicas_{map.replicas} {}
+  successor_finder(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving)
+      : draft_{map, facts}, facts_{facts}, leaving_{leaving}, replicas_{map.replicas} {}
 
   [[nodiscard]] planned find() {
     std::set<std::size_t> kept;
@@ -264,19 +253,19 @@ public:
     for (std::size_t group = 0; group < shards.size(); ++group)
       shards[group] = draft_.shards_of(group);
     for (std::size_t group = 0; group < shards.size(); ++group) {
-      const auto members = draft_.groups()[group];
-      if (!loses_member(members))
+      if (!loses_member(draft_.groups()[group]))
         kept.insert(group);
-      substitutes_.clear();
-      for (const auto shard : shards[group])
-        if (must_move(shard, members) && !move_to_successor(shard, members))
+      for (const auto shard : shards[group]) {
+        if (!must_move(shard, draft_.groups()[group]))
+          continue;
+        if (move_to_successor(shard, group))
+          placed_.emplace_back(shard, group);
+        else
           ++unplaced;
+      }
     }
     return {draft_.finish(kept, replicas_), unplaced};
   }
-
-  /// Returns the nodes that `find` has filled, and that would have served a later shard better.
-  [[nodiscard]] const std::set<peer_id>& scarce_nodes() const { return scarce_; }
 
 private:
   [[nodiscard]] bool loses_member(const member_list& members) const {
@@ -289,27 +278,29 @@ private:
     return loses_member(wanted) || (loses_member(draft_.holders(shard)) && !std::ranges::all_of(wanted, has_room));
   }
 
-  [[nodiscard]] bool move_to_successor(shard_id shard, const member_list& members) {
-    const auto limit = std::max(zone_limit_, most_in_one_zone(facts_.zones, members));
+  /// Returns whether it has found one. `group` is where the map wants the shard.
+  bool move_to_successor(shard_id shard, std::size_t group) {
+    const auto members = draft_.groups()[group];
+    const auto has_room = [&](const group_member& each) { return draft_.has_room(each, shard); };
     const auto stays = [&](const group_member& each) {
-      return !leaving_.contains(each) && facts_.has(each) && draft_.has_room(each, shard);
+      return !leaving_.contains(each) && facts_.has(each) && has_room(each);
     };
     member_list chosen;
     std::ranges::copy_if(members, std::back_inserter(chosen), stays);
     auto successor = members;
+    const auto staying = chosen;
     for (auto& each : successor) {
-      if (stays(each))
+      if (std::ranges::count(staying, each) > 0)
         continue;
-      const auto substitute = substitute_for(each.id, shard, chosen, limit);
+      const auto substitute = substitute_for(each.id, shard, group, chosen);
       if (!substitute)
         return false;
       chosen.push_back(each = *substitute);
-      substitutes_.insert(each.id);
-      used_.insert(each.id);
+      substitutes_.emplace(group, each.id);
     }
     const auto connected =
         std::ranges::count_if(chosen, [this](const auto& each) { return facts_.is_connected(each); });
-    if (2 * connected <= std::ssize(chosen))
+    if (2 * connected <= std::ssize(chosen) || !std::ranges::all_of(chosen, has_room))
       return false;
     if (successor.front().id != members.front().id) // A substitute does not get the leader's work, too.
       std::rotate(successor.begin(), successor.begin() + 1, successor.end());
@@ -318,37 +309,55 @@ private:
   }
 
   // A node's new disk comes first. One substitute takes all it has room for, since each further one needs a group.
-  [[nodiscard]] std::optional<group_member> substitute_for(peer_id lost, shard_id shard, const member_list& chosen,
-                                                           std::size_t limit) {
-    std::vector<peer_id> filled;
-    const auto best = best_ranked(disks_, [&](const group_member& each) {
-      const auto in_zone = TROUPE_MUTANT(H25) ? 0 : members_in_zone_of(facts_.zones, chosen, each.id);
-      const bool is_suitable =
-          facts_.is_connected(each) && !leaving_.contains(each) && !has_node(chosen, each.id) && in_zone < limit;
-      const bool is_possible = is_suitable && draft_.has_room(each, shard);
-      if (is_suitable && !is_possible && used_.contains(each.id))
-        filled.push_back(each.id);
-      return rank_if(is_possible, each.id != lost, in_zone, !draft_.holds(each, shard), price_of(each.id),
-                     !substitutes_.contains(each.id), draft_.load_of_node(each.id));
+  [[nodiscard]] std::optional<group_member> substitute_for(peer_id lost, shard_id shard, std::size_t group,
+                                                           const member_list& chosen) {
+    const auto limit = std::max(zone_limit_, most_in_one_zone(facts_.zones, draft_.groups()[group]));
+    const auto in_zone_of = [&](const group_member& each) {
+      return TROUPE_MUTANT(H25) ? 0 : members_in_zone_of(facts_.zones, chosen, each.id);
+    };
+    member_list suitable;
+    std::ranges::copy_if(disks_, std::back_inserter(suitable), [&](const group_member& each) {
+      return facts_.is_connected(each) && !leaving_.contains(each) && !giving_way_.contains(each.id)
+          && !has_node(chosen, each.id) && in_zone_of(each) < limit;
     });
-    for (const auto id : filled)
-      if (!best || price_of(id) < price_of(best->id))
-        scarce_.insert(id);
-    return best;
+    const auto best = best_ranked(suitable, [&](const group_member& each) {
+      return rank_if(draft_.has_room(each, shard), each.id != lost, in_zone_of(each), !draft_.holds(each, shard),
+                     !substitutes_.contains({group, each.id}), draft_.load_of_node(each.id));
+    });
+    if (best)
+      return best;
+    for (const auto& each : suitable)
+      if (make_room(each, shard))
+        return each;
+    return std::nullopt;
   }
 
-  [[nodiscard]] int price_of(peer_id node) const { return prices_.contains(node) ? prices_.at(node) : 0; }
+  /// Gives the shards that this search has placed at `node` other successors, until `shard` fits there.
+  [[nodiscard]] bool make_room(const group_member& node, shard_id shard) {
+    if (!searched_.insert(node.id).second)
+      return false;
+    giving_way_.insert(node.id);
+    for (const auto& [other, group] : placed_)
+      if (has_node(draft_.groups()[draft_.group_of(other)], node.id) && !draft_.holds(node, other)
+          && move_to_successor(other, group) && draft_.has_room(node, shard))
+        break;
+    giving_way_.erase(node.id);
+    const bool fits = draft_.has_room(node, shard);
+    if (fits)
+      searched_ = giving_way_;
+    return fits;
+  }
 
   plan_draft draft_;
   const cluster_facts& facts_;
   const std::set<group_member>& leaving_;
-  const room_prices& prices_;
   std::uint32_t replicas_;
   std::size_t zone_limit_ = zone_limit(facts_, replicas_);
   member_list disks_ = disks_in(facts_);
-  std::set<peer_id> substitutes_; ///< In the present group.
-  std::set<peer_id> used_;        ///< The substitutes of all groups.
-  std::set<peer_id> scarce_;
+  std::set<std::pair<std::size_t, peer_id>> substitutes_; ///< With the group in which they take a place.
+  std::vector<std::pair<shard_id, std::size_t>> placed_;  ///< With the group where the map wants them.
+  std::set<peer_id> giving_way_;                          ///< `make_room` is running for them.
+  std::set<peer_id> searched_;                            ///< By `make_room`, since its last success.
 };
 
 } // namespace
@@ -412,29 +421,17 @@ planned plan_rebalance(const shard_map& map, const cluster_facts& facts, std::ui
         || most_in_one_zone(facts.zones, members) > zone_limit(facts, replicas))
       unplaced += draft.shards_of(group).size();
   }
+  const auto released = balancer.release_pins();
   balancer.even_out();
-  const auto unpinned = balancer.move_pinned();
   auto plan = draft.finish(kept, replicas);
-  std::erase_if(plan.notes.pinned, [&](shard_id shard) { return unpinned.contains(shard); });
+  for (const auto& [shard, group] : released)
+    if (draft.group_of(shard) != group)
+      plan.notes.pinned.erase(shard);
   return {std::move(plan), unplaced};
 }
 
-// An early group may take the room that a later one needs. So that room costs more in the next attempt, as in an
-// auction.
 planned plan_successors(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving) {
-  constexpr int most_attempts = 8;
-  room_prices prices;
-  planned best;
-  for (int attempts = 0; attempts < most_attempts; ++attempts) {
-    successor_finder finder{map, facts, leaving, prices};
-    if (auto next = finder.find(); attempts == 0 || next.unplaced < best.unplaced)
-      best = std::move(next);
-    if (best.unplaced == 0 || finder.scarce_nodes().empty())
-      break;
-    for (const auto id : finder.scarce_nodes())
-      ++prices[id];
-  }
-  return best;
+  return successor_finder{map, facts, leaving}.find();
 }
 
 bool changes_placement(const shard_plan& plan, const shard_map& map) {

@@ -160,13 +160,13 @@ TEST_CASE("A rebalance evens out bytes with few moves, and moves pinned shards o
       all.apply(encode(
           change_command{.what = shard_change::kind::move, .groups = {group_id{1}}, .shard = shard, .pins = true}));
     REQUIRE(all.change({}) == "");
-    CHECK(all.gap() < 2'000'000);
+    CHECK(all.gap() < 1'000'000);
     for (const auto shard : all.map().notes.pinned)
       CHECK(all.map().owners[shard] == group_id{1});
     return all.map().notes.pinned.size();
   };
   CHECK(kept_of(8) == 8);
-  CHECK(kept_of(25) == 10);
+  CHECK(kept_of(25) <= 10);
 
   placed_cluster skewed{"---"};
   std::fill_n(skewed.facts.bytes.begin(), 30, 1'000'000);
@@ -275,15 +275,14 @@ TEST_CASE("A new disk may pass its limit for the shards of its old one, if they 
   }
 }
 
-// Each node gets the room for what some placement gives it, and for three shards more.
+// Each node gets the room for what some placement gives it, and no more.
 TEST_CASE("A repair finds a placement if one fits") {
   over_seeds(100, [](std::uint64_t seed) {
-    INFO("seed ", seed);
     dice chance{seed};
     placed_cluster all{std::string(5 + chance.below(4), '-')};
     const group_member lost{peer_id{1 + chance.below(all.last_node)}};
     for (auto& [id, node] : all.facts.nodes)
-      node.room = 3000;
+      node.room = 1;
     for (const auto& [id, group] : all.map().groups) {
       const auto has_member = [&members = group.members](std::uint64_t node) {
         return std::ranges::count(members, peer_id{node}, &group_member::id) > 0;
@@ -309,6 +308,10 @@ TEST_CASE("The largest cluster is planned like a small one") {
   CHECK(all.map().configuration.joined.size() == 32);
   CHECK(all.most_in_a_zone() == 1);
   CHECK(all.gap() < 3000);
+  for (auto& [id, node] : all.facts.nodes)
+    node.room = 5000;
+  CHECK(all.change(drain_of(3)).find("find no connected nodes with room") != std::string::npos);
+  all.node(32).room = 100'000;
   REQUIRE(all.change(drain_of(3)) == "");
   CHECK(all.held_by(3) == 0);
 }
@@ -343,7 +346,6 @@ TEST_CASE("The controller refuses a plan that is outdated or malformed") {
 
 TEST_CASE("I43: random clusters grow, shrink and lose nodes within their zones, and a second rebalance moves nothing") {
   over_seeds(25, [](std::uint64_t seed) {
-    INFO("seed ", seed);
     dice chance{seed};
     const auto some_nodes = [&](std::uint64_t count) {
       std::string zones;
