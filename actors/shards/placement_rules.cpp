@@ -82,17 +82,20 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
     return "a node is named twice";
   if (drains && (named.empty() || map.configuration.joined.empty()))
     return named.empty() ? "no node is named" : "the groups are not founded yet";
+  std::set<group_member> leaving;
+  for (const auto& [id, group] : map.groups)
+    for (const auto& each : group.members)
+      if (named.contains(each.id))
+        leaving.insert(each);
+  for (const auto id : named)
+    if (!facts.nodes.contains(id) && std::ranges::count(leaving, id, &group_member::id) == 0)
+      return "node " + text(id) + " is not a member, or has not joined yet";
   if (!named.empty())
     std::erase_if(facts.nodes, [&](const auto& each) { return named.contains(each.first) == drains; });
   replicas = map.replicas != 0 ? map.replicas : replicas;
   if (facts.nodes.size() < replicas)
     return too_few_nodes(replicas, facts.nodes.size());
   std::erase_if(map.notes.absent, [&](peer_id id) { return !drains || named.contains(id); });
-  std::set<group_member> leaving;
-  for (const auto& [id, group] : map.groups)
-    for (const auto& each : group.members)
-      if (named.contains(each.id))
-        leaving.insert(each);
   auto [plan, unplaced] = drains ? plan_successors(map, facts, leaving) : plan_rebalance(map, facts, replicas);
   if (unplaced > 0)
     return text(unplaced) + " shards find no connected nodes with room in suitable zones; "

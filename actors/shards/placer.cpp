@@ -42,7 +42,7 @@ placer::output ring_of(const std::set<peer_id>& nodes, const shard_map& map, con
 placer::output placer::step(const shard_map& map, const membership& roster, const cluster_facts& facts,
                             const level_state& levels, instant now) {
   now_ = now;
-  follow_nodes(roster, facts);
+  follow_nodes(map, roster, facts);
   auto deletion = delete_empty_group(map);
   if (!options_.places_groups || roster.members.empty())
     return deletion;
@@ -65,20 +65,28 @@ placer::output placer::step(const shard_map& map, const membership& roster, cons
   return out;
 }
 
-void placer::follow_nodes(const membership& roster, const cluster_facts& facts) {
+void placer::follow_nodes(const shard_map& map, const membership& roster, const cluster_facts& facts) {
   std::map<peer_id, presence> nodes;
-  for (const auto& [id, member] : roster.members) {
-    const bool is_connected = facts.is_connected({id, member.since});
-    const auto before = nodes_.find(id);
-    const bool is_same = before != nodes_.end() && before->second.is_connected == is_connected;
-    nodes[id] = {is_connected, is_same ? before->second.since : now_};
-  }
+  for (const auto& each : members_with_shards(map))
+    nodes[each.id] = {false, now_, true};
+  for (const auto& [id, member] : roster.members)
+    nodes[id] = {facts.is_connected({id, member.since}), now_};
+  for (auto& [id, node] : nodes)
+    if (const auto before = nodes_.find(id); before != nodes_.end() && before->second.is_connected == node.is_connected
+        && before->second.is_removed == node.is_removed)
+      node.since = before->second.since;
   nodes_ = std::move(nodes);
 }
 
 bool placer::has_been(peer_id node, bool is_connected, duration span) const {
   const auto found = nodes_.find(node);
-  return found != nodes_.end() && found->second.is_connected == is_connected && now_ - found->second.since >= span;
+  return found != nodes_.end() && !found->second.is_removed && found->second.is_connected == is_connected
+      && now_ - found->second.since >= span;
+}
+
+bool placer::stays_removed(peer_id node) const {
+  const auto found = nodes_.find(node);
+  return found != nodes_.end() && found->second.is_removed && now_ - found->second.since >= removal_patience;
 }
 
 bool placer::is_back(peer_id node) const {
@@ -120,7 +128,7 @@ placer::output placer::mend_ring(const shard_map& map, const membership& roster)
   return out;
 }
 
-// A member leaves its groups at once if it was removed or declared lost, or if its new disk is connected.
+// A member leaves its groups at once if it was declared lost, or if its new disk is connected.
 // A silent one gets time, and more while other nodes are returning: it may follow them soon.
 placer::output placer::repair(const shard_map& map, const cluster_facts& facts) const {
   const auto members = members_with_shards(map);
@@ -142,7 +150,8 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
                      "start them, or run troupe member remove for each that is lost"};
     else if (is_overdue && is_calm)
       absent.insert(each.id);
-    if (absent.contains(each.id) || is_declared_lost(map, each) || (!facts.has(each) && !silent.contains(each.id)))
+    if (absent.contains(each.id) || is_declared_lost(map, each) || stays_removed(each.id)
+        || (!facts.has(each) && has_been(each.id, true, {})))
       leaving.insert(each);
   }
   if (leaving.empty() || (TROUPE_MUTANT(H28) && !absent.empty()))

@@ -17,6 +17,8 @@ public:
   static constexpr duration founding_patience = std::chrono::seconds{10};
   /// A node that has returned counts as back after this time, or after `repair_after` if that is shorter.
   static constexpr duration return_after = std::chrono::seconds{30};
+  /// A replacement removes its node, and then invites it again. So a removed node keeps its place for this long.
+  static constexpr duration removal_patience = std::chrono::seconds{10};
 
   struct output {
     std::string command; ///< For the controller; empty if there is none. It names the configuration that it is for.
@@ -30,6 +32,7 @@ public:
   [[nodiscard]] output step(const shard_map& map, const membership& roster, const cluster_facts& facts,
                             const level_state& levels, instant now);
   /// Returns whether the member had been connected, or not connected, for `span` at the last step.
+  /// Returns false for a removed node.
   [[nodiscard]] bool has_been(peer_id node, bool is_connected, duration span) const;
 
 private:
@@ -37,10 +40,12 @@ private:
   struct presence {
     bool is_connected = false;
     instant since;
+    bool is_removed = false; ///< Groups name it, and the roster does not. That also sets `since`.
   };
 
-  void follow_nodes(const membership& roster, const cluster_facts& facts);
+  void follow_nodes(const shard_map& map, const membership& roster, const cluster_facts& facts);
   [[nodiscard]] bool is_back(peer_id node) const;
+  [[nodiscard]] bool stays_removed(peer_id node) const;
   [[nodiscard]] output found(const shard_map& map, const membership& roster, const cluster_facts& facts,
                              const level_state& levels);
   [[nodiscard]] output mend_ring(const shard_map& map, const membership& roster) const;
@@ -49,7 +54,7 @@ private:
   [[nodiscard]] output delete_empty_group(const shard_map& map);
 
   shard_options options_;
-  std::map<peer_id, presence> nodes_;       ///< Of all members.
+  std::map<peer_id, presence> nodes_;       ///< Of all members, and of removed ones that hold shards.
   std::map<group_id, instant> empty_since_; ///< Of replaced groups.
   std::optional<instant> unfounded_since_;
   instant now_{};

@@ -50,8 +50,10 @@ void shard_operator::drain(peer_id id, peer_id at) {
     return;
   if (world_.knobs().wanted_level < sharding::planning_level || world_.chance().chance(30)) // The level may be lower.
     return ask(at, {.nodes = staying_nodes(100)});
-  auto leaving = world_.ids();
-  std::erase_if(leaving, [&](peer_id each) { return each != id && !world_.members().is_leaving(each); });
+  std::vector<peer_id> leaving{id};
+  for (const auto& [other, member] : world_.members().committed().members)
+    if (other != id && !member.is_invited() && world_.members().is_leaving(other))
+      leaving.push_back(other);
   ask(at, {.what = shard_change::kind::drain, .nodes = leaving});
 }
 

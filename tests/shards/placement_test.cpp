@@ -198,6 +198,16 @@ TEST_CASE("A new disk gets the shards of its old one, though all other nodes are
   CHECK(all.held_by(1) == held);
 }
 
+TEST_CASE("A removed node keeps its place for a while, since a replacement invites it again") {
+  placed_cluster all{"-----"};
+  all.roster.members.erase(peer_id{1});
+  all.facts.nodes.erase(peer_id{1});
+  all.pass(10);
+  CHECK(all.moved == 0);
+  all.pass(1);
+  CHECK(all.held_by(1) == 0);
+}
+
 TEST_CASE("A repair waits its time, moves only the silent node's shards, and is undone when the node returns") {
   placed_cluster all{"aabbcc"};
   const auto held = all.held_by(6);
@@ -325,6 +335,7 @@ TEST_CASE("A drain moves only its node's shards, also while another node is down
   CHECK(all.held_by(5) == 0);
   CHECK(all.held_by(4) == of_fourth);
   CHECK(all.copied == of_fifth);
+  CHECK(all.change(drain_of(9)).starts_with("node 9 is not a member"));
   CHECK(placed_cluster{"---"}.change(drain_of(1)).starts_with("each shard needs 3 nodes"));
 }
 
