@@ -67,7 +67,7 @@ TEST_CASE("A large value counts once towards the share, however many clients awa
     house.asks(other, "GET small\r\n");
   }
   CHECK(house.core.holders().output >= mebibyte);
-  CHECK(house.core.holders().output < 2 * mebibyte);
+  CHECK(house.core.holders().output < 2 * mebibyte + readers.size() * outbox::piece_bytes); // Each socket has a piece.
   for (const auto each : readers)
     CHECK(house.hears(each).size() > mebibyte);
   CHECK(house.core.holders().output == 0);
