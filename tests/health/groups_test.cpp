@@ -22,6 +22,7 @@ struct ring {
     for (std::uint32_t id = 1; id <= size; ++id) {
       const group_id group{id};
       map->owners.push_back(group);
+      map->configuration.wanted.push_back(group);
       map->configuration.joined.insert(group);
       for (std::uint32_t i = 0; i < 3; ++i) {
         const peer_id member{(id - 1 + i) % size + 1};
@@ -139,6 +140,15 @@ TEST_CASE("A cut link between the last two members is the cause, and not an elec
   CHECK(resp::why_shard_is_silent(&view, 0).ends_with(
       "(group 1: node 1 is unreachable, and nodes 2 and 3 cannot reach each other)"));
   CHECK(all.problems(5).at(0).ends_with("repair the network between them"));
+}
+
+TEST_CASE("A replica that lags behind a cut link is not blamed on its disk") {
+  ring all;
+  all.cut(1, 3);
+  all.reports[peer_id{1}].leads.at(group_id{1}).lagging.insert(peer_id{3});
+  const auto problems = all.problems(2);
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].starts_with("node 3 lags in group 1: it is cut off from the leader, node 1"));
 }
 
 TEST_CASE("A node that is cut off from all does not claim that the others have stopped") {

@@ -285,6 +285,11 @@ exit_code run_shard(const shard_settings& settings) try {
                      "this cluster is not sharded; found a new one with --sharded, and restore a backup into it");
   if (settings.action == "status")
     return print_shards(std::get<node_status>(status), settings.output);
+  const auto& asked = std::get<node_status>(status);
+  if ((settings.action == "repair" || settings.is_dry_run) && !shards_in(asked).contains("down")) // Release 0.3.
+    return tool.fail(exit_code::failed,
+                     "not done: the release of node " + std::to_string(asked.id.value())
+                         + " lacks this command; upgrade it, or ask another node");
   if (settings.action == "repair")
     return repair_group(client, tool, settings);
   std::vector<std::string> command{"TROUPE", "SHARD", settings.action};
