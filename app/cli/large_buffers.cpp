@@ -3,6 +3,8 @@
 // A value of 32 MiB is copied several times on its way to a disk, another node or a client. The kernel provides fresh
 // memory in pages of 4 KiB, one fault each: on a virtual machine 32 MiB can take half a second, and heartbeats wait as
 // long. In pages of 2 MiB it takes some milliseconds. Where the kernel has none to give, nothing changes.
+#include "app/node/spare_memory.hpp"
+
 #include <malloc.h>
 #include <sys/mman.h>
 
@@ -11,6 +13,7 @@
 #include <cstdlib>
 #include <mutex>
 #include <new>
+#include <utility>
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 // Sanitizers bring an allocator of their own.
@@ -62,6 +65,16 @@ public:
     return false;
   }
 
+  void free_all() {
+    std::unique_lock guard{mutex_};
+    const auto all = std::exchange(kept_, {});
+    kept_bytes_ = 0;
+    guard.unlock();
+    for (const auto& each : all)
+      if (each.bytes != 0)
+        std::free(each.place);
+  }
+
 private:
   struct buffer {
     void* place = nullptr;
@@ -74,6 +87,7 @@ private:
 };
 
 constinit spare_buffers spare;
+[[maybe_unused]] const auto offered = troupe::resp::free_spare_buffers = [] { spare.free_all(); };
 
 void* allocate(std::size_t bytes) {
   if (bytes < least_bytes || bytes > SIZE_MAX - huge_page_bytes)

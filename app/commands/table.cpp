@@ -55,8 +55,9 @@ key_reading reading_of(const command& row) {
   const auto specs = row.key_specs();
   if (specs.empty() || !row.runs_in_store() || row.has(evaluated | pubsub) || row.group == "server")
     return key_reading::none;
-  if (row.has(readonly))
-    return row.group == "generic" && specs.front().flags == inspects ? key_reading::inspects : key_reading::uses;
+  if (row.has(readonly)) // TOUCH notes the use itself.
+    return row.group == "generic" && row.name != "dump" && row.name != "sort_ro" ? key_reading::inspects
+                                                                                 : key_reading::uses;
   if (row.name == "getex" || row.name == "getdel" || row.name == "getset")
     return key_reading::uses;
   return std::ranges::count(specs, reads, &key_spec::flags) > 0 ? key_reading::sources : key_reading::none;

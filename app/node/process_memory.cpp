@@ -1,6 +1,7 @@
 #include "app/node/process_memory.hpp"
 
 #include "app/node/heap_trimmer.hpp"
+#include "app/node/spare_memory.hpp"
 
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -94,6 +95,8 @@ std::uint64_t memory_in_use(std::uint64_t bound) {
   const auto resident = resident_bytes();
   if (resident < bound / 2 && resident > small_heap_bytes)
     return resident;
+  if (free_spare_buffers != nullptr) // They would take the room of keys.
+    free_spare_buffers();
 #ifdef __GLIBC__
   const auto figures = ::mallinfo2();
   return allocated_by(figures);

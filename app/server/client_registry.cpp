@@ -8,6 +8,16 @@
 
 namespace troupe::resp {
 
+namespace {
+
+/// Returns the room that is allocated for the rest of a large value. It would otherwise take the room of keys.
+std::size_t reserved_input_of(const connection& client) {
+  constexpr std::size_t negligible_bytes = std::size_t{1} << 20;
+  return client.input_room().size() > negligible_bytes ? client.input_room().size() : 0;
+}
+
+} // namespace
+
 void client_registry::add(const event::connected& client, submissions& to) {
   ++node_.traffic.connections;
   const auto [at, is_new] = connections_.try_emplace(client.who.id, client, node_, limits_.each, to);
@@ -109,8 +119,8 @@ void client_registry::set_timer(client_connection& one, std::optional<instant> a
 void client_registry::recount(client_connection& one) {
   auto& core = one.core;
   if (!one.is_evicted)
-    count(one, core.input_bytes() + core.remembered_bytes(), core.output_bytes() + core.output().lingering_bytes(),
-          core.client().usage.waits_for_elements);
+    count(one, core.input_bytes() + reserved_input_of(core) + core.remembered_bytes(),
+          core.output_bytes() + core.output().lingering_bytes(), core.client().usage.waits_for_elements);
   while (output_.sum() > bounds_.output_bytes
          && (output_.sum() > limits_.together.output_bytes || output_bytes() > bounds_.output_bytes))
     evict(holder_of_most(output_, &client_connection::output_bytes));

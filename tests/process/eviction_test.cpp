@@ -64,6 +64,16 @@ TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evic
   }));
 }
 
+TEST_CASE("A value larger than the limit evicts nothing") {
+  real_cluster one{1, {"--max-memory", "28MiB", "--max-memory-policy", "allkeys-lru"}};
+  one.start_all();
+  const auto id = one.await_leader();
+  one.set(id, "key", "v");
+  CHECK(one.call(id, {"SET", "large", std::string(32'000'000, 'x')}).is_error("OOM"));
+  CHECK(comes_true([&] { return info_number(one, id, "used_memory:") < 20'000'000; }));
+  CHECK(one.get(id, "key") == "v");
+}
+
 TEST_CASE("A restore fails if another node's limit has evicted keys") {
   real_cluster two{2, {"--max-memory-policy", "allkeys-random"}};
   two.start_all();
