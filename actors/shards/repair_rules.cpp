@@ -30,6 +30,13 @@ group_census take_census(group_id id, const repair_facts& facts) {
   return census;
 }
 
+peer_id connected_leader(group_id id, const group_census& census, const repair_facts& facts) {
+  for (const auto& each : census.connected)
+    if (facts.report_of(each.id)->leads.contains(id))
+      return each.id;
+  return nobody;
+}
+
 bool has_or_gets_shards(group_id id, const shard_map& map) {
   return map.is_in_use(id) || map.configuration.joined.contains(id);
 }
@@ -118,8 +125,11 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
     return 2 * census.voters > map.groups.at(id).members.size();
   };
   const auto asked = take_census(group, facts);
+  // A node that has lost its power counts as connected for a few seconds.
   if (has_majority(group, asked))
-    return name + " still has its majority, so it needs no repair; see troupe status";
+    return name + " still has its majority, "
+        + (connected_leader(group, asked, facts) != nobody ? "so it needs no repair; see troupe status"
+                                                           : "but no leader; try again, and see troupe status");
   if (!has_or_gets_shards(group, map))
     return name + " holds no shards, so it needs no repair";
   if (facts.level < first_repair_level)
@@ -137,9 +147,8 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
         : !has_majority(id, census) && !census.silent.empty() && std::ranges::all_of(census.silent, is_lost);
     if (id != group && !(falls_with_them && has_or_gets_shards(id, map)))
       continue;
-    for (const auto& member : census.connected)
-      if (facts.report_of(member.id)->leads.contains(id))
-        return "node " + text(member.id) + " still leads group " + text(id) + "; try again, and see troupe status";
+    if (const auto leader = connected_leader(id, census, facts); leader != nobody)
+      return "node " + text(leader) + " still leads group " + text(id) + "; try again, and see troupe status";
     const auto survivor = choose_survivor(id, census, facts);
     if (!survivor)
       return "a member of group " + text(id) + " has not opened its replica yet; try again, and see troupe status";

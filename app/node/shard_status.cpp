@@ -1,6 +1,7 @@
 #include "app/node/shard_status.hpp"
 
 #include "actors/shards/placement_rules.hpp"
+#include "actors/shards/repair_entries.hpp"
 #include "app/node/group_health.hpp"
 #include "app/node/placement_status.hpp"
 #include "messages/text.hpp"
@@ -140,8 +141,13 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
       continue;
     const auto name = "group " + troupe::text(id);
     const auto shards = "its " + troupe::text(std::ranges::count(map.owners, id)) + " shards";
+    const auto is_lost = [&](const group_member& each) { return sharding::is_declared_lost(map, each); };
     if (auto problem = leader_problem(view, root, id))
       problems.push_back(std::move(*problem));
+    else if (std::ranges::any_of(group.members, is_lost))
+      problems.push_back({"group_degraded", nobody,
+                          std::string{name}.append(" lacks a lost node, until ").append(shards) + " have moved",
+                          "stop none of the nodes " + members + " meanwhile"});
     else if (left > 0)
       problems.push_back({"group_degraded", nobody,
                           std::string{name}.append(" lacks a replaced disk, until ").append(shards) + " have moved",

@@ -228,7 +228,9 @@ TEST_CASE("repair: two lost neighbours take two groups, and the operator learns 
 
 TEST_CASE("repair: each bad request is refused with its cause") {
   five_nodes all;
-  CHECK(all.refuses(2, "still has its majority"));
+  CHECK(all.refuses(2, "still has its majority, but no leader; try again"));
+  all.reports.at(peer_id{4}).leads[group_id{2}] = {};
+  CHECK(all.refuses(2, "still has its majority, so it needs no repair"));
   CHECK(all.refuses(9, "there is no group 9"));
   SUBCASE("level") {
     all.level = 2;
