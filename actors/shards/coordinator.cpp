@@ -28,6 +28,16 @@ replica_figures figures_of(const peer_state& state, replica_load load) {
       commit_sum_us, load,         longest_lag(state)};
 }
 
+/// Returns the groups that a connected member leads.
+std::vector<group_id> led_groups(const cluster_picture& picture, const membership& roster) {
+  std::vector<group_id> groups;
+  for (const auto& [id, member] : roster.members)
+    if (const auto* report = picture.report_of(id); report != nullptr)
+      for (const auto& [group, led] : report->leads)
+        groups.push_back(group);
+  return groups;
+}
+
 router_options router_options_of(const coordinator_options& options) {
   const auto& limits = options.peer.limits;
   const auto operation_bytes = limits.proposal_bytes - std::min(limits.proposal_bytes, 2 * most_header_bytes);
@@ -148,16 +158,23 @@ void coordinator::submit_paced(instant until) {
     router_.submit(std::move(each));
 }
 
+// An operation for a group without a leader waits long. It gets a copy, or it would keep its whole batch in memory.
 void coordinator::handle(shard_batch&& batch) {
+  constexpr std::size_t small_batch_bytes = 4096;
+  const bool is_large = batch.contents.capacity() > small_batch_bytes;
+  const auto led = is_large ? led_groups(picture_, roster_) : std::vector<group_id>{};
   const shared_bytes contents{std::move(batch.contents)};
   const auto deadline = now_ + options_.peer.client_deadline;
   std::size_t at = 0;
   for (const auto& each : batch.items) {
+    auto content = contents.part(at, each.bytes);
+    if (is_large && std::ranges::find(led, router_.group_of(each.shard)) == led.end()) [[unlikely]]
+      content = shared_bytes{std::string{content.view()}};
     submit({origin::gateway,
             each.what,
             {operation_kind::client, each.shard},
             each.tag,
-            contents.part(at, each.bytes),
+            std::move(content),
             each.answer_bytes,
             {},
             deadline});

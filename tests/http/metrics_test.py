@@ -176,6 +176,7 @@ class Metrics(NodesTest):
 
         def has_data(expression):
             nodes[1].call("INCR", "visits")
+            nodes[1].call("GET", "visits")
             self.assertRaises(redis.ResponseError, nodes[1].call, "LPOP", "visits")
             values = [series["value"][1] for series in query(expression)]
             self.assertTrue(values and "NaN" not in values, (expression, values))
