@@ -270,9 +270,13 @@ void router::tick(instant now) {
           }
   }
   for (auto& [group, to] : channels_) {
-    const bool is_probe_due = now != instant::max() && probe_due(to) <= now;
+    // A short deadline may come before the next probe. The applier's time so far does not count for it either.
+    const auto busy = to.probe.busy_time(now, probe_interval());
+    const bool is_overdue = std::min(to.commands.deadline(false, now), to.queries.deadline(false, now)) <= now;
+    const bool is_probe_due = now != instant::max() && probe_due(to) != instant::max()
+        && (probe_due(to) <= now || (is_overdue && busy > probe_interval() / 4));
     if (is_probe_due)
-      postpone(group, to.probe.busy_time(now, probe_interval()));
+      postpone(group, busy);
     for (auto* each : {&to.commands, &to.queries})
       each->tick(*this, may_lose(to), now);
     if (is_probe_due && !(to.commands.empty() && to.queries.empty()))

@@ -2,6 +2,7 @@
 
 #include "app/node/process_memory.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdlib>
 #include <fstream>
@@ -12,8 +13,9 @@ namespace troupe::resp {
 namespace {
 
 constexpr std::size_t large_borrowed_block = std::size_t{1} << 20;
-constexpr std::size_t small_borrowed_block = std::size_t{64} << 10;
+constexpr std::size_t small_borrowed_block = std::size_t{16} << 10;
 constexpr std::size_t trim_step_bytes = std::size_t{8} << 20;
+constexpr std::size_t most_blocks_per_step = 64;
 
 /// A statistic that other threads read. Nothing is ordered by it.
 std::atomic<std::uint64_t> all_borrowed_bytes{0};
@@ -40,7 +42,9 @@ bool heap_trimmer::step(std::uint64_t needed_bytes) {
     block_bytes_ = large_borrowed_block;
   }
   // malloc may hand out blocks first whose pages an earlier round has released. So a round takes all of them.
-  if (borrow() || std::exchange(block_bytes_, small_borrowed_block) == large_borrowed_block)
+  if (!borrow())
+    block_bytes_ /= 4;
+  if (block_bytes_ >= small_borrowed_block)
     return true;
   give_back_memory();
   return_blocks();
@@ -50,7 +54,7 @@ bool heap_trimmer::step(std::uint64_t needed_bytes) {
 /// Returns false once malloc has no free block of that size left.
 bool heap_trimmer::borrow() {
   const auto before = mapped_pages();
-  for (std::size_t bytes = 0; bytes < trim_step_bytes; bytes += block_bytes_) {
+  for (auto left = std::min(trim_step_bytes / block_bytes_, most_blocks_per_step); left > 0; --left) {
     auto& block = blocks_.emplace_back();
     block = std::malloc(block_bytes_);
     if (block == nullptr)

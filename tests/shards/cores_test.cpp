@@ -328,6 +328,19 @@ TEST_CASE("A slow query is sent once and has no deadline, while its leader answe
   }
 }
 
+TEST_CASE("A busy applier also postpones a deadline that comes before the second probe") {
+  using namespace std::chrono_literals;
+  router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 2s}, 1000, 1000}};
+  routes.set_leader(group_id{1}, peer_id{1});
+  routes.set_epoch(0, group_id{1}, 1);
+  routes.submit({origin::gateway, operation::query, {}, {}, {}, 0, {}, instant{900ms}});
+  for (instant now{}; now < instant{10s}; now = routes.deadline(now)) {
+    routes.tick(now);
+    routes.flush(now);
+    REQUIRE(routes.take_output().outcomes.at(static_cast<std::size_t>(origin::gateway)).items.empty());
+  }
+}
+
 TEST_CASE("After a large answer, a batch has only the commands whose answers the group can keep") {
   using namespace std::chrono_literals;
   router routes{{1, {peer_id{1}, 1}, 0, {100'000, 10'000, 500ms}, 100'000, 100'000}};
