@@ -17,6 +17,28 @@ namespace {
 /// A status waits so long for the stores' statistics. An applier may be running a script, or loading a snapshot.
 constexpr auto patience_with_stores = std::chrono::milliseconds{100};
 
+/// Adds the keys of a moving shard's copy. Its other figures would double those of the shard itself.
+class copy_key_counter final : public machine_visitor {
+public:
+  explicit copy_key_counter(commands::store_statistics& to) : to_{to} {}
+
+  void visit(state_machine& machine) override {
+    commands::store_statistics own;
+    if (auto* store = dynamic_cast<kv::store*>(&machine))
+      store->add_statistics(own);
+    else if (auto* composite = dynamic_cast<composite_machine*>(&machine))
+      composite->visit_parts(*this);
+    for (std::size_t database = 0; database < own.keys.size(); ++database) {
+      to_.keys.at(database) += own.keys.at(database);
+      to_.expiring.at(database) += own.expiring.at(database);
+      to_.deadline_sums.at(database) += own.deadline_sums.at(database);
+    }
+  }
+
+private:
+  commands::store_statistics& to_;
+};
+
 /// Sets the options of a node's stores, and sums up their statistics.
 class store_visitor final : public machine_visitor {
 public:
@@ -33,6 +55,10 @@ public:
       if (auto* group = dynamic_cast<sharding::host*>(&machine)) {
         group->limit_replies(kept_reply_share(memory_limit));
         found.kept_reply_bytes += group->reply_bytes();
+        copy_key_counter copies{found};
+        for (const auto& shard : group->shards())
+          if (shard.machine() && !shard.is_owned())
+            copies.visit(*shard.machine());
       }
       composite->visit_parts(*this);
     }
