@@ -90,6 +90,17 @@ bool needs_shards(mutant awake) {
   return (awake >= mutant::H11 && awake <= mutant::H17) || awake == mutant::N21 || awake == mutant::N22;
 }
 
+/// Replaces the run's faults. `path` begins at the top of the repository, where script/mutants runs.
+run_options with_plan(run_options run, const char* path) {
+  auto plan = read_faults(path);
+  if (const auto* trouble = std::get_if<std::string>(&plan)) {
+    std::fprintf(stderr, "%s\n", trouble->c_str());
+    std::_Exit(2);
+  }
+  run.plan = std::get<fault_plan>(std::move(plan));
+  return run;
+}
+
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
 /// would need hundreds of seeds. For a mutant that needs Redis clients, every run has just those.
 /// For T2, every run has wall clocks and is not served.
@@ -106,14 +117,7 @@ run_options run_for(mutant awake, std::uint64_t seed) {
   if (awake != mutant::R12)
     return plan_run(seed, options);
   options.nodes = 3;
-  auto run = plan_run(seed, options);
-  auto plan = read_faults("tests/mutants/comebacks.plan"); // script/mutants is at the top of the repository.
-  if (const auto* trouble = std::get_if<std::string>(&plan)) {
-    std::fprintf(stderr, "%s\n", trouble->c_str());
-    std::_Exit(2);
-  }
-  run.plan = std::get<fault_plan>(std::move(plan));
-  return run;
+  return with_plan(plan_run(seed, options), "tests/mutants/comebacks.plan");
 }
 
 /// Returns the scenario for a mutant that chance hardly ever finds; empty for the others.
@@ -154,7 +158,10 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     simulation_options options;
     options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
     options.sharded = true;
-    return play(seed, plan_run(seed, options), make_lab_workload);
+    if (meant != mutant::H20)
+      return play(seed, plan_run(seed, options), make_lab_workload);
+    options.lasts = std::chrono::seconds{24}; // Chance hardly ever cuts one link for long, and nothing else.
+    return play(seed, with_plan(plan_run(seed, options), "tests/mutants/cut-link.plan"), make_lab_workload);
   }
   if (meant >= mutant::G1 && meant <= mutant::G8)
     return library::play_leases(seed);
@@ -183,7 +190,7 @@ bool share_runs(mutant one, mutant other) {
                       needs_healing(of),
                       of >= mutant::G1 && of <= mutant::G8,
                       of >= mutant::H30 && of <= mutant::H34,
-                      of == mutant::C4 || of == mutant::R12 || of == mutant::T2 ? of : mutant::none};
+                      of == mutant::C4 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of : mutant::none};
   };
   return traits(one) == traits(other);
 }
