@@ -1,6 +1,7 @@
 #include "app/node/heap_trimmer.hpp"
 
 #include "app/node/process_memory.hpp"
+#include "app/node/spare_memory.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -37,6 +38,8 @@ std::uint64_t heap_trimmer::borrowed_bytes() {
 
 bool heap_trimmer::step(std::uint64_t needed_bytes) {
   if (block_bytes_ == 0) {
+    if (free_spare_buffers != nullptr)
+      free_spare_buffers();
     if (resident_bytes() < needed_bytes + trim_step_bytes)
       return false;
     block_bytes_ = large_borrowed_block;

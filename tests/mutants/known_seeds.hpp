@@ -40,9 +40,9 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::H1, 2},       known_seed{mutant::H3, 41},      known_seed{mutant::H4, 3},
     known_seed{mutant::H5, 15},      known_seed{mutant::H6, 2},       known_seed{mutant::H9, 2},
     known_seed{mutant::H10, 3},      known_seed{mutant::H14, 2},      known_seed{mutant::H32, 3},
-    known_seed{mutant::H33, 21},
-    known_seed{mutant::N1, 2},       known_seed{mutant::N2, 2},       known_seed{mutant::N3, 2},
-    known_seed{mutant::N4, 2},       known_seed{mutant::N5, 2},       known_seed{mutant::N6, 2},
+    known_seed{mutant::H33, 21},     known_seed{mutant::N1, 2},       known_seed{mutant::N2, 2},
+    known_seed{mutant::N3, 2},       known_seed{mutant::N4, 2},       known_seed{mutant::N5, 2},
+    known_seed{mutant::N6, 2},       known_seed{mutant::N21, 3},      known_seed{mutant::N22, 2},
 };
 
 } // namespace troupe
