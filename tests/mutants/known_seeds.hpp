@@ -43,6 +43,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::H33, 21},     known_seed{mutant::N1, 2},       known_seed{mutant::N2, 2},
     known_seed{mutant::N3, 2},       known_seed{mutant::N4, 2},       known_seed{mutant::N5, 2},
     known_seed{mutant::N6, 2},       known_seed{mutant::N21, 3},      known_seed{mutant::N22, 2},
+    known_seed{mutant::H21, 2},
 };
 
 } // namespace troupe

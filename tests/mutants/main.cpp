@@ -190,7 +190,8 @@ bool share_runs(mutant one, mutant other) {
                       needs_healing(of),
                       of >= mutant::G1 && of <= mutant::G8,
                       of >= mutant::H30 && of <= mutant::H34,
-                      of == mutant::C4 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of : mutant::none};
+                      of == mutant::C4 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
+                                                                                                     : mutant::none};
   };
   return traits(one) == traits(other);
 }
