@@ -5,6 +5,6 @@
 namespace troupe::resp {
 
 /// Null if the program keeps none. It is set before `main`, and any thread may call it.
-inline constinit void (*free_spare_buffers)() = nullptr;
+inline void (*free_spare_buffers)() = nullptr;
 
 } // namespace troupe::resp
