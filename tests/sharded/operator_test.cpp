@@ -5,6 +5,16 @@
 
 namespace troupe::sharded_tests {
 
+namespace {
+
+std::string key_in(unsigned shard) {
+  for (int i = 0;; ++i)
+    if (auto key = "probe:" + std::to_string(i); shard_of(slot_of(key)) == shard)
+      return key;
+}
+
+} // namespace
+
 TEST_CASE("shards: each bad change is refused by its cause, and nothing is lost") {
   sharded_nodes all;
   all.fill(500);
@@ -111,11 +121,6 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
   }));
   require_end(run_to_end({"log", "dump", all.node(2).data_directory}), 0, "group=5");
 
-  const auto key_in = [](unsigned shard) {
-    for (int i = 0;; ++i)
-      if (auto key = "probe:" + std::to_string(i); shard_of(slot_of(key)) == shard)
-        return key;
-  };
   auto redis = all.client(1);
   CHECK(comes_true([&] { return redis({"SET", key_in(200), "1"}) == "OK"; }));
   CHECK(redis({"WATCH", key_in(60)}).starts_with("CLUSTERDOWN the group of shard 60"));
@@ -126,6 +131,28 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
   all.start(peer_id{4});
   all.start(peer_id{2});
   CHECK(comes_true([&] { return redis({"DBSIZE"}) == "202"; }));
+}
+
+TEST_CASE("shards: commands that wait for a group that is down take no memory from the others") {
+  sharded_nodes all{5, {"--client-deadline", "3s", "--max-memory", "16MiB"}};
+  for (const std::uint64_t id : {2, 3})
+    all.node(id).process.reset();
+  REQUIRE(comes_true([&] { return all.shards(5).at("down") == 103; }));
+  const auto write = [&] { return all.ask(5, {"SET", key_in(250), "1"}); };
+  REQUIRE(comes_true([&] { return write().is_ok(); }));
+
+  const std::vector<words> commands(600, words{"SET", key_in(60), std::string(65'536, 'x')});
+  auto refused = std::async(std::launch::async, [&, client = all.client(5)]() mutable {
+    return client.connection.call_all(commands, fault_patience);
+  });
+  std::uint64_t most_waiting = 0;
+  while (refused.wait_for(std::chrono::milliseconds{50}) != std::future_status::ready) {
+    const auto reply = write();
+    REQUIRE_MESSAGE(!reply.is_error("OOM"), reply.text);
+    const auto status = nlohmann::json::parse(all.ask(5, {"TROUPE", "STATUS"}).text);
+    most_waiting = std::max(most_waiting, status.at("memory_held_by").at("client_input").get<std::uint64_t>());
+  }
+  CHECK(most_waiting > 16 << 20);
 }
 
 TEST_CASE("shards: INFO counts the lease reads of data groups, and troupe shard reads a node's file") {
