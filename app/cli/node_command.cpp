@@ -10,6 +10,7 @@
 #include "app/cli/node/reloader.hpp"
 #include "app/cli/stop_signals.hpp"
 #include "app/http/service.hpp"
+#include "app/node/process_memory.hpp"
 #include "app/server/node_stores.hpp"
 #include "app/server/socket_gateway.hpp"
 #include "messages/shard_map.hpp"
@@ -246,6 +247,18 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   return options;
 }
 
+// Each group keeps a window, and nothing frees it. So the default shrinks on a small node.
+std::size_t log_window_of(const node_settings& settings) {
+  constexpr std::uint64_t least_bytes = std::uint64_t{4} << 20;
+  const std::uint64_t wanted = settings.peer.limits.log_window_bytes;
+  if (wanted != bounds{}.log_window_bytes)
+    return wanted;
+  auto for_all = resp::memory_allowed() / 8;
+  if (settings.max_memory != 0)
+    for_all = std::min(for_all, settings.max_memory / 2);
+  return std::clamp(for_all / (settings.is_sharded ? 4 : 1), least_bytes, wanted);
+}
+
 // Returns null without --http. It starts before the log is read, so that probes see a node that is starting.
 std::unique_ptr<http::service> start_http(const node_settings& settings, const tls::shared_credentials& credentials) {
   if (settings.http.host.empty())
@@ -281,6 +294,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   auto options = options_of(settings);
   const auto web = start_http(settings, options.credentials);
   options.peer.has_long_evaluations = true;
+  options.peer.limits.log_window_bytes = log_window_of(settings);
   const resp::node_stores stores{
       system,
       placement::io,

@@ -89,6 +89,16 @@ TEST_CASE("Random commands with large effects end no node, and the full cluster 
   survive_large_effects({"--max-memory", "48MiB"});
 }
 
+TEST_CASE("The log's window shrinks with the memory limit") {
+  real_cluster one{1, {"--max-memory", "16MiB"}};
+  one.start_all();
+  for (int writes = 0; writes < 100; ++writes)
+    one.set(peer_id{1}, "k", std::string(200'000, 'v'));
+  const auto info = one.info(peer_id{1});
+  constexpr std::string_view field = "mem_not_counted_for_evict:";
+  CHECK(std::stoull(info.substr(info.find(field) + field.size())) < (10U << 20));
+}
+
 TEST_CASE("Random commands with large effects end no sharded node, and the full cluster starts again") {
   survive_large_effects({"--max-memory", "48MiB", "--sharded"});
 }
