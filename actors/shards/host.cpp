@@ -148,8 +148,9 @@ void host::expire_replies() {
     replies_.expire(parts_.around.now());
 }
 
-void host::step(const operation_header& header, const command_number& by, std::string_view content,
-                std::string& reply) {
+// Steps are rare, so they stay out of the flattened `apply`.
+[[gnu::noinline]] void host::step(const operation_header& header, const command_number& by, std::string_view content,
+                                  std::string& reply) {
   const auto asked = read_step(content);
   if (is_fork_ && header.kind == operation_kind::activate && !TROUPE_MUTANT(H16))
     skipped_.insert(header.shard);
