@@ -139,7 +139,7 @@ constexpr std::array rows{
     mutant_row{mutant::H13, "H13", "a shard repeats the messages of a transaction in its next answer", "-"},
     mutant_row{mutant::H14, "H14", "a shard does not report the blocked clients that it has served", "-"},
     mutant_row{mutant::H15, "H15", "a transaction is acknowledged though group 0 has refused its message", "-"},
-    mutant_row{mutant::H16, "H16", "a leader gives up on a script whose shard it has yet to activate", "-"},
+    mutant_row{mutant::H16, "H16", "a leader evaluates scripts on a fork that has missed an activation", "-"},
     mutant_row{mutant::H17, "H17", "a group sets its time back, and its shards stay ahead", "-"},
     mutant_row{mutant::H20, "H20", "no node relays around a cut link", "-"},
     mutant_row{mutant::H21, "H21", "a follower activates a shard that is frozen, but not released", "-"},

@@ -160,7 +160,7 @@ void host::expire_replies() {
   shard.step(header.kind, *asked, by.node == parts_.self && by.start == parts_.start);
   put_report(reply, shard.report());
   has_stepped_ = true;
-  has_activated_ = has_activated_ || header.kind == operation_kind::activate;
+  has_activated_ = has_activated_ || (header.kind == operation_kind::activate && !TROUPE_MUTANT(H16));
 }
 
 void host::notify() {

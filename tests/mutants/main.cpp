@@ -101,6 +101,21 @@ run_options with_plan(run_options run, const char* path) {
   return run;
 }
 
+/// All clocks are a minute ahead for two seconds, and right otherwise. So the groups set their time back.
+run_options with_clocks_ahead(run_options run) {
+  run.world.knobs.wanted_level = run.world.knobs.supported_level;
+  std::erase_if(run.plan, [](const fault& each) { return each.what == fault_kind::clock; });
+  for (std::uint64_t node = 1; node <= run.world.knobs.nodes; ++node) {
+    auto& ahead = run.plan.emplace_back();
+    ahead.what = fault_kind::clock;
+    ahead.at = ahead.lasts = std::chrono::seconds{2};
+    ahead.node = peer_id{node};
+    ahead.ahead = std::chrono::minutes{1};
+  }
+  std::ranges::stable_sort(run.plan, {}, &fault::at);
+  return run;
+}
+
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
 /// would need hundreds of seeds. For a mutant that needs Redis clients, every run has just those.
 /// For T2, every run has wall clocks and is not served.
@@ -114,6 +129,8 @@ run_options run_for(mutant awake, std::uint64_t seed) {
     options.served_percent = 0;
     options.wall_clock_percent = 100;
   }
+  if (awake == mutant::H17)
+    return with_clocks_ahead(plan_run(seed, options));
   if (awake != mutant::R12)
     return plan_run(seed, options);
   options.nodes = 3;
@@ -190,7 +207,7 @@ bool share_runs(mutant one, mutant other) {
                       needs_healing(of),
                       of >= mutant::G1 && of <= mutant::G8,
                       of >= mutant::H30 && of <= mutant::H34,
-                      of == mutant::C4 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
+                      of == mutant::C4 || of == mutant::H17 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
                                                                                                      : mutant::none};
   };
   return traits(one) == traits(other);
