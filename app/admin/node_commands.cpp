@@ -77,21 +77,20 @@ void troupe_reads(node_call& c) {
 }
 
 void troupe_help(node_call& c) {
-  const auto lines = {
-      "BACKUP BEGIN | READ NAME NUMBER | END NAME | CLUSTER",
-      "FINISH-UPGRADE",
-      "JOIN ID SECRET",
-      ("MEMBER LIST | PEERS | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID "
-       "[HOST:PORT] [LEARNER] | MOVE ID HOST:PORT"),
-      "MERGE KEY PAYLOAD",
-      "MERGE-FROM KEY LIST",
-      "READS LINEARIZABLE | STALE MILLISECONDS",
-      "SHARD REBALANCE [DRYRUN] [NODE ...] | DRAIN NODE ... | MOVE SHARD GROUP (in a sharded cluster)",
-      "SHARD REPAIR GROUP [ACCEPT-LOSS] (in a sharded cluster)",
-      "STATUS",
-      "TRANSFER [ID] | GROUP NUMBER [ID] | FROM ID",
-      "WAIT",
-      "HELP"};
+  const auto lines = {"BACKUP BEGIN | READ NAME NUMBER | END NAME | CLUSTER",
+                      "FINISH-UPGRADE",
+                      "JOIN ID SECRET",
+                      ("MEMBER LIST | PEERS | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID "
+                       "[HOST:PORT] [LEARNER] | MOVE ID HOST:PORT"),
+                      "MERGE KEY PAYLOAD",
+                      "MERGE-FROM KEY LIST",
+                      "READS LINEARIZABLE | STALE MILLISECONDS",
+                      "SHARD REBALANCE [DRYRUN] [NODE ...] | DRAIN NODE ... | MOVE SHARD GROUP (in a sharded cluster)",
+                      "SHARD REPAIR GROUP [ACCEPT-LOSS] (in a sharded cluster)",
+                      "STATUS",
+                      "TRANSFER [ID] | GROUP NUMBER [ID] | FROM ID",
+                      "WAIT",
+                      "HELP"};
   c.reply.array(lines.size());
   for (const auto* each : lines)
     c.reply.status(each);

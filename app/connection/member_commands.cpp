@@ -230,10 +230,9 @@ dispatch_result troupe_shard(connection_call& c) {
     for (const auto each : numbers)
       change.nodes.emplace_back(each);
   } else {
-    return reply_at_once(
-        c,
-        not_done("TROUPE SHARD takes REBALANCE [DRYRUN] [NODE ...], DRAIN NODE ..., REPAIR GROUP "
-                 "[ACCEPT-LOSS], or MOVE SHARD GROUP"));
+    return reply_at_once(c,
+                         not_done("TROUPE SHARD takes REBALANCE [DRYRUN] [NODE ...], DRAIN NODE ..., REPAIR GROUP "
+                                  "[ACCEPT-LOSS], or MOVE SHARD GROUP"));
   }
   if (!c.connection.requests.is_idle())
     return dispatch_result::postponed();
