@@ -28,13 +28,20 @@ replica_figures figures_of(const peer_state& state, replica_load load) {
       commit_sum_us, load,         longest_lag(state)};
 }
 
-/// Returns the groups that a connected member leads.
-std::vector<group_id> led_groups(const cluster_picture& picture, const membership& roster) {
+/// Returns the groups whose leader and majority are connected.
+std::vector<group_id> answering_groups(const cluster_picture& picture, const shard_map& map) {
   std::vector<group_id> groups;
-  for (const auto& [id, member] : roster.members)
-    if (const auto* report = picture.report_of(id); report != nullptr)
-      for (const auto& [group, led] : report->leads)
-        groups.push_back(group);
+  for (const auto& [id, group] : map.groups) {
+    std::size_t connected = 0;
+    bool is_led = false;
+    for (const auto& member : group.members)
+      if (const auto* report = picture.report_of(member.id); report != nullptr) {
+        ++connected;
+        is_led = is_led || report->leads.contains(id);
+      }
+    if (is_led && 2 * connected > group.members.size())
+      groups.push_back(id);
+  }
   return groups;
 }
 
@@ -158,17 +165,17 @@ void coordinator::submit_paced(instant until) {
     router_.submit(std::move(each));
 }
 
-// An operation for a group without a leader waits long. It gets a copy, or it would keep its whole batch in memory.
+// An operation for a group that is down waits long. It gets a copy, or it would keep its whole batch in memory.
 void coordinator::handle(shard_batch&& batch) {
   constexpr std::size_t small_batch_bytes = 4096;
   const bool is_large = batch.contents.capacity() > small_batch_bytes;
-  const auto led = is_large ? led_groups(picture_, roster_) : std::vector<group_id>{};
+  const auto answering = is_large ? answering_groups(picture_, *map_) : std::vector<group_id>{};
   const shared_bytes contents{std::move(batch.contents)};
   const auto deadline = now_ + options_.peer.client_deadline;
   std::size_t at = 0;
   for (const auto& each : batch.items) {
     auto content = contents.part(at, each.bytes);
-    if (is_large && std::ranges::find(led, router_.group_of(each.shard)) == led.end()) [[unlikely]]
+    if (is_large && std::ranges::find(answering, router_.group_of(each.shard)) == answering.end()) [[unlikely]]
       content = shared_bytes{std::string{content.view()}};
     submit({origin::gateway,
             each.what,
