@@ -139,7 +139,8 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
   const auto measured = own.used - own.live_bytes;
   const auto before = std::exchange(last_other_bytes_, measured);
   const auto other = evicts ? std::min(measured, before.value_or(measured)) : measured;
-  if (!before || other < other_bytes_ || !(own.is_view_held || (evicts && node_.upload_bytes != 0)))
+  const bool has_large_value = node_.upload_bytes != 0 || as_memory_size(buffer_bytes) > limit / 2;
+  if (!before || other < other_bytes_ || !(own.is_view_held || (evicts && has_large_value)))
     other_bytes_ = other;
   own.used_without_views = own.live_bytes + other_bytes_;
   least_other_bytes_ = std::min(least_other_bytes_.value_or(other_bytes_), other_bytes_);
