@@ -2,6 +2,7 @@
 
 #include "actors/applier/fork_source.hpp"
 #include "actors/applier/timers.hpp"
+#include "messages/allocation_meter.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/long_answers.hpp"
 #include "messages/text.hpp"
@@ -143,7 +144,13 @@ void applier_core::apply_commands(entries& batch) {
     most = builder_->count_ready(batch.next_commands(most));
   if (waits_ = waits_for_part_ = most == 0; waits_)
     return;
+  const allocation_meter allocated;
   auto portion = runs ? batch.advance(*machine_, level_, most, is_own) : batch.skip(most);
+  if (tip_) {
+    tip_->add_cost(allocated.bytes());
+    if (tip_->is_costly())
+      tip_.reset();
+  }
   sessions_.pass(next, portion.commands);
   if (is_own) {
     turn_.answer_bytes += portion.answers.size_bytes();
@@ -372,12 +379,17 @@ void applier_core::advance(evaluation_workload& block) {
   } else if (!block.began_at) {
     if (tip_->catch_up(now_))
       return;
+    if (tip_->is_costly()) { // The peer asks again once the log is applied. The next tip then has nothing to catch up.
+      tip_.reset();
+      out_.to_peer.emplace_back(entries_evaluated{.block = {}, .is_early = true});
+      return work_.pop_front();
+    }
     block.began_at = now_;
     out_.to_peer.emplace_back(evaluation_begun{});
   } else if (block.advance(*tip_, now_)) {
     out_.to_peer.emplace_back(entries_evaluated{block.done.take(), std::move(block.more), block.is_early});
     work_.pop_front();
-    if (tip_->is_spoiled())
+    if (tip_->is_spoiled() || tip_->is_costly())
       tip_.reset();
     drop_old_tip();
   }

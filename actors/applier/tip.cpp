@@ -1,6 +1,7 @@
 #include "actors/applier/tip.hpp"
 
 #include "actors/applier/timers.hpp"
+#include "messages/allocation_meter.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/mutant.hpp"
 #include "messages/single_entry.hpp"
@@ -43,11 +44,13 @@ bool tip::catch_up(instant now) {
   const duration life = TROUPE_MUTANT(V5) ? std::chrono::seconds{60} : least_life;
   if (!ends_at_)
     ends_at_ = now + std::max(life, 10 * (now - forked_at_));
-  if (noted_.empty())
+  if (noted_.empty() || is_costly())
     return false;
   const auto& batch = noted_.front();
   pieces_.enter(batch.term());
-  for (const auto entry : batch)
+  for (const auto entry : batch) {
+    if (is_costly())
+      break;
     if (auto one = admit(entry, batch.term(), batch.leader_time())) {
       std::string whole;
       if (!pieces_.empty())
@@ -56,6 +59,7 @@ bool tip::catch_up(instant now) {
     } else if (entry.kind == entry_kind::piece) {
       pieces_.add(batch, entry);
     }
+  }
   noted_.pop_front();
   return true;
 }
@@ -95,7 +99,9 @@ void tip::evaluate(const entry_view& entry, const evaluate_entries& asked, entry
     const auto marked = sessions_.marked_in(*name);
     limits.mark = !marked ? request_mark::missing : marked == term ? request_mark::own : request_mark::earlier;
   }
+  const allocation_meter allocated;
   const auto result = fork_->evaluate(reach(entry, term, asked.leader_time), limits);
+  add_cost(allocated.bytes());
   if (result.wants_mark && name && limits.mark == request_mark::missing) {
     if (asked.marks_whole_block)
       name->number += asked.first.index + (asked.block.count - 1) - entry.index;
@@ -151,7 +157,9 @@ void tip::apply(const command& one) {
   dropped_answers_.bytes.clear();
   dropped_answers_.ends.clear();
   dropped_answers_.shared.clear();
+  const allocation_meter allocated;
   static_cast<void>(fork_->apply({&one, 1}, dropped_answers_));
+  add_cost(allocated.bytes());
 }
 
 // Results go to the log in parts. So the peer's watch covers little more than one request, and log time stays fresh.
@@ -168,6 +176,8 @@ bool evaluation_workload::advance(tip& on, instant now) {
       return true;
     }
     has_evaluated = on.append(entry, asked, done, more);
+    if (on.is_costly())
+      return true;
   }
   return on.is_spoiled() || !more.empty() || next == entry_iterator{};
 }

@@ -19,6 +19,8 @@ public:
   static constexpr auto least_life = std::chrono::milliseconds{100};
   /// See `evaluation_limits::split_bytes`.
   static constexpr std::size_t most_split_bytes = std::size_t{256} << 20;
+  /// A tip ends once it and the state have allocated more than this since the fork.
+  static constexpr std::uint64_t most_cost_bytes = std::uint64_t{16} << 20;
 
   /// What the applier has at the fork.
   struct origin {
@@ -34,7 +36,7 @@ public:
 
   /// Notes the entries that it lacks. They are applied only if another request comes.
   void add(const std::vector<entry_batch>& batches);
-  /// Applies one noted batch. Returns false if there was none.
+  /// Applies one noted batch, or its entries until the tip `is_costly`. Returns false if it applied none.
   bool catch_up(instant now);
   /// Applies or evaluates the entry behind the last one, and adds it or its replacement to `out`.
   /// A mark or pieces go to `more` instead, and nothing may follow them. Returns whether it was evaluated.
@@ -51,6 +53,10 @@ public:
   [[nodiscard]] instant ends_at() const { return ends_at_.value_or(instant::max()); }
   /// Returns whether the fork differs from the log. It must be dropped then.
   [[nodiscard]] bool is_spoiled() const { return is_spoiled_; }
+  /// Counts bytes that the fork or the state has allocated. The other one may hold the values that they replace.
+  void add_cost(std::uint64_t bytes) { cost_bytes_ += bytes; }
+  /// Returns whether the tip may hold too much memory. It must be dropped then.
+  [[nodiscard]] bool is_costly() const { return cost_bytes_ > most_cost_bytes; }
 
 private:
   /// Returns the entry as a command if it is one that runs. Executes all other entries.
@@ -75,6 +81,7 @@ private:
   answer_list dropped_answers_;
   instant forked_at_;
   std::optional<instant> ends_at_;
+  std::uint64_t cost_bytes_ = 0;
   bool is_spoiled_ = false;
 };
 

@@ -1,5 +1,6 @@
 #include "actors/shards/host.hpp"
 
+#include "messages/allocation_meter.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -83,11 +84,12 @@ std::size_t host::count_ready(std::span<const command> commands) const {
 
 std::size_t host::apply(std::span<const command> commands, answer_list& answers) {
   std::size_t applied = 0;
+  const allocation_meter allocated;
   do {
     if (applied % most_prefetched == 0 && applied + 1 < commands.size())
       prefetch(commands.subspan(applied), &command::content, true);
     apply(commands[applied++], answers);
-  } while (applied < commands.size() && !answers.is_full());
+  } while (applied < commands.size() && !answers.is_full() && !allocated.is_portion_full());
   if (has_stepped_)
     notify();
   return applied;

@@ -2,6 +2,7 @@
 
 #include "app/kv/hash.hpp"
 #include "app/kv/stream.hpp"
+#include "messages/allocation_meter.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -74,6 +75,7 @@ held<record_block> record::make(generation now, kind what, std::string_view key,
   auto* place = std::malloc(whole);
   if (place == nullptr)
     throw std::bad_alloc{};
+  allocation_meter::note(whole);
   auto* block = new (place) record_block{now, what, has_deadline, static_cast<std::uint32_t>(key.size())};
   if (has_deadline)
     new (block + 1) std::int64_t{0};

@@ -1,5 +1,7 @@
 #include "app/kv/sequence_leaf.hpp"
 
+#include "messages/allocation_meter.hpp"
+
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
@@ -73,6 +75,7 @@ link make_leaf(generation now, std::size_t used, bool is_to_grow = true) {
   auto* place = std::malloc(whole);
   if (place == nullptr)
     throw std::bad_alloc{};
+  allocation_meter::note(whole);
   auto* made = new (place) node{now};
   made->room = static_cast<std::uint32_t>(whole - sizeof(node));
   made->used = static_cast<std::uint32_t>(used);

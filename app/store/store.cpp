@@ -7,6 +7,7 @@
 #include "app/store/prefetch.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/watching.hpp"
+#include "messages/allocation_meter.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -130,8 +131,9 @@ inline void store::end_entry() {
 
 std::size_t store::apply(std::span<const command> commands, answer_list& answers) {
   std::size_t applied = 0;
+  const allocation_meter allocated;
   begin_entries();
-  while (applied < commands.size() && !answers.is_full()) {
+  while (applied < commands.size() && !answers.is_full() && !allocated.is_portion_full()) {
     if (applied % trie_prefetch::most_keys == 0 && applied + 1 < commands.size()) // One lookup overlaps with none.
       prefetch(commands.subspan(applied));
     const auto& next = commands[applied++];

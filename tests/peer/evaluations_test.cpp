@@ -1,6 +1,7 @@
 // A leader's side of requests: marks, pieces, and reports of long evaluations.
 #include "actors/applier/applier_core.hpp"
 #include "actors/peer/evaluations.hpp"
+#include "messages/allocation_meter.hpp"
 #include "tests/cores/lone_peer.hpp"
 #include "troupe/evaluation_watch.hpp"
 
@@ -10,10 +11,14 @@ namespace {
 
 using namespace test;
 
-/// A request is `?` and its result. A result that begins with `!` needs a mark.
+/// A request is `?` and its result. A result that begins with `!` needs a mark. The command `copy` allocates much.
 struct scribe final : state_machine {
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     seen += std::string{commands.front().content} + '@' + std::to_string(commands.front().index.value()) + ' ';
+    if (commands.front().content == "copy") {
+      allocation_meter::note(tip::most_cost_bytes / 2 + 1);
+      ++*copies;
+    }
     answers.end_answer();
     return 1;
   }
@@ -30,6 +35,7 @@ struct scribe final : state_machine {
   }
 
   std::string seen;
+  std::shared_ptr<int> copies = std::make_shared<int>(0); ///< Shared with its forks.
 };
 
 struct scribe_applier {
@@ -65,6 +71,14 @@ struct scribe_applier {
 
 entry_block command_of(std::string_view content) {
   return single_entry(entry_kind::command, content);
+}
+
+entry_block four_copies_and(std::string_view last) {
+  entry_block_builder commands;
+  for (int i = 0; i < 4; ++i)
+    commands.add(entry_kind::command, "copy");
+  commands.add(entry_kind::command, last);
+  return commands.take();
 }
 
 entry_block piece_of(std::string_view content) {
@@ -144,6 +158,33 @@ TEST_CASE_FIXTURE(scribe_applier, "A long result takes effect with its last entr
   apply(1, command_of("next"));
   CHECK(machine->seen == "0123456789@1 next@5 ");
   CHECK(view().view != nullptr);
+}
+
+TEST_CASE_FIXTURE(scribe_applier, "A tip ends once the state has allocated much") {
+  apply(1, evaluate(1, command_of("?a")).block);
+  apply(1, command_of("copy"));
+  CHECK(machine->copies.use_count() == 2);
+  apply(1, command_of("copy"));
+  CHECK(machine->copies.use_count() == 1);
+}
+
+TEST_CASE_FIXTURE(scribe_applier, "A tip that has allocated much ends within its block") {
+  const auto result = evaluate(1, four_copies_and("?a"));
+  CHECK(result.block.count == 2);
+  CHECK_FALSE(result.is_early);
+  CHECK(machine->copies.use_count() == 1);
+}
+
+TEST_CASE_FIXTURE(scribe_applier, "A request waits for the log to be applied if catching up allocates much") {
+  const auto uncommitted = next_batch(1, four_copies_and("plain"));
+  step(evaluate_entries{++epoch, {uncommitted}, command_of("?a"), {term_number{1}, next}, 0, 1s, 10'000});
+  const auto result = std::get<entries_evaluated>(reports.back());
+  CHECK(result.is_early);
+  CHECK(result.block.count == 0);
+  CHECK(*machine->copies == 2);
+  CHECK(machine->copies.use_count() == 1);
+  step(apply_entries{{uncommitted}, {}});
+  CHECK(evaluate(1, command_of("?a")).block.count == 1);
 }
 
 TEST_CASE_FIXTURE(scribe_applier, "A new term drops unfinished pieces") {

@@ -3,6 +3,7 @@
 #include "app/store/memory_entry.hpp"
 #include "app/store/shard_store.hpp"
 #include "app/store/transaction.hpp"
+#include "messages/allocation_meter.hpp"
 #include "tests/app/kv_world.hpp"
 #include "troupe/dice.hpp"
 
@@ -239,6 +240,17 @@ TEST_CASE("Shards share their group's room, and a move replays each command with
   }
   CHECK(target.report().count == 2);
   CHECK(target.report().hash == source.report().hash);
+}
+
+TEST_CASE("A store returns to the applier once it has copied much for a fork") {
+  kv::store machine;
+  apply_to(machine, 1, call(string_of("large", static_cast<std::int64_t>(allocation_meter::portion_bytes))));
+  const auto content = call({"SETBIT", "large", "0", "1"});
+  const std::vector<command> two(2, command{log_index{2}, term_number{1}, 1'000'000, 0, content, 3});
+  const auto forked = machine.fork();
+  answer_list answers;
+  CHECK(machine.apply(two, answers) == 1);
+  CHECK(machine.apply(two, answers) == 2);
 }
 
 } // namespace troupe::memory_room_tests
