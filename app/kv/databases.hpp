@@ -37,9 +37,18 @@ public:
       sum += all_[number].live_bytes();
     return sum;
   }
+  /// Returns the sum of `trie::orphaned_bytes`.
+  [[nodiscard]] std::uint64_t orphaned_bytes() const {
+    std::uint64_t sum = 0;
+    for (unsigned number = 0; number < count; ++number)
+      sum += all_[number].keys().orphaned_bytes();
+    return sum;
+  }
   /// Returns whether the present entry has added more than `apply_context::most_live_bytes` allows, or has tried to.
   [[nodiscard]] bool is_past_room() const {
-    return shared_->context.lacks_room || live_bytes() > shared_->context.most_live_bytes;
+    const auto most_orphaned = shared_->context.most_orphaned_bytes;
+    const auto excess = std::max(orphaned_bytes(), most_orphaned) - most_orphaned;
+    return shared_->context.lacks_room || live_bytes() + excess > shared_->context.most_live_bytes;
   }
   /// Returns a copy that shares the values. Changes to either leave the other as it is. See `trie::fork`.
   [[nodiscard]] databases fork();

@@ -255,6 +255,7 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
     auto& entry = leaf.slots[at].entry;
     state_hash_ -= entry.state_hash(hash);
     live_bytes_ -= entry.live_bytes();
+    note_orphan(entry);
     const auto use = entry.use();
     how(entry);
     if (meter_ != nullptr)
@@ -279,6 +280,7 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
 void trie::clear() {
   root_ = std::make_shared<leaf_node>(now_);
   state_hash_ = 0;
+  orphaned_bytes_ += live_bytes_;
   live_bytes_ = 0;
 }
 
@@ -314,6 +316,7 @@ bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* drop
     return false;
   state_hash_ -= found->entry.state_hash(hash);
   live_bytes_ -= found->entry.live_bytes();
+  note_orphan(found->entry);
   note_dropped(found->entry, dropped);
   auto* link = &root_;
   for (std::size_t depth = 0;; ++depth) {

@@ -355,6 +355,12 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
                                    TROUPE_MUTANT(N6)        ? kv::apply_context::no_bound
                                        : account != nullptr ? most_live_bytes - account->entry_room() / 2
                                                             : most_live_bytes};
+  // The store also keeps the strings that the script replaces. They may take the other half, and a few more bytes.
+  constexpr std::uint64_t spare_orphaned_bytes = std::uint64_t{4} << 20;
+  const scoped_value other_half{fork.all.context().most_orphaned_bytes,
+                                account != nullptr
+                                    ? fork.all.orphaned_bytes() + account->entry_room() / 2 + spare_orphaned_bytes
+                                    : kv::apply_context::no_bound};
   recording_runner runner{engine, request};
   const scoped_value in_use{fork.all.context().scripts, &runner};
   try {

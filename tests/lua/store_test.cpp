@@ -228,14 +228,25 @@ TEST_CASE("A script whose writes pass room and margin has no effect, whatever it
   replicas both{3};
   both.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 100'000, .limit = 1'000'000}));
   const auto before = both.leader.state_hash();
-  for (const std::string source :
-       {"redis.call('set','a',1) redis.pcall('setrange','b',200000,'x') return 1",
-        "#!lua flags=allow-oom\nfor i=1,2000 do redis.call('set',i,i) end"}) {
+  for (const std::string source : {"redis.call('set','a',1) redis.pcall('setrange','b',200000,'x') return 1",
+                                   "#!lua flags=allow-oom\nfor i=1,2000 do redis.call('set',i,i) end"}) {
     CHECK(both.eval(source).starts_with("-OOM"));
     CHECK(both.leader.state_hash() == before);
   }
   CHECK(both.eval("redis.call('setrange','a',19999,'x') return redis.call('setrange','b',19999,'x')") == ":20000\r\n");
   CHECK(both.eval("return redis.call('set','c',1)").starts_with("-OOM"));
+}
+
+TEST_CASE("A script cannot copy more strings than room and margin hold, but it can delete them") {
+  replicas both{3};
+  both.ask({"SETRANGE", "a", "3000000", "x"});
+  both.ask({"SETRANGE", "b", "3000000", "x"});
+  both.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 100'000, .limit = 10'000'000}));
+  const auto before = both.leader.state_hash();
+  CHECK(both.eval("redis.call('setbit','a',0,1) return redis.call('setbit','b',0,1)").starts_with("-OOM"));
+  CHECK(both.leader.state_hash() == before);
+  CHECK(both.eval("return redis.call('setbit','a',0,1)") == ":0\r\n");
+  CHECK(both.eval("return redis.call('del','a','b')") == ":2\r\n");
 }
 
 TEST_CASE("A script that exceeds a limit gets its error and has no effect") {
