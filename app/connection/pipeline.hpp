@@ -55,8 +55,7 @@ public:
   pipeline(node_state& node, client_state& client, client_actions& actions, const client_limits& limits,
            submissions& to)
       : node_{node}, client_{client}, actions_{actions},
-        submissions_{to}, replies_{limits, node.repeated}, flow_{limits, to.value_bytes()},
-        timer_{node, client} {}
+        submissions_{to}, replies_{limits, node.repeated}, flow_{limits, to.value_bytes()}, timer_{node, client} {}
 
   /// Chooses where the next operations go.
   void aim_at(store_id store) { store_ = store; }

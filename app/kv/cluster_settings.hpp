@@ -75,7 +75,7 @@ struct cluster_settings {
   bool set(std::string_view name, std::string_view value);
 
   event_flags events = 0;
-  std::uint64_t block_entries = 100; ///< The entries in a block of a stream. 0: only their bytes limit them.
+  std::uint64_t block_entries = 100;          ///< The entries in a block of a stream. 0: only their bytes limit them.
   std::optional<eviction_policy> policy = {}; ///< Nothing: each node goes by its `--max-memory-policy`.
 };
 

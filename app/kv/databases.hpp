@@ -65,17 +65,25 @@ public:
   /// A query is answered, by a node whose clock says so.
   void begin_query(std::int64_t asked_at);
   /// Whether the query has met a key of which only an entry can tell whether it is gone.
-  [[nodiscard]] bool is_in_doubt() const { return shared_->context.is_in_doubt; }
+  [[nodiscard]] bool is_in_doubt() const {
+    return shared_->context.is_in_doubt;
+  }
   /// Asked by a command that reads, and has found something that is worth keeping: whether it may. If not, this is a
   /// query, which is asked again as an entry; nobody hears what it answers now.
   [[nodiscard]] bool may_keep();
   /// Milliseconds since 1970, as a reader should see them.
-  [[nodiscard]] std::int64_t read_time() const { return std::max(shared_->clock.now, shared_->context.asked_at); }
+  [[nodiscard]] std::int64_t read_time() const {
+    return std::max(shared_->clock.now, shared_->context.asked_at);
+  }
 
   /// Whether an entry was applied that release 0.1 does not know. Until then snapshots are written as it
   /// writes them.
-  [[nodiscard]] bool has_new_forms() const { return has_new_forms_; }
-  void use_new_forms() { has_new_forms_ = true; }
+  [[nodiscard]] bool has_new_forms() const {
+    return has_new_forms_;
+  }
+  void use_new_forms() {
+    has_new_forms_ = true;
+  }
   /// Nothing was changed yet: what is there was read from a snapshot.
   void forget_changes();
 

@@ -107,7 +107,7 @@ struct shared_state {
   std::uint64_t expiring = 0; ///< Keys with a deadline, in all databases.
   std::uint64_t expired_keys = 0;
   std::uint64_t evicted_keys = 0; ///< Since the node last asked.
-  std::uint64_t changes = 0; ///< Keys written to, as `rdb_changes_since_last_save` counts them.
+  std::uint64_t changes = 0;      ///< Keys written to, as `rdb_changes_since_last_save` counts them.
 
   watch_table watches;
   /// The last entry that changed any key of a bucket. It decides about a watched key that has no row in `watches`.

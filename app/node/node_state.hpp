@@ -150,8 +150,8 @@ struct node_state {
   bool is_input_scarce = false; ///< The input of all clients takes over half of its bound.
 
   // Memory.
-  bool is_marked_full = false;             ///< Group 0 refuses commands that may take memory, or is about to.
-  std::map<peer_id, memory_report> memory; ///< The recent reports, this node's included.
+  bool is_marked_full = false;                      ///< Group 0 refuses commands that may take memory, or is about to.
+  std::map<peer_id, memory_report> memory;          ///< The recent reports, this node's included.
   std::int64_t memory_margin = usual_memory_margin; ///< The simulator's is smaller.
   release_queue dropped;
   repeated_output repeated;

@@ -82,7 +82,7 @@ public:
     std::string password;               ///< Empty: there is none.
     std::uint64_t max_memory = 0;       ///< Bytes that the process may use; 0: no limit.
     kv::eviction_policy policy = kv::eviction_policy::noeviction;
-    kv::encoding_limits encodings;      ///< The limits that decide OBJECT ENCODING.
+    kv::encoding_limits encodings; ///< The limits that decide OBJECT ENCODING.
     /// Commands get BUSY once a script has run for this long; 0: never.
     std::chrono::milliseconds busy_after{0};
   };

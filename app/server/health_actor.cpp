@@ -43,9 +43,9 @@ disk_gauge::behavior_type measure_disk(const std::string& directory) {
   }};
 }
 
-using health_handle = health_listener::extend<caf::reacts_to<health_due>, caf::reacts_to<client_limit>,
-                                              caf::reacts_to<reports_wanted>, caf::reacts_to<peer_news>,
-                                              caf::reacts_to<action::report_memory>>;
+using health_handle =
+    health_listener::extend<caf::reacts_to<health_due>, caf::reacts_to<client_limit>, caf::reacts_to<reports_wanted>,
+                            caf::reacts_to<peer_news>, caf::reacts_to<action::report_memory>>;
 
 /// One round: it polls the links, then asks the peer, and then reports. At most one round is under way.
 class health_actor : public on_loop<health_handle::base> {

@@ -60,7 +60,8 @@ public:
   counted_reads(kv::databases& all, const command& row, unsigned database, command_words arguments, bool is_entry)
       : context_{all.context()} {
     if (row.reading == key_reading::none || context_.reads == nullptr
-        || (is_entry && !(context_.is_tip ? context_.is_in_script : context_.is_awaited && !context_.is_kept_for_retry)))
+        || (is_entry
+            && !(context_.is_tip ? context_.is_in_script : context_.is_awaited && !context_.is_kept_for_retry)))
       return;
     hits_ = context_.reads->hits;
     misses_ = context_.reads->misses;
