@@ -59,7 +59,7 @@ placer::output placer::step(const shard_map& map, const membership& roster, cons
   };
   if (plans)
     otherwise(take_back(map, facts));
-  if (plans && facts.zones != map.notes.zones) // A later leader needs the zones of nodes that it never hears from.
+  if (plans && facts.zones != map.notes.zones) // A later leader needs the zones of nodes that never report to it.
     otherwise({encode(plan_successors(map, facts, {}).plan)});
   otherwise(std::move(deletion));
   return out;
@@ -74,7 +74,7 @@ void placer::follow_nodes(const shard_map& map, const membership& roster, const 
   for (auto& [id, node] : nodes)
     if (const auto before = nodes_.find(id); before != nodes_.end() && before->second.is_connected == node.is_connected
         && before->second.is_removed == node.is_removed)
-      node.since = before->second.since;
+      node = before->second;
   nodes_ = std::move(nodes);
 }
 
@@ -89,8 +89,20 @@ bool placer::stays_removed(peer_id node) const {
   return found != nodes_.end() && found->second.is_removed && now_ - found->second.since >= removal_patience;
 }
 
+duration placer::return_time() const {
+  return std::min(return_after, options_.repair_after.value_or(return_after));
+}
+
 bool placer::is_back(peer_id node) const {
-  return has_been(node, true, std::min(return_after, options_.repair_after.value_or(return_after)));
+  return has_been(node, true, return_time());
+}
+
+// The wait does not begin anew, or a node that keeps restarting would prevent all repairs.
+bool placer::delay_repair(peer_id node) {
+  auto& since = nodes_.at(node).delayed_since;
+  if (!since)
+    since = now_;
+  return now_ - *since < return_time();
 }
 
 placer::output placer::found(const shard_map& map, const membership& roster, const cluster_facts& facts,
@@ -130,7 +142,7 @@ placer::output placer::mend_ring(const shard_map& map, const membership& roster)
 
 // A member leaves its groups at once if it was declared lost, or if its new disk is connected.
 // A silent one gets time, and more while other nodes are returning: it may follow them soon.
-placer::output placer::repair(const shard_map& map, const cluster_facts& facts) const {
+placer::output placer::repair(const shard_map& map, const cluster_facts& facts) {
   const auto members = members_with_shards(map);
   std::set<peer_id> silent;
   for (const auto& each : members)
@@ -138,7 +150,7 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
       silent.insert(each.id);
   const bool is_one_zone = TROUPE_MUTANT(H26)
       || std::ranges::all_of(silent, [&](peer_id id) { return share_zone(facts.zones, id, *silent.begin()); });
-  const bool is_calm = std::ranges::none_of(
+  const auto returning = std::ranges::find_if(
       members, [this](const group_member& each) { return has_been(each.id, true, {}) && !is_back(each.id); });
   output out;
   std::set<group_member> leaving;
@@ -148,7 +160,10 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
     if (is_overdue && !is_one_zone)
       out.blocked = {"the silent nodes " + ids_with_commas(silent) + " share no zone, so this may be a partition",
                      "start them, or run troupe member remove for each that is lost"};
-    else if (is_overdue && is_calm)
+    else if (is_overdue && returning != members.end() && delay_repair(each.id))
+      out.blocked = {"node " + text(returning->id) + " has just returned, and node " + text(each.id) + " may follow",
+                     "start that node, or wait for up to 30 seconds"};
+    else if (is_overdue)
       absent.insert(each.id);
     if (absent.contains(each.id) || is_declared_lost(map, each) || stays_removed(each.id)
         || (!facts.has(each) && has_been(each.id, true, {})))

@@ -41,15 +41,20 @@ private:
     bool is_connected = false;
     instant since;
     bool is_removed = false; ///< Groups name it, and the roster does not. That also sets `since`.
+    /// When its repair first waited for a returning node.
+    std::optional<instant> delayed_since = {};
   };
 
   void follow_nodes(const shard_map& map, const membership& roster, const cluster_facts& facts);
+  [[nodiscard]] duration return_time() const;
   [[nodiscard]] bool is_back(peer_id node) const;
   [[nodiscard]] bool stays_removed(peer_id node) const;
+  /// Returns whether the silent node's repair may still wait. Its first call for a silence begins that wait.
+  [[nodiscard]] bool delay_repair(peer_id node);
   [[nodiscard]] output found(const shard_map& map, const membership& roster, const cluster_facts& facts,
                              const level_state& levels);
   [[nodiscard]] output mend_ring(const shard_map& map, const membership& roster) const;
-  [[nodiscard]] output repair(const shard_map& map, const cluster_facts& facts) const;
+  [[nodiscard]] output repair(const shard_map& map, const cluster_facts& facts);
   [[nodiscard]] output take_back(const shard_map& map, const cluster_facts& facts) const;
   [[nodiscard]] output delete_empty_group(const shard_map& map);
 

@@ -225,6 +225,35 @@ TEST_CASE("A repair waits its time, moves only the silent node's shards, and is 
   CHECK(all.map().notes.absent.empty());
 }
 
+TEST_CASE("A node that keeps restarting delays a repair once, and the placer names it") {
+  placed_cluster all{"aabbcc"};
+  const auto restart_first_node = [&] {
+    all.node(1).is_connected = false;
+    all.pass(1);
+    all.node(1).is_connected = true;
+    all.pass(19);
+  };
+  all.node(6).is_connected = false;
+  for (int restarts = 0; restarts < 4; ++restarts)
+    restart_first_node();
+  CHECK(all.moved == 0);
+  CHECK(all.blocked == "node 1 has just returned, and node 6 may follow");
+  restart_first_node();
+  CHECK(all.held_by(6) == 0);
+  CHECK(all.blocked == "");
+}
+
+TEST_CASE("A node that follows the other one of its zone back keeps its shards") {
+  placed_cluster all{"aabbcc"};
+  all.node(5).is_connected = all.node(6).is_connected = false;
+  all.pass(200);
+  all.node(5).is_connected = true;
+  all.pass(20);
+  all.node(6).is_connected = true;
+  all.pass(100);
+  CHECK(all.moved == 0);
+}
+
 TEST_CASE("No repair begins if it is off, if several zones are silent, or if a zone would get two replicas") {
   const auto why_not = [](std::optional<duration> after, std::uint64_t one, std::uint64_t other) {
     placed_cluster all{"aabbcc", after};
