@@ -292,9 +292,10 @@ std::string controller::place(const shard_plan& plan) {
 }
 
 // The newest one is meant: a given-up group may have a successor with the same members.
+// A given-up group that has left never joins again, since no shard could move to it.
 group_id controller::group_with(const member_list& members) {
   for (auto each = map_.groups.rbegin(); each != map_.groups.rend(); ++each)
-    if (each->second.members == members)
+    if (each->second.members == members && (!each->second.repair || map_.configuration.joined.contains(each->first)))
       return each->first;
   map_.last_group = map_.last_group.next();
   map_.groups[map_.last_group] = {members};

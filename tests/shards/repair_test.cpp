@@ -208,6 +208,16 @@ TEST_CASE("repair: a group that has lost only logs gets a successor with the sam
   CHECK(all.map().groups.at(all.map().owners[0]).members == all.map().groups.at(group_id{1}).members);
 }
 
+TEST_CASE("repair: a plan with the members of a given-up group that has left gets a new group") {
+  three_groups all;
+  all.change({change_kind::leave, {group_id{1}}});
+  all.give_up(1);
+  const auto members = all.map().groups.at(group_id{1}).members;
+  const shard_plan plan{all.map().configuration.number, 3, {members}, {0}, {}};
+  REQUIRE(read_result(all.control.apply(encode(plan))).why.empty());
+  CHECK(all.map().configuration.wanted[0] == group_id{4});
+}
+
 TEST_CASE("repair: of two at once, the second is refused and changes nothing") {
   three_groups all;
   const give_up_command rival{all.map().configuration.number, {{group_id{1}, {nobody}}}};
