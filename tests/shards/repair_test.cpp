@@ -1,6 +1,7 @@
 // The repair of a group, without Raft or actors.
 #include "actors/shards/cluster_picture.hpp"
 #include "actors/shards/controller.hpp"
+#include "actors/shards/newest_copies.hpp"
 #include "actors/shards/repair_driver.hpp"
 #include "tests/shards/plain_group.hpp"
 
@@ -62,6 +63,8 @@ struct three_groups {
         now += std::chrono::seconds{1};
         const auto answer = out.next ? std::optional{execute(*out.next)} : std::nullopt;
         out = answer ? driver.step(salvager::answered{*answer}, now) : driver.step(salvager::tick{}, now);
+        if (after_step)
+          after_step();
       }
     }
   }
@@ -76,6 +79,7 @@ struct three_groups {
 
   controller control{1};
   std::map<group_id, plain::group> groups;
+  std::function<void()> after_step; ///< Of a salvager.
 };
 
 /// A ring of five nodes, of which 1 and 2 are not connected.
@@ -216,6 +220,26 @@ TEST_CASE("repair: a plan with the members of a given-up group that has left get
   const shard_plan plan{all.map().configuration.number, 3, {members}, {0}, {}};
   REQUIRE(read_result(all.control.apply(encode(plan))).why.empty());
   CHECK(all.map().configuration.wanted[0] == group_id{4});
+}
+
+TEST_CASE("repair: recover finds the shard at each step, and afterwards prefers it to a lost node's longer log") {
+  three_groups all;
+  auto lost_disk = all.at(1).replica();
+  lost_disk.write("x");
+  lost_disk.write("y");
+  const auto copies_left = [&] {
+    newest_copies copies{1};
+    for (const auto& [id, group] : all.groups)
+      copies.add(id, *group.machine);
+    return copies;
+  };
+  all.give_up(1);
+  all.want_at(2);
+  all.after_step = [&] { CHECK(all.groups.at(copies_left().holder_of(0)).text() == "a"); };
+  all.salvage();
+  all.at(1) = lost_disk;
+  CHECK(copies_left().holder_of(0) == group_id{2});
+  CHECK(!copies_left().is_outdated(0, all.map()));
 }
 
 TEST_CASE("repair: of two at once, the second is refused and changes nothing") {
