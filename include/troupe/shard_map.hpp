@@ -69,7 +69,7 @@ using zone_names = std::map<peer_id, std::string>;
 /// What later placements must remember. It is empty below feature level 3.
 struct placement_notes {
   zone_names zones = {};
-  std::set<shard_id> pinned = {}; ///< They were moved by hand, so a rebalance moves their group's others first.
+  std::set<shard_id> pinned = {}; ///< They were moved by hand, and stay unless they alone make a group too large.
   std::set<peer_id> absent = {};  ///< Their shards were repaired without them. They get shards again when they return.
   friend bool operator==(const placement_notes&, const placement_notes&) = default;
 };
