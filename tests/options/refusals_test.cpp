@@ -71,7 +71,7 @@ std::vector<std::string> bad_samples(const setting& of) {
   if (of.name == "workload")
     return {"", "SET", "read", "set,get"};
   if (of.name == "zone")
-    return {"", "a b", "a/b", std::string(64, 'a')};
+    return {"", "a b", "a/b", "a\"b", "<b>", std::string(64, 'a')};
   if (of.name == "repair-after")
     return {"", "10", "0s", "999ms", "-1m", "1.5h", "721h", "never", "99999999999999999999m"};
   if (of.is_path)
