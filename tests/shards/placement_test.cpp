@@ -243,6 +243,18 @@ TEST_CASE("A node that keeps restarting delays a repair once, and the placer nam
   CHECK(all.blocked == "");
 }
 
+TEST_CASE("A restart does not make a running repair count as blocked") {
+  placed_cluster all{"aabbcc"};
+  all.node(6).is_connected = all.finishes_moves = false;
+  all.pass(61);
+  REQUIRE(all.map().shards_to_move() > 0);
+  for (const bool is_connected : {false, true}) {
+    all.node(1).is_connected = is_connected;
+    all.pass(1);
+  }
+  CHECK(all.blocked == "");
+}
+
 TEST_CASE("A node that follows the other one of its zone back keeps its shards") {
   placed_cluster all{"aabbcc"};
   all.node(5).is_connected = all.node(6).is_connected = false;
