@@ -270,6 +270,7 @@ private:
 
   /// Adds the replicas with higher ids than `after`, and delivers `node`. One that has ended is skipped.
   /// The core's descriptions would not do: `troupe status --wait` needs figures from after its start.
+  /// And what a log has grown since its description would count as used memory.
   void add_progress(group_id after, const std::shared_ptr<peer_state>& node,
                     caf::typed_response_promise<peer_state> asker) {
     const auto next = replicas_.upper_bound(after);
@@ -281,6 +282,7 @@ private:
         .then(
             [this, group = next->first, node, asker](const peer_state& replica) {
               node->replicas.push_back({group, replica.last, replica.applied});
+              node->log_window_bytes += replica.log_window_bytes;
               add_counts(node->commit_times, replica.commit_times);
               add_progress(group, node, asker);
             },

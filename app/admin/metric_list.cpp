@@ -273,7 +273,7 @@ constexpr metric metric_rows[] = {
     {"memory_used_bytes", "memory:used_memory", "Allocated memory.", READ(s.memory().used)},
     {"memory_resident_bytes", "memory:used_memory_rss", "Resident memory.", READ(s.memory().resident)},
     {"memory_log_window_bytes", "memory:mem_not_counted_for_evict", "The log in memory, which the limit leaves out.",
-     READ(s.node.log_window_bytes + log_windows_of(s.status.shards.get()))},
+     READ(s.node.log_window_bytes)},
     {"memory_max_bytes", "memory:maxmemory", "The memory limit; 0: none.", READ(s.node.settings.now().max_memory)},
     {"memory_full", "", "1 while commands that take memory are refused.", 
      READ(s.node.is_memory_full())},

@@ -156,7 +156,7 @@ struct node_state {
   release_queue dropped;
   repeated_output repeated;
   std::int64_t upload_bytes = 0;      ///< Of large values under way, in all stores.
-  std::uint64_t log_window_bytes = 0; ///< Of the peer's log, as last reported. It does not count as used memory.
+  std::uint64_t log_window_bytes = 0; ///< Of all its logs, as last reported. It does not count as used memory.
 
   // Statistics.
   command_statistics statistics{table.listed().size()};

@@ -169,14 +169,6 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
   return problems;
 }
 
-std::uint64_t log_windows_of(const sharding::shard_view* view) {
-  std::uint64_t bytes = 0;
-  if (view != nullptr)
-    for (const auto& [group, replica] : view->replicas)
-      bytes += replica.log_window_bytes;
-  return bytes;
-}
-
 std::string why_groups_lag(const sharding::shard_view* view, const membership& roster) {
   if (view == nullptr || std::ranges::count(view->map->owners, no_group) > 0)
     return "the groups of the shards are not founded yet";

@@ -18,9 +18,6 @@ namespace troupe::resp {
 /// Returns how many shards the groups of this node's replicas own.
 [[nodiscard]] std::size_t held_shards(const sharding::shard_view& view);
 
-/// Returns the memory that the logs of this node's replicas take. `view` may be null.
-[[nodiscard]] std::uint64_t log_windows_of(const sharding::shard_view* view);
-
 /// Returns what keeps a shard from serving with all its replicas; empty if nothing does. `view` may be null.
 [[nodiscard]] std::string why_groups_lag(const sharding::shard_view* view, const membership& roster);
 

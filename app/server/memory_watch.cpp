@@ -1,7 +1,6 @@
 #include "app/server/memory_watch.hpp"
 
 #include "app/node/memory_plan.hpp"
-#include "app/node/shard_status.hpp"
 #include "app/store/memory_entry.hpp"
 #include "messages/mutant.hpp"
 
@@ -126,8 +125,7 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
   // The backstop guards the system's limit, which makes no exceptions.
   const auto not_counted = limit_ == 0 || !gauges_.measures_buffers()
       ? 0
-      : node_.log_window_bytes + log_windows_of(node_.shards ? node_.shards->view.get() : nullptr) + buffer_bytes
-          + static_cast<std::uint64_t>(node_.upload_bytes) + node_.dropped.bytes();
+      : node_.log_window_bytes + buffer_bytes + static_cast<std::uint64_t>(node_.upload_bytes) + node_.dropped.bytes();
   memory_report own;
   own.limit = limit;
   own.is_backstop = limit_ == 0;

@@ -159,6 +159,7 @@ struct peer_state {
   /// `last` it tells which of two logs is more up to date (paper §5.4.1).
   term_number last_term = {};
   /// What the newest part of the log takes up in memory; `bounds::log_window_bytes` bounds it.
+  /// A sharded node reports the sum over its groups.
   std::uint64_t log_window_bytes = 0;
   /// The newest configuration that it knows, committed or not, and how many configuration entries have led to it.
   std::vector<member_info> members = {};

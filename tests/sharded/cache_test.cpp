@@ -33,4 +33,19 @@ TEST_CASE("A sharded cache evicts in all its groups, and moves a shard while it 
   CHECK_MESSAGE(comes_true(is_filled), three.log_tails());
 }
 
+TEST_CASE("A sharded node leaves its logs out of its used memory as soon as they grow") {
+  sharded_nodes three{3, {"--max-memory", "96MiB", "--max-memory-policy", "allkeys-lru"}};
+  three.await_moves(1);
+  constexpr int value_bytes = 500'000;
+  const words write{"SET", "k", std::string(value_bytes, 'v')};
+  REQUIRE(comes_true([&] { return three.ask(1, write).is_ok(); }));
+  std::string info;
+  REQUIRE(comes_true([&] {
+    info = three.ask(1, {"INFO"}).text;
+    return info.find("db0:keys=1") != std::string::npos;
+  }));
+  const std::string field = "mem_not_counted_for_evict:";
+  CHECK(std::stoll(info.substr(info.find(field) + field.size())) >= value_bytes);
+}
+
 } // namespace troupe::sharded_tests
