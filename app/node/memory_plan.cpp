@@ -35,6 +35,12 @@ bool forbids_eviction(const memory_report& node) {
   return node.is_backstop ? node.room() < node.limit / reserve_part : is_strained(node, 2);
 }
 
+/// Returns whether the node would have its reserve if all its groups evicted all their keys.
+bool can_regain_reserve(const memory_report& node) {
+  return node.limit <= 0 || node.groups <= 0
+      || share_of_evicting(node) + node.live_bytes / node.groups > 2 * node.limit / reserve_part / node.groups;
+}
+
 } // namespace
 
 bool is_strained(const memory_report& node, std::int64_t part) {
@@ -103,7 +109,10 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
   }
   if (planned.reserve > 0) {
     planned.policy = static_cast<std::uint64_t>(eviction.policy);
-    planned.overdraft = eviction.is_exhausted ? 0 : planned.margin;
+    // A data group without keys goes on while the others evict for it.
+    const bool others_evict =
+        own.group != 0 && !kv::is_volatile(eviction.policy) && std::ranges::all_of(voters, can_regain_reserve);
+    planned.overdraft = eviction.is_exhausted && !others_evict ? 0 : planned.margin;
   }
   return planned;
 }

@@ -149,4 +149,15 @@ TEST_CASE("Nothing is evicted for a backstop, or once a view has used half of th
   CHECK(policy_for({.limit = 1000, .is_backstop = true, .used = 990, .used_without_views = 990}) == 0);
 }
 
+TEST_CASE("A data group without keys takes writes while other groups can evict") {
+  const auto overdraft_for = [](kv::eviction_policy policy, std::int64_t live_bytes) {
+    const std::array voters{memory_report{
+        .limit = 1000, .used = 1010, .used_without_views = 1010, .live_bytes = live_bytes, .margin = 90, .groups = 3}};
+    return plan_limits({.group = 1}, voters, {policy, true}).overdraft;
+  };
+  CHECK(overdraft_for(kv::eviction_policy::allkeys_lru, 800) == 30);
+  CHECK(overdraft_for(kv::eviction_policy::allkeys_lru, 5) == 0);
+  CHECK(overdraft_for(kv::eviction_policy::volatile_lru, 800) == 0);
+}
+
 } // namespace troupe::resp::eviction_watch_tests
