@@ -159,6 +159,9 @@ void eviction_watch::choose(group_record& group) {
   group.is_exhausted = candidates.empty() && !group.has_failed;
   const auto wanted = wanted_room(group);
   std::ranges::stable_sort(candidates, std::greater{}, [](const stored_candidate& each) { return each.key.score; });
+  // A small shard names even its best keys. So only the worse half may go, and a further round takes the rest.
+  if (node_.shards && commands::samples_per_victim(static_cast<kv::eviction_policy>(group.account.limits.policy)) > 1)
+    candidates.resize((candidates.size() + 1) / 2);
   std::map<store_id, std::vector<commands::eviction_candidate>> chosen;
   auto room = group.account.room();
   for (const auto& each : std::span{candidates}.first(std::min<std::size_t>(candidates.size(), group.victims))) {

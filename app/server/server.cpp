@@ -519,9 +519,11 @@ void server::handle(store_id /*store*/, const commands::strings_dropped& dropped
 }
 
 void server::handle(store_id /*store*/, const commands::account_changed& change) {
-  if (change.account.limits.reserve > 0)
+  const auto reserve = change.account.limits.reserve;
+  if (reserve > 0)
     eviction_.note_account(change.account);
-  else if (memory_.note_shrinking(change.account))
+  // New limits divide a large write's excess among the groups, before its own has evicted all of it.
+  if (reserve > 0 ? node_.shards && change.account.room() < -reserve : memory_.note_shrinking(change.account))
     check_memory();
 }
 

@@ -58,13 +58,14 @@ std::int64_t store::growth_of_entry() const {
 
 // An entry makes up only for its own growth. So a write that was refused evicts nothing.
 // Within a quarter of the margin the choice is left to the leader, which goes by use.
+// An entry loses its own keys only if half the margin was gone before it. That bounds a key that keeps growing.
 void store::evict_for_entry() {
   const auto growth = growth_of_entry();
   const auto quarter = account_->limits.margin / 4;
   const auto excess = growth - account_->room() - quarter;
   if (growth > 0 && excess > 0)
     commands::evict_for_entry(all_, account_->limits, static_cast<std::uint64_t>(std::min(growth, excess)),
-                              excess < quarter);
+                              account_->room() > -2 * quarter);
 }
 
 inline void store::open_account() {

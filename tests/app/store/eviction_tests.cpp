@@ -208,6 +208,16 @@ TEST_CASE("Writes without room evict for themselves, alike at replicas with othe
   }
 }
 
+TEST_CASE("A large write does not evict itself, but a key cannot grow past the margin") {
+  cache one{eviction_policy::allkeys_lru, 1000};
+  REQUIRE(one.write({"SET", "large", std::string(14'000, 'x')}) == "+OK\r\n");
+  CHECK(one.has("large"));
+  for (int i = 0; i < 100; ++i) {
+    one.write({"APPEND", "large", std::string(1000, 'x')});
+    REQUIRE(one.store.state().all.live_bytes() <= 1000 + margin);
+  }
+}
+
 TEST_CASE("A volatile policy answers OOM once no key has a deadline") {
   cache one{eviction_policy::volatile_lru, 1000};
   one.write({"SET", "volatile", "v", "EX", "100"});
