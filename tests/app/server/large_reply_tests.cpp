@@ -6,9 +6,12 @@
 
 #include <doctest/doctest.h>
 
+#include <sys/mman.h>
+
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 
 namespace troupe::resp::large_reply_tests {
 
@@ -59,16 +62,21 @@ struct sharing_node : fake_gateway {
   std::uint64_t other = client_comes();
 };
 
-/// Of this process, as the kernel lists its mappings.
-std::size_t bytes_barred_from_huge_pages() {
+/// Returns the bytes of this process that were barred from huge pages. Otherwise a bar outlasts its buffer in the heap.
+std::size_t lift_bars_on_huge_pages() {
+  std::vector<std::pair<void*, std::size_t>> barred;
+  std::pair<void*, std::size_t> mapping{};
   std::ifstream mappings{"/proc/self/smaps"};
-  std::size_t sum = 0;
-  std::size_t size = 0;
   for (std::string line; std::getline(mappings, line);)
-    if (line.starts_with("Size:"))
-      size = std::stoull(line.substr(5)) * 1024;
+    if (line.find('-') < line.find(' '))
+      std::istringstream{line} >> mapping.first;
+    else if (line.starts_with("Size:"))
+      mapping.second = std::stoull(line.substr(5)) * 1024;
     else if (line.starts_with("VmFlags:") && line.find(" nh") != std::string::npos)
-      sum += size;
+      barred.push_back(mapping);
+  std::size_t sum = 0;
+  for (const auto& [start, size] : barred)
+    sum += ::madvise(start, size, MADV_HUGEPAGE) == 0 ? size : 0;
   return sum;
 }
 
@@ -244,9 +252,9 @@ TEST_IN_BOTH_MODES("A large argument fills small pages beside others") {
     sharing_node node;
     if (is_beside_others)
       REQUIRE_EQ(node.asks(node.other, "GET none\r\n"), "$-1\r\n");
-    const auto before = bytes_barred_from_huge_pages();
+    lift_bars_on_huge_pages();
     node.says(node.reader, "*2\r\n$4\r\nECHO\r\n$" + std::to_string(8 * mebibyte) + "\r\n" + value_of(2 * mebibyte));
-    CHECK((bytes_barred_from_huge_pages() >= before + 5 * mebibyte) == is_beside_others);
+    CHECK((lift_bars_on_huge_pages() >= 5 * mebibyte) == is_beside_others);
   }
 }
 
