@@ -6,6 +6,7 @@ import socket
 from typing import BinaryIO
 
 from measuring.loads import RedisBenchmark, Speed, client_seconds
+from measuring.preparing import say
 from measuring.servers import Impossible, Redis, Server, Troupe, ask
 
 LIMIT_BYTES = 64 << 20
@@ -74,8 +75,14 @@ class ZipfReads:
             while info_number(server, "db0:keys=") < sum(self.key_counts) / len(self.key_counts):
                 self.read(server, self.batch)
             limit_redis(server, self.policy, info_number(server, "used_memory:"))
-        while info_number(server, "evicted_keys:") < info_number(server, "db0:keys=") + 1:
+        for step in range(200):
+            evicted, keys = info_number(server, "evicted_keys:"), info_number(server, "db0:keys=")
+            if evicted > keys:
+                return
+            if step % 10 == 0:
+                say(f"{self.policy}: warming up until as many keys are evicted as held: {evicted} of {keys}")
             self.read(server, 10_000)
+        raise Impossible(f"the cache evicts too little under {self.policy}")
 
     def read(self, server: Troupe | Redis, requests: int) -> int:
         """Returns how many of the requests hit."""
