@@ -76,7 +76,7 @@ using meaning = std::variant<keep_alive, shard_status, change_of_members, index_
   return {about, 0, operation::command, single_entry(entry_kind::no_op, news.content)};
 }
 
-/// Returns a router's batch that its receiver is to relay to `leader`. A forward has no term, so that field names it.
+/// Returns the forward for `relay`, which passes it on to the leader. A forward has no term, so that field names it.
 /// Only a node that has relayed the leader's reports gets one, and so none of release 0.3.
 [[nodiscard]] inline forward through_relay(forward batch, peer_id relay) {
   batch.about.term = term_number{std::exchange(batch.about.to, relay).value()};

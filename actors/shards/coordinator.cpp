@@ -246,6 +246,9 @@ void coordinator::handle(const evaluation_report& report) {
           moving.insert(shard);
     router_.postpone(report.group, *paused, moving);
     out_.news.evaluation = report;
+    for (const auto& [node, member] : roster_.members)
+      if (report.leader == options_.self && relays_.relay_for_frames(node) != nobody)
+        send_frame(status_exchange::encode_evaluation(node, report));
   }
 }
 
@@ -559,6 +562,8 @@ void coordinator::receive_frame(peer_id origin, std::string_view bytes) {
   }
   if (received.transfer)
     step_leaders(*received.transfer);
+  if (received.evaluation)
+    handle(*received.evaluation);
   if (received.has_lost_notices)
     picture_.lose_notices(origin);
   if (received.notice)

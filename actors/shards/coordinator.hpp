@@ -140,6 +140,8 @@ public:
   [[nodiscard]] bool leads_data_groups() const;
   /// Returns where a `relay_table` begins to count.
   [[nodiscard]] std::uint64_t first_relayed_number() const;
+  /// See `relay_routes::relay_for_operations`.
+  [[nodiscard]] peer_id relay_to(peer_id node) const { return relays_.relay_for_operations(node); }
   /// Such a group's replica is to receive nothing from other nodes.
   [[nodiscard]] bool is_given_up(group_id group) const { return map_->is_given_up(group); }
   [[nodiscard]] const membership& roster() const { return roster_; }

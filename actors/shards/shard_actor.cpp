@@ -253,6 +253,8 @@ private:
       send(root_, order);
     else if (order.of.leader == self_ && local != replicas_.end())
       send(local->second.peer, order);
+    else if (const auto relay = core_.relay_to(order.of.leader); relay != nobody)
+      send_to_link(through_relay(make_forward(self_, order), relay));
     else if (link != links_.end())
       send(link->second, make_forward(self_, order));
   }

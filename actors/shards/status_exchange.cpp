@@ -1,5 +1,6 @@
 #include "actors/shards/status_exchange.hpp"
 
+#include "messages/single_entry.hpp"
 #include "troupe/shards.hpp"
 
 namespace troupe::sharding {
@@ -7,7 +8,7 @@ namespace troupe::sharding {
 namespace {
 
 /// Never renumbered.
-enum class status_code : std::uint8_t { report = 1, notice = 2, relayed = 3, transfer = 4 };
+enum class status_code : std::uint8_t { report = 1, notice = 2, relayed = 3, transfer = 4, evaluation = 5 };
 
 /// The tags of a report's further fields. Never renumbered.
 enum class report_field : std::uint64_t {
@@ -195,6 +196,14 @@ status_exchange::frame status_exchange::encode_transfer(peer_id to, const transf
   return made;
 }
 
+status_exchange::frame status_exchange::encode_evaluation(peer_id to, const evaluation_report& report) {
+  const auto direct = make_forward(report, to);
+  frame made{to, {}};
+  put_numbers(made.bytes, status_code::evaluation, report.group);
+  made.bytes += first_entry(direct.block).content;
+  return made;
+}
+
 status_exchange::frame status_exchange::wrap(peer_id origin, const frame& inner, peer_id relay) {
   frame made{relay, {}};
   put_numbers(made.bytes, status_code::relayed, origin, inner.to);
@@ -221,6 +230,12 @@ status_exchange::received status_exchange::decode(peer_id from, std::string_view
     in.take(order.group, order.from, order.to);
     if (in.sound())
       out.transfer = order;
+    return out;
+  }
+  if (code == status_code::evaluation) {
+    const envelope about{in.next<group_id>(), from, nobody, {}};
+    if (in.sound())
+      out.evaluation = decode_evaluation_report(about, in.rest());
     return out;
   }
   const auto start = in.next();

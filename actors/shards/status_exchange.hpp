@@ -12,8 +12,9 @@
 ///     2 | start | number | the notice
 ///     3 | origin | receiver | one of the other frames, on its way around a cut link
 ///     4 | group | from | to (a `transfer_order`)
+///     5 | group | an `evaluation_report`, for a node that the leader's own message cannot reach
 ///
-/// Release 0.3 ignores frames 3 and 4 and the further fields, and later releases skip unknown tags. A missing field
+/// Release 0.3 ignores frames 3 to 5 and the further fields, and later releases skip unknown tags. A missing field
 /// keeps its default.
 #pragma once
 
@@ -65,6 +66,7 @@ public:
     std::optional<std::string_view> notice;
     bool has_lost_notices = false;
     std::optional<transfer_order> transfer = {};
+    std::optional<evaluation_report> evaluation = {};
   };
   struct relayed {
     peer_id origin;
@@ -77,6 +79,7 @@ public:
   [[nodiscard]] std::vector<frame> encode(const node_report& own, const std::vector<peer_id>& receivers);
   [[nodiscard]] frame encode_notice(peer_id to, std::string_view notice);
   [[nodiscard]] static frame encode_transfer(peer_id to, const transfer_order& order);
+  [[nodiscard]] static frame encode_evaluation(peer_id to, const evaluation_report& report);
   /// Returns a frame for `relay`, which passes it on unchanged.
   [[nodiscard]] static frame wrap(peer_id origin, const frame& inner, peer_id relay);
   /// Returns nothing unless `wrap` has made the frame.

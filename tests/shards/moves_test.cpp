@@ -1,5 +1,6 @@
 // Relays around a cut link, the choice of a leader, and the pace of a move.
 #include "actors/shards/cluster_picture.hpp"
+#include "actors/shards/coordinator.hpp"
 #include "actors/shards/leadership.hpp"
 #include "actors/shards/mover.hpp"
 #include "actors/shards/relay_routes.hpp"
@@ -213,6 +214,36 @@ TEST_CASE("A relay passes each part of a reply back under the sender's number") 
   CHECK(last.number == 9);
   CHECK(last.about.to == one);
   CHECK_FALSE(table.pass_back(again));
+}
+
+TEST_CASE("The report of a long script and its kill pass a relay") {
+  coordinator_options options;
+  options.self = one;
+  coordinator leader{options};
+  options.self = two;
+  coordinator cut_off{options};
+  membership roster;
+  for (const auto node : {one, two, three})
+    roster.members[node] = {};
+  node_report of_relay;
+  of_relay.senders = {one, two, three};
+  const auto greeting = status_exchange{1}.encode(of_relay, {one}).front().bytes;
+  static_cast<void>(leader.step(roster, {}));
+  static_cast<void>(leader.step(sharding::event::frame_received{three, greeting}, {}));
+
+  const evaluation_report running{group_id{1}, one, term_number{4}, 7, 6s, false, evaluation_phase::running};
+  const auto frames = leader.step(running, {}).frames;
+  REQUIRE(frames.size() == 1);
+  CHECK(frames.front().to == three);
+  const auto received = cut_off.step(sharding::event::frame_received{three, frames.front().bytes}, {}).news.evaluation;
+  CHECK(received.value().is_of_same(running));
+  CHECK(received.value().leader == one);
+
+  const auto asked = through_relay(make_forward(two, kill_evaluation{received.value()}), three);
+  const auto sent = relay_table{three, 100}.pass_on(asked, relay_target(asked));
+  const auto order = decode_kill_evaluation(sent.about, first_entry(sent.block).content);
+  CHECK(order.value().of.is_of_same(running));
+  CHECK(order.value().of.leader == one);
 }
 
 TEST_CASE("A replica may lead only once it has applied nearly all, however few entries that is") {
