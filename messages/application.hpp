@@ -40,7 +40,7 @@ struct applied {
   /// The newest place where the state was hashed.
   std::optional<hashed_place> hashed = {};
   feature_level level = 1; ///< In force at `up_to`.
-  /// The state machine's, if it can be raised at that level.
+  /// The state machine's, if it has one. The peer decides whether the level allows raising it.
   std::optional<std::int64_t> time_offset = {};
   std::shared_ptr<const agenda_report> agenda = {}; ///< Null if the state machine has no agenda.
   duration took{};                                  ///< The time that applying these entries took.

@@ -452,6 +452,13 @@ void coordinator::handle(const event::replica_described& described) {
   record.lagging = record.watch.step(state, now_);
   is_report_due_ = is_report_due_ || before != std::pair{record.health, record.lagging} || was_behind_ != is_behind();
   step_leaders(leader_choice::described{group, state});
+  // The group can set its time back only once an entry has brought the level. A client's would see the wrong time.
+  if (state.time_ahead > 0 && levels_.in_force >= set_back_level && !record.served.empty()) {
+    const auto [shard, epoch] = *record.served.begin();
+    const operation_header header{operation_kind::receipt, shard, epoch, levels_.in_force};
+    router_.submit(group, {origin::own, operation::command, header, {}, {}, 0, {}, now_ + status_exchange::interval});
+    wants_flush_ = true;
+  }
 }
 
 void coordinator::handle(const event::replica_measured& measured) {

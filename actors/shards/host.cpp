@@ -115,7 +115,10 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   auto* shard = serving(header);
   if (TROUPE_MUTANT(H1) && shard == nullptr && shards_.at(header.shard).is_owned())
     shard = &shards_[header.shard];
-  if (header.kind != operation_kind::client) {
+  if (header.kind == operation_kind::receipt && shard != nullptr) {
+    shard->raise_level(header.level);
+    note_level(*shard, entry);
+  } else if (header.kind != operation_kind::client) {
     step(header, by, in.rest(), reply);
     if (header.kind == operation_kind::activate || header.kind == operation_kind::cancel)
       catch_up_time(header.shard, entry);

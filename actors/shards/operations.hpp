@@ -36,7 +36,7 @@ inline constexpr feature_level bounded_replies_level = 3;
 /// Never renumbered, and below `kinds_per_level`. docs/decisions/0032-shards.md describes the steps.
 enum class operation_kind : std::uint8_t {
   client = 1,  ///< For the shard's own state machine.
-  receipt = 2, ///< Does nothing but let the group forget its replies. As a query it is a probe.
+  receipt = 2, ///< Lets the group forget its replies, and may raise a shard's level. As a query it is a probe.
   // At the source:
   begin_export = 3,
   read_part = 4, ///< A query.
@@ -77,7 +77,7 @@ struct operation_header {
   operation_kind kind = operation_kind::client;
   shard_id shard = 0;
   epoch_number epoch = 0;
-  feature_level level = first_shard_level; ///< Of a client's command: the level in force at its sender.
+  feature_level level = first_shard_level; ///< Of a client's command or a receipt: the level at its sender.
 };
 
 inline constexpr std::size_t most_header_bytes = 64;

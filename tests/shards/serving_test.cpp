@@ -1,5 +1,6 @@
 // A shard serves rightly behind a wrong clock, and behind a move that its new leader has not applied.
 #include "actors/applier/applier_core.hpp"
+#include "actors/shards/coordinator.hpp"
 #include "messages/single_entry.hpp"
 #include "tests/shards/plain_group.hpp"
 
@@ -64,6 +65,37 @@ TEST_CASE("A shard that has moved with a wrong time at level 2 gets the right on
   REQUIRE(plain::move_shard(source, target, 2));
   CHECK(target.write("b", 2) == std::to_string(right_time + day));
   CHECK(target.write("c") == std::to_string(right_time));
+}
+
+TEST_CASE("A group that is ahead at level 2 sets its time back at level 3, before any client's command") {
+  coordinator_options options;
+  options.self = peer_id{2};
+  options.shards.shards = 1;
+  coordinator core{options};
+  const group_id id{1};
+  holdings held;
+  held.served[0] = 1;
+  static_cast<void>(core.step(sharding::event::role_changed{id, term_number{1}}, {}));
+  static_cast<void>(core.step(sharding::event::holdings_applied{id, held}, {}));
+  const auto sends_at = [&](feature_level level, std::int64_t time_ahead) {
+    peer_state replica;
+    replica.time_ahead = time_ahead;
+    static_cast<void>(core.step(level_state{level}, {}));
+    static_cast<void>(core.step(sharding::event::replica_described{id, replica}, {}));
+    return core.step(sharding::event::flush{}, {}).sends;
+  };
+  CHECK(sends_at(2, day).empty());
+  CHECK(sends_at(3, 0).empty());
+  const auto sends = sends_at(3, day);
+  REQUIRE(sends.size() == 1);
+
+  auto ahead = a_day_ahead(2);
+  const command receipt{log_index{3}, {}, ahead.log_time, 0, first_entry(sends.front().block).content};
+  answer_list answers;
+  static_cast<void>(ahead.machine->apply({&receipt, 1}, answers));
+  REQUIRE(ahead.machine->time_offset().has_value());
+  set_back(ahead);
+  CHECK(ahead.write("b") == std::to_string(right_time));
 }
 
 TEST_CASE("A shard that was frozen while the time was set back follows when its move is cancelled") {
