@@ -251,7 +251,7 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
 std::size_t log_window_of(const node_settings& settings) {
   constexpr std::uint64_t least_bytes = std::uint64_t{4} << 20;
   const std::uint64_t wanted = settings.peer.limits.log_window_bytes;
-  if (wanted != bounds{}.log_window_bytes)
+  if (settings.is_log_window_given)
     return wanted;
   auto for_all = resp::memory_allowed() / 8;
   if (settings.max_memory != 0)

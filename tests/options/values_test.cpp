@@ -297,6 +297,11 @@ TEST_CASE("Bounds that would stop all traffic are refused") {
   CHECK(has(refusal_of(good_node + std::vector<std::string>{"--segment-size", "4095B"}), "too small"));
 }
 
+TEST_CASE("A log window counts as given also if it equals the default") {
+  CHECK_FALSE(node_with({}).is_log_window_given);
+  CHECK(node_with({"--log-window", "64MiB"}).is_log_window_given);
+}
+
 TEST_CASE("Bounds that nobody has set give way to smaller ones that somebody has") {
   const auto old = node_with({"--max-proposal", "4MiB"});
   CHECK(old.client_limits.command_bytes < 4u << 20);

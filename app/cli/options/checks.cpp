@@ -157,6 +157,7 @@ problem complete_by_host_name(node_settings& node, std::vector<resolved_value>& 
 void derive(node_settings& node, std::vector<resolved_value>& values) {
   lower_defaults(node, values);
   derive_idle_heartbeat(node.peer.times, values);
+  node.is_log_window_given = find_value(values, "log-window")->from != source::fallback;
   auto listen = find_value(values, "listen");
   auto own = own_entry(node);
   if (listen->from != source::none || own == nullptr)
