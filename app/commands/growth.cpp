@@ -2,10 +2,13 @@
 
 #include "app/commands/call.hpp"
 #include "app/kv/command.hpp"
+#include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
 
 #include <algorithm>
+#include <array>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -102,9 +105,45 @@ bool surely_fit(const kv::databases& all, std::span<const planned_write> writes,
   return true;
 }
 
+/// Returns whether the command copies the string at its first key if a view shares that.
+bool changes_in_place(std::string_view name) {
+  static constexpr std::array<std::string_view, 13> names{"append",    "setbit",  "setrange", "bitfield", "expire",
+                                                          "pexpire",   "persist", "getex",    "move",     "expireat",
+                                                          "pexpireat", "rename",  "renamenx"};
+  return std::ranges::find(names, name) != names.end();
+}
+
+struct changed_strings {
+  std::uint64_t bytes = 0;
+  std::uint64_t largest_bytes = 0;
+};
+
+/// Measures the stored strings that `writes` change in place. It follows from the content, so all replicas agree.
+changed_strings measure_changed_strings(const kv::databases& all, std::span<const planned_write> writes) {
+  changed_strings changed;
+  std::set<std::pair<unsigned, std::string_view>> counted;
+  bool has_swapped = false; // A key may then come from any database.
+  for (const auto& each : writes) {
+    has_swapped = has_swapped || each.row->name == "swapdb";
+    if (each.arguments.size() < 2 || !changes_in_place(each.row->name))
+      continue;
+    const std::string_view key = each.arguments[1];
+    const auto hash = kv::key_hash(key);
+    const unsigned end = has_swapped ? kv::databases::count : each.database + 1;
+    for (unsigned database = has_swapped ? 0 : each.database; database < end; ++database) {
+      const auto* found = all.at(database).keys().find_record(key, hash);
+      if (found == nullptr || found->what() != kv::kind::string || !counted.emplace(database, key).second)
+        continue;
+      changed.bytes += found->live_bytes();
+      changed.largest_bytes = std::max(changed.largest_bytes, found->live_bytes());
+    }
+  }
+  return changed;
+}
+
 std::uint64_t room_left_in(kv::databases& all) {
   const auto most = all.context().most_live_bytes;
-  return most - std::min(most, all.live_bytes());
+  return most - std::min(most, all.counted_bytes());
 }
 
 } // namespace
@@ -132,19 +171,28 @@ std::uint64_t room_to_begin(const command& row, command_words arguments) {
 bool fit_together(kv::databases& all, std::span<const planned_write> writes,
                   const std::function<void(kv::databases&)>& run) {
   const auto& context = all.context();
-  if (context.most_live_bytes == kv::apply_context::no_bound || surely_fit(all, writes, room_left_in(all)))
+  if (context.most_live_bytes == kv::apply_context::no_bound)
+    return true;
+  // Any replica may hold a view now. One value's copy is allowed, as for a single command.
+  const auto room = room_left_in(all);
+  const auto changed = measure_changed_strings(all, writes);
+  const auto spare = spare_copied_bytes + changed.largest_bytes;
+  if (changed.bytes > room + spare)
+    return false;
+  if (surely_fit(all, writes, room))
     return true;
   // Deletions run whatever the room, and trying them would only cost memory.
   if (std::ranges::none_of(writes, [](const planned_write& each) {
         return each.row->takes_memory() || room_to_begin(*each.row, each.arguments) != 0;
       }))
     return true;
-  auto trial = all.fork();
+  auto trial = all.fork(kv::fork_kind::trial);
   trial.context().level = context.level;
   trial.context().is_awaited = false;
   trial.context().is_shard = context.is_shard;
   trial.context().account = context.account;
   trial.context().most_live_bytes = context.most_live_bytes;
+  trial.context().most_orphaned_bytes = trial.orphaned_bytes() + spare; // `all` keeps what the trial deletes.
   run(trial);
   return !trial.is_past_room();
 }

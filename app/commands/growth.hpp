@@ -12,6 +12,9 @@
 
 namespace troupe::commands {
 
+/// A transaction's or script's copies of strings may pass its room by so much.
+inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
+
 /// Returns whether the present entry may add `bytes` to the live bytes. If not, it sets `apply_context::lacks_room`.
 [[nodiscard]] bool has_room_for(kv::databases& all, std::uint64_t bytes);
 
@@ -29,7 +32,8 @@ struct planned_write {
   command_words arguments;
 };
 
-/// Returns whether all `writes` fit together. If an estimate leaves doubt, `run` executes them on a fork of `all`.
+/// Returns whether all `writes` fit together, and so would the copies that a view or a fork needs of their strings.
+/// If an estimate leaves doubt, `run` executes them on a fork of `all`. It must not touch `all` itself.
 [[nodiscard]] bool fit_together(kv::databases& all, std::span<const planned_write> writes,
                                 const std::function<void(kv::databases&)>& run);
 

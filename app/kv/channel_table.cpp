@@ -275,10 +275,10 @@ bool channel_table::read_row(std::string_view key, std::string_view row) {
   return is_valid;
 }
 
-channel_table channel_table::fork() {
+channel_table channel_table::fork(fork_kind of_kind) {
   auto made = *this;
-  made.channels_ = channels_.fork();
-  made.patterns_ = patterns_.fork();
+  made.channels_ = channels_.fork(of_kind);
+  made.patterns_ = patterns_.fork(of_kind);
   return made;
 }
 

@@ -81,7 +81,7 @@ public:
   /// Adds a row of either view. Returns false if it is malformed.
   bool read_row(std::string_view key, std::string_view row);
   /// See `trie::fork`.
-  [[nodiscard]] channel_table fork();
+  [[nodiscard]] channel_table fork(fork_kind of_kind = fork_kind::lasting);
 
 private:
   struct node_row {

@@ -43,9 +43,9 @@ bool cluster_notes::read_row(std::string_view key, std::string_view row) {
   return rows_.find(key) == row;
 }
 
-cluster_notes cluster_notes::fork() {
+cluster_notes cluster_notes::fork(fork_kind of_kind) {
   auto made = *this;
-  made.rows_ = rows_.fork();
+  made.rows_ = rows_.fork(of_kind);
   return made;
 }
 

@@ -38,7 +38,7 @@ public:
   /// Adds a row of that view. Returns false if it is malformed.
   [[nodiscard]] bool read_row(std::string_view key, std::string_view row);
   /// See `trie::fork`.
-  [[nodiscard]] cluster_notes fork();
+  [[nodiscard]] cluster_notes fork(fork_kind of_kind = fork_kind::lasting);
 
 private:
   /// `backup`: u64 time. `import`: the arguments { u64 run, u64 step, u8 is following } | position | failure.

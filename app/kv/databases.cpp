@@ -26,17 +26,17 @@ std::uint64_t databases::state_hash() const {
   return sum + scripts_.state_hash() + shared_->channels.state_hash() + shared_->notes.state_hash();
 }
 
-databases databases::fork() {
+databases databases::fork(fork_kind of_kind) {
   databases made;
   *made.shared_ = *shared_;
   made.shared_->evicted_keys = 0;
-  made.shared_->channels = shared_->channels.fork();
-  made.shared_->notes = shared_->notes.fork();
-  made.shared_->watches = shared_->watches.fork();
+  made.shared_->channels = shared_->channels.fork(of_kind);
+  made.shared_->notes = shared_->notes.fork(of_kind);
+  made.shared_->watches = shared_->watches.fork(of_kind);
   made.context() = {.limits = context().limits};
   for (unsigned number = 0; number < count; ++number)
-    made.all_[number].fork_from(all_[number]);
-  made.scripts_ = scripts_.fork();
+    made.all_[number].fork_from(all_[number], of_kind);
+  made.scripts_ = scripts_.fork(of_kind);
   made.has_new_forms_ = has_new_forms_;
   return made;
 }

@@ -83,7 +83,7 @@ struct apply_context {
   static constexpr std::uint64_t no_bound = ~std::uint64_t{};
   std::uint64_t most_live_bytes = no_bound;
   bool lacks_room = false; ///< That bound has refused a command of the entry.
-  /// Only while a tip runs scripts: what `databases::orphaned_bytes` has beyond this counts as live bytes.
+  /// Only for scripts and trials: what `databases::orphaned_bytes` has beyond this counts as live bytes.
   std::uint64_t most_orphaned_bytes = no_bound;
   /// Takes the hits and misses of reads. Null: nobody counts them.
   read_log* reads = nullptr;
@@ -235,8 +235,8 @@ public:
   [[nodiscard]] generation now() const { return keys_.now(); }
   [[nodiscard]] trie_view view() { return keys_.view(); }
   /// Takes the keys of `other`, and shares them with it. See `trie::fork`.
-  void fork_from(keyspace& other) {
-    keys_ = other.keys_.fork();
+  void fork_from(keyspace& other, fork_kind of_kind) {
+    keys_ = other.keys_.fork(of_kind);
     keys_.stamp_with(shared_->meter);
     deadlines_ = other.deadlines_;
     deadline_sum_ = other.deadline_sum_;

@@ -204,11 +204,11 @@ void script_catalog::clear_libraries() {
   library_bytes_ = 0;
 }
 
-script_catalog script_catalog::fork() {
+script_catalog script_catalog::fork(fork_kind of_kind) {
   auto made = *this;
-  made.sources_ = sources_.fork();
-  made.libraries_ = libraries_.fork();
-  made.functions_ = functions_.fork();
+  made.sources_ = sources_.fork(of_kind);
+  made.libraries_ = libraries_.fork(of_kind);
+  made.functions_ = functions_.fork(of_kind);
   return made;
 }
 

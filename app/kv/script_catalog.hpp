@@ -98,7 +98,7 @@ public:
   [[nodiscard]] trie_view view_of_sources() { return sources_.view(); }
   [[nodiscard]] trie_view view_of_libraries() { return libraries_.view(); }
   /// See `trie::fork`.
-  [[nodiscard]] script_catalog fork();
+  [[nodiscard]] script_catalog fork(fork_kind of_kind = fork_kind::lasting);
 
 private:
   void erase_source(std::string_view digest);

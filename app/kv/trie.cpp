@@ -351,8 +351,12 @@ trie_view trie::view() {
 
 // Each side writes only parts of its present generation, and all that they share is older. Neither can reach what the
 // other makes later. So each may have its own thread: only counts and use stamps change in shared parts, atomically.
-trie trie::fork() {
+trie trie::fork(fork_kind of_kind) {
   auto made = *this;
+  if (of_kind == fork_kind::trial) {
+    static_cast<void>(made.view());
+    return made;
+  }
   if (TROUPE_MUTANT(V1))
     return made;
   static_cast<void>(view());

@@ -27,6 +27,11 @@ struct trie_view {
   std::uint64_t state_hash;
 };
 
+enum class fork_kind : std::uint8_t {
+  lasting, ///< Both sides may be written to.
+  trial,   ///< The origin must not be changed, viewed or forked until the fork is destroyed. It keeps its generation.
+};
+
 /// Strings by keys, in a trie over the bits of their `key_hash`, from the highest down. Its order, by hash and then by
 /// key, and its shape follow from what it holds, not from how that came about.
 ///
@@ -97,8 +102,8 @@ public:
 
   /// In constant time. The next write to each part of the trie copies that part, once.
   [[nodiscard]] trie_view view();
-  /// Likewise returns a copy that may be written to. Both go on in one generation, and share only older parts.
-  [[nodiscard]] trie fork();
+  /// Likewise returns a copy that may be written to. It shares only parts that are older than its generation.
+  [[nodiscard]] trie fork(fork_kind of_kind = fork_kind::lasting);
 
 private:
   friend class trie_prefetch;

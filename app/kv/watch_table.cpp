@@ -70,9 +70,9 @@ bool watch_table::read_row(std::string_view name, std::string_view bytes) {
   return true;
 }
 
-watch_table watch_table::fork() {
+watch_table watch_table::fork(fork_kind of_kind) {
   auto made = *this;
-  made.rows_ = rows_.fork();
+  made.rows_ = rows_.fork(of_kind);
   return made;
 }
 

@@ -51,7 +51,7 @@ public:
   /// Adds a row of that view. Returns false if it is malformed.
   [[nodiscard]] bool read_row(std::string_view name, std::string_view bytes);
   /// See `trie::fork`.
-  [[nodiscard]] watch_table fork();
+  [[nodiscard]] watch_table fork(fork_kind of_kind = fork_kind::lasting);
 
 private:
   struct row {

@@ -1,5 +1,6 @@
 #include "app/store/effects.hpp"
 
+#include "app/commands/growth.hpp"
 #include "app/commands/scripts/script_runner.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/store/transaction.hpp"
@@ -356,10 +357,9 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
                                        : account != nullptr ? most_live_bytes - account->entry_room() / 2
                                                             : most_live_bytes};
   // The store also keeps the strings that the script replaces. They may take the other half, and a few more bytes.
-  constexpr std::uint64_t spare_orphaned_bytes = std::uint64_t{4} << 20;
   const scoped_value other_half{fork.all.context().most_orphaned_bytes,
                                 account != nullptr
-                                    ? fork.all.orphaned_bytes() + account->entry_room() / 2 + spare_orphaned_bytes
+                                    ? fork.all.orphaned_bytes() + account->entry_room() / 2 + spare_copied_bytes
                                     : kv::apply_context::no_bound};
   recording_runner runner{engine, request};
   const scoped_value in_use{fork.all.context().scripts, &runner};

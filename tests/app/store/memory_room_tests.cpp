@@ -253,4 +253,32 @@ TEST_CASE("A store returns to the applier once it has copied much for a fork") {
   CHECK(machine.apply(two, answers) == 2);
 }
 
+TEST_CASE("A trial leaves its store in the same generation, and unchanged") {
+  replica one;
+  one.ask({"SET", "a", "old"});
+  one.grant(limits_of(kib));
+  const auto generation = one.store.state().all.at(0).now();
+  const auto before = one.store.state_hash();
+  CHECK(one.apply(transaction({{"SET", "a", "new"}, string_of("b", 200 * kib)})).starts_with("-EXECABORT"));
+  CHECK(one.store.state_hash() == before);
+  CHECK(one.ask({"GET", "a"}) == "$3\r\nold\r\n");
+  CHECK(one.store.state().all.at(0).now() == generation);
+}
+
+TEST_CASE("A transaction cannot have more strings copied than its room holds") {
+  constexpr std::int64_t large = 5 * kib * kib;
+  replica one;
+  one.ask(string_of("a", large));
+  one.ask(string_of("b", large));
+  one.grant(limits_of(1024 * kib));
+  const words change_a{"SETBIT", "a", "0", "1"};
+  const words change_b{"SETBIT", "b", "0", "1"};
+  const auto before = one.store.state_hash();
+  CHECK(one.apply(transaction({change_a, change_b})).starts_with("-EXECABORT"));
+  CHECK(one.apply(transaction({{"DEL", "a", "b"}, string_of("c", 2 * large)})).starts_with("-EXECABORT"));
+  CHECK(one.store.state_hash() == before);
+  CHECK(one.apply(transaction({change_a, change_a})) == "*2\r\n:0\r\n:1\r\n");
+  CHECK(one.apply(transaction({{"DEL", "a"}, {"DEL", "b"}})) == "*2\r\n:1\r\n:1\r\n");
+}
+
 } // namespace troupe::memory_room_tests
