@@ -1,5 +1,5 @@
 /// \file
-/// Measures what a state machine allocates for values, copies included. The applier bounds its tip by that.
+/// Measures what a state machine allocates for values, copies included. The applier bounds its tip and views by that.
 /// Replicas measure different amounts, so no state and no reply may depend on them.
 #pragma once
 

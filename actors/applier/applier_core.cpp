@@ -151,6 +151,7 @@ void applier_core::apply_commands(entries& batch) {
     if (tip_->is_costly())
       tip_.reset();
   }
+  views_.note_allocated(*machine_, allocated.bytes());
   sessions_.pass(next, portion.commands);
   if (is_own) {
     turn_.answer_bytes += portion.answers.size_bytes();
@@ -424,7 +425,7 @@ void applier_core::advance(take_state_view request) {
       store_checkpoint(true);
     taken = {group_,
              TROUPE_MUTANT(P9) ? applied_.before() : applied_,
-             request.omits_state ? view_of({}) : machine_->save(),
+             views_.guard_snapshot(request.omits_state ? view_of({}) : machine_->save()),
              level_,
              sessions_,
              agenda_ != nullptr ? agenda_->encode() : "",

@@ -5,6 +5,7 @@
 #include "actors/applier/checkpoints.hpp"
 #include "actors/applier/part_builder.hpp"
 #include "actors/applier/tip.hpp"
+#include "actors/applier/view_guard.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
 #include "messages/machine_visit.hpp"
@@ -126,6 +127,7 @@ private:
   command_pieces pieces_; ///< No snapshot or checkpoint is taken while there are any.
   awaited_commands own_;
   std::optional<tip> tip_; ///< Only at a leader that has just evaluated requests.
+  view_guard views_;
   std::deque<work> work_;
   bool waits_ = false; ///< For the service, the disk worker, a part, or its next turn.
   bool waits_for_part_ = false;

@@ -298,7 +298,8 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   const resp::node_stores stores{
       system,
       placement::io,
-      {.log = log_for_script, .processor_time = scripts::thread_processor_time, .is_sharded = settings.is_sharded}};
+      {.log = log_for_script, .processor_time = scripts::thread_processor_time, .is_sharded = settings.is_sharded},
+      settings.has_memory_backstop ? &resp::memory_left : nullptr};
   if (settings.is_sharded)
     options.shards = sharding::setup{{.shards = shard_count,
                                       .replicas = static_cast<std::uint32_t>(settings.replicas),

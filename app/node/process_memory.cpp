@@ -112,6 +112,12 @@ std::uint64_t memory_allowed() {
   return std::max(std::min({machine, limit_of_cgroups(), limit_of_resources()}) / step * step, step);
 }
 
+std::uint64_t memory_left() {
+  const auto allowed = memory_allowed();
+  const auto usable = allowed - std::min(allowed / 16, std::uint64_t{64} << 20);
+  return usable - std::min(usable, read_process_memory().used);
+}
+
 process_memory read_process_memory() {
   auto memory = process_memory{};
   const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));

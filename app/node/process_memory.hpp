@@ -29,6 +29,9 @@ struct process_memory {
 /// That is the least of what its cgroups, its resource limits and the machine allow, in steps of 8 MiB.
 [[nodiscard]] std::uint64_t memory_allowed();
 
+/// Returns the bytes that malloc may still allocate, less a reserve: a 16th of `memory_allowed`, at most 64 MiB.
+[[nodiscard]] std::uint64_t memory_left();
+
 /// Returns a name such as `glibc-2.36`, or `libc` for other allocators.
 [[nodiscard]] std::string allocator_name();
 

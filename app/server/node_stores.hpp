@@ -7,6 +7,8 @@
 #include "app/store/store.hpp"
 #include "troupe/shards.hpp"
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 
 namespace troupe::resp {
@@ -15,7 +17,9 @@ namespace troupe::resp {
 class node_stores {
 public:
   /// Fills in `lua.on_limit` itself. `lua.is_sharded` says whether the node is sharded.
-  node_stores(caf::actor_system& system, placement gateway_at, scripts::engine_options lua);
+  /// For `memory_left`, see `kv::store_listeners`.
+  node_stores(caf::actor_system& system, placement gateway_at, scripts::engine_options lua,
+              const std::function<std::uint64_t()>& memory_left = {});
   node_stores(const node_stores&) = delete;
   node_stores& operator=(const node_stores&) = delete;
   ~node_stores();

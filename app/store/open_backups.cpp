@@ -83,8 +83,8 @@ void open_backups::read(std::uint64_t name, std::uint64_t number, std::int64_t n
   const auto found = open_.find(name);
   if (found == open_.end())
     return reply::append_error(out,
-                               "NOBACKUP there is no such backup: another node leads now, or nobody has read it for "
-                               "a minute; begin a new one");
+                               "NOBACKUP there is no such backup: another node leads now, nobody has read it for "
+                               "a minute, or the node ran short of memory; begin a new one");
   auto& its = *found->second;
   if (number != its.number && number != its.number + 1)
     return reply::append_error(out, "ERR the pieces of a backup are read in order, from 1 on");

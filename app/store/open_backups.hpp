@@ -27,6 +27,7 @@ public:
 
   /// `now` is in milliseconds since 1970, by the state's clock. The clocks of the asking nodes may differ.
   void drop_idle(std::int64_t now);
+  void drop_all() { open_.clear(); }
   /// The state's clock has gone back by `step` milliseconds.
   void set_time_back(std::int64_t step) {
     for (auto& [name, one] : open_)

@@ -60,7 +60,7 @@ public:
         listeners_{listeners}, engine_{listeners->scripts ? std::make_shared<attaching_engine>(listeners) : nullptr},
         store_{
             std::make_unique<store>(store_listeners{[this](const commands::replica_events& events) { report(events); },
-                                                    true, engine_, store_listeners::shard})} {}
+                                                    true, engine_, store_listeners::shard, listeners->memory_left})} {}
 
   /// A fork, which reports nothing.
   shard_store(std::unique_ptr<state_machine> forked, std::shared_ptr<attaching_engine> engine)

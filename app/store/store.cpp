@@ -294,7 +294,7 @@ void store::add_statistics(commands::store_statistics& to) {
   to.functions += catalog.function_count();
   to.libraries += catalog.library_count();
   to.live_bytes += all_.live_bytes();
-  to.is_view_held = to.is_view_held || view_token_.use_count() > 1 || !backups_.is_empty();
+  to.is_view_held = to.is_view_held || is_view_held();
   if (listeners_.role != store_listeners::shard)
     to.accounts.push_back(state_.account);
 }

@@ -16,6 +16,7 @@
 #include "app/users/confirmations.hpp"
 #include "app/users/user_table.hpp"
 #include "messages/memory_account.hpp"
+#include "messages/view_holder.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <cstdint>
@@ -56,6 +57,8 @@ struct store_listeners {
   std::shared_ptr<commands::script_engine> scripts = {};
   /// What the store is to a sharded cluster.
   enum role_kind : std::uint8_t { whole, root, shard } role = whole;
+  /// See `view_holder::memory_left`. Any thread may call it. Without it, no view is ended for lack of memory.
+  std::function<std::uint64_t()> memory_left = {};
 };
 
 /// The databases that clients see. Takes the commands of command.hpp, answers with the bytes of replies that Redis 7.0
@@ -64,7 +67,7 @@ struct store_listeners {
 /// does not know, `apply` throws `commands::unknown_entry`, which stops the node.
 ///
 /// Reads may come through the log (`apply`) as well as by `query`.
-class store final : public state_machine, public account_user {
+class store final : public state_machine, public account_user, public view_holder {
 public:
   store() = default;
   explicit store(store_listeners listeners) : listeners_{std::move(listeners)} {}
@@ -105,6 +108,10 @@ public:
 
   void use_account(memory_account& account) override { account_ = &account; }
 
+  [[nodiscard]] bool has_guarded_views() const override { return listeners_.memory_left && is_view_held(); }
+  [[nodiscard]] std::uint64_t memory_left() const override { return listeners_.memory_left(); }
+  void drop_views() override { backups_.drop_all(); }
+
   /// All three are for the same thread as `apply`. No `build` may be under way when options change.
   /// `notify_keys` receives `keys_changed`. It must reach the gateway before the answers that follow it.
   void set_options(const commands::replica_options& options, commands::event_listener notify_keys = {});
@@ -118,6 +125,7 @@ public:
   [[nodiscard]] std::size_t size() const { return all_.at(0).size(); }
 
 private:
+  [[nodiscard]] bool is_view_held() const { return view_token_.use_count() > 1 || !backups_.is_empty(); }
   void begin_entries();
   void begin_entry(const command& entry);
   void end_entry();
@@ -148,7 +156,7 @@ private:
   memory_account* account_ = &state_.account;
   std::optional<std::uint64_t> live_bytes_before_; ///< At the entry's beginning, if the account was set.
   std::uint64_t session_bytes_before_ = 0;
-  /// Each view and fork owns it, too. Its count only tells measurements that one is held, and orders nothing.
+  /// Each view owns it, too. Its count only tells measurements that one is held, and orders nothing.
   std::shared_ptr<const void> view_token_ = std::make_shared<char>();
   store_listeners listeners_;
   commands::replica_options options_;

@@ -132,7 +132,7 @@ using snapshot_write_plan = std::function<std::unique_ptr<snapshot_sink>()>;
 /// Opens a snapshot for reading, likewise. Throws if it is not there, or its head cannot be trusted.
 using snapshot_read_plan = std::function<std::unique_ptr<snapshot_reader>()>;
 
-/// The disk is full. This is not fatal: the write can be retried. Only snapshot sinks throw it.
+/// The disk is full. This is not fatal: the write can be retried. In a store, only snapshot sinks throw it.
 class out_of_space : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;

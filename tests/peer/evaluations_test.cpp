@@ -12,7 +12,7 @@ namespace {
 using namespace test;
 
 /// A request is `?` and its result. A result that begins with `!` needs a mark. The command `copy` allocates much.
-struct scribe final : state_machine {
+struct scribe final : state_machine, view_holder {
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     seen += std::string{commands.front().content} + '@' + std::to_string(commands.front().index.value()) + ' ';
     if (commands.front().content == "copy") {
@@ -33,7 +33,12 @@ struct scribe final : state_machine {
       return {.content = {}, .wants_mark = true};
     return {.content = limits.mark == request_mark::earlier ? "no" : std::string{result}, .may_split = true};
   }
+  [[nodiscard]] bool has_guarded_views() const override { return true; }
+  [[nodiscard]] std::uint64_t memory_left() const override { return left_bytes; }
+  void drop_views() override { has_dropped_views = true; }
 
+  std::uint64_t left_bytes = 1;
+  bool has_dropped_views = false;
   std::string seen;
   std::shared_ptr<int> copies = std::make_shared<int>(0); ///< Shared with its forks.
 };
@@ -345,6 +350,21 @@ TEST_CASE_FIXTURE(evaluating_leader, "Reports end while a long result cannot be 
   leader.disk_catches_up();
   wait(5s);
   CHECK(reports.back().age <= 2s);
+}
+
+TEST_CASE_FIXTURE(scribe_applier, "Views are abandoned only when commands allocate the last memory") {
+  apply(1, command_of("first"));
+  const auto spared = view().view;
+  apply(1, command_of("copy"));
+  CHECK(spared->next_chunk() == "first@1 ");
+  CHECK_FALSE(machine->has_dropped_views);
+
+  const auto abandoned = view().view;
+  machine->left_bytes = 0;
+  apply(1, command_of("copy"));
+  CHECK_THROWS_AS(static_cast<void>(abandoned->next_chunk()), out_of_space);
+  CHECK(machine->has_dropped_views);
+  CHECK(read_all(*view().view) == machine->seen);
 }
 
 } // namespace troupe::evaluations_test

@@ -1,0 +1,95 @@
+/// \file
+/// Abandons a replica's snapshot and backups when their copies are about to end the process.
+#pragma once
+
+#include "messages/allocation_meter.hpp"
+#include "messages/machine_visit.hpp"
+#include "messages/view_holder.hpp"
+#include "troupe/state_machine.hpp"
+#include "troupe/storage.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe {
+
+/// Replicas take views at different times, so no replicated room can count their copies.
+class view_guard {
+public:
+  /// Returns a snapshot's view. Once it is abandoned it throws `out_of_space`, and the peer tries again later.
+  [[nodiscard]] std::shared_ptr<state_view> guard_snapshot(std::unique_ptr<state_view> view) {
+    auto guarded = std::make_shared<guarded_view>(std::move(view));
+    snapshot_ = guarded;
+    return guarded;
+  }
+
+  /// Call it after `machine` has allocated `bytes`. It measures the more often, the less memory is left.
+  void note_allocated(state_machine& machine, std::uint64_t bytes) {
+    if (bytes < unchecked_bytes_) [[likely]]
+      unchecked_bytes_ -= bytes;
+    else
+      check(machine);
+  }
+
+private:
+  // The disk worker reads the view, and the applier abandons it. A message would free it too late.
+  // The mutex guards `view_` alone. Its holder takes no other lock of ours, and keeps it for one chunk at most.
+  class guarded_view final : public state_view {
+  public:
+    explicit guarded_view(std::unique_ptr<state_view> view) : view_{std::move(view)} {}
+
+    std::string next_chunk() override {
+      const std::lock_guard lock{mutex_};
+      if (!view_)
+        throw out_of_space{"the process has no memory left for the values that change during the snapshot"};
+      return view_->next_chunk();
+    }
+    void abandon() {
+      std::unique_ptr<state_view> freed; // After the lock is released.
+      const std::lock_guard lock{mutex_};
+      freed.swap(view_);
+    }
+
+  private:
+    std::mutex mutex_;
+    std::unique_ptr<state_view> view_;
+  };
+
+  struct holder_search final : machine_visitor {
+    void visit(state_machine& machine) override {
+      if (auto* holder = dynamic_cast<view_holder*>(&machine); holder != nullptr && holder->has_guarded_views())
+        found.push_back(holder);
+      if (auto* composite = dynamic_cast<composite_machine*>(&machine))
+        composite->visit_parts(*this);
+    }
+
+    std::vector<view_holder*> found;
+  };
+
+  void check(state_machine& machine) {
+    constexpr std::uint64_t parts = 8; // The node's other groups allocate, too.
+    unchecked_bytes_ = allocation_meter::portion_bytes;
+    holder_search search;
+    search.visit(machine);
+    if (search.found.empty())
+      return;
+    if (const auto left = search.found.front()->memory_left(); left > 0) {
+      unchecked_bytes_ = std::max(unchecked_bytes_, left / parts);
+      return;
+    }
+    for (auto* each : search.found)
+      each->drop_views();
+    if (const auto snapshot = snapshot_.lock())
+      snapshot->abandon();
+  }
+
+  std::weak_ptr<guarded_view> snapshot_;
+  std::uint64_t unchecked_bytes_ = allocation_meter::portion_bytes; ///< May be allocated before the next check.
+};
+
+} // namespace troupe
