@@ -2,6 +2,8 @@
 
 #include "troupe/entry.hpp"
 
+#include <utility>
+
 namespace troupe::sharding {
 
 namespace {
@@ -10,9 +12,13 @@ std::size_t bytes_if_large(const std::string& reply) {
   return reply.size() > reply_table::small_bytes ? reply.size() : 0;
 }
 
+std::string dropped_reply() {
+  return std::string{static_cast<char>(verdict::reply_dropped)};
+}
+
 // An assignment would keep the memory.
 void drop_reply(std::string& reply) {
-  std::string{static_cast<char>(verdict::reply_dropped)}.swap(reply);
+  dropped_reply().swap(reply);
 }
 
 } // namespace
@@ -23,6 +29,8 @@ reply_table::ruling reply_table::admit(const command_number& by) {
     return {};
   if (by.start > own.start)
     own = {by.start, 0, {}};
+  if (own.expired != 0) [[unlikely]]
+    own.replies.assign(std::exchange(own.expired, 0), dropped_reply());
   for (; own.first < by.oldest && !own.replies.empty(); ++own.first) {
     own.bytes -= bytes_if_large(own.replies.front());
     own.replies.pop_front();
@@ -48,6 +56,10 @@ void reply_table::bound_newest(const command_number& by, std::size_t most_bytes)
 void reply_table::expire(instant now) {
   for (auto& [node, each] : sessions_) {
     each.idle_since = each.idle_since.value_or(now);
+    if (!each.replies.empty() && now - *each.idle_since >= patience_with_small) {
+      each.expired = std::exchange(each.replies, {}).size();
+      each.bytes = 0;
+    }
     if (each.bytes == 0 || now - *each.idle_since < patience)
       continue;
     for (auto& reply : each.replies)
@@ -67,21 +79,24 @@ std::size_t reply_table::bytes() const {
 reply_table reply_table::without_replies() const {
   reply_table copy;
   for (const auto& [node, each] : sessions_)
-    copy.sessions_[node] = {each.start, each.first, std::deque<std::string>(each.replies.size())};
+    copy.sessions_[node] = {each.start, each.first, std::deque<std::string>(each.replies.size()), 0, {},
+                            each.expired};
   return copy;
 }
 
 std::uint64_t reply_table::hash() const {
   std::string bytes;
   for (const auto& [node, each] : sessions_)
-    put_numbers(bytes, node, each.start, each.first, each.replies.size());
+    put_numbers(bytes, node, each.start, each.first, each.count());
   return crc32c(bytes);
 }
 
 void reply_table::save(std::string& out) const {
   put_numbers(out, sessions_.size());
   for (const auto& [node, each] : sessions_) {
-    put_numbers(out, node, each.start, each.first, each.replies.size());
+    put_numbers(out, node, each.start, each.first, each.count());
+    for (std::size_t i = 0; i < each.expired; ++i)
+      put_bytes(out, dropped_reply());
     for (const auto& reply : each.replies)
       put_bytes(out, reply);
   }

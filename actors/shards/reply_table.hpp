@@ -15,10 +15,12 @@ namespace troupe::sharding {
 /// `verdict::reply_dropped` in place of one. That shows only if the reply is lost on its way, too.
 class reply_table {
 public:
-  /// A reply up to this size is always kept. A lane bounds their number.
+  /// A reply up to this size is kept whatever the share. A lane bounds their number.
   static constexpr std::size_t small_bytes = 256;
   /// A node that has sent no command for so long has given up its last ones, or is gone.
   static constexpr auto patience = std::chrono::seconds{15};
+  /// After so long, its small replies go, too.
+  static constexpr auto patience_with_small = std::chrono::minutes{10};
 
   struct ruling {
     /// The command is the next of its session. Its reply must be written here, before the next call.
@@ -33,7 +35,7 @@ public:
   /// Call when the `new_reply` is written and larger than `small_bytes`. Drops it if all large replies would exceed
   /// `most_bytes`, unless it is its node's only one.
   void bound_newest(const command_number& by, std::size_t most_bytes);
-  /// Drops the large replies of nodes that have sent nothing during `patience`. Call it regularly.
+  /// Drops the replies of nodes that have sent nothing for too long. Call it regularly.
   void expire(instant now);
   /// Returns the size of all large replies.
   [[nodiscard]] std::size_t bytes() const;
@@ -53,6 +55,9 @@ private:
     std::deque<std::string> replies;
     std::size_t bytes = 0;                  ///< Of the large replies.
     std::optional<instant> idle_since = {}; ///< The first `expire` behind its last command.
+    std::size_t expired = 0;                ///< Stands for so many dropped replies. Then `replies` is empty.
+
+    [[nodiscard]] std::size_t count() const { return expired + replies.size(); }
   };
 
   std::map<peer_id, session> sessions_;

@@ -87,6 +87,21 @@ TEST_CASE_FIXTURE(replica, "The large replies of a node that is gone expire, and
   CHECK(send(2, 1, large) == answer_of(verdict::executed, large));
 }
 
+TEST_CASE_FIXTURE(replica, "The small replies of a node that is gone expire later, and the hash stays") {
+  send(1, 1, "small");
+  send(1, 2, "small");
+  const auto before = machine.state_hash();
+  machine.expire_replies();
+  now += reply_table::patience_with_small;
+  machine.expire_replies();
+  CHECK(machine.state_hash() == before);
+  replica loaded;
+  loaded.machine.load(*machine.save());
+  CHECK(loaded.machine.state_hash() == before);
+  CHECK(send(1, 2, "small") == answer_of(verdict::reply_dropped));
+  CHECK(send(1, 3, "next") == answer_of(verdict::executed, "next"));
+}
+
 TEST_CASE_FIXTURE(replica, "Only the leader runs a repeatable read, and nobody keeps its reply") {
   CHECK(send(1, 1, "read") == answer_of(verdict::executed, "read"));
   CHECK(send(1, 1, "read") == answer_of(verdict::repeat));
