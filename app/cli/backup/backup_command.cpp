@@ -168,12 +168,12 @@ private:
         return code;
       if (!is_sharded_ && !joined_.rewind())
         return refuse(exit_code::failed,
-                      "the leader has changed meanwhile, and stdout cannot be begun anew: the copy is "
-                      "not whole; run it again");
+                      "the leader has changed meanwhile, or ran short of memory, and stdout cannot be begun anew: "
+                      "the copy is not whole; run it again");
       if (beginning == most_beginnings)
         return refuse(exit_code::no_leader,
                       to_string(settings_.at) + ": the leader has changed " + std::to_string(most_beginnings)
-                          + " times during the backup; run it again when the cluster is calm");
+                          + " times during the backup, or ran short of memory; run it again when the cluster is calm");
     }
   }
 
