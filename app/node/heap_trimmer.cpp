@@ -3,6 +3,9 @@
 #include "app/node/process_memory.hpp"
 #include "app/node/spare_memory.hpp"
 
+#include <sys/resource.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
@@ -21,13 +24,30 @@ constexpr std::size_t most_blocks_per_step = 64;
 /// A statistic that other threads read. Nothing is ordered by it.
 std::atomic<std::uint64_t> all_borrowed_bytes{0};
 
-/// Returns a number that rises when malloc takes more memory from the system.
-std::uint64_t mapped_pages() {
+struct mapped_pages {
   std::uint64_t all = 0;
-  std::uint64_t skipped = 0;
   std::uint64_t writable = 0;
-  std::ifstream{"/proc/self/statm"} >> all >> skipped >> skipped >> skipped >> skipped >> writable;
-  return all + writable;
+
+  /// Rises when malloc takes more memory from the system.
+  [[nodiscard]] std::uint64_t sum() const { return all + writable; }
+};
+
+mapped_pages read_mapped_pages() {
+  mapped_pages pages;
+  std::uint64_t skipped = 0;
+  std::ifstream{"/proc/self/statm"} >> pages.all >> skipped >> skipped >> skipped >> skipped >> pages.writable;
+  return pages;
+}
+
+// A resource limit counts borrowed blocks, and writers cannot use them. So a burst during a round could end the node.
+bool is_near_resource_limit() {
+  const auto exceeds_half = [](auto resource, std::uint64_t pages) {
+    rlimit limit{};
+    return ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY
+        && pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) > limit.rlim_cur / 2;
+  };
+  const auto pages = read_mapped_pages();
+  return exceeds_half(RLIMIT_AS, pages.all) || exceeds_half(RLIMIT_DATA, pages.writable);
 }
 
 } // namespace
@@ -45,7 +65,9 @@ bool heap_trimmer::step(std::uint64_t needed_bytes) {
     block_bytes_ = large_borrowed_block;
   }
   // malloc may hand out blocks first whose pages an earlier round has released. So a round takes all of them.
-  if (!borrow())
+  if (is_near_resource_limit())
+    block_bytes_ = 0;
+  else if (!borrow())
     block_bytes_ /= 4;
   if (block_bytes_ >= small_borrowed_block)
     return true;
@@ -56,7 +78,7 @@ bool heap_trimmer::step(std::uint64_t needed_bytes) {
 
 /// Returns false once malloc has no free block of that size left.
 bool heap_trimmer::borrow() {
-  const auto before = mapped_pages();
+  const auto before = read_mapped_pages().sum();
   for (auto left = std::min(trim_step_bytes / block_bytes_, most_blocks_per_step); left > 0; --left) {
     auto& block = blocks_.emplace_back();
     block = std::malloc(block_bytes_);
@@ -66,7 +88,7 @@ bool heap_trimmer::borrow() {
     all_borrowed_bytes.fetch_add(block_bytes_, std::memory_order_relaxed);
     give_back_pages({static_cast<const char*>(block), block_bytes_});
   }
-  return mapped_pages() <= before;
+  return read_mapped_pages().sum() <= before;
 }
 
 void heap_trimmer::return_blocks() {

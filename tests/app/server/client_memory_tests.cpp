@@ -4,6 +4,10 @@
 #include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <fstream>
 
 namespace troupe::resp::client_memory_tests {
 
@@ -133,6 +137,22 @@ TEST_CASE("A round of trimming ends, and returns all that it has borrowed") {
   for (int steps = 0; trimmer.step(0); ++steps)
     REQUIRE(steps < 10'000);
   CHECK(heap_trimmer::borrowed_bytes() == 0);
+}
+
+TEST_CASE("Near a resource limit, trimming borrows nothing that writers may need") {
+  const std::string resident(16 * mebibyte, 'x');
+  std::uint64_t pages = 0;
+  std::ifstream{"/proc/self/statm"} >> pages;
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_AS, &before) == 0);
+  auto tight = before;
+  tight.rlim_cur = std::min<rlim_t>(before.rlim_cur, pages * static_cast<rlim_t>(::sysconf(_SC_PAGESIZE)) / 2 * 3);
+  heap_trimmer trimmer;
+  REQUIRE(::setrlimit(RLIMIT_AS, &tight) == 0);
+  const bool goes_on = trimmer.step(0);
+  REQUIRE(::setrlimit(RLIMIT_AS, &before) == 0);
+  CHECK_FALSE(goes_on);
+  CHECK(resident.back() == 'x');
 }
 
 } // namespace troupe::resp::client_memory_tests
