@@ -79,8 +79,7 @@ std::size_t reply_table::bytes() const {
 reply_table reply_table::without_replies() const {
   reply_table copy;
   for (const auto& [node, each] : sessions_)
-    copy.sessions_[node] = {each.start, each.first, std::deque<std::string>(each.replies.size()), 0, {},
-                            each.expired};
+    copy.sessions_[node] = {each.start, each.first, std::deque<std::string>(each.replies.size()), 0, {}, each.expired};
   return copy;
 }
 
