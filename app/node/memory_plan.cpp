@@ -32,7 +32,10 @@ std::int64_t share_of_evicting(const memory_report& of) {
 
 /// Returns whether nothing may be evicted for the room that the node has.
 bool forbids_eviction(const memory_report& node) {
-  return node.is_backstop ? node.room() < node.limit / reserve_part : is_strained(node, 2);
+  if (node.is_backstop)
+    return node.room() < node.limit / reserve_part;
+  const bool is_limit_too_low = node.limit > 0 && node.used_without_views - node.live_bytes >= node.limit;
+  return is_limit_too_low || is_strained(node, 2);
 }
 
 /// Returns whether the node would have its reserve if all its groups evicted all their keys.

@@ -81,6 +81,35 @@ TEST_CASE("Memory that a view keeps evicts nothing, and other memory does") {
   CHECK(one.live() > 250'000);
 }
 
+TEST_CASE("No key is evicted for a limit that an empty node exceeds") {
+  for (const bool is_at_follower : {false, true}) {
+    evicting_leader one{"allkeys-lru"};
+    one.fill(80);
+    one.measure();
+    if (is_at_follower) {
+      one.core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
+      const memory_report tiny{
+          .limit = 1024, .used = 1'800'000, .used_without_views = 1'800'000, .live_bytes = 800'000};
+      one.step(event::memory_reported{{{peer_id{2}, tiny}}});
+    } else {
+      REQUIRE(one.ask("CONFIG SET maxmemory 1kb") == "+OK\r\n");
+    }
+    one.measure();
+    CHECK(one.ask("SET k v").starts_with("-OOM"));
+    CHECK(one.store.size() == 80);
+  }
+}
+
+TEST_CASE("A lower limit evicts although the memory that goes with the keys exceeds it") {
+  evicting_leader one{"allkeys-lru"};
+  one.fill(40);
+  one.measure(400'000);
+  REQUIRE(one.store.size() == 40);
+  one.ask("CONFIG SET maxmemory 1300000");
+  one.measure(400'000);
+  CHECK(one.store.size() < 40);
+}
+
 TEST_CASE("A pipeline waits for its own writes while it could outrun eviction") {
   evicting_leader one{"allkeys-lru"};
   one.fill(85);
