@@ -39,6 +39,7 @@ router::channel& router::channel_of(group_id group) {
 
 void router::submit(routed_operation next) {
   auto& by = routes_.at(next.header.shard);
+  has_callers_ = has_callers_ || next.from == origin::caller;
   const auto waiting = by.sent_to != nullptr ? by.sent_to->of(next.what).bytes() : held_.bytes();
   const bool has_room = by.sent_to != nullptr ? waiting + next.cost_bytes() <= options_.waiting_bytes
                                               : held_.has_room(next.header.shard, next.cost_bytes(), now_);
@@ -271,7 +272,7 @@ void router::tick(instant now) {
   }
   for (auto& [group, to] : channels_) {
     // A short deadline may come before the next probe. The applier's time so far does not count for it either.
-    const auto busy = to.probe.busy_time(now, probe_interval());
+    const auto busy = has_callers_ ? duration::zero() : to.probe.busy_time(now, probe_interval());
     const bool is_overdue = std::min(to.commands.deadline(false, now), to.queries.deadline(false, now)) <= now;
     const bool is_probe_due = now != instant::max() && probe_due(to) != instant::max()
         && (probe_due(to) <= now || (is_overdue && busy > probe_interval() / 4));

@@ -105,6 +105,8 @@ private:
   std::map<group_id, channel> channels_;
   std::set<shard_id> holding_; ///< The shards that have refused or held operations.
   feature_level level_ = first_shard_level;
+  /// The node serves an embedding program. Its machine may hang, so a busy applier pauses no deadline.
+  bool has_callers_ = false;
   wait_budget held_; ///< Each shard has its own account.
   instant now_;      ///< Of the last `flush`.
   instant held_due_ = instant::max();

@@ -4,6 +4,7 @@
 #include "actors/shards/placement_rules.hpp"
 #include "actors/shards/router.hpp"
 #include "actors/shards/status_exchange.hpp"
+#include "messages/single_entry.hpp"
 #include "persistence/replica_directory.hpp"
 #include "tests/shards/lab_cluster.hpp"
 
@@ -339,6 +340,31 @@ TEST_CASE("A busy applier also postpones a deadline that comes before the second
     routes.flush(now);
     REQUIRE(routes.take_output().outcomes.at(static_cast<std::size_t>(origin::gateway)).items.empty());
   }
+}
+
+TEST_CASE("An embedding program's operation ends at its deadline, also if the applier hangs") {
+  using namespace std::chrono_literals;
+  answer_list answer;
+  answer.add(std::string(1, static_cast<char>(verdict::executed)));
+  for (const auto leader : {peer_id{1}, peer_id{2}})
+    for (const auto what : {operation::command, operation::query}) {
+      router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 500ms}, 1000, 1000}};
+      routes.set_leader(group_id{1}, leader);
+      routes.set_epoch(0, group_id{1}, 1);
+      routes.submit({origin::caller, what, {}, {}, {}, 0, {}, instant{5s}});
+      for (instant now{}; now <= instant{5s}; now += 500ms) {
+        routes.tick(now);
+        routes.flush(now);
+        const auto out = routes.take_output();
+        const auto& ended = out.outcomes.at(static_cast<std::size_t>(origin::caller)).items;
+        REQUIRE(ended.size() == (now == instant{5s} ? 1U : 0U));
+        for (const auto& each : ended)
+          CHECK(each.refused == (what == operation::command ? refusal::uncertain : refusal::no_leader));
+        for (const auto& each : out.sends)
+          if (first_entry(each.block).kind == entry_kind::no_op)
+            REQUIRE(routes.receive(each.number, 0, answer, now));
+      }
+    }
 }
 
 TEST_CASE("After a large answer, a batch has only the commands whose answers the group can keep") {
