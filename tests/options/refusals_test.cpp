@@ -92,6 +92,8 @@ std::vector<std::string> bad_samples(const setting& of) {
   if (of.value_name == "SIZE")
     return {"",    "4096",  "B",  "-1B", "1.5MiB", "1MB",      "1kB",
             "1KB", "1 MiB", "0B", "63B", "1TiB",   "99999GiB", "18446744073709551615GiB"};
+  if (of.value_name == "RANGES")
+    return {"", "256", "0-256", "65536", "-1", "5-", "9-3", "1,", ",1", "1-2-3", "1 2", "1..3", "all"};
   if (of.value_name == "SECONDS")
     return {"", "0", "-1", "1.5", "10 s", "1m", "99ms", "86401", "99999999999999999999s"};
   if (of.value_name == "BYTES")

@@ -102,6 +102,8 @@ struct made_up_world {
     return {"11", "12", "13"};
   if (of.value_name == "TIME")
     return {"101ms", "102ms", "103ms"};
+  if (of.value_name == "RANGES")
+    return {"7", "0-50,77", "0-255"};
   if (of.value_name == "SECONDS")
     return {"11", "12s", "500ms"};
   if (of.value_name == "BYTES")

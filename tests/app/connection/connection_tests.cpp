@@ -430,12 +430,13 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
     node.tell(client, "SET k 1\r\nTROUPE STATUS\r\nPING\r\n");
     CHECK_EQ(node.hears(client), "");
     node.settle();
-    const auto json =
-        R"({"id":2,"version":")" + std::string{troupe::release_version} + R"(","role":"leader","term":3,"leader":2,"commit":10,"applied":9,"last":12,"log_start":3,)"
-        R"("snapshot":{"index":6,"bytes":700},"disk_full":false,"can_vote":true,"has_say":true,"longest_leader_silence_us":0,"followers":)"
-        R"([{"id":1,"match":12,"lag":0,"connected":true,"can_vote":true,"has_say":true},)"
-        R"({"id":3,"match":4,"lag":8,"connected":false,"can_vote":false,"has_say":false}],"waits_for":null,)"
-        R"("feature_level":1,"promised_level":1,"supported_level":1,"time_ahead_ms":0,"clocks_off":[],"cluster":[)"s;
+    const auto json = R"({"id":2,"version":")" + std::string{troupe::release_version}
+        + R"(","role":"leader","term":3,"leader":2,"commit":10,"applied":9,"last":12,"log_start":3,)"
+          R"("snapshot":{"index":6,"bytes":700},"disk_full":false,"can_vote":true,"has_say":true,"longest_leader_silence_us":0,)"
+          R"("memory_held_by":{"keys":0,"sessions":0,"kept_replies":0,"client_output":0,"client_input":0},"followers":)"
+          R"([{"id":1,"match":12,"lag":0,"connected":true,"can_vote":true,"has_say":true},)"
+          R"({"id":3,"match":4,"lag":8,"connected":false,"can_vote":false,"has_say":false}],"waits_for":null,)"
+          R"("feature_level":1,"promised_level":1,"supported_level":1,"time_ahead_ms":0,"clocks_off":[],"cluster":[)"s;
     const auto replies = node.hears(client);
     CHECK(replies.starts_with("+OK\r\n$"));
     CHECK_NE(replies.find("\r\n" + json), std::string::npos);
@@ -454,10 +455,9 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
     CHECK_NE(node.ask(client, "TROUPE STATUS\r\n").find(R"("has_say":false,"longest)"), std::string::npos);
   }
   GIVEN("sections of INFO") {
-    CHECK_EQ(
-        node.ask(client, "INFO clients KEYSPACE\r\n"),
-        "$173\r\n# Clients\r\nconnected_clients:1\r\nmaxclients:10\r\nblocked_clients:0\r\ntracking_clients:0\r\n"
-        "cluster_connections:0\r\ntotal_watched_keys:0\r\nclients_in_timeout_table:0\r\n\r\n# Keyspace\r\n\r\n");
+    CHECK_EQ(node.ask(client, "INFO clients KEYSPACE\r\n"),
+             "$173\r\n# Clients\r\nconnected_clients:1\r\nmaxclients:10\r\nblocked_clients:0\r\ntracking_clients:0\r\n"
+             "cluster_connections:0\r\ntotal_watched_keys:0\r\nclients_in_timeout_table:0\r\n\r\n# Keyspace\r\n\r\n");
     const auto raft = node.ask(client, "INFO raft\r\n");
     CHECK_NE(raft.find("raft_role:leader\r\n"), std::string::npos);
     CHECK_NE(raft.find("raft_has_say:1\r\n"), std::string::npos);

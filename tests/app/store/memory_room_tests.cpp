@@ -266,7 +266,7 @@ TEST_CASE("A trial leaves its store in the same generation, and unchanged") {
 }
 
 TEST_CASE("A transaction cannot have more strings copied than its room holds") {
-  constexpr std::int64_t large = 5 * kib * kib;
+  constexpr std::int64_t large = 6 * kib * kib; // More than room, margin and `spare_copied_bytes` together.
   replica one;
   one.ask(string_of("a", large));
   one.ask(string_of("b", large));
