@@ -32,31 +32,11 @@ constexpr std::uint64_t operator""_GiB(unsigned long long n) {
 constexpr std::uint64_t largest_message = 48_MiB;
 
 /// What `troupe node --help` shows. All other settings need `--help-all`.
-const std::set<std::string_view> everyday_settings{"id",
-                                                   "peers",
-                                                   "ticket",
-                                                   "join",
-                                                   "listen",
-                                                   "client",
-                                                   "http",
-                                                   "data",
-                                                   "cluster",
-                                                   "announce-client",
-                                                   "insecure",
-                                                   "password-file",
-                                                   "tls",
-                                                   "tls-cert",
-                                                   "tls-key",
-                                                   "tls-ca",
-                                                   "max-memory",
-                                                   "max-memory-policy",
-                                                   "sharded",
-                                                   "replicas",
-                                                   "zone",
-                                                   "repair-after",
-                                                   "cluster-client",
-                                                   "log-level",
-                                                   "log-format"};
+const std::set<std::string_view> everyday_settings{
+    "id", "peers", "ticket", "join", "listen", "client", "http", "data", "cluster", "announce-client",
+    "insecure", "password-file", "tls", "tls-cert", "tls-key", "tls-ca",
+    "heartbeat", "election-timeout", "max-memory", "max-memory-policy", "max-clients",
+    "sharded", "replicas", "zone", "repair-after", "cluster-client", "log-level", "log-format"};
 
 /// A value of `resp::client_limits::argument_bytes` passes, encoded; and several clients may write such values at once.
 bounds usual_bounds() {
@@ -153,16 +133,14 @@ void add_identity(std::vector<setting>& table) {
   };
   table.push_back(std::move(id));
 
-  table.push_back(
-      a_toggle(named("stateful-set", section,
-                     "Run as a pod of a Kubernetes StatefulSet. The id is the host name's ordinal plus 1. The "
-                     "node waits until its own name resolves. After a lost volume it waits for the file "
-                     "ticket in --data."),
-               [](program_options& options) -> bool& { return node_of(options).is_pod; }));
+  table.push_back(a_toggle(named("stateful-set", section,
+                                 "Run as a pod of a Kubernetes StatefulSet. The id is the host name's ordinal plus 1. The "
+                                 "node waits until its own name resolves. After a lost volume it waits for the file "
+                                 "ticket in --data."),
+                           [](program_options& options) -> bool& { return node_of(options).is_pod; }));
 
   auto peers =
-      named("peers", section,
-            "The founders, this one included, each with the address at which the others reach it. Once members have"
+      named("peers", section, "The founders, this one included, each with the address at which the others reach it. Once members have"
             " changed, it only says where to look first.");
   peers.value_name = "ID=HOST:PORT,...";
   peers.accepted = "ID=HOST:PORT for each member, separated by commas, such as "
@@ -171,16 +149,14 @@ void add_identity(std::vector<setting>& table) {
   peers.take = take_peers;
   table.push_back(std::move(peers));
 
-  table.push_back(
-      a_file(named("ticket", section,
-                   "Join a running cluster with this file of troupe member add. It stands for --id, --peers "
-                   "and --cluster, also at later starts."),
-             "/etc/troupe/ticket", [](program_options&, std::string_view) {})); // See `complete_by_ticket`.
-  table.push_back(
-      an_endpoint(named("join", section,
-                        "The client address of any member. At the first start it checks the ticket, and says "
-                        "where the members are today."),
-                  1, [](program_options& options) -> endpoint& { return node_of(options).join; }));
+  table.push_back(a_file(named("ticket", section,
+                               "Join a running cluster with this file of troupe member add. It stands for --id, --peers "
+                               "and --cluster, also at later starts."),
+                         "/etc/troupe/ticket", [](program_options&, std::string_view) {})); // See `complete_by_ticket`.
+  table.push_back(an_endpoint(named("join", section,
+                                    "The client address of any member. At the first start it checks the ticket, and says "
+                                    "where the members are today."),
+                              1, [](program_options& options) -> endpoint& { return node_of(options).join; }));
 
   table.push_back(an_endpoint(named("listen", section,
                                     "Where to accept the other members, if that is not this node's own entry of "
@@ -192,11 +168,10 @@ void add_identity(std::vector<setting>& table) {
   client.required = true;
   table.push_back(std::move(client));
 
-  table.push_back(
-      an_endpoint(named("http", section,
-                        "Where to serve metrics, probes and the live view. By default nowhere. Port 0 picks a "
-                        "free one."),
-                  0, [](program_options& options) -> endpoint& { return node_of(options).http; }));
+  table.push_back(an_endpoint(named("http", section,
+                                    "Where to serve metrics, probes and the live view. By default nowhere. Port 0 picks a "
+                                    "free one."),
+                              0, [](program_options& options) -> endpoint& { return node_of(options).http; }));
 
   auto data =
       a_directory(named("data", section, "Where this node keeps what it must never forget. Made if missing."),
@@ -215,12 +190,11 @@ void add_identity(std::vector<setting>& table) {
                      "Allow addresses other than loopback without TLS, and serve clients there without a password. "
                      "Only for a network that keeps strangers out."),
                [](program_options& options) -> bool& { return node_of(options).insecure; }));
-  table.push_back(
-      a_count(named("max-feature-level", section,
-                    "The highest feature level that this node supports. 1 keeps the way back to release 0.2 "
-                    "open, and 2 that to 0.3, also in a new cluster."),
-              highest_feature_level, 1, highest_feature_level,
-              [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
+  table.push_back(a_count(named("max-feature-level", section,
+                                "The highest feature level that this node supports. 1 keeps the way back to release 0.2 "
+                                "open, and 2 that to 0.3, also in a new cluster."),
+                          highest_feature_level, 1, highest_feature_level,
+                          [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
 
 problem take_zone(program_options& options, std::string_view text) {
@@ -251,9 +225,9 @@ void add_shards(std::vector<setting>& table) {
                                  "Spread the keys over many Raft groups. Give it to all founders, at every start. A "
                                  "ticket says it by itself. See troupe shard --help."),
                            [](program_options& options) -> bool& { return node_of(options).is_sharded; }));
-  auto replicas = a_choice(
-      named("replicas", section, "How many nodes hold each shard. It counts only at founding."), {"3", "5"}, "3",
-      [](program_options& options, std::string_view word) { node_of(options).replicas = word == "5" ? 5 : 3; });
+  auto replicas = a_choice(named("replicas", section, "How many nodes hold each shard. It counts only at founding."),
+                           {"3", "5"}, "3",
+                           [](program_options& options, std::string_view word) { node_of(options).replicas = word == "5" ? 5 : 3; });
   replicas.form = setting::shape::count;
   table.push_back(std::move(replicas));
   auto zone = named("zone", section,
@@ -263,19 +237,17 @@ void add_shards(std::vector<setting>& table) {
   zone.accepted = "up to 63 letters, digits, '-', '_' and '.', such as eu-west-1a";
   zone.take = take_zone;
   table.push_back(std::move(zone));
-  auto repair =
-      named("repair-after", section,
-            "Other nodes take the replicas of a node that has been silent for so long. Give all nodes the same.");
+  auto repair = named("repair-after", section,
+                      "Other nodes take the replicas of a node that has been silent for so long. Give all nodes the same.");
   repair.value_name = "TIME|off";
   repair.accepted = "a whole number of s, m or h from 1s to 720h, such as 10m; or off";
   repair.fallback = "10m";
   repair.take = take_repair_after;
   table.push_back(std::move(repair));
-  table.push_back(
-      an_endpoint(named("cluster-client", section,
-                        "Where to accept clients in their mode for Redis Cluster. By default nowhere. Port 0 "
-                        "picks a free one."),
-                  0, [](program_options& options) -> endpoint& { return node_of(options).cluster_client; }));
+  table.push_back(an_endpoint(named("cluster-client", section,
+                                    "Where to accept clients in their mode for Redis Cluster. By default nowhere. Port 0 "
+                                    "picks a free one."),
+                              0, [](program_options& options) -> endpoint& { return node_of(options).cluster_client; }));
 }
 
 void add_unix_socket(std::vector<setting>& table) {
@@ -294,12 +266,12 @@ void add_unix_socket(std::vector<setting>& table) {
   table.push_back(std::move(path));
 
   // Redis's users write 700 or 770. A socket's x bits have no meaning.
-  auto mode =
-      a_choice(named("unix-socket-mode", section,
-                     "Who may connect there, as for chmod: this user (600), also its group (660), or all (666)."),
-               {"600", "660", "666", "700", "770", "777"}, "600", [](program_options& options, std::string_view word) {
-                 node_of(options).unix_socket_mode = std::stoul(std::string{word}, nullptr, 8);
-               });
+  auto mode = a_choice(named("unix-socket-mode", section,
+                             "Who may connect there, as for chmod: this user (600), also its group (660), or all (666)."),
+                       {"600", "660", "666", "700", "770", "777"}, "600",
+                       [](program_options& options, std::string_view word) {
+                         node_of(options).unix_socket_mode = std::stoul(std::string{word}, nullptr, 8);
+                       });
   mode.form = setting::shape::count;
   mode.take = [take = mode.take](program_options& options, std::string_view text) {
     return take(options, text.substr(text.starts_with('0') ? 1 : 0));
@@ -309,16 +281,15 @@ void add_unix_socket(std::vector<setting>& table) {
 
 void add_sentinel(std::vector<setting>& table) {
   const std::string section = "Clients in Sentinel mode";
-  auto name = a_plain_name(
-      named("sentinel-name", section, "The master name that clients ask SENTINEL for. Give all nodes the same one."),
-      [](program_options& options) -> std::string& { return node_of(options).sentinel_name; });
+  auto name = a_plain_name(named("sentinel-name", section,
+                                 "The master name that clients ask SENTINEL for. Give all nodes the same one."),
+                           [](program_options& options) -> std::string& { return node_of(options).sentinel_name; });
   name.fallback = "mymaster";
   table.push_back(std::move(name));
   table.push_back(an_endpoint(
-      named(
-          "announce-client", section,
-          "The address at which clients reach this node, such as behind NAT or a container's port. SENTINEL names it. "
-          "Unless you set it: --client, with this node's host in --peers in place of 0.0.0.0 or [::]."),
+      named("announce-client", section,
+            "The address at which clients reach this node, such as behind NAT or a container's port. SENTINEL names it. "
+            "Unless you set it: --client, with this node's host in --peers in place of 0.0.0.0 or [::]."),
       1, [](program_options& options) -> endpoint& { return node_of(options).announced_client; }));
 }
 
@@ -349,12 +320,12 @@ void add_client_access(std::vector<setting>& table) {
                            "noeviction", [](program_options& options, std::string_view word) {
                              node_of(options).max_memory_policy = word;
                            }));
-  table.push_back(a_choice(
-      named("memory-backstop", section,
-            "Whether a node without --max-memory refuses writes at nine tenths of what its cgroup, "
-            "its resource limits or its machine allow."),
-      {"yes", "no"}, "yes",
-      [](program_options& options, std::string_view word) { node_of(options).has_memory_backstop = word == "yes"; }));
+  table.push_back(a_choice(named("memory-backstop", section,
+                                 "Whether a node without --max-memory refuses writes at nine tenths of what its cgroup, "
+                                 "its resource limits or its machine allow."),
+                           {"yes", "no"}, "yes", [](program_options& options, std::string_view word) {
+                             node_of(options).has_memory_backstop = word == "yes";
+                           }));
 }
 
 void add_timing(std::vector<setting>& table) {
@@ -365,10 +336,9 @@ void add_timing(std::vector<setting>& table) {
                              [](program_options& options) -> duration& { return times_of(options).heartbeat; }));
 
   table.push_back(a_duration(
-      named(
-          "idle-heartbeat", section,
-          "The heartbeat of an idle leader, if longer than --heartbeat. Idle means no request for the longest election "
-          "timeout. Unless you set it: 200ms, or --heartbeat if you give that or shorten --election-timeout."),
+      named("idle-heartbeat", section,
+            "The heartbeat of an idle leader, if longer than --heartbeat. Idle means no request for the longest election "
+            "timeout. Unless you set it: 200ms, or --heartbeat if you give that or shorten --election-timeout."),
       2 * usual.heartbeat, 1ms, 60s,
       [](program_options& options) -> duration& { return times_of(options).idle_heartbeat; }));
   table.back().fallback.clear(); // It depends on other settings: see `derive`.
@@ -410,11 +380,12 @@ void add_timing(std::vector<setting>& table) {
                              peer_options{}.client_deadline, 10ms, 600s, [](program_options& options) -> duration& {
                                return node_of(options).peer.client_deadline;
                              }));
-  table.push_back(a_duration(
-      named("script-timeout", section,
-            "The processor time that a script may take. Then it ends with an error, and has "
-            "had no effect. Other commands wait meanwhile."),
-      30s, 10ms, 600s, [](program_options& options) -> duration& { return node_of(options).peer.evaluation_limit; }));
+  table.push_back(a_duration(named("script-timeout", section,
+                                   "The processor time that a script may take. Then it ends with an error, and has "
+                                   "had no effect. Other commands wait meanwhile."),
+                             30s, 10ms, 600s, [](program_options& options) -> duration& {
+                               return node_of(options).peer.evaluation_limit;
+                             }));
 }
 
 void add_event_loop(std::vector<setting>& table) {
@@ -468,10 +439,10 @@ void add_storage(std::vector<setting>& table) {
   table.push_back(a_size(
       named("snapshot-log-size", section, "A snapshot is taken when the log behind the newest one is this long,"),
       usual.log_bytes, 1_KiB, 1024_GiB, policy(&snapshot_policy::log_bytes)));
-  table.push_back(a_count(named("snapshot-log-entries", section, "or has this many entries, or was slow to apply,"),
-                          usual.log_entries, 1, 1'000'000'000'000, [](program_options& options) -> std::uint64_t& {
-                            return node_of(options).peer.snapshots.log_entries;
-                          }));
+  table.push_back(a_count(
+      named("snapshot-log-entries", section, "or has this many entries, or was slow to apply,"), usual.log_entries, 1,
+      1'000'000'000'000,
+      [](program_options& options) -> std::uint64_t& { return node_of(options).peer.snapshots.log_entries; }));
   table.push_back(
       a_count(named("snapshot-ratio", section, "and is at least this many percent of the newest snapshot's size;"),
               usual.ratio_percent, 0, 10'000, policy(&snapshot_policy::ratio_percent)));
@@ -510,11 +481,10 @@ void add_client_bounds(std::vector<setting>& table) {
   size("max-inline", "A command typed as a plain line; a longer one closes the connection.", &limits::inline_bytes);
   count("max-pipeline", "Commands of one connection that wait for their answer; with more it is not read from.",
         &limits::pipeline);
-  table.push_back(
-      a_size(named("upload-rate", section,
-                   "Bytes a second, at least 1MiB, at which each value over 1 MiB is replicated while other "
-                   "clients use this node. More is faster, and less is gentler on them."),
-             usual.upload_rate, 1_MiB, 1024_GiB, limit(&limits::upload_rate)));
+  table.push_back(a_size(named("upload-rate", section,
+                               "Bytes a second, at least 1MiB, at which each value over 1 MiB is replicated while other "
+                               "clients use this node. More is faster, and less is gentler on them."),
+                         usual.upload_rate, 1_MiB, 1024_GiB, limit(&limits::upload_rate)));
   table.push_back(a_size(named("transfer-rate", section,
                                "Bytes a second for each value over 1 MiB, while other clients use this node. It holds "
                                "for values that clients send, and for replies. At least 1MiB."),
@@ -581,11 +551,10 @@ std::vector<setting> node_table() {
                         [](program_options& options, std::string_view word) { node_of(options).log_level = word; });
   level.is_reloadable = true;
   table.push_back(std::move(level));
-  table.push_back(
-      a_choice(named("log-format", table.back().section, "One line for each event: key=value pairs, or a JSON object."),
-               {"text", "json"}, "text", [](program_options& options, std::string_view word) {
-                 node_of(options).logs_as = word == "json" ? log_format::json : log_format::text;
-               }));
+  table.push_back(a_choice(named("log-format", table.back().section, "One line for each event: key=value pairs, or a JSON object."),
+                           {"text", "json"}, "text", [](program_options& options, std::string_view word) {
+                             node_of(options).logs_as = word == "json" ? log_format::json : log_format::text;
+                           }));
   for (auto& each : table)
     each.is_advanced = !everyday_settings.contains(each.name);
   return table;
