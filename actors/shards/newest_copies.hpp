@@ -37,6 +37,7 @@ private:
   struct rank {
     std::uint64_t move = 0;
     standing within = standing::partial;
+    // NOLINTNEXTLINE(modernize-use-nullptr): the compiler's own comparison with 0.
     friend std::strong_ordering operator<=>(const rank&, const rank&) = default;
   };
 

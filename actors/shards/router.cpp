@@ -173,9 +173,8 @@ void router::answered(routed_operation&& done, verdict what, std::string_view an
   --by.under_way;
   if (what == verdict::executed) {
     end(done, std::nullopt, answer, shared);
-  } else if (what == verdict::repeat && by.sent_to != nullptr) {
-    send(by, std::move(done));
-  } else if (TROUPE_MUTANT(H4) && done.header.epoch < by.sent_epoch && by.sent_to != nullptr) {
+  } else if (by.sent_to != nullptr
+             && (what == verdict::repeat || (TROUPE_MUTANT(H4) && done.header.epoch < by.sent_epoch))) {
     send(by, std::move(done));
   } else {
     by.sent_to = nullptr;

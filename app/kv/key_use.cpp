@@ -21,7 +21,7 @@ std::uint32_t steps_since(std::uint32_t then, std::uint32_t now, std::uint32_t p
 } // namespace
 
 use_stamp use_meter::with_idle_time(std::uint64_t seconds) const {
-  constexpr std::uint64_t longest = 42 * 86'400;
+  constexpr std::uint64_t longest = std::uint64_t{42} * 86'400;
   const auto ticks = static_cast<std::uint32_t>(std::min(seconds, longest) * ticks_per_second);
   return (recent() + tick_period - ticks) % tick_period;
 }

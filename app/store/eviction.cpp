@@ -13,8 +13,8 @@ namespace {
 
 using kv::eviction_policy;
 
-constexpr char asks_candidates = 'c';
-constexpr char reports_reads = 'u';
+constexpr std::uint8_t asks_candidates = 'c';
+constexpr std::uint8_t reports_reads = 'u';
 constexpr char sample_mark = '+';
 constexpr std::uint64_t most_samples_of_query = 32'768;
 

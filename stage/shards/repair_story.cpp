@@ -66,7 +66,8 @@ private:
     shard_ = static_cast<shard_id>(chance_.below(map().owners.size()));
     group_ = map().owners[shard_];
     auto members = map().groups.at(group_).members;
-    std::ranges::rotate(members, members.begin() + static_cast<std::ptrdiff_t>(chance_.below(members.size())));
+    const auto first = static_cast<std::ptrdiff_t>(chance_.below(members.size()));
+    std::rotate(members.begin(), members.begin() + first, members.end());
     const std::size_t count = world_.nodes() >= 7 && chance_.chance(30) ? 3 : 2;
     for (std::size_t i = 0; i < count; ++i) {
       lost_.push_back(members[i].id);
