@@ -17,6 +17,7 @@ std::int64_t info_number(real_cluster& nodes, peer_id at, const std::string& fie
 /// Writes twice the limit in one pipeline. Returns how many writes got OOM.
 std::ptrdiff_t flood(real_cluster& nodes, peer_id at, const std::string& prefix) {
   std::vector<std::vector<std::string>> writes;
+  writes.reserve(std::size_t{2} * keys_of_limit);
   for (int i = 0; i < 2 * keys_of_limit; ++i)
     writes.push_back({"SET", prefix + std::to_string(i), std::string(10'000, 'v')});
   const auto replies =
@@ -69,7 +70,7 @@ TEST_CASE("A value larger than the limit evicts nothing") {
   one.start_all();
   const auto id = one.await_leader();
   one.set(id, "key", "v");
-  CHECK(one.call(id, {"SET", "large", std::string(32'000'000, 'x')}).is_error("OOM"));
+  CHECK(one.call(id, {"SET", "large", std::string(std::size_t{32} << 20, 'x')}).is_error("OOM"));
   CHECK(comes_true([&] { return info_number(one, id, "used_memory:") < 20'000'000; }));
   CHECK(one.get(id, "key") == "v");
 }
