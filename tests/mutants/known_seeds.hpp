@@ -42,8 +42,9 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::H10, 3},      known_seed{mutant::H14, 2},      known_seed{mutant::H32, 3},
     known_seed{mutant::H33, 21},     known_seed{mutant::N1, 2},       known_seed{mutant::N2, 2},
     known_seed{mutant::N3, 2},       known_seed{mutant::N4, 2},       known_seed{mutant::N5, 2},
-    known_seed{mutant::N6, 2},       known_seed{mutant::N21, 3},      known_seed{mutant::N22, 2},
-    known_seed{mutant::H21, 2},
+    known_seed{mutant::N6, 2},       known_seed{mutant::N21, 4},      known_seed{mutant::N22, 3},
+    known_seed{mutant::H21, 2},      known_seed{mutant::N11, 2},      known_seed{mutant::N12, 2},
+    known_seed{mutant::N13, 2},      known_seed{mutant::N14, 2},
 };
 
 } // namespace troupe
