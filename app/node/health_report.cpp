@@ -34,7 +34,7 @@ void visit_members(Visitor& visit, Part& of) {
   else if constexpr (std::is_same_v<plain, replica_progress>)
     all(of.group, of.last, of.applied);
   else if constexpr (std::is_same_v<plain, memory_report>)
-    all(of.limit, of.is_backstop, of.used, of.used_without_views, of.live_bytes, of.is_view_held, of.margin,
+    all(of.limit, of.is_backstop, of.used, of.used_without_views, of.live_bytes, of.needed, of.is_view_held, of.margin,
         of.most_room, of.groups, of.growth);
   else if constexpr (std::is_same_v<plain, follower_report>)
     all(of.id, of.match, of.is_connected, of.behind_for);

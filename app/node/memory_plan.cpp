@@ -34,8 +34,7 @@ std::int64_t share_of_evicting(const memory_report& of) {
 bool forbids_eviction(const memory_report& node) {
   if (node.is_backstop)
     return node.room() < node.limit / reserve_part;
-  const bool is_limit_too_low = node.limit > 0 && node.used_without_views - node.live_bytes >= node.limit;
-  return is_limit_too_low || is_strained(node, 2);
+  return node.is_limit_too_low() || is_strained(node, 2);
 }
 
 /// Returns whether the node would have its reserve if all its groups evicted all their keys.

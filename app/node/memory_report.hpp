@@ -16,6 +16,7 @@ struct memory_report {
   std::int64_t used = 0;               ///< What counts towards `limit`.
   std::int64_t used_without_views = 0; ///< `live_bytes`, and the other memory as last measured without a view.
   std::int64_t live_bytes = 0;         ///< Of the keys in all its stores.
+  std::int64_t needed = 0;             ///< What it would use without any keys. 0: unknown.
   bool is_view_held = false;           ///< A snapshot, backup or move keeps old values in memory.
   std::int64_t margin = 0;             ///< By how much its groups together may pass their room.
   std::int64_t most_room = 0;          ///< The system's limit bears no more room at once. 0: there is no such limit.
@@ -23,6 +24,8 @@ struct memory_report {
   /// The `memory_account::growth` of its replicas, by group.
   std::vector<std::pair<std::uint64_t, std::int64_t>> growth = {};
 
+  /// Returns whether even an empty node would reach its `maxmemory`, so that neither deleting nor evicting helps.
+  [[nodiscard]] bool is_limit_too_low() const { return limit > 0 && !is_backstop && needed >= limit; }
   /// Returns the bytes that the node can still take; negative if it is over its limit. It must have a limit.
   [[nodiscard]] std::int64_t room() const { return most_room != 0 ? std::min(limit - used, most_room) : limit - used; }
 };

@@ -69,13 +69,17 @@ nlohmann::ordered_json member_json(const member_health& one, const node_status& 
 }
 
 /// Returns words such as "; at node 1, keys hold 50 MiB, unread replies 9 MiB", with the largest holder first.
+/// Returns nothing if each holds less than 1 MiB.
 std::string name_holders(const node_status& status) {
   auto all = status.holders.listed();
   std::ranges::stable_sort(all, std::greater{}, &memory_holders::holder::bytes);
+  constexpr std::uint64_t least_bytes = std::uint64_t{1} << 20;
+  if (all.front().bytes < least_bytes)
+    return {};
   auto words = "; at node " + std::to_string(status.peer.id.value());
   for (const auto& each : all) {
     const bool is_first = &each == &all.front();
-    if (is_first || each.bytes >= std::uint64_t{1} << 20)
+    if (each.bytes >= least_bytes)
       words.append(", ")
           .append(each.words)
           .append(is_first ? " hold " : " ")
@@ -83,6 +87,25 @@ std::string name_holders(const node_status& status) {
           .append(" MiB");
   }
   return words;
+}
+
+/// Adds its cause to a problem `memory_full`.
+void explain_full_memory(cluster_problem& full, const diagnosis& found, const node_status& status) {
+  const auto is_learner = [&](peer_id id) {
+    return std::ranges::any_of(found.members(),
+                               [id](const member_health& one) { return one.member.id == id && one.role == "learner"; });
+  };
+  for (const auto& [id, report] : status.memory) {
+    if (!report.is_limit_too_low() || (full.node == nobody ? is_learner(id) : full.node != id))
+      continue;
+    const auto node = node_names(std::vector<peer_id>{id});
+    full.text.append("; ").append(node).append(" has a maxmemory of ").append(std::to_string(report.limit));
+    full.text.append(" bytes, but needs ").append(std::to_string(report.needed)).append(" bytes without any keys");
+    full.remedy = "raise maxmemory at " + node + " with CONFIG SET or --max-memory; deleting keys does not help";
+    return;
+  }
+  if (!status.shards || full.node == status.peer.id)
+    full.text += name_holders(status);
 }
 
 void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const node_status& status) {
@@ -93,8 +116,8 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
   if (status.shards)
     std::ranges::move(shard_problems(*status.shards, status.peer), std::back_inserter(problems));
   for (auto& each : problems)
-    if (each.code == "memory_full" && (!status.shards || each.node == status.peer.id))
-      each.text += name_holders(status);
+    if (each.code == "memory_full")
+      explain_full_memory(each, found, status);
   for (const auto& each : problems)
     json["problems"].push_back(
         {{"code", each.code},

@@ -5,10 +5,12 @@
 #include "actors/link/traffic.hpp"
 #include "actors/shards/shard_view.hpp"
 #include "app/node/memory_holders.hpp"
+#include "app/node/memory_report.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,7 +47,8 @@ struct node_status {
   std::shared_ptr<const health_records> health = {};
   std::shared_ptr<const sharding::shard_view> shards = {}; ///< Null unless the node is sharded.
   memory_holders holders = {};
-  instant now = {}; ///< When `peer` had arrived.
+  instant now = {};                             ///< When `peer` had arrived.
+  std::map<peer_id, memory_report> memory = {}; ///< The recent reports, this node's included.
 
   /// Sets these three. `records` may be null.
   void set_health(std::shared_ptr<const health_records> records);

@@ -408,6 +408,7 @@ node_status gateway::status_of(peer_state state) {
   status.is_importing = server_.node().stores.is_importing;
   status.is_memory_full = server_.node().is_marked_full;
   status.holders = server_.holders();
+  status.memory = server_.node().memory;
   status.set_health(health_);
   status.now = now();
   status.shards = server_.node().shards ? server_.node().shards->view : nullptr;

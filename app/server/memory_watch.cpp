@@ -92,10 +92,10 @@ void memory_watch::measure(std::size_t buffer_bytes) {
   const bool is_limit_new = std::exchange(is_limit_new_, false);
   const auto limit = limit_ != 0 ? as_memory_size(limit_) : backstop_within(allowed_);
   const auto own = limit != 0 ? make_report(limit, buffer_bytes) : memory_report{};
-  if (is_limit_new && limit_ != 0 && least_other_bytes_ >= limit)
+  if (is_limit_new && own.is_limit_too_low())
     out_.add(action::log{action::log::warn,
                          "event=memory_limit_too_low max_bytes=" + std::to_string(limit)
-                             + " needed_bytes=" + std::to_string(least_other_bytes_.value_or(0))
+                             + " needed_bytes=" + std::to_string(own.needed)
                              + " why=\"the node needs more without any keys, so writes get OOM and nothing is "
                                "evicted; raise maxmemory\""});
   if (limit_ != 0 && is_full_ && node_.level < kv::eviction_level
@@ -141,14 +141,12 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
   const bool has_large_value = node_.upload_bytes != 0 || as_memory_size(buffer_bytes) > limit / 2;
   if (!before || other < other_bytes_ || !(own.is_view_held || (evicts && has_large_value)))
     other_bytes_ = other;
+  // Some of the other memory goes with the keys, whose sizes are estimates. So only its least amount is needed.
   if (other_bytes_ > 0)
     least_other_bytes_ =
         own.live_bytes == 0 ? other_bytes_ : std::min(least_other_bytes_.value_or(other_bytes_), other_bytes_);
-  // A leader evicts nothing if the other memory alone reaches the limit. But some of that memory goes with the keys,
-  // whose sizes are estimates. So it is reported to reach the limit only if it would in an empty node.
-  const auto needed = least_other_bytes_.value_or(0);
-  own.used_without_views =
-      own.live_bytes + (needed >= limit ? std::max(other_bytes_, needed) : std::min(other_bytes_, limit - 1));
+  own.needed = least_other_bytes_.value_or(0);
+  own.used_without_views = own.live_bytes + other_bytes_;
   own.margin = std::min(node_.memory_margin, margin_within(allowed_, limit));
   own.most_room = most_room_within(allowed_, as_memory_size(all));
   const auto& accounts = node_.stores.accounts;

@@ -118,6 +118,18 @@ TEST_CASE("The status names what holds the memory, the largest first") {
   CHECK(json.find(R"("memory_held_by":{"keys":2097152,"sessions":9437184,)") != std::string::npos);
 }
 
+TEST_CASE("The status names a limit that an empty node exceeds, also that of another node") {
+  node_status status;
+  status.peer.id = peer_id{1};
+  status.is_memory_full = true;
+  status.holders = {.input = 100};
+  CHECK(status_json(status).find("0 MiB") == std::string::npos);
+  status.memory[peer_id{2}] = memory_report{.limit = 1024, .needed = 900'000};
+  const auto json = status_json(status);
+  CHECK(json.find("node 2 has a maxmemory of 1024 bytes, but needs 900000 bytes") != std::string::npos);
+  CHECK(json.find("delete keys") == std::string::npos);
+}
+
 TEST_CASE("Trimming follows a fall of the needed memory, goes on for minutes, and ends") {
   trim_schedule trims;
   const instant start{};

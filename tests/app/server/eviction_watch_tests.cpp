@@ -88,8 +88,7 @@ TEST_CASE("No key is evicted for a limit that an empty node exceeds") {
     one.measure();
     if (is_at_follower) {
       one.core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
-      const memory_report tiny{
-          .limit = 1024, .used = 1'800'000, .used_without_views = 1'800'000, .live_bytes = 800'000};
+      const memory_report tiny{.limit = 1024, .used = 1'800'000, .used_without_views = 1'800'000, .needed = 1'000'000};
       one.step(event::memory_reported{{{peer_id{2}, tiny}}});
     } else {
       REQUIRE(one.ask("CONFIG SET maxmemory 1kb") == "+OK\r\n");
