@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <limits>
 
 namespace troupe {
 
@@ -15,15 +17,55 @@ public:
   static constexpr std::uint64_t portion_bytes = std::uint64_t{4} << 20;
 
   /// Adds an allocation to all meters of this thread.
-  static void note(std::uint64_t bytes) { total_ += bytes; }
+  /// It may call an `allocation_watch`'s listener.
+  static void note(std::uint64_t bytes) {
+    total_ += bytes;
+    if (total_ >= report_at_) [[unlikely]]
+      report();
+  }
 
   [[nodiscard]] std::uint64_t bytes() const { return total_ - start_; }
   [[nodiscard]] bool is_portion_full() const { return bytes() >= portion_bytes; }
 
 private:
-  // Only its own thread reads or writes it, and only differences within one call are used. So actors share nothing.
+  friend class allocation_watch;
+  static constexpr std::uint64_t never = std::numeric_limits<std::uint64_t>::max();
+
+  /// Passes the bytes since the last report to the listener, which must be set.
+  static void report() {
+    const auto bytes = total_ + portion_bytes - report_at_;
+    report_at_ = total_ + portion_bytes;
+    (*listener_)(bytes);
+  }
+
+  // Only their own thread reads or writes these, and only differences within one call are used. So actors share
+  // nothing.
   static inline thread_local std::uint64_t total_ = 0;
+  static inline thread_local std::uint64_t report_at_ = never;
+  static inline thread_local const std::function<void(std::uint64_t)>* listener_ = nullptr;
   std::uint64_t start_ = total_;
+};
+
+/// Reports each portion that the calling thread allocates, in the middle of a command. One entry may copy any amount.
+/// Like a meter, it must end within the call that made it. Watches do not nest.
+class allocation_watch {
+public:
+  /// `listener` must outlive the watch. It may free views and forks, but must not change the state.
+  explicit allocation_watch(const std::function<void(std::uint64_t)>& listener) {
+    allocation_meter::listener_ = &listener;
+    allocation_meter::report_at_ = allocation_meter::total_ + allocation_meter::portion_bytes;
+  }
+  allocation_watch(const allocation_watch&) = delete;
+  allocation_watch& operator=(const allocation_watch&) = delete;
+  ~allocation_watch() {
+    allocation_meter::report_at_ = allocation_meter::never;
+    allocation_meter::listener_ = nullptr;
+  }
+
+  /// Returns the bytes since the last report.
+  [[nodiscard]] std::uint64_t unreported_bytes() const {
+    return allocation_meter::total_ + allocation_meter::portion_bytes - allocation_meter::report_at_;
+  }
 };
 
 } // namespace troupe

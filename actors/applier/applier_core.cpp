@@ -7,6 +7,7 @@
 #include "messages/long_answers.hpp"
 #include "messages/text.hpp"
 
+#include <functional>
 #include <iterator>
 #include <stdexcept>
 
@@ -144,14 +145,18 @@ void applier_core::apply_commands(entries& batch) {
     most = builder_->count_ready(batch.next_commands(most));
   if (waits_ = waits_for_part_ = most == 0; waits_)
     return;
-  const allocation_meter allocated;
+  const auto note_allocated = [this](std::uint64_t bytes) {
+    if (tip_) {
+      tip_->add_cost(bytes);
+      if (tip_->is_costly())
+        tip_.reset();
+    }
+    views_.note_allocated(*machine_, bytes);
+  };
+  const std::function<void(std::uint64_t)> listener = note_allocated;
+  const allocation_watch allocated{listener};
   auto portion = runs ? batch.advance(*machine_, level_, most, is_own) : batch.skip(most);
-  if (tip_) {
-    tip_->add_cost(allocated.bytes());
-    if (tip_->is_costly())
-      tip_.reset();
-  }
-  views_.note_allocated(*machine_, allocated.bytes());
+  note_allocated(allocated.unreported_bytes());
   sessions_.pass(next, portion.commands);
   if (is_own) {
     turn_.answer_bytes += portion.answers.size_bytes();

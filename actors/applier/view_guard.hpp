@@ -28,7 +28,8 @@ public:
     return guarded;
   }
 
-  /// Call it after `machine` has allocated `bytes`. It measures the more often, the less memory is left.
+  /// Call it when `machine` has allocated `bytes`, also within a command. It measures the more often, the less memory
+  /// is left.
   void note_allocated(state_machine& machine, std::uint64_t bytes) {
     if (bytes < unchecked_bytes_) [[likely]]
       unchecked_bytes_ -= bytes;

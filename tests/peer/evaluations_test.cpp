@@ -18,6 +18,7 @@ struct scribe final : state_machine, view_holder {
     if (commands.front().content == "copy") {
       allocation_meter::note(tip::most_cost_bytes / 2 + 1);
       ++*copies;
+      had_dropped_views_in_command = has_dropped_views;
     }
     answers.end_answer();
     return 1;
@@ -39,6 +40,7 @@ struct scribe final : state_machine, view_holder {
 
   std::uint64_t left_bytes = 1;
   bool has_dropped_views = false;
+  bool had_dropped_views_in_command = false;
   std::string seen;
   std::shared_ptr<int> copies = std::make_shared<int>(0); ///< Shared with its forks.
 };
@@ -363,7 +365,7 @@ TEST_CASE_FIXTURE(scribe_applier, "Views are abandoned only when commands alloca
   machine->left_bytes = 0;
   apply(1, command_of("copy"));
   CHECK_THROWS_AS(static_cast<void>(abandoned->next_chunk()), out_of_space);
-  CHECK(machine->has_dropped_views);
+  CHECK(machine->had_dropped_views_in_command);
   CHECK(read_all(*view().view) == machine->seen);
 }
 
