@@ -7,15 +7,20 @@
 namespace troupe {
 
 /// The applier ends a replica's views before their copies end the process. All of that is local to the replica.
-class view_holder {
+class view_keeper {
 public:
-  virtual ~view_holder() = default;
+  virtual ~view_keeper() = default;
+  /// Ends the views that it keeps for clients or moves. Their readers get an error. It may be called within a command.
+  virtual void drop_views() = 0;
+};
+
+/// A state machine that knows of all views of its state, whoever keeps them.
+class view_holder : public view_keeper {
+public:
   /// Returns false if it has no view, or cannot measure memory.
   [[nodiscard]] virtual bool has_guarded_views() const = 0;
   /// Returns the bytes that the process may still allocate. This may be slow. Call it only with guarded views.
   [[nodiscard]] virtual std::uint64_t memory_left() const = 0;
-  /// Ends the views that it keeps for clients. They get an error.
-  virtual void drop_views() = 0;
 };
 
 } // namespace troupe

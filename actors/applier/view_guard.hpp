@@ -1,5 +1,5 @@
 /// \file
-/// Abandons a replica's snapshot and backups when their copies are about to end the process.
+/// Abandons a replica's snapshot, backups and exports when their copies are about to end the process.
 #pragma once
 
 #include "messages/allocation_meter.hpp"
@@ -64,12 +64,15 @@ private:
   struct holder_search final : machine_visitor {
     void visit(state_machine& machine) override {
       if (auto* holder = dynamic_cast<view_holder*>(&machine); holder != nullptr && holder->has_guarded_views())
-        found.push_back(holder);
+        guarded = holder;
+      if (auto* keeper = dynamic_cast<view_keeper*>(&machine))
+        keepers.push_back(keeper);
       if (auto* composite = dynamic_cast<composite_machine*>(&machine))
         composite->visit_parts(*this);
     }
 
-    std::vector<view_holder*> found;
+    view_holder* guarded = nullptr; ///< Any that has guarded views.
+    std::vector<view_keeper*> keepers;
   };
 
   void check(state_machine& machine) {
@@ -77,13 +80,13 @@ private:
     unchecked_bytes_ = allocation_meter::portion_bytes;
     holder_search search;
     search.visit(machine);
-    if (search.found.empty())
+    if (search.guarded == nullptr)
       return;
-    if (const auto left = search.found.front()->memory_left(); left > 0) {
+    if (const auto left = search.guarded->memory_left(); left > 0) {
       unchecked_bytes_ = std::max(unchecked_bytes_, left / parts);
       return;
     }
-    for (auto* each : search.found)
+    for (auto* each : search.keepers)
       each->drop_views();
     if (const auto snapshot = snapshot_.lock())
       snapshot->abandon();

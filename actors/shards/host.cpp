@@ -208,6 +208,11 @@ void host::visit_parts(machine_visitor& by) {
       by.visit(*shard.machine());
 }
 
+void host::drop_views() {
+  for (auto& shard : shards_)
+    shard.abandon_export();
+}
+
 host_figures host::figures() const {
   host_figures now{{}, load_};
   for (shard_id shard = 0; shard < shards_.size(); ++shard)

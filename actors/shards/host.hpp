@@ -9,6 +9,7 @@
 #include "actors/shards/reply_table.hpp"
 #include "actors/shards/shard_view.hpp"
 #include "messages/machine_visit.hpp"
+#include "messages/view_holder.hpp"
 
 #include <set>
 
@@ -42,7 +43,8 @@ class host final : public state_machine,
                    public part_builder,
                    public request_namer,
                    public composite_machine,
-                   public account_holder {
+                   public account_holder,
+                   public view_keeper {
 public:
   struct parts {
     std::uint32_t shards = 0;
@@ -84,6 +86,8 @@ public:
   [[nodiscard]] state_size measure_state() const override;
   /// Visits the shards that the group owns.
   void visit_parts(machine_visitor& by) override;
+  /// Abandons the exports. Their movers then cancel the moves.
+  void drop_views() override;
 
   [[nodiscard]] bool needs_evaluation(std::string_view content) const override;
   /// The fork gains no shards: it is outdated once this host has activated one.

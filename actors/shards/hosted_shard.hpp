@@ -65,6 +65,8 @@ public:
   [[nodiscard]] bool awaits_copy(const move_step& part) const;
   /// Answers the queries of moves. The report's bytes last until the next call.
   [[nodiscard]] move_report read(operation_kind kind, const move_step& asked);
+  /// Frees the export at once. Its further parts are missing, as after a restart.
+  void abandon_export() { export_.reset(); }
 
   /// Returns a fork of the shard. It holds no inactive copy.
   [[nodiscard]] hosted_shard fork(const shard_surroundings& around) const;

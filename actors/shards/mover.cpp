@@ -135,7 +135,7 @@ void mover::receive_from_source(const move_report& report) {
 
 void mover::receive_part(const move_report& report) {
   if (report.kind == part_kind::missing)
-    return cancel("the source's leader has no view of the shard");
+    return cancel("the source's leader has no view of the shard, or has abandoned it for lack of memory");
   backlog_bytes_ = report.backlog_bytes;
   is_drained_ = frozen_at_ && report.kind == part_kind::commands && backlog_bytes_ == 0;
   if (is_drained_ && report.bytes.empty() && last_part_ == part_kind::commands)

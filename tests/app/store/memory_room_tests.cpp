@@ -5,6 +5,7 @@
 #include "app/store/transaction.hpp"
 #include "messages/allocation_meter.hpp"
 #include "tests/app/kv_world.hpp"
+#include "tests/shards/plain_group.hpp"
 #include "troupe/dice.hpp"
 
 namespace troupe::memory_room_tests {
@@ -240,6 +241,25 @@ TEST_CASE("Shards share their group's room, and a move replays each command with
   }
   CHECK(target.report().count == 2);
   CHECK(target.report().hash == source.report().hash);
+}
+
+TEST_CASE("A host that abandons its views has no further part of a move, and serves on") {
+  using namespace sharding;
+  plain::group source;
+  source.step(operation_kind::activate, {.move = 1, .epoch = 1});
+  source.write("a");
+  source.step(operation_kind::begin_export, {.move = 2, .attempt = 2});
+  const auto kind_of_part = [&](std::uint64_t part) {
+    const auto answer = source.read_part({.move = 2, .attempt = 2, .part = part});
+    return read_report(answer).value().kind;
+  };
+  REQUIRE((kind_of_part(0) == part_kind::view));
+  const auto hash = source.machine->state_hash();
+  source.machine->drop_views();
+  CHECK((source.machine->state_hash() == hash));
+  CHECK((kind_of_part(1) == part_kind::missing));
+  source.write("b");
+  CHECK(source.text() == "ab");
 }
 
 TEST_CASE("A store returns to the applier once it has copied much for a fork") {
