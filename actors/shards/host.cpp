@@ -28,6 +28,27 @@ constexpr std::size_t most_prefetched = 32;
       return;
 }
 
+/// Returns the end of a shard's view, followed by limits for a target that has none yet.
+/// They allow one margin of the source in all, until the target's leader has measured.
+std::string with_first_limits(std::string_view view_end, const memory_limits& source) {
+  std::string bytes{view_end};
+  put_limits(bytes, {.most_growth = source.margin / 2, .margin = source.margin / 2, .limit = source.limit});
+  return bytes;
+}
+
+void take_first_limits(std::string_view view_end, memory_account& account) {
+  number_reader in{view_end};
+  std::uint64_t count = 0;
+  std::int64_t time = 0;
+  in.take(count, time);
+  if (account.is_set || !in.sound() || in.rest().empty())
+    return;
+  if (const auto limits = take_limits(in); in.complete()) {
+    account.is_set = true;
+    account.limits = limits;
+  }
+}
+
 void add_verdict(answer_list& answers, verdict what) {
   answers.bytes += static_cast<char>(what);
   answers.end_answer();
@@ -157,6 +178,8 @@ void host::expire_replies() {
 [[gnu::noinline]] void host::step(const operation_header& header, const command_number& by, std::string_view content,
                                   std::string& reply) {
   const auto asked = read_step(content);
+  if (asked && header.kind == operation_kind::add_part && asked->kind == part_kind::view_end)
+    take_first_limits(asked->bytes, account_);
   if (is_fork_ && header.kind == operation_kind::activate && !TROUPE_MUTANT(H16))
     skipped_.insert(header.shard);
   if (!asked || header.shard >= shards_.size() || (is_fork_ && header.kind >= operation_kind::add_part))
@@ -197,8 +220,15 @@ void host::query(std::string_view content, answer_list& answers) {
     return shard->machine()->query(in.rest(), answers);
   }
   answers.bytes += static_cast<char>(verdict::executed);
-  if (const auto asked = read_step(in.rest()); asked && header.shard < shards_.size())
-    put_report(answers.bytes, shards_[header.shard].read(header.kind, *asked));
+  if (const auto asked = read_step(in.rest()); asked && header.shard < shards_.size()) {
+    auto report = shards_[header.shard].read(header.kind, *asked);
+    std::string view_end;
+    if (report.kind == part_kind::view_end && account_.is_set && account_.limits.limit > 0) {
+      view_end = with_first_limits(report.bytes, account_.limits);
+      report.bytes = view_end;
+    }
+    put_report(answers.bytes, report);
+  }
   answers.end_answer();
 }
 

@@ -13,7 +13,8 @@ namespace troupe::sharding {
 
 /// At the source's replica whose mover exports: the view, and the commands since, cut into parts.
 ///
-/// The view's end holds the shard's count and time. A command is its time and its content (messages/numbers.hpp).
+/// The view's end holds the shard's count and time. The host may append memory limits.
+/// A command is its time and its content (messages/numbers.hpp).
 /// A level above 2 travels like a command, with the time -1 and the content of a `level` entry.
 /// So does a call of `hosted_shard::set_time_back`, with the time -2 and its argument.
 class shard_export {

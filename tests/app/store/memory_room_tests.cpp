@@ -262,6 +262,23 @@ TEST_CASE("A host that abandons its views has no further part of a move, and ser
   CHECK(source.text() == "ab");
 }
 
+TEST_CASE("A group's first shard brings limits, so that the commands that wait for it are bounded") {
+  using namespace sharding;
+  plain::group source;
+  plain::group target;
+  for (auto* each : {&source, &target}) {
+    each->machine = std::make_shared<host>(host::parts{1, {kv::make_shard_factory({})}, peer_id{1}, 1});
+    each->log_time = 1'000'000;
+  }
+  source.step(operation_kind::activate, {.move = 1, .epoch = 1});
+  source.write(commands::memory_entry(0, {.most_growth = 1024 * kib, .margin = 64 * kib, .limit = 2048 * kib}));
+  REQUIRE(plain::move_shard(source, target, 2));
+  CHECK(target.write(call(string_of("a", 40 * kib))) == ":40960\r\n");
+  CHECK(target.write(call(string_of("b", 40 * kib))).starts_with("-OOM"));
+  target.write(commands::memory_entry(0, {}));
+  CHECK(target.write(call(string_of("b", 40 * kib))) == ":40960\r\n");
+}
+
 TEST_CASE("A store returns to the applier once it has copied much for a fork") {
   kv::store machine;
   apply_to(machine, 1, call(string_of("large", static_cast<std::int64_t>(allocation_meter::portion_bytes))));
