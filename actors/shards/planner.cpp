@@ -58,10 +58,12 @@ member_list disks_in(const cluster_facts& facts) {
 // -- a rebalance's groups --------------------------------------------------------------------------------------------
 
 /// Chooses one group for each node to lead. All nodes get equally many replicas, as far as the zones allow.
+/// With `undoes_repair` it changes the newest groups first, since the repair has made those.
 class group_chooser {
 public:
-  group_chooser(const plan_draft& present, const cluster_facts& facts, std::size_t replicas)
-      : present_{present}, facts_{facts}, replicas_{replicas}, limit_{zone_limit(facts, replicas)} {}
+  group_chooser(const plan_draft& present, const cluster_facts& facts, std::size_t replicas, bool undoes_repair)
+      : present_{present}, facts_{facts}, replicas_{replicas}, limit_{zone_limit(facts, replicas)},
+        undoes_repair_{undoes_repair} {}
 
   [[nodiscard]] std::vector<member_list> choose() {
     for (const auto& leader : disks_)
@@ -75,12 +77,13 @@ public:
   }
 
 private:
-  /// Returns the members that can stay in the largest group that the node leads.
+  /// Returns the members that can stay in the largest group that the node leads; after a repair, in the oldest.
   [[nodiscard]] member_list kept_members(const group_member& leader) const {
     const auto& all = present_.groups();
     std::optional<std::size_t> led;
     for (std::size_t i = 0; i < all.size(); ++i)
-      if (all[i].front().id == leader.id && (!led || present_.load_of_group(i) > present_.load_of_group(*led)))
+      if (all[i].front().id == leader.id
+          && (!led || (!undoes_repair_ && present_.load_of_group(i) > present_.load_of_group(*led))))
         led = i;
     member_list kept{leader};
     if (led)
@@ -121,8 +124,10 @@ private:
       const auto& members = groups_[std::get<0>(swap)];
       const auto& from = members[std::get<1>(swap)];
       const auto to = std::get<2>(swap).id;
+      const auto& all = present_.groups(); // The oldest is first.
+      const std::ptrdiff_t age = undoes_repair_ ? all.end() - std::ranges::find(all, members) : 0;
       return rank_if(facts_.nodes.at(to).room > 0 && may_join(facts_.zones, without_member(members, from), to, limit_),
-                     std::ranges::count(present_.groups(), members), counts.at(to) - counts.at(from.id));
+                     std::ranges::count(all, members), counts.at(to) - counts.at(from.id), age);
     });
     if (best)
       groups_[std::get<0>(*best)][std::get<1>(*best)] = std::get<2>(*best);
@@ -133,6 +138,7 @@ private:
   const cluster_facts& facts_;
   std::size_t replicas_;
   std::size_t limit_;
+  bool undoes_repair_;
   member_list disks_ = disks_in(facts_);
   std::vector<member_list> groups_;
 };
@@ -403,7 +409,9 @@ planned plan_rebalance(const shard_map& map, const cluster_facts& facts, std::ui
   call_off_blocked_moves(draft, map);
   const auto present = draft.groups().size();
   std::vector<std::size_t> targets;
-  for (const auto& members : group_chooser{draft, facts, replicas}.choose())
+  const bool undoes_repair =
+      std::ranges::any_of(map.notes.absent, [&](peer_id id) { return facts.nodes.contains(id); });
+  for (const auto& members : group_chooser{draft, facts, replicas, undoes_repair}.choose())
     targets.push_back(draft.index_of(members));
   for (shard_id shard = 0; shard < map.owners.size(); ++shard)
     if (draft.group_of(shard) == plan_draft::nowhere)

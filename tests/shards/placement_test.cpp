@@ -225,6 +225,21 @@ TEST_CASE("A repair waits its time, moves only the silent node's shards, and is 
   CHECK(all.map().notes.absent.empty());
 }
 
+TEST_CASE("A return replaces only the groups that the repair has made") {
+  for (const std::uint64_t id : {1, 6}) {
+    placed_cluster all{"abcabc"};
+    const auto founded = all.map().configuration.joined;
+    const auto held = all.held_by(id);
+    all.node(id).is_connected = false;
+    all.pass(61);
+    REQUIRE(all.moved == held);
+    all.node(id).is_connected = true;
+    all.pass(31);
+    CHECK(all.map().configuration.joined == founded);
+    CHECK(all.moved == 2 * held);
+  }
+}
+
 TEST_CASE("A node that keeps restarting delays a repair once, and the placer names it") {
   placed_cluster all{"aabbcc"};
   const auto restart_first_node = [&] {
