@@ -267,13 +267,14 @@ void coordinator::send_to_controller(operation what, std::string_view content, c
 }
 
 // Shards would lose a copy at a node that is away.
-std::string coordinator::why_not_now(const shard_change& change) const {
+std::string coordinator::why_not_now(const shard_change& change, const std::set<peer_id>& absent) const {
   std::vector<peer_id> targets;
   if (change.what == shard_change::kind::rebalance) {
     targets = change.nodes;
     if (targets.empty())
       for (const auto& [id, member] : roster_.members)
-        targets.push_back(id);
+        if (!absent.contains(id))
+          targets.push_back(id);
   }
   for (const auto id : change.groups)
     if (const auto to = map_->groups.find(id); change.what == shard_change::kind::move && to != map_->groups.end()) {
@@ -319,7 +320,8 @@ std::variant<std::string, shard_result> coordinator::command_for(const shard_cha
   // A drained node may have lost its disk.
   auto resolved = resolve(drains ? shard_change{} : change, roster_, options_.shards.replicas);
   auto* command = std::get_if<change_command>(&resolved);
-  if (auto why = command != nullptr ? why_not_now(change) : std::get<std::string>(resolved); !why.empty())
+  if (auto why = command != nullptr ? why_not_now(change, map.notes.absent) : std::get<std::string>(resolved);
+      !why.empty())
     return refuse(std::move(why));
   if (!is_planned(change)) {
     command->pins = change.what == shard_change::kind::move && levels_.in_force >= planning_level;

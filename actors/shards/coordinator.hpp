@@ -212,7 +212,7 @@ private:
   void submit_paced(instant until);
   void step_leaders(const auto& event);
   void step_moves(const auto& event);
-  [[nodiscard]] std::string why_not_now(const shard_change& change) const;
+  [[nodiscard]] std::string why_not_now(const shard_change& change, const std::set<peer_id>& absent) const;
   [[nodiscard]] cluster_facts facts() const { return picture_.facts(*map_, roster_); }
   [[nodiscard]] bool is_planned(const shard_change& change) const;
   /// Returns the controller's command for a change of `map`, or the result of one that is refused.

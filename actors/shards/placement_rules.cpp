@@ -92,10 +92,16 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
       return "node " + text(id) + " is not a member, or has not joined yet";
   if (!named.empty())
     std::erase_if(facts.nodes, [&](const auto& each) { return named.contains(each.first) == drains; });
+  // A repair has left these nodes out. They stay out until they return.
+  const auto is_away = [&](peer_id id) { return facts.nodes.contains(id) && !facts.nodes.at(id).is_connected; };
+  if (drains)
+    std::erase_if(map.notes.absent, [&](peer_id id) { return named.contains(id); });
+  else
+    std::erase_if(map.notes.absent, [&](peer_id id) { return !named.empty() || !is_away(id); });
+  std::erase_if(facts.nodes, [&](const auto& each) { return !drains && map.notes.absent.contains(each.first); });
   replicas = map.replicas != 0 ? map.replicas : replicas;
   if (facts.nodes.size() < replicas)
     return too_few_nodes(replicas, facts.nodes.size());
-  std::erase_if(map.notes.absent, [&](peer_id id) { return !drains || named.contains(id); });
   auto [plan, unplaced] = drains ? plan_successors(map, facts, leaving) : plan_rebalance(map, facts, replicas);
   if (unplaced > 0)
     return text(unplaced) + " shards find no connected nodes with room in suitable zones; "

@@ -87,6 +87,7 @@ TEST_CASE("shards: six nodes lose a zone without an error, and then regain the c
                   all.log_tails());
   CHECK_MESSAGE(first.stop().empty(), listed(first.stop()));
   CHECK_MESSAGE(second.stop().empty(), listed(second.stop()));
+  require_end(all.tool({"shard", "rebalance", "--dry-run"}), 0, "nothing was changed");
   all.node(5).process.reset(); // Half of the shards now depend on their new copy.
   check_filled(all.node(1).client, keys);
 }
@@ -107,6 +108,7 @@ TEST_CASE("shards: status warns of too few zones and of a node without one, and 
   CHECK(nlohmann::json::parse(plan.out).at("to_move") > 0);
   CHECK(all.shards().at("configuration") == before.at("configuration"));
   require_end(all.tool({"shard", "status", "--dry-run"}), 2, "does not take it");
+  require_end(all.tool({"shard", "repair", "1", "--dry-run"}), 2, "without --accept-loss it only says");
 }
 
 TEST_CASE("shards: status warns of a zone with half of the voters, and its loss stops no key") {

@@ -240,6 +240,18 @@ TEST_CASE("A return replaces only the groups that the repair has made") {
   }
 }
 
+TEST_CASE("A rebalance leaves out a repaired node, which still gets shards when it returns") {
+  placed_cluster all{"abcabc"};
+  all.node(6).is_connected = false;
+  all.pass(61);
+  REQUIRE(all.change({}) == "");
+  CHECK(all.held_by(6) == 0);
+  CHECK(all.most_in_a_zone() == 1);
+  all.node(6).is_connected = true;
+  all.pass(31);
+  CHECK(all.held_by(6) > 100);
+}
+
 TEST_CASE("A node that keeps restarting delays a repair once, and the placer names it") {
   placed_cluster all{"aabbcc"};
   const auto restart_first_node = [&] {

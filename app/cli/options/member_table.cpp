@@ -126,7 +126,8 @@ std::vector<std::string> validate(const shard_settings& shard, const std::vector
   if (shard.accepts_loss && value_of(values, "accept-loss").from != source::flag)
     wrong.emplace_back("accept-loss: only the command line can give it");
   if (shard.is_dry_run && shard.action != "rebalance")
-    wrong.push_back("--dry-run: troupe shard " + shard.action + " does not take it");
+    wrong.push_back("--dry-run: troupe shard " + shard.action + " does not take it"
+                    + (repairs ? "; without --accept-loss it only says what may be lost" : ""));
   return wrong;
 }
 
