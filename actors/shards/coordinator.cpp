@@ -85,6 +85,8 @@ coordinator::output coordinator::finish_step() {
     picture_.describe(*view);
     view->zones = facts().zones;
     view->repair_obstacle = repair_obstacle_;
+    if (options_.shards.places_groups && levels_.in_force >= planning_level)
+      view->repair_after = options_.shards.repair_after;
     for (const auto& [group, each] : replicas_)
       view->replicas[group] = each.state;
     out_.news.view = std::move(view);

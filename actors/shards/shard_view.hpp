@@ -95,6 +95,7 @@ struct shard_view {
   std::optional<cancelled_move> last_cancelled; ///< The newest that a connected node has cancelled within an hour.
   zone_names zones;
   obstacle repair_obstacle;
+  std::optional<duration> repair_after; ///< This node's. Nothing if no repair begins by itself.
 
   [[nodiscard]] peer_id leader_of(group_id group) const {
     const auto found = leaders.find(group);

@@ -9,7 +9,7 @@ namespace troupe::resp {
 
 namespace {
 
-std::string rounded_time(std::int64_t microseconds) {
+std::string rounded_microseconds(std::int64_t microseconds) {
   const auto ms = std::abs(microseconds) / 1000;
   if (ms < 2000)
     return std::to_string(ms) + " ms";
@@ -17,10 +17,6 @@ std::string rounded_time(std::int64_t microseconds) {
   if (seconds < 120)
     return std::to_string(seconds) + " s";
   return seconds < 7200 ? std::to_string((seconds + 30) / 60) + " min" : std::to_string((seconds + 1800) / 3600) + " h";
-}
-
-std::string rounded_time(duration span) {
-  return rounded_time(span / std::chrono::microseconds{1});
 }
 
 std::string trouble_text(const link_report* link) {
@@ -32,6 +28,10 @@ bool is_voting(const member_health& one) {
 }
 
 } // namespace
+
+std::string rounded_time(duration span) {
+  return rounded_microseconds(span / std::chrono::microseconds{1});
+}
 
 std::string node_names(const std::vector<peer_id>& ids) {
   std::string text = ids.size() == 1 ? "node " : "nodes ";
@@ -234,7 +234,7 @@ void diagnosis::check_clocks() {
   for (const auto& [id, ahead] : (leader != nullptr ? *leader : own()).clock_errors)
     problems_.push_back(
         {"clock_off", id,
-         "the clock of " + node_name(id) + " is " + rounded_time(ahead) + (ahead > 0 ? " ahead" : " behind"),
+         "the clock of " + node_name(id) + " is " + rounded_microseconds(ahead) + (ahead > 0 ? " ahead" : " behind"),
          "check the clocks of all nodes, and run NTP"});
   const auto is_upgraded = [this](const member_health& each) {
     return each.report && each.report->supported_level >= own().supported_level;
@@ -242,7 +242,8 @@ void diagnosis::check_clocks() {
   if (leader != nullptr && leader->time_ahead > 0)
     problems_.push_back(
         {"time_ahead", nobody,
-         "the cluster's time is " + rounded_time(leader->time_ahead) + " ahead of the clocks, so keys expire too early",
+         "the cluster's time is " + rounded_microseconds(leader->time_ahead)
+             + " ahead of the clocks, so keys expire too early",
          std::string{"the leader sets it back from feature level 2 on"}
              + (std::ranges::all_of(members_, is_upgraded) ? ": see troupe upgrade finish --help" : "")});
 }

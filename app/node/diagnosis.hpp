@@ -28,6 +28,8 @@ struct cluster_problem {
   std::string remedy;
 };
 
+/// Returns "300 ms", "7 s" or "10 min".
+[[nodiscard]] std::string rounded_time(duration span);
 /// Returns "node 2", "nodes 2 and 3", or "nodes 2, 3 and 4".
 [[nodiscard]] std::string node_names(const std::vector<peer_id>& ids);
 /// Returns "the disk of node 2 is full", or the plural.

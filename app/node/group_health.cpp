@@ -87,6 +87,9 @@ cluster_problem leaderless_problem(const sharding::shard_view& view, const peer_
   if (owned == 0 && std::ranges::count(view.map->owners, no_group) > 0)
     return {"group_down", nobody, name + " is being founded, and has no leader yet",
             "keep the nodes " + members + " running"};
+  if (is_starting(view, group))
+    return {"group_starting", nobody, name + " is starting, and gets its shards once it has a leader",
+            "wait; if that lasts, check the logs of the nodes " + members + ", and the room on their disks"};
   const auto needs = "it needs " + troupe::text(absent.quorum()) + " of the nodes " + members + ", and ";
   if (absent.unreachable.size() >= absent.quorum() && 2 * view.connected.size() <= root.members.size())
     return {"group_down", nobody,
@@ -126,6 +129,15 @@ peer_id live_leader_of(const sharding::shard_view& view, group_id group) {
   return view.connected.contains(leader) ? leader : nobody;
 }
 
+bool is_starting(const sharding::shard_view& view, group_id group) {
+  if (view.leaders.contains(group) || live_leader_of(view, group) != nobody
+      || std::ranges::count(view.map->owners, group) > 0)
+    return false;
+  const absent_voters absent{view, group};
+  return absent.unreachable.empty() && absent.split.empty()
+      && members_that_are(replica_health::damaged, view, group).empty();
+}
+
 // The leaders' reports may be newer than the map, which stands still while group 0 has no majority.
 group_id awaited_group(const sharding::shard_view& view, shard_id shard) {
   if (shard < view.groups.size() && !view.unserved.contains(shard))
@@ -159,11 +171,17 @@ std::optional<cluster_problem> leader_problem(const sharding::shard_view& view, 
 std::string obstacle_of_shard(const sharding::shard_view* view, shard_id shard) {
   const auto name = "shard " + troupe::text(shard);
   const auto group = view != nullptr ? awaited_group(*view, shard) : no_group;
+  if (group == no_group && view != nullptr && view->map->moves.contains(shard)) {
+    const auto first = view->map->moves.at(shard).to;
+    const bool is_stuck = live_leader_of(*view, first) == nobody && !is_starting(*view, first);
+    return name + " does not serve yet (group " + troupe::text(first) + " is being founded"
+        + (is_stuck ? ": " + absent_voters{*view, first}.cause() : "") + ")";
+  }
   if (group == no_group)
     return name + " has no group yet at this node";
   const auto leader = live_leader_of(*view, group);
   const auto move = view->map->moves.find(shard);
-  const bool is_paused = move != view->map->moves.end() && move->second.to == group;
+  const bool is_paused = move != view->map->moves.end() && move->second.to == group && view->unserved.contains(shard);
   if (view->map->is_given_up(group))
     return "the group of " + name + " has no leader (group " + troupe::text(group) + " is being repaired)";
   if (leader == nobody)

@@ -10,6 +10,9 @@ namespace troupe::resp {
 /// Returns the group's leader, also if only a follower reports of it. Returns `nobody` if none is known.
 [[nodiscard]] peer_id live_leader_of(const sharding::shard_view& view, group_id group);
 
+/// Returns whether the group is new: it has no shards, has had no leader, and its members are connected and undamaged.
+[[nodiscard]] bool is_starting(const sharding::shard_view& view, group_id group);
+
 /// Returns the group that the shard's operations wait for. That is its move's target once the source has let it go.
 [[nodiscard]] group_id awaited_group(const sharding::shard_view& view, shard_id shard);
 

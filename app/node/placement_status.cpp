@@ -100,6 +100,28 @@ std::vector<cluster_problem> placement_problems(const sharding::shard_view& view
   return problems;
 }
 
+void add_repair_state(cluster_problem& unreachable, const sharding::shard_view& view) {
+  const auto& map = *view.map;
+  const auto id = unreachable.node;
+  if (view.connected.contains(id))
+    return;
+  const auto held = std::ranges::count_if(map.owners, [&](group_id owner) {
+    return owner != no_group && std::ranges::count(map.groups.at(owner).members, id, &group_member::id) > 0;
+  });
+  const bool has_begun = map.notes.absent.contains(id);
+  if (has_begun && held == 0) {
+    unreachable.text += "; the repair is done, and other nodes hold its shards";
+    unreachable.remedy =
+        "start it, and it gets shards again; if it is lost for good, run troupe member remove " + troupe::text(id);
+  } else if (has_begun) {
+    unreachable.text += "; a repair has begun, and " + troupe::text(held) + " of its shards still lack a copy";
+  } else if (held > 0 && view.repair_after && view.repair_obstacle.why.empty()
+             && view.connected.size() >= map.replicas) {
+    unreachable.text += "; a repair of its " + troupe::text(held) + " shards is due after "
+        + rounded_time(*view.repair_after) + " of silence (--repair-after)";
+  }
+}
+
 std::string dry_run_json(const shard_result& result) {
   const auto& map = result.map;
   const auto& wanted = map.configuration.wanted;

@@ -69,7 +69,10 @@ void add_replica_problems(std::vector<cluster_problem>& problems, const sharding
                           const peer_state& root, group_id id) {
   const auto name = "group " + troupe::text(id);
   const auto leader = live_leader_of(view, id);
-  const bool is_founded = std::ranges::count(view.map->owners, no_group) == 0;
+  // A group that gets its first shards lacks no copy yet.
+  const bool needs_replicas =
+      std::ranges::count(view.map->owners, no_group) == 0 && std::ranges::count(view.map->owners, id) > 0;
+  const bool receives = std::ranges::any_of(view.map->moves, [id](const auto& each) { return each.second.to == id; });
   for (const auto& each : view.map->groups.at(id).members) {
     const auto health = view.health.at({id, each.id});
     const bool is_cut_off = view.cut_links.contains({leader, each.id}) || view.cut_links.contains({each.id, leader});
@@ -85,10 +88,12 @@ void add_replica_problems(std::vector<cluster_problem>& problems, const sharding
     else if (health == sharding::replica_health::lagging)
       problems.push_back({"lagging", each.id, "node " + troupe::text(each.id) + " lags in " + name,
                           "if that lasts, check its disk, processor and network"});
-    else if (health == sharding::replica_health::not_open && is_founded && !has_left(*view.map, root, each))
-      problems.push_back({"lagging", each.id,
-                          "node " + troupe::text(each.id) + " has not opened its replica of " + name,
-                          "if that lasts, check its log, and the room on its disk"});
+    else if (health == sharding::replica_health::not_open && needs_replicas && !has_left(*view.map, root, each))
+      problems.push_back(
+          {"lagging", each.id,
+           "node " + troupe::text(each.id) + " has not opened its replica of " + name + (receives ? " yet" : ""),
+           std::string{receives ? "wait: a new replica takes some seconds; " : ""}
+               + "if that lasts, check its log, and the room on its disk"});
   }
   if (view.ahead.contains(id))
     problems.push_back({"time_ahead", nobody,

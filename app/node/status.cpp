@@ -1,6 +1,7 @@
 #include "app/node/status.hpp"
 
 #include "app/node/diagnosis.hpp"
+#include "app/node/placement_status.hpp"
 #include "app/node/shard_status.hpp"
 #include "app/node/version.hpp"
 #include "messages/membership.hpp"
@@ -118,6 +119,8 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
   for (auto& each : problems)
     if (each.code == "memory_full")
       explain_full_memory(each, found, status);
+    else if (each.code == "unreachable" && status.shards)
+      add_repair_state(each, *status.shards);
   for (const auto& each : problems)
     json["problems"].push_back(
         {{"code", each.code},

@@ -2,6 +2,7 @@
 // Nothing relays the reports.
 #include "actors/shards/cluster_picture.hpp"
 #include "app/node/group_health.hpp"
+#include "app/node/placement_status.hpp"
 #include "app/node/shard_status.hpp"
 
 #include <doctest/doctest.h>
@@ -171,6 +172,51 @@ TEST_CASE("A shard that its source has released is down while its target is") {
   const auto view = all.seen_by(2);
   CHECK(resp::down_shards(view) == 2);
   CHECK(resp::why_shard_is_silent(&view, 0).starts_with("shard 0 is moving to a group that has no leader (group 4"));
+}
+
+TEST_CASE("A shard's first move is no move for its clients") {
+  ring all;
+  all.map->owners[0] = no_group;
+  all.map->moves[0] = {1, no_group, group_id{1}};
+  auto view = all.seen_by(2);
+  CHECK(resp::why_shard_is_silent(&view, 0) == "the group of shard 0 did not answer in time (its leader is node 1)");
+  all.reports[peer_id{1}].leads.clear();
+  view = all.seen_by(2);
+  CHECK(resp::why_shard_is_silent(&view, 0) == "shard 0 does not serve yet (group 1 is being founded)");
+  all.reports.erase(peer_id{1});
+  all.reports.erase(peer_id{3});
+  view = all.seen_by(2);
+  CHECK(resp::why_shard_is_silent(&view, 0).ends_with("is being founded: nodes 1 and 3 are unreachable)"));
+}
+
+TEST_CASE("A new group whose replicas are being created is starting, and not down") {
+  ring all;
+  const group_id next{6};
+  all.map->groups[next] = all.map->groups.at(group_id{2});
+  all.map->moves[0] = {1, group_id{1}, next};
+  const auto problems = all.problems(1);
+  REQUIRE(problems.size() == 1);
+  CHECK(problems[0].starts_with("group 6 is starting, and gets its shards once it has a leader; wait"));
+}
+
+TEST_CASE("Status says whether the repair of an unreachable node is due, has begun or is done") {
+  ring all;
+  const peer_id lost{5};
+  all.reports.erase(lost);
+  const auto state = [&](std::optional<duration> repair_after) {
+    auto view = all.seen_by(1);
+    view.repair_after = repair_after;
+    resp::cluster_problem problem{"unreachable", lost, "", ""};
+    resp::add_repair_state(problem, view);
+    return problem.text;
+  };
+  CHECK(state(std::nullopt).empty());
+  CHECK(state(std::chrono::minutes{10})
+        == "; a repair of its 3 shards is due after 10 min of silence (--repair-after)");
+  all.map->notes.absent.insert(lost);
+  CHECK(state(std::nullopt) == "; a repair has begun, and 3 of its shards still lack a copy");
+  all.map->owners.assign(ring::size, group_id{1});
+  CHECK(state(std::nullopt).starts_with("; the repair is done"));
 }
 
 TEST_CASE("A full disk is the cause only for the groups that it stops") {
