@@ -2,6 +2,7 @@
 
 #include "app/admin/metrics.hpp"
 #include "app/node/client_reports.hpp"
+#include "app/node/shard_status.hpp"
 #include "app/node/status.hpp"
 
 #include <nlohmann/json.hpp>
@@ -34,6 +35,13 @@ report readiness_of(const node_state& node, const peer_state& peer, bool can_rea
   return {report::undecided,
           peer.is_leader ? "not ready: no quorum confirms reads"
                          : "not ready: the leader does not confirm this node's reads"};
+}
+
+report startup_of(const node_state& node, const peer_state& peer) {
+  if (peer.leader == nobody)
+    return {report::unavailable, "not started: this node knows no leader"};
+  const auto why = node.shards ? why_replicas_lag(node.shards->view.get(), peer.id) : std::string{};
+  return why.empty() ? report{report::ok, "started"} : report{report::unavailable, "not started: " + why};
 }
 
 /// Returns nothing if the request is allowed. The rules are those for AUTH, followed by INFO or TROUPE STATUS.
@@ -86,6 +94,7 @@ report report_on(report_subject subject, const node_state& node, const node_stat
   switch (subject) {
   case report_subject::liveness: return {report::ok, "alive"};
   case report_subject::readiness: return readiness_of(node, status->peer, can_read);
+  case report_subject::startup: return startup_of(node, status->peer);
   case report_subject::status: return {report::ok, status_with_traffic(node, *status)};
   case report_subject::metrics: return {report::ok, metrics_text({*status, node})};
   case report_subject::page: break;
@@ -100,8 +109,7 @@ std::vector<report> make_reports(node_state& node, const node_status* status, bo
   std::map<report_subject, report> made; // Each is made once, however many want it.
   std::vector<report> all;
   for (const auto& each : requests) {
-    const bool is_probe = each.subject == report_subject::liveness || each.subject == report_subject::readiness;
-    if (auto refused = is_probe ? std::nullopt : refusal_of(node, each)) {
+    if (auto refused = is_probe(each.subject) ? std::nullopt : refusal_of(node, each)) {
       all.push_back(std::move(*refused));
       continue;
     }

@@ -19,10 +19,16 @@ struct node_status;
 enum class report_subject : std::uint8_t {
   liveness,  ///< Needs no login.
   readiness, ///< Needs no login.
+  startup,   ///< Needs no login.
   page,      ///< Has no text. Needs what `status` needs.
   status,    ///< Needs the permission for TROUPE STATUS.
   metrics,   ///< Needs the permission for INFO.
 };
+
+[[nodiscard]] constexpr bool is_probe(report_subject subject) {
+  return subject == report_subject::liveness || subject == report_subject::readiness
+      || subject == report_subject::startup;
+}
 
 struct report_request {
   report_subject subject = report_subject::liveness;

@@ -17,8 +17,12 @@ using resp::report;
 using resp::report_subject;
 
 constexpr std::pair<std::string_view, report_subject> all_paths[] = {
-    {"/", report_subject::page},          {"/status", report_subject::status},    {"/metrics", report_subject::metrics},
-    {"/livez", report_subject::liveness}, {"/readyz", report_subject::readiness},
+    {"/", report_subject::page},
+    {"/status", report_subject::status},
+    {"/metrics", report_subject::metrics},
+    {"/livez", report_subject::liveness},
+    {"/readyz", report_subject::readiness},
+    {"/startupz", report_subject::startup},
 };
 
 const unsigned char* as_octets(std::string_view text) {
@@ -91,9 +95,10 @@ bool routes::is_own_name(std::string_view host_header) const {
 std::variant<resp::report_request, response> routes::route(const request& what, const caller& from) const {
   const auto* found = std::ranges::find_if(all_paths, [&](const auto& each) { return each.first == what.path; });
   if (found == std::end(all_paths))
-    return text_response(404, "there is no such page; this node serves /, /status, /metrics, /livez and /readyz");
+    return text_response(404,
+                         "there is no such page; this node serves /, /status, /metrics, /livez, /readyz and /startupz");
   resp::report_request wanted{found->second};
-  if (wanted.subject == report_subject::liveness || wanted.subject == report_subject::readiness)
+  if (resp::is_probe(wanted.subject))
     return wanted;
   if (from.lacks_certificate)
     return text_response(403, "this node asks for a client certificate; troupe cert client makes one");

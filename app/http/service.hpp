@@ -22,7 +22,7 @@ struct service_options {
   std::string page;                    ///< The HTML of `/`.
 };
 
-/// Serves `/`, `/status`, `/metrics`, `/livez` and `/readyz`. Until `attach`, it reports that the node is starting.
+/// Serves `/`, `/status`, `/metrics` and the probes. Until `attach`, it reports that the node is starting.
 ///
 /// Only the service's thread touches its state. Other threads post functions to it through Asio's queue, which orders
 /// memory. So there is no lock or atomic of our own.

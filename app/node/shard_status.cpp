@@ -195,6 +195,15 @@ std::string why_groups_lag(const sharding::shard_view* view, const membership& r
   return {};
 }
 
+std::string why_replicas_lag(const sharding::shard_view* view, peer_id self) {
+  if (view == nullptr || !view->connected.contains(self) || view->behind.contains(self))
+    return "this node's replicas of shards have not caught up";
+  for (const auto& [replica, health] : view->health)
+    if (replica.second == self && health == sharding::replica_health::lagging && view->map->is_in_use(replica.first))
+      return "this node lags in group " + troupe::text(replica.first);
+  return {};
+}
+
 std::string why_no_transfer(const sharding::shard_view& view, const sharding::transfer_order& order) {
   const auto& groups = view.map->groups;
   const auto name = "group " + troupe::text(order.group);

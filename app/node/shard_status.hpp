@@ -21,6 +21,9 @@ namespace troupe::resp {
 /// Returns what keeps a shard from serving with all its replicas; empty if nothing does. `view` may be null.
 [[nodiscard]] std::string why_groups_lag(const sharding::shard_view* view, const membership& roster);
 
+/// Returns why a data group cannot count on this node's replica; empty if all can. `view` may be null.
+[[nodiscard]] std::string why_replicas_lag(const sharding::shard_view* view, peer_id self);
+
 /// Returns why the order cannot be executed; empty if it can.
 [[nodiscard]] std::string why_no_transfer(const sharding::shard_view& view, const sharding::transfer_order& order);
 

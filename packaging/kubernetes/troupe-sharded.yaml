@@ -208,9 +208,10 @@ spec:
             - {name: cluster, containerPort: 6380}
             - {name: peers, containerPort: 7100}
             - {name: http, containerPort: 8080}
-          # A pod that waits for its name or for a ticket does not listen yet. It gets an hour.
+          # A pod is not ready before its replicas of shards have caught up, so an update waits for them.
+          # It gets an hour for that, or to wait for its name or for a ticket.
           startupProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /startupz, port: http}
             periodSeconds: 2
             timeoutSeconds: 4
             failureThreshold: 1800

@@ -219,6 +219,22 @@ TEST_CASE("Status says whether the repair of an unreachable node is due, has beg
   CHECK(state(std::nullopt).starts_with("; the repair is done"));
 }
 
+TEST_CASE("A node has started once its own replicas have caught up, whatever other groups do") {
+  ring all;
+  const auto why = [&] {
+    const auto view = all.seen_by(3);
+    return resp::why_replicas_lag(&view, peer_id{3});
+  };
+  all.reports.erase(peer_id{4});
+  all.reports.erase(peer_id{5});
+  CHECK(why().empty());
+  all.reports[peer_id{1}].leads.at(group_id{1}).lagging.insert(peer_id{3});
+  CHECK(why() == "this node lags in group 1");
+  all.reports[peer_id{3}].is_behind = true;
+  CHECK(why().ends_with("have not caught up"));
+  CHECK_FALSE(resp::why_replicas_lag(nullptr, peer_id{3}).empty());
+}
+
 TEST_CASE("A full disk is the cause only for the groups that it stops") {
   ring all;
   for (auto& [group, health] : all.reports[peer_id{3}].replicas)

@@ -19,11 +19,13 @@ class Probes(NodesTest):
         eventually(lambda: first.expect("/livez", 200, "alive"))
         unfounded = eventually(lambda: first.expect("/readyz", 503, "not founded"))
         self.assertNotIn("127.0.0.1", unfounded.text)
+        first.expect("/startupz", 503, "knows no leader")
 
         second.start()
         third.start()
         for node in nodes:
             node.await_ready()
+            eventually(lambda: node.expect("/startupz", 200, "started"))
             counted = node.metrics()
             self.assertEqual(counted["troupe_connections_received_total"], 0)
             self.assertEqual(counted["troupe_commands_processed_total"], 0)
