@@ -98,6 +98,11 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
     std::erase_if(map.notes.absent, [&](peer_id id) { return named.contains(id); });
   else
     std::erase_if(map.notes.absent, [&](peer_id id) { return !named.empty() || !is_away(id); });
+  for (const auto id : map.configuration.joined)
+    for (const auto& each : map.groups.at(id).members)
+      if (!drains && map.notes.absent.contains(each.id))
+        return "node " + text(each.id)
+            + " is not connected, and not all its shards were repaired; start it, or remove it";
   std::erase_if(facts.nodes, [&](const auto& each) { return !drains && map.notes.absent.contains(each.first); });
   replicas = map.replicas != 0 ? map.replicas : replicas;
   if (facts.nodes.size() < replicas)

@@ -252,6 +252,14 @@ TEST_CASE("A rebalance leaves out a repaired node, which still gets shards when 
   CHECK(all.held_by(6) > 100);
 }
 
+TEST_CASE("A rebalance is refused while a repair has found no room for some shards") {
+  placed_cluster all{"abcabc"};
+  all.node(3).room = 10'000;
+  all.node(6).is_connected = all.finishes_moves = false;
+  all.pass(61);
+  CHECK(all.change({}).starts_with("node 6 is not connected, and not all its shards were repaired"));
+}
+
 TEST_CASE("A node that keeps restarting delays a repair once, and the placer names it") {
   placed_cluster all{"aabbcc"};
   const auto restart_first_node = [&] {
