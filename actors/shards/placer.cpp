@@ -42,6 +42,8 @@ placer::output ring_of(const std::set<peer_id>& nodes, const shard_map& map, con
 placer::output placer::step(const shard_map& map, const membership& roster, const cluster_facts& facts,
                             const level_state& levels, instant now) {
   now_ = now;
+  if (map.shards_to_move() > 0)
+    moved_at_ = now;
   follow_nodes(map, roster, facts);
   auto deletion = delete_empty_group(map);
   if (!options_.places_groups || roster.members.empty())
@@ -175,6 +177,8 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
   if (unplaced > 0)
     out.blocked = {text(unplaced) + " shards find no connected node with room in a suitable zone",
                    "start the lost node, add one to its zone, or raise a memory limit"};
+  if (unplaced > 0 && !changes_placement(plan, map) && now_ - moved_at_ >= room_settles_after)
+    plan = plan_room(map, facts, leaving);
   if (changes_placement(plan, map)) {
     std::set<peer_id> ids;
     for (const auto& each : leaving)

@@ -19,6 +19,8 @@ public:
   static constexpr duration return_after = std::chrono::seconds{30};
   /// A replacement removes its node, and then invites it again. So a removed node keeps its place for this long.
   static constexpr duration removal_patience = std::chrono::seconds{10};
+  /// Healthy shards make room only after so long without a move. By then the nodes have reported what was freed.
+  static constexpr duration room_settles_after = std::chrono::seconds{5};
 
   struct output {
     std::string command; ///< For the controller; empty if there is none. It names the configuration that it is for.
@@ -62,6 +64,7 @@ private:
   std::map<peer_id, presence> nodes_;       ///< Of all members, and of removed ones that hold shards.
   std::map<group_id, instant> empty_since_; ///< Of replaced groups.
   std::optional<instant> unfounded_since_;
+  instant moved_at_{}; ///< When a shard last had to move.
   instant now_{};
 };
 

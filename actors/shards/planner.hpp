@@ -54,6 +54,11 @@ struct planned {
 [[nodiscard]] planned plan_successors(const shard_map& map, const cluster_facts& facts,
                                       const std::set<group_member>& leaving);
 
+/// Moves healthy shards away from the nodes that lack room to take a leaving member's place. Pinned shards stay.
+/// `plan_successors` can use that room once they have moved. The map must have no shard to move.
+[[nodiscard]] shard_plan plan_room(const shard_map& map, const cluster_facts& facts,
+                                   const std::set<group_member>& leaving);
+
 /// Returns whether the plan changes the joined groups, or the group in which a shard is wanted.
 [[nodiscard]] bool changes_placement(const shard_plan& plan, const shard_map& map);
 

@@ -384,6 +384,28 @@ TEST_CASE("A repair finds a placement if one fits") {
   });
 }
 
+TEST_CASE("A repair moves healthy shards to make room, and none if that does not help") {
+  for (const std::ptrdiff_t most_at_others : {256, 0}) {
+    placed_cluster all{"-----"};
+    const auto held = all.held_by(1);
+    std::map<std::uint64_t, std::ptrdiff_t> most;
+    for (std::uint64_t id = 2; id <= 5; ++id) // Nodes 4 and 5 are full, and only they lack the shards of group 1.
+      most[id] = std::max<std::ptrdiff_t>(all.held_by(id), id <= 3 ? most_at_others : 0);
+    all.node(1).is_connected = false;
+    for (int second = 0; second < 90; ++second) {
+      for (const auto& [id, shards] : most) {
+        REQUIRE(all.held_by(id) <= shards);
+        all.node(id).room = 1 + 1000 * static_cast<std::uint64_t>(shards - all.held_by(id));
+      }
+      all.pass(1);
+    }
+    const bool fits = most_at_others > 0;
+    CHECK(all.held_by(1) == (fits ? 0 : held));
+    CHECK(all.blocked.empty() == fits);
+    CHECK(all.copied <= (fits ? held + 52 : 0));
+  }
+}
+
 TEST_CASE("The largest cluster is planned like a small one") {
   placed_cluster all{"abc"};
   dice chance{1};
