@@ -51,6 +51,8 @@ void connection::receive(std::string_view bytes) {
     return;
   state_.client.last_active = state_.node.now;
   received_bytes_ += bytes.size();
+  if (state_.client.who.origin.is_cluster_client && parser_.held_bytes() == 0) // A new pipeline begins.
+    state_.served_shards.reset();
   parser_.feed(bytes);
   resume();
 }

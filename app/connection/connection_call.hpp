@@ -9,6 +9,7 @@
 #include "app/connection/transaction.hpp"
 #include "app/connection/upload.hpp"
 
+#include <bitset>
 #include <list>
 #include <memory>
 #include <optional>
@@ -74,6 +75,8 @@ struct connection_state {
   std::list<unconfirmed_reply> unconfirmed;
   std::size_t unconfirmed_bytes = 0;
   std::set<store_id> waited_at; ///< The stores at which it has ever blocked.
+  /// The shards for which a cluster client's present pipeline has had no MOVED.
+  std::bitset<shard_count> served_shards;
   /// The node's status, during the step in which it has arrived. A null pointer: the peer did not answer.
   std::optional<const node_status*> status;
   std::size_t pending_bytes = 0;  ///< An estimate of the memory that the pending command holds.

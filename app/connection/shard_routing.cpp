@@ -143,13 +143,17 @@ std::optional<dispatch_result> attach_code(const connection_call& c, slot_number
 }
 
 /// A TROUPE.ONCE is always forwarded: its client may not know how to follow a redirection.
+/// So is the rest of a pipeline whose shard leaves meanwhile: ioredis does not resend a part of one.
 std::optional<dispatch_result> redirect(const connection_call& c, slot_number slot) {
-  const auto& connection = c.connection;
+  auto& connection = c.connection;
   if (!connection.client.who.origin.is_cluster_client || c.wrapper != nullptr || connection.prepared.large_value)
     return std::nullopt;
-  const auto* leader = connection.node.shards->slots.redirect_of(shard_of(slot));
-  if (leader == nullptr)
+  const auto shard = shard_of(slot);
+  const auto* leader = connection.node.shards->slots.redirect_of(shard);
+  if (leader == nullptr || connection.served_shards.test(shard)) {
+    connection.served_shards.set(shard);
     return std::nullopt;
+  }
   return c.reject("MOVED " + std::to_string(slot) + ' ' + leader->host + ':' + std::to_string(leader->port));
 }
 
