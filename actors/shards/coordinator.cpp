@@ -496,7 +496,7 @@ peer_state coordinator::node_state(peer_state root) const {
 void coordinator::report() {
   is_report_due_ = false;
   was_behind_ = is_behind();
-  node_report own{is_full_, false, was_behind_, {}, {}};
+  node_report own{room_.is_full, false, was_behind_, {}, {}};
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || each.state.is_disk_full;
     own.replicas[group] = each.health;
@@ -603,8 +603,8 @@ void coordinator::handle(const link_sighting& seen) {
 }
 
 void coordinator::handle(room_changed change) {
+  is_report_due_ = is_report_due_ || room_.is_full != change.is_full;
   room_ = change;
-  is_report_due_ = std::exchange(is_full_, change.is_full) != change.is_full || is_report_due_;
 }
 
 // -- repairs ---------------------------------------------------------------------------------------------------------

@@ -254,7 +254,6 @@ private:
   move_driver moves_{options_.moves, last_request_};
   bool leads_root_ = false;
   room_changed room_;
-  bool is_full_ = false;
   bool was_behind_ = true; ///< By the last report.
   bool is_report_due_ = false;
   bool wants_flush_ = false;
