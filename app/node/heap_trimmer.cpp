@@ -4,12 +4,10 @@
 #include "app/node/spare_memory.hpp"
 
 #include <sys/resource.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
-#include <fstream>
 #include <utility>
 
 namespace troupe::resp {
@@ -24,30 +22,20 @@ constexpr std::size_t most_blocks_per_step = 64;
 /// A statistic that other threads read. Nothing is ordered by it.
 std::atomic<std::uint64_t> all_borrowed_bytes{0};
 
-struct mapped_pages {
-  std::uint64_t all = 0;
-  std::uint64_t writable = 0;
-
-  /// Rises when malloc takes more memory from the system.
-  [[nodiscard]] std::uint64_t sum() const { return all + writable; }
-};
-
-mapped_pages read_mapped_pages() {
-  mapped_pages pages;
-  std::uint64_t skipped = 0;
-  std::ifstream{"/proc/self/statm"} >> pages.all >> skipped >> skipped >> skipped >> skipped >> pages.writable;
-  return pages;
+/// Returns a figure that rises when malloc takes more memory from the system.
+std::uint64_t sum_of_mappings() {
+  const auto mapped = read_mapped_memory();
+  return mapped.all + mapped.writable;
 }
 
 // A resource limit counts borrowed blocks, and writers cannot use them. So a burst during a round could end the node.
 bool is_near_resource_limit() {
-  const auto exceeds_half = [](auto resource, std::uint64_t pages) {
+  const auto exceeds_half = [](auto resource, std::uint64_t bytes) {
     rlimit limit{};
-    return ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY
-        && pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) > limit.rlim_cur / 2;
+    return ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY && bytes > limit.rlim_cur / 2;
   };
-  const auto pages = read_mapped_pages();
-  return exceeds_half(RLIMIT_AS, pages.all) || exceeds_half(RLIMIT_DATA, pages.writable);
+  const auto mapped = read_mapped_memory();
+  return exceeds_half(RLIMIT_AS, mapped.all) || exceeds_half(RLIMIT_DATA, mapped.writable);
 }
 
 } // namespace
@@ -78,7 +66,7 @@ bool heap_trimmer::step(std::uint64_t needed_bytes) {
 
 /// Returns false once malloc has no free block of that size left.
 bool heap_trimmer::borrow() {
-  const auto before = read_mapped_pages().sum();
+  const auto before = sum_of_mappings();
   for (auto left = std::min(trim_step_bytes / block_bytes_, most_blocks_per_step); left > 0; --left) {
     auto& block = blocks_.emplace_back();
     block = std::malloc(block_bytes_);
@@ -88,7 +76,7 @@ bool heap_trimmer::borrow() {
     all_borrowed_bytes.fetch_add(block_bytes_, std::memory_order_relaxed);
     give_back_pages({static_cast<const char*>(block), block_bytes_});
   }
-  return read_mapped_pages().sum() <= before;
+  return sum_of_mappings() <= before;
 }
 
 void heap_trimmer::return_blocks() {

@@ -23,11 +23,17 @@
 
 namespace troupe::resp {
 
+mapped_memory read_mapped_memory() {
+  std::array<std::uint64_t, 6> pages{};
+  std::ifstream figures{"/proc/self/statm"};
+  for (auto& each : pages)
+    figures >> each;
+  const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  return {.all = pages[0] * page, .resident = pages[1] * page, .writable = pages[5] * page};
+}
+
 std::uint64_t resident_bytes() {
-  std::uint64_t all_pages = 0;
-  std::uint64_t resident_pages = 0;
-  std::ifstream{"/proc/self/statm"} >> all_pages >> resident_pages;
-  return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  return read_mapped_memory().resident;
 }
 
 namespace {
@@ -59,14 +65,10 @@ std::uint64_t limit_of_cgroups() {
 
 /// Returns what the resource limits leave for malloc. They count whole stacks and other mappings, too.
 std::uint64_t limit_of_resources() {
-  std::array<std::uint64_t, 6> pages{}; // The first are all that are mapped, and the last are data and stacks.
-  std::ifstream figures{"/proc/self/statm"};
-  for (auto& each : pages)
-    figures >> each;
+  const auto memory = read_mapped_memory();
   auto least = std::numeric_limits<std::uint64_t>::max();
-  for (const auto& [resource, count] : {std::pair{RLIMIT_AS, pages.front()}, std::pair{RLIMIT_DATA, pages.back()}})
+  for (const auto& [resource, mapped] : {std::pair{RLIMIT_AS, memory.all}, std::pair{RLIMIT_DATA, memory.writable}})
     if (rlimit limit{}; ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-      const auto mapped = count * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
       const auto others = mapped - std::min(mapped, read_process_memory().held);
       least = std::min<std::uint64_t>(least, limit.rlim_cur - std::min<std::uint64_t>(limit.rlim_cur, others));
     }

@@ -19,6 +19,15 @@ struct process_memory {
 
 [[nodiscard]] process_memory read_process_memory();
 
+/// What the process has mapped, in bytes.
+struct mapped_memory {
+  std::uint64_t all = 0; ///< `RLIMIT_AS` counts this.
+  std::uint64_t resident = 0;
+  std::uint64_t writable = 0; ///< Data and stacks, for comparison with `RLIMIT_DATA`.
+};
+
+[[nodiscard]] mapped_memory read_mapped_memory();
+
 [[nodiscard]] std::uint64_t resident_bytes();
 
 /// Returns the bytes that malloc has allocated, for comparison with `bound`. If a large resident size is below half
