@@ -30,6 +30,11 @@ std::int64_t share_of_evicting(const memory_report& of) {
   return (of.most_room != 0 && !of.is_view_held ? std::min(room, of.most_room) : room) / of.groups;
 }
 
+// Evicting groups get no room on top. They take that half of the margin here instead, so that larger values fit.
+std::int64_t share_of_margin(const memory_report& of, bool evicts) {
+  return std::min(of.margin, (evicts ? of.margin + of.margin / 2 : of.margin) / of.groups);
+}
+
 /// Returns whether nothing may be evicted for the room that the node has.
 bool forbids_eviction(const memory_report& node) {
   if (node.is_backstop)
@@ -95,8 +100,8 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
       continue;
     const auto its = std::ranges::find(each.growth, own.group, &std::pair<std::uint64_t, std::int64_t>::first);
     const auto growth = its != each.growth.end() ? its->second : own.growth;
-    const auto margin = each.margin / each.groups;
     const bool has_policy = evicts && !each.is_backstop;
+    const auto margin = share_of_margin(each, has_policy);
     const bool is_first = planned.limit == 0;
     planned.most_growth =
         std::min(planned.most_growth, growth + (has_policy ? share_of_evicting(each) : share_of_room(each)));

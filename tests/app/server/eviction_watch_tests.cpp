@@ -183,9 +183,26 @@ TEST_CASE("A data group without keys takes writes while other groups can evict")
         .limit = 1000, .used = 1010, .used_without_views = 1010, .live_bytes = live_bytes, .margin = 90, .groups = 3}};
     return plan_limits({.group = 1}, voters, {policy, true}).overdraft;
   };
-  CHECK(overdraft_for(kv::eviction_policy::allkeys_lru, 800) == 30);
+  CHECK(overdraft_for(kv::eviction_policy::allkeys_lru, 800) == 45);
   CHECK(overdraft_for(kv::eviction_policy::allkeys_lru, 5) == 0);
   CHECK(overdraft_for(kv::eviction_policy::volatile_lru, 800) == 0);
+}
+
+TEST_CASE("A full cache takes a value of its group's share of the whole margin") {
+  constexpr std::int64_t mib = std::int64_t{1} << 20;
+  const auto entry_room_with = [](std::int64_t groups) {
+    const std::array voters{memory_report{.limit = 128 * mib,
+                                          .used = 128 * mib,
+                                          .used_without_views = 128 * mib,
+                                          .live_bytes = 120 * mib,
+                                          .margin = usual_memory_margin,
+                                          .groups = groups}};
+    memory_account account{.group = 1};
+    account.limits = plan_limits(account, voters, {kv::eviction_policy::allkeys_lru});
+    return account.entry_room();
+  };
+  CHECK(entry_room_with(1) == (std::uint64_t{64} << 20));
+  CHECK(entry_room_with(3) == (std::uint64_t{32} << 20));
 }
 
 } // namespace troupe::resp::eviction_watch_tests
