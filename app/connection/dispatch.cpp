@@ -32,7 +32,7 @@ bool is_paused(const connection_call& c) {
     return true;
   if (node.channels.is_congested() && c.row.has(pubsub) && c.row.is_write()) [[unlikely]]
     return c.connection.node.paused.has_publishers = true;
-  if (node.paused.is_eviction_outrun && may_take_memory(c)) [[unlikely]]
+  if (node.paused.awaits_room && may_take_memory(c)) [[unlikely]]
     return c.connection.node.paused.has_writers = true;
   return node.now < node.paused.writes_until
       && (c.row.name == "exec" ? multi.has_writes() : !multi.is_open() && c.row.is_write_for_clients());

@@ -49,11 +49,11 @@ struct client_pause {
   instant writes_until;
   std::set<std::uint64_t> clients; ///< Those whose next command waits.
   bool has_publishers = false;     ///< Some of them wait only until the node has delivered its messages.
-  // While keys are evicted, for commands that may take memory:
+  // While keys are evicted or a data group has no limits yet, for commands that may take memory:
   /// A client with operations under way waits for them, if all clients together have so many bytes under way.
   std::optional<std::size_t> write_window;
-  bool is_eviction_outrun = false; ///< All clients wait.
-  bool has_writers = false;        ///< Some do.
+  bool awaits_room = false; ///< All clients wait.
+  bool has_writers = false; ///< Some do.
 };
 
 struct node_state {

@@ -3,6 +3,7 @@
 #include "app/node/group_health.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/protocol/integer.hpp"
+#include "app/store/memory_entry.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -26,6 +27,17 @@ constexpr auto pause_behind_empty_round = std::chrono::milliseconds{500};
 constexpr auto patience_with_eviction = std::chrono::seconds{2};
 /// A backup's client may hold its view for any time.
 constexpr auto longest_hold_of_writers = std::chrono::seconds{30};
+/// Writers go on after this long, since a group that is down never shows its limits.
+constexpr auto patience_with_first_limits = std::chrono::seconds{5};
+
+/// Returns whether a data group has applied limits, at this node or at any that reports.
+bool is_known_to_have_limits(const node_state& node, std::uint64_t group) {
+  const auto is_set = [group](const memory_account& each) { return each.group == group && each.is_set; };
+  const auto names_group = [group](const auto& reported) {
+    return std::ranges::any_of(reported.second.growth, [group](const auto& each) { return each.first == group; });
+  };
+  return std::ranges::any_of(node.stores.accounts, is_set) || std::ranges::any_of(node.memory, names_group);
+}
 
 } // namespace
 
@@ -190,6 +202,26 @@ bool eviction_watch::takes_writes(std::uint64_t group) const {
   return group != 0 && view != nullptr && live_leader_of(*view, group_id{static_cast<std::uint32_t>(group)}) != nobody;
 }
 
+// Only the groups of the founding, or of a rising level, lack limits. A later one gets them with its first shard.
+bool eviction_watch::awaits_first_limits() {
+  if (has_first_limits_ || !node_.shards || node_.settings.now().max_memory == 0 || !node_.has_peer)
+    return false;
+  std::span<const group_id> owners;
+  if (node_.shards->view)
+    owners = node_.shards->view->map->owners;
+  const bool is_founding = !node_.waits_for.empty() || std::ranges::count(owners, no_group) > 0;
+  if (!is_founding && std::max(node_.level, node_.promised) < commands::memory_room_level)
+    return false;
+  if (!first_limits_due_ && node_.paused.has_writers)
+    first_limits_due_ = node_.now + patience_with_first_limits;
+  const bool is_overdue = first_limits_due_ && node_.now >= *first_limits_due_;
+  if (is_overdue)
+    first_limits_due_.reset();
+  const auto has_limits = [this](group_id owner) { return is_known_to_have_limits(node_, owner.value()); };
+  has_first_limits_ = !is_founding && !owners.empty() && (is_overdue || std::ranges::all_of(owners, has_limits));
+  return !has_first_limits_ && !is_overdue;
+}
+
 void eviction_watch::limit_writers() {
   auto room = memory_limits::unbounded;
   bool awaits_policy = false; // A strained node has had eviction turned off, and new limits will turn it on.
@@ -209,8 +241,9 @@ void eviction_watch::limit_writers() {
     hold_ = writer_hold{node_.now, node_.now, room};
   else if (std::exchange(hold_->room, room) < room || awaits_view)
     hold_->last_progress = node_.now;
-  node_.paused.is_eviction_outrun = hold_ && node_.now < hold_->last_progress + patience_with_eviction
+  const bool is_outrun = hold_ && node_.now < hold_->last_progress + patience_with_eviction
       && node_.now < hold_->began + longest_hold_of_writers;
+  node_.paused.awaits_room = awaits_first_limits() || is_outrun;
   // Other nodes have writers, too. So this one's may use half of the least room.
   node_.paused.write_window.reset();
   if (room != memory_limits::unbounded)

@@ -31,6 +31,8 @@ public:
   void note_account(const memory_account& account);
   /// Takes the outcomes of `own_eviction`.
   void receive(const operation_outcome& ended);
+  /// Decides whether writers wait: for eviction, or for the data groups' first limits. Call it when the level is new.
+  void limit_writers();
 
   /// Returns whether this node leads the group, and has found nothing to evict in it.
   [[nodiscard]] bool is_exhausted(std::uint64_t group) const;
@@ -64,10 +66,10 @@ private:
   [[nodiscard]] std::int64_t data_groups() const;
   [[nodiscard]] std::int64_t wanted_room(const group_record& group) const;
   [[nodiscard]] bool takes_writes(std::uint64_t group) const;
+  [[nodiscard]] bool awaits_first_limits();
   void begin_round(group_record& group);
   void choose(group_record& group);
   void submit(group_record& group, store_id store, operation way, std::string_view content);
-  void limit_writers();
 
   node_state& node_;
   store_upkeep& upkeep_;
@@ -75,6 +77,8 @@ private:
   std::map<std::uint64_t, group_record> groups_; ///< Those with a replica at this node.
   std::uint64_t last_round_ = 0;
   std::optional<writer_hold> hold_;
+  bool has_first_limits_ = false;           ///< All data groups have them, or writers have waited in vain.
+  std::optional<instant> first_limits_due_; ///< Set while writers wait for them.
 };
 
 } // namespace troupe::resp

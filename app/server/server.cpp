@@ -141,7 +141,7 @@ void server::limit_input() {
 void server::submit() {
   if (have_channels_work() || node_.paused.has_publishers) [[unlikely]]
     serve_channels();
-  if (node_.paused.has_writers && !node_.paused.is_eviction_outrun) [[unlikely]] {
+  if (node_.paused.has_writers && !node_.paused.awaits_room) [[unlikely]] {
     node_.paused.has_writers = false;
     resume_paused();
   }
@@ -442,7 +442,7 @@ void server::handle(const event::level_decided& end, client_connection& one) {
 }
 
 void server::handle(event::peer_lost) {
-  node_.paused.is_eviction_outrun = false;
+  node_.paused.awaits_room = false;
   for (const auto id : group_.lose_peer())
     notify(id, pending_command::status_received{nullptr});
   submit();

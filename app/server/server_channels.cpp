@@ -98,6 +98,8 @@ void server::end_subscribers() {
 void server::handle(event::leader_changed change) {
   upkeep_.set_leading(root_store, change.leader != nobody && change.leader.value() == node_.home.node);
   memory_.renew();
+  if (node_.shards) // This event also follows each new level, and precedes the first client.
+    eviction_.limit_writers();
   node_.sentinel.set_leader(change.leader);
   update_master();
 }

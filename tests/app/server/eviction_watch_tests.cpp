@@ -205,4 +205,34 @@ TEST_CASE("A full cache takes a value of its group's share of the whole margin")
   CHECK(entry_room_with(3) == (std::uint64_t{32} << 20));
 }
 
+TEST_CASE("Writers wait for a data group's first limits, but not for ever") {
+  for (const bool is_reported : {true, false}) {
+    const sharded_mode mode;
+    fake_gateway one;
+    one.core.node().level = 3;
+    one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory", "2000000"}}};
+    auto map = std::make_shared<shard_map>();
+    map->owners.assign(shard_count, group_id{1});
+    map->groups[group_id{1}].members = {{peer_id{2}, {}}};
+    auto view = std::make_shared<sharding::shard_view>();
+    view->map = map;
+    view->groups = map->owners;
+    view->leaders[group_id{1}].leader = peer_id{2};
+    view->connected.insert(peer_id{2});
+    one.step(sharding::shard_news{view, {}, {}});
+    one.leads(false);
+    const auto client = one.client_comes();
+    CHECK(one.asks(client, "SET k v\r\n").empty());
+    CHECK(one.asks(one.client_comes(), "GET k\r\n") == "$-1\r\n");
+    one.step(one.figures());
+    CHECK(one.asks(client, "").empty());
+    if (is_reported)
+      one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 2'000'000, .growth = {{1, 0}}}}}});
+    else
+      one.passed += std::chrono::seconds{5};
+    one.step(one.figures());
+    CHECK(one.asks(client, "") == "+OK\r\n");
+  }
+}
+
 } // namespace troupe::resp::eviction_watch_tests
