@@ -19,6 +19,10 @@ constexpr auto between_system_limits = std::chrono::seconds{5};
 constexpr auto patience_with_limits = std::chrono::milliseconds{500};
 /// For this long after a node's start, a voter without a report may still send one.
 constexpr auto patience_with_reports = std::chrono::seconds{3};
+/// An abandoned snapshot begins anew within this time.
+constexpr auto patience_with_next_view = std::chrono::seconds{3};
+/// A backup's client may hold its view for any time.
+constexpr auto longest_pause_for_view = std::chrono::minutes{2};
 
 std::int64_t as_memory_size(std::uint64_t bytes) {
   return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, memory_limits::unbounded));
@@ -65,6 +69,15 @@ void memory_watch::begin_check(std::size_t buffer_bytes) {
 }
 
 void memory_watch::note_statistics(std::size_t buffer_bytes) {
+  if (node_.stores.has_dropped_views) {
+    views_dropped_at_ = node_.now;
+    is_report_urgent_ = true;
+  } else if (views_dropped_at_) {
+    const duration pause =
+        node_.stores.is_view_held ? duration{longest_pause_for_view} : duration{patience_with_next_view};
+    if (node_.now >= *views_dropped_at_ + pause)
+      views_dropped_at_.reset();
+  }
   if (std::exchange(awaits_statistics_, false) && !awaits_status_)
     measure(buffer_bytes);
 }
@@ -149,6 +162,13 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
   own.used_without_views = own.live_bytes + other_bytes_;
   own.margin = std::min(node_.memory_margin, margin_within(allowed_, limit));
   own.most_room = most_room_within(allowed_, as_memory_size(all));
+  // The next burst could abandon the next snapshot, too, and the log would never shrink. So until that one has ended,
+  // the node stays as strained as the abandoned view had left it: it has no room, and nothing is evicted for that.
+  if (views_dropped_at_) {
+    own.is_view_held = true;
+    own.used = std::max(own.used, own.used_without_views + 1);
+    own.most_room = -1;
+  }
   const auto& accounts = node_.stores.accounts;
   own.groups = std::max<std::int64_t>(std::ranges::count_if(accounts, &memory_account::group), 1);
   for (const auto& each : accounts)

@@ -80,6 +80,7 @@ private:
   duration took_{};                              ///< How long the last measurement took.
   std::int64_t other_bytes_ = 0;                 ///< Used beside the keys, as last measured without a view.
   std::optional<std::int64_t> last_other_bytes_; ///< The same at the last measurement, with or without a view.
+  std::optional<instant> views_dropped_at_;      ///< Set until the next view has ended.
   bool has_warned_of_level_ = false;
   std::optional<std::int64_t> least_other_bytes_; ///< What the node needs without keys.
   bool is_full_ = false;                          ///< By its own memory.

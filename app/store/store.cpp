@@ -294,6 +294,8 @@ void store::add_statistics(commands::store_statistics& to) {
   to.functions += catalog.function_count();
   to.libraries += catalog.library_count();
   to.live_bytes += all_.live_bytes();
+  if (std::exchange(has_dropped_views_, false))
+    to.has_dropped_views = true;
   to.is_view_held = to.is_view_held || is_view_held();
   if (listeners_.role != store_listeners::shard)
     to.accounts.push_back(state_.account);

@@ -110,7 +110,10 @@ public:
 
   [[nodiscard]] bool has_guarded_views() const override { return listeners_.memory_left && is_view_held(); }
   [[nodiscard]] std::uint64_t memory_left() const override { return listeners_.memory_left(); }
-  void drop_views() override { backups_.drop_all(); }
+  void drop_views() override {
+    backups_.drop_all();
+    has_dropped_views_ = true;
+  }
 
   /// All three are for the same thread as `apply`. No `build` may be under way when options change.
   /// `notify_keys` receives `keys_changed`. It must reach the gateway before the answers that follow it.
@@ -165,18 +168,19 @@ private:
   std::int64_t reported_upload_bytes_ = 0;
   std::uint64_t reported_expired_ = 0;
   std::int64_t reported_due_ = 0;
-  std::uint64_t reported_users_ = 0;   ///< Their version.
-  std::uint64_t reported_scripts_ = 0; ///< Their hash.
-  key_log keys_;                       ///< Not reported yet.
-  dropped_strings dropped_;            ///< Not reported yet.
-  message_feed feed_;                  ///< Not reported yet.
+  std::uint64_t reported_users_ = 0;                               ///< Their version.
+  std::uint64_t reported_scripts_ = 0;                             ///< Their hash.
+  key_log keys_;                                                   ///< Not reported yet.
+  dropped_strings dropped_;                                        ///< Not reported yet.
+  message_feed feed_;                                              ///< Not reported yet.
   std::shared_ptr<read_log> reads_ = std::make_shared<read_log>(); ///< A fork shares it.
   commands::eviction_sampler sampler_;
   std::int64_t room_before_ = 0;                  ///< The present entry.
   std::optional<memory_account> changed_account_; ///< Not reported yet.
   commands::open_backups backups_;
   users::confirmations confirmations_;
-  std::int64_t held_up_ = 0; ///< See `effect_target`. Only within an entry.
+  std::int64_t held_up_ = 0;       ///< See `effect_target`. Only within an entry.
+  bool has_dropped_views_ = false; ///< Not reported yet.
   bool is_fork_ = false;
   bool is_reloading_ = false; ///< DEBUG RELOAD replaces the state by an equal one.
 };

@@ -36,6 +36,7 @@ struct store_statistics {
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
   std::vector<kv::read_sample> read_samples = {}; ///< Group 0's.
+  bool has_dropped_views = false;                 ///< For lack of memory.
 };
 
 /// Nothing that is replicated depends on these.

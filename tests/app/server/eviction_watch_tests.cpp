@@ -235,4 +235,15 @@ TEST_CASE("Writers wait for a data group's first limits, but not for ever") {
   }
 }
 
+TEST_CASE("A cache evicts nothing for an abandoned snapshot") {
+  evicting_leader one{"allkeys-lru"};
+  one.fill(80);
+  one.measure();
+  one.store.drop_views();
+  one.measure();
+  one.measure();
+  CHECK(one.store.size() == 80);
+  CHECK(one.ask("SET k v") == "+OK\r\n");
+}
+
 } // namespace troupe::resp::eviction_watch_tests

@@ -176,4 +176,20 @@ TEST_CASE("A limit below what an empty node needs is accepted with a warning") {
   CHECK_FALSE(node.writes(1));
 }
 
+TEST_CASE("After an abandoned snapshot, writes get OOM until the next one has ended") {
+  measured_leader node;
+  node.ask("CONFIG SET maxmemory 8mb");
+  REQUIRE(node.writes(1));
+  node.store.drop_views();
+  node.measure();
+  CHECK_FALSE(node.writes(1));
+  auto view = node.store.save();
+  for (int seconds = 0; seconds < 10; ++seconds)
+    node.measure();
+  CHECK_FALSE(node.writes(1));
+  view.reset();
+  node.measure();
+  CHECK(node.writes(1));
+}
+
 } // namespace troupe::resp::memory_renewal_tests
