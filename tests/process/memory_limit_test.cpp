@@ -89,6 +89,10 @@ TEST_CASE("Random commands with large effects end no node, and the full cluster 
   survive_large_effects({"--max-memory", "48MiB"});
 }
 
+TEST_CASE("Random commands with large effects end no node that takes snapshots meanwhile") {
+  survive_large_effects({"--max-memory", "48MiB", "--snapshot-log-entries", "20", "--snapshot-ratio", "0"});
+}
+
 TEST_CASE("The log's window shrinks with the memory limit") {
   real_cluster one{1, {"--max-memory", "16MiB"}};
   one.start_all();
