@@ -134,14 +134,15 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
 }
 
 TEST_CASE("shards: commands that wait for a group that is down take no memory from the others") {
-  sharded_nodes all{5, {"--client-deadline", "3s", "--max-memory", "16MiB"}};
+  // An empty node needs 15 MB of the limit. A batch on its way to a leader is held twice, and may have 4 MiB.
+  sharded_nodes all{5, {"--client-deadline", "3s", "--max-memory", "32MiB"}};
   for (const std::uint64_t id : {2, 3})
     all.node(id).process.reset();
   REQUIRE(comes_true([&] { return all.shards(5).at("down") == 103; }));
   const auto write = [&] { return all.ask(5, {"SET", key_in(250), "1"}); };
   REQUIRE(comes_true([&] { return write().is_ok(); }));
 
-  const std::vector<words> commands(600, words{"SET", key_in(60), std::string(65'536, 'x')});
+  const std::vector<words> commands(900, words{"SET", key_in(60), std::string(65'536, 'x')});
   auto refused = std::async(std::launch::async, [&, client = all.client(5)]() mutable {
     return client.connection.call_all(commands, fault_patience);
   });
@@ -152,7 +153,7 @@ TEST_CASE("shards: commands that wait for a group that is down take no memory fr
     const auto status = nlohmann::json::parse(all.ask(5, {"TROUPE", "STATUS"}).text);
     most_waiting = std::max(most_waiting, status.at("memory_held_by").at("client_input").get<std::uint64_t>());
   }
-  CHECK(most_waiting > 16 << 20);
+  CHECK(most_waiting > 20 << 20);
 }
 
 TEST_CASE("shards: INFO counts the lease reads of data groups, and troupe shard reads a node's file") {
