@@ -119,14 +119,14 @@ void script_commands::execute_in_store(const commands::command& row, command_wor
   header.resp3 = resp3;
   if (row.has(commands::seeded))
     header.seed = draw_seed(outer_, request_);
-  const auto began = row.is_write() ? std::optional{options_.clock()} : std::nullopt;
+  const auto began = row.is_write() ? options_.clock() : instant{};
   rest();
   request_.effects.execute(row, header, arguments, reply);
   if (outer_.all.context().account != nullptr && outer_.all.is_past_room())
     size_error_ = commands::script_lacks_room;
   pulse();
-  if (began)
-    request_.times->in_writes += options_.clock() - *began;
+  if (row.is_write())
+    request_.times->in_writes += options_.clock() - began;
 }
 
 // The other commands of the node concern a client or a node, and a script runs far from both.
