@@ -23,6 +23,7 @@ constexpr std::uint64_t least_samples_of_round = 256;
 constexpr auto patience_with_round = std::chrono::seconds{1};
 constexpr auto pause_behind_failed_round = std::chrono::milliseconds{100};
 constexpr auto pause_behind_empty_round = std::chrono::milliseconds{500};
+constexpr auto patience_with_renewal = std::chrono::seconds{1};
 /// Writers go on if eviction stands still for so long. So they get their errors if the group has lost its quorum.
 constexpr auto patience_with_eviction = std::chrono::seconds{2};
 /// A backup's client may hold its view for any time.
@@ -86,7 +87,18 @@ std::int64_t eviction_watch::data_groups() const {
   return std::max<std::int64_t>(std::ranges::count_if(node_.stores.accounts, &memory_account::group), 1);
 }
 
+// A renewal spreads a large write's overdraft over the node's groups. One group alone might have to evict that value.
+bool eviction_watch::awaits_renewal(group_record& group) const {
+  if (data_groups() == 1 || group.account.room() >= -group.account.limits.margin / 2)
+    group.overdrawn_since.reset();
+  else if (!group.overdrawn_since)
+    group.overdrawn_since = node_.now;
+  return group.overdrawn_since && node_.now < *group.overdrawn_since + patience_with_renewal;
+}
+
 void eviction_watch::begin_round(group_record& group) {
+  if (awaits_renewal(group))
+    return;
   const auto& account = group.account;
   const auto reserve = account.limits.reserve;
   if (reserve <= 0 || account.room() >= reserve) {

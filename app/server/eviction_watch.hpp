@@ -53,6 +53,7 @@ private:
     std::uint64_t victims = 0;           ///< The most that the round is to choose.
     std::uint64_t live_bytes = 0;        ///< Of the stores that have answered.
     std::vector<stored_candidate> candidates;
+    std::optional<instant> overdrawn_since; ///< Set while it has used more than half of its margin.
   };
 
   /// A time in which writers have outrun eviction.
@@ -67,6 +68,7 @@ private:
   [[nodiscard]] std::int64_t wanted_room(const group_record& group) const;
   [[nodiscard]] bool takes_writes(std::uint64_t group) const;
   [[nodiscard]] bool awaits_first_limits();
+  [[nodiscard]] bool awaits_renewal(group_record& group) const;
   void begin_round(group_record& group);
   void choose(group_record& group);
   void submit(group_record& group, store_id store, operation way, std::string_view content);

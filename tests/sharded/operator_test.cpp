@@ -77,7 +77,7 @@ TEST_CASE("shards: a node in both groups of a move keeps no second copy of the s
   require_end(all.tool(1, {"shard", "move", std::to_string(shard), shard < 86 ? "2" : "1"}), 0, "done");
   MESSAGE("the peak has grown by ", peak_kib() - before, " KiB");
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-  CHECK(peak_kib() - before < 150'000); // The log's window takes 64 MiB. A copy would add 128 MB.
+  CHECK(peak_kib() - before < 185'000); // A copy and the log's window alone would take 190,000 KiB.
 #endif
   CHECK(client({"APPEND", "{large}0", "y"}) == "16000002");
 }
