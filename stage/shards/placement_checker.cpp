@@ -34,6 +34,8 @@ bool can_spread(const shard_map& map, std::size_t limit) {
   std::set<peer_id> nodes;
   for (const auto group : map.configuration.joined)
     nodes.merge(nodes_of_group(map, group));
+  if (const auto& zones = map.notes.zones; !zones.empty()) // The map forgets the zone of a removed node.
+    std::erase_if(nodes, [&](peer_id id) { return !zones.contains(id); });
   std::size_t members = 0;
   for (const auto count : counts_by_zone(map.notes.zones, nodes))
     members += std::min(count, limit);
