@@ -105,16 +105,17 @@ void safety_checker::check(const envelope& about, std::string_view kind) {
 }
 
 // I14: whose log may lack what it has acknowledged has no say in elections.
+// A pre-vote waits for no write. So it may overtake the record that a repaired log is whole again.
 void safety_checker::check_can_vote(peer_id id, const std::string& what) {
   if (disks_.at(id)->vote().lost != 0)
     fail("I14: peer " + text(id) + " " + what + ", and its log may lack what it has acknowledged");
 }
 
 void safety_checker::check(const request_vote& message) {
-  check_can_vote(message.about.from, "runs for leader");
   check_candidate(message.about.from);
   if (message.pre_vote)
     return;
+  check_can_vote(message.about.from, "runs for leader");
   check(message.about, "request for votes");
   const auto own = votes_.find({message.about.from, message.about.term});
   if (own == votes_.end() || own->second != message.about.from)
@@ -125,10 +126,9 @@ void safety_checker::check(const request_vote& message) {
 
 void safety_checker::check(const vote_reply& message) {
   check(message.about, "vote");
-  if (message.granted)
-    check_can_vote(message.about.from, "grants a vote");
   if (message.pre_vote || !message.granted)
     return;
+  check_can_vote(message.about.from, "grants a vote");
   const auto vote = votes_.find({message.about.from, message.about.term});
   if (vote == votes_.end() || vote->second != message.about.to)
     fail("peer " + text(message.about.from) + " grants a vote in term " + text(message.about.term)
