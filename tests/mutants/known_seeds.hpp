@@ -37,7 +37,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::V5, 4},       known_seed{mutant::V6, 5},       known_seed{mutant::V7, 4},
     known_seed{mutant::V10, 5},      known_seed{mutant::V13, 5},      known_seed{mutant::V14, 4},
     known_seed{mutant::V15, 5},      known_seed{mutant::K1, 30},      known_seed{mutant::K13, 2},
-    known_seed{mutant::H1, 2},       known_seed{mutant::H3, 41},      known_seed{mutant::H4, 3},
+    known_seed{mutant::H1, 2},       known_seed{mutant::H3, 72},      known_seed{mutant::H4, 3},
     known_seed{mutant::H5, 15},      known_seed{mutant::H6, 2},       known_seed{mutant::H9, 2},
     known_seed{mutant::H10, 19},     known_seed{mutant::H14, 1},      known_seed{mutant::H32, 3},
     known_seed{mutant::H33, 21},     known_seed{mutant::N1, 2},       known_seed{mutant::N2, 2},
