@@ -28,7 +28,12 @@ TEST_CASE("A sharded cache evicts in all its groups, and moves a shard while it 
   };
   flood_cache(three, "a");
   CHECK_MESSAGE(comes_true(is_filled), three.log_tails());
-  three.move_around("a0");
+  // A move is refused for as long as eviction lags behind the flood.
+  const auto shard = std::to_string(shard_of(slot_of("a0")));
+  for (const auto* group : {"1", "2", "3"}) {
+    const auto has_moved = [&] { return three.tool(1, {"shard", "move", shard, group}).end.words() == "exit code 0"; };
+    REQUIRE_MESSAGE(comes_true(has_moved), three.log_tails());
+  }
   flood_cache(three, "b");
   CHECK_MESSAGE(comes_true(is_filled), three.log_tails());
 }
