@@ -25,7 +25,7 @@ bool lane::may_send() const {
   if (unsent_bytes_ == 0 || first_unsent_ == first_)
     return unsent_bytes_ != 0;
   const auto is_under_way = [](const auto& each) { return !each.second.is_withdrawn; };
-  return what_ == operation::command && unsent_bytes_ >= worthwhile_batch_bytes
+  return what_ == operation::command && !lacks_leader_ && unsent_bytes_ >= worthwhile_batch_bytes
       && std::ranges::count_if(batches_, is_under_way) < most_batches_under_way;
 }
 
@@ -34,8 +34,9 @@ std::optional<entry_block> lane::next_batch(std::uint64_t number, instant now) {
     return std::nullopt;
   if (first_unsent_ == first_)
     retry_.begin_wait(now);
+  const auto most_bytes = lacks_leader_ ? std::min(limits_.batch_bytes, worthwhile_batch_bytes) : limits_.batch_bytes;
   entry_block_builder block;
-  block.payload().reserve(std::min(unsent_bytes_, limits_.batch_bytes));
+  block.payload().reserve(std::min(unsent_bytes_, most_bytes));
   std::size_t answer_bytes = 0;
   auto by = sender_;
   by.oldest = first_;
@@ -43,7 +44,7 @@ std::optional<entry_block> lane::next_batch(std::uint64_t number, instant now) {
   for (auto next = open_.begin() + static_cast<std::ptrdiff_t>(first_unsent_ - first_); next != open_.end(); ++next) {
     answer_bytes += std::max<std::size_t>(next->answer_bytes, usual_answer_bytes_);
     if (block.count() > 0
-        && (block.size_bytes() + next->cost_bytes() > limits_.batch_bytes || answer_bytes > limits_.batch_answer_bytes
+        && (block.size_bytes() + next->cost_bytes() > most_bytes || answer_bytes > limits_.batch_answer_bytes
             || block.count() == most_batch_operations))
       break;
     block.begin_entry(entry_kind::command);
@@ -88,6 +89,7 @@ void lane::keep_only(std::uint64_t number) {
 
 // The first copy that answers counts.
 void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now) {
+  lacks_leader_ = false;
   const auto& sent = batches_.at(number);
   auto at = sent.first + offset;
   if (what_ == operation::query && (sent.is_withdrawn || batches_.size() > 1) && at <= first_
@@ -127,6 +129,7 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, refusal why, list
     open_[at - first_].copies.note_refused(why);
   if (batch.is_withdrawn)
     return;
+  lacks_leader_ = why == refusal::no_leader;
   while (first_ >= batch.first + offset && first_ < batch.end && open_.front().copies.is_final(why))
     give_up_front(why, to);
   go_back();

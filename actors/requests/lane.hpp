@@ -18,6 +18,7 @@ struct lane_limits {
 
 /// Numbers operations, and sends them to one leader after the other until they end. They end in their order.
 /// After any loss it goes back to the oldest one. The group's `reply_table` skips the commands that have run.
+/// While it finds no leader, it tries one small batch at a time. Each try copies its operations.
 /// A repeated query would run again, so silence alone does not count as its loss: see `leader_probe`.
 class lane {
 public:
@@ -87,6 +88,7 @@ private:
   std::size_t unsent_bytes_ = 0;
   std::map<std::uint64_t, sent_batch> batches_;
   std::size_t usual_answer_bytes_ = 0; ///< Of the last commands. It rises at once, and falls by halves.
+  bool lacks_leader_ = false;          ///< A batch has found no leader, and no answer has come since.
   retry_rule retry_;
 };
 

@@ -287,6 +287,37 @@ TEST_CASE("A slow query gets the answer of its first copy, and no other copy's a
   CHECK(queries.empty());
 }
 
+TEST_CASE("The router copies little for a leader that is gone, and sends the rest behind the first answer") {
+  using namespace std::chrono_literals;
+  constexpr std::size_t mib = std::size_t{1} << 20;
+  router routes{{1, {peer_id{1}, 1}, 0, {mib, mib, 500ms}, mib, 64 * mib}};
+  routes.set_leader(group_id{1}, peer_id{2});
+  routes.set_epoch(0, group_id{1}, 1);
+  const shared_bytes content{std::string(50'000, 'x')};
+  for (int i = 0; i < 100; ++i)
+    routes.submit({origin::gateway, operation::command, {}, {}, content, 0, {}, instant{5s}});
+  const auto sends_at = [&](instant now) {
+    routes.flush(now);
+    return routes.take_output().sends;
+  };
+  auto sends = sends_at({});
+  REQUIRE(sends.size() == 4);
+  for (instant now{}; now < instant{300ms}; now += 100ms) {
+    for (const auto& each : sends)
+      routes.receive(each.number, 0, refusal::no_leader, now);
+    sends = sends_at(now + 100ms);
+    REQUIRE(sends.size() == 1);
+    REQUIRE(sends[0].block.count == 2);
+  }
+  answer_list answers;
+  for (int i = 0; i < 2; ++i)
+    answers.add(std::string(1, static_cast<char>(verdict::executed)));
+  routes.receive(sends[0].number, 0, answers, instant{300ms});
+  sends = sends_at(instant{300ms});
+  REQUIRE(sends.size() == 4);
+  CHECK(sends[0].block.count == 20);
+}
+
 TEST_CASE("A slow query is sent once and has no deadline, while its leader answers index requests") {
   using namespace std::chrono_literals;
   router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 500ms}, 1000, 1000}};
