@@ -109,18 +109,18 @@ class Metrics(NodesTest):
         self.assertEqual((metrics["troupe_shards_held"], metrics["troupe_shards_to_move"]), (256, 0))
 
         for number in range(60):
-            nodes[0].call("SET", f"key{number}", "x" * 1000)
-            nodes[0].call("GET", f"key{number}")
+            eventually(lambda: nodes[0].call("SET", f"key{number}", "x" * 1000))
+            eventually(lambda: nodes[0].call("GET", f"key{number}"))
 
         def total(name, of=nodes):
             return sum(value for node in of for key, value in node.metrics().items()
                        if key.split("{")[0] == "troupe_" + name)
-        self.assertGreaterEqual(total("raft_commit_duration_seconds_count"), 60)
-        for name in "group_commit_duration_seconds_count", "group_commands_total", "group_queries_total":
+        for name in ("raft_commit_duration_seconds_count", "group_commit_duration_seconds_count",
+                     "group_commands_total", "group_queries_total"):
             eventually(lambda: self.assertGreaterEqual(total(name), 60, name))
         eventually(lambda: self.assertEqual(total("group_keys", nodes[:1]), 60))
-        self.assertGreater(total("group_bytes", nodes[:1]), 60_000)
-        self.assertEqual(total("shards_down"), 0)
+        eventually(lambda: self.assertGreater(total("group_bytes", nodes[:1]), 60_000))
+        eventually(lambda: self.assertEqual(total("shards_down"), 0))
         nodes[1].kill()
         nodes[2].kill()
         eventually(lambda: self.assertEqual(nodes[0].metrics()['troupe_group_has_leader{group="1"}'], 0))

@@ -19,7 +19,7 @@ class Probes(NodesTest):
         eventually(lambda: first.expect("/livez", 200, "alive"))
         unfounded = eventually(lambda: first.expect("/readyz", 503, "not founded"))
         self.assertNotIn("127.0.0.1", unfounded.text)
-        first.expect("/startupz", 503, "knows no leader")
+        eventually(lambda: first.expect("/startupz", 503, "knows no leader"))
 
         second.start()
         third.start()

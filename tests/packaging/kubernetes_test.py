@@ -183,6 +183,7 @@ class StatefulSet(Case):
     def test_the_sharded_variant_spreads_each_shard_over_three_zones(self):
         self.assertEqual(*([each for each in whole if each["kind"] != "StatefulSet"] for whole in (MANIFEST, SHARDED)))
         self.choose(SHARDED)
+        self.container["env"].append({"name": "TROUPE_CLIENT_DEADLINE", "value": "20s"})  # It outlasts an election.
         self.assertTrue(self.execute(documented("Shards")))
         for ordinal in range(self.set["replicas"]):
             self.create(ordinal)

@@ -14,11 +14,11 @@ std::int64_t info_number(real_cluster& nodes, peer_id at, const std::string& fie
   return found == std::string::npos ? 0 : std::stoll(text.substr(found + 1 + field.size()));
 }
 
-/// Writes twice the limit in one pipeline. Returns how many writes got OOM.
-std::ptrdiff_t flood(real_cluster& nodes, peer_id at, const std::string& prefix) {
+/// Writes in one pipeline, by default twice the limit. Returns how many writes got OOM.
+std::ptrdiff_t flood(real_cluster& nodes, peer_id at, const std::string& prefix, int keys = 2 * keys_of_limit) {
   std::vector<std::vector<std::string>> writes;
-  writes.reserve(std::size_t{2} * keys_of_limit);
-  for (int i = 0; i < 2 * keys_of_limit; ++i)
+  writes.reserve(static_cast<std::size_t>(keys));
+  for (int i = 0; i < keys; ++i)
     writes.push_back({"SET", prefix + std::to_string(i), std::string(10'000, 'v')});
   const auto replies =
       resp_client::connect(nodes.cluster.at(at).client, fault_patience).call_all(writes, fault_patience);
@@ -26,16 +26,33 @@ std::ptrdiff_t flood(real_cluster& nodes, peer_id at, const std::string& prefix)
   return std::ranges::count_if(replies, [](const resp_reply& each) { return each.is_error("OOM"); });
 }
 
+// INFO would count the keys of a replica that may lag.
 void check_filled(real_cluster& nodes, peer_id at) {
-  CHECK(comes_true([&] { return info_number(nodes, at, "db0:keys=") < 3 * keys_of_limit / 2; }));
-  CHECK_MESSAGE(info_number(nodes, at, "db0:keys=") > keys_of_limit / 3, nodes.log_tails());
+  resp_reply keys;
+  CHECK(comes_true([&] {
+    keys = nodes.call(at, {"DBSIZE"});
+    return keys.what == resp_reply::kind::integer && keys.number < 3 * keys_of_limit / 2;
+  }));
+  CHECK_MESSAGE(keys.number > keys_of_limit / 3, nodes.log_tails());
+}
+
+/// Plays rounds, since a subscription ends when its node installs a snapshot.
+void check_event_of_eviction(real_cluster& nodes, peer_id at) {
+  const std::string channel = "__keyevent@0__:evicted";
+  int round = 0;
+  CHECK(comes_true([&] {
+    auto subscriber = resp_client::connect(nodes.cluster.at(at).client, fault_patience);
+    if (subscriber.call({"SUBSCRIBE", channel}, fault_patience).elements.size() != 3)
+      return false;
+    CHECK(flood(nodes, at, "round" + std::to_string(++round) + ':', keys_of_limit / 8) == 0);
+    return has(subscriber.receive_bytes(std::chrono::seconds{2}), channel);
+  }));
 }
 
 } // namespace
 
 TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evicting after a failover") {
-  real_cluster three{3,
-                     quick_elections({"--max-memory", "40MiB", "--snapshot-log-size", "4MiB", "--log-window", "4MiB"})};
+  real_cluster three{3, {"--max-memory", "40MiB", "--snapshot-log-size", "4MiB", "--log-window", "4MiB"}};
   three.start_all();
   const auto leader = three.await_leader();
   const auto follower = three.other_than(leader);
@@ -43,14 +60,11 @@ TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evic
     return three.call(follower, {"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"}).is_ok();
   }));
   REQUIRE(three.call(follower, {"CONFIG", "SET", "notify-keyspace-events", "Ee"}).is_ok());
-  auto subscriber = resp_client::connect(three.cluster.at(follower).client, fault_patience);
-  REQUIRE(subscriber.call({"SUBSCRIBE", "__keyevent@0__:evicted"}, fault_patience).elements.size() == 3);
 
   CHECK(flood(three, follower, "a") == 0);
-  CHECK(subscriber.receive_bytes(fault_patience).find("__keyevent@0__:evicted") != std::string::npos);
-  subscriber.close();
   CHECK(comes_true([&] { return info_number(three, leader, "raft_snapshot_index:") > 0; }));
   check_filled(three, leader);
+  check_event_of_eviction(three, follower);
 
   const auto deposed = three.await_leader();
   three.cluster.kill_hard(deposed);
@@ -59,7 +73,7 @@ TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evic
   const auto evicted = info_number(three, next, "evicted_keys:");
   CHECK(flood(three, next, "b") == 0);
   check_filled(three, next);
-  CHECK(info_number(three, next, "evicted_keys:") > evicted + keys_of_limit);
+  CHECK(comes_true([&] { return info_number(three, next, "evicted_keys:") > evicted + keys_of_limit; }));
   CHECK(comes_true([&] {
     return info_number(three, next, "db0:keys=") == info_number(three, three.other_than(deposed, next), "db0:keys=");
   }));

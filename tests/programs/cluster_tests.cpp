@@ -96,13 +96,17 @@ TEST_CASE("shards: a pipeline whose shard leaves gets no MOVED, and the next one
   sharded_four nodes;
   auto client = resp_client::connect(nodes.door(), fault_patience);
   const std::vector<std::vector<std::string>> commands{{"BLPOP", "{b}list", "0"}, {"SET", "b", "1"}};
-  auto replies = std::async(std::launch::async, [&] { return client.call_all(commands, testing::longest_wait); });
-  REQUIRE(comes_true([&] { return has(nodes.call(peer_id{1}, {"INFO", "clients"}).text, "blocked_clients:1"); }));
+  std::future<std::vector<resp_reply>> replies;
+  REQUIRE(comes_true([&] { // The pipeline gets MOVED at once while an election has given its shard to another node.
+    if (!replies.valid() || replies.wait_for(duration{}) == std::future_status::ready)
+      replies = std::async(std::launch::async, [&] { return client.call_all(commands, testing::longest_wait); });
+    return has(nodes.info(peer_id{1}), "blocked_clients:1");
+  }));
   nodes.run_tool({"shard", "move", std::to_string(shard_of(slot_of("b"))), "2"});
   REQUIRE(comes_true([&] { return nodes.shell("redis-cli -p $0 get b").starts_with("MOVED"); }));
   CHECK(nodes.call(peer_id{1}, {"RPUSH", "{b}list", "x"}).number == 1);
   CHECK(replies.get().back().is_ok());
-  CHECK(client.call({"GET", "b"}, fault_patience).is_error("MOVED"));
+  CHECK(comes_true([&] { return client.call({"GET", "b"}, fault_patience).is_error("MOVED"); }));
 }
 
 TEST_CASE("shards: BullMQ with a hash tag runs every job once, while its shard moves") {

@@ -1,5 +1,6 @@
 #include "tests/sharded/sharded_nodes.hpp"
 
+#include <array>
 #include <fstream>
 #include <future>
 
@@ -11,6 +12,16 @@ std::string key_in(unsigned shard) {
   for (int i = 0;; ++i)
     if (auto key = "probe:" + std::to_string(i); shard_of(slot_of(key)) == shard)
       return key;
+}
+
+std::int64_t peak_resident_kib(const child_process& process) {
+  std::ifstream status{"/proc/" + std::to_string(process.id()) + "/status"};
+  std::string word;
+  while (status >> word && word != "VmHWM:") {
+  }
+  std::int64_t kib = 0;
+  REQUIRE(static_cast<bool>(status >> kib));
+  return kib;
 }
 
 } // namespace
@@ -45,41 +56,48 @@ TEST_CASE("shards: each bad change is refused by its cause, and nothing is lost"
 
 TEST_CASE("shards: troupe transfer hands over one group, or all groups of a node") {
   sharded_nodes all;
-  require_end(all.tool(1, {"transfer", "--group", "9"}), 1, "there is no group 9");
-  require_end(all.tool(1, {"transfer", "--from", "7"}), 1, "node 7 is not connected");
+  all.await_end(1, {"transfer", "--group", "9"}, 1, "there is no group 9");
+  all.await_end(1, {"transfer", "--from", "7"}, 1, "node 7 is not connected");
   require_end(all.tool(1, {"transfer", "--from", "1", "--to", "2"}), 2, "neither --group nor --to");
-  const auto is_done = [&](const words& command) { return all.tool(1, command).err.empty(); };
-  REQUIRE(comes_true([&] { return is_done({"transfer", "--group", "2", "--to", "3"}); }));
-  CHECK(all.shards(1).at("groups").at(1).at("leader") == 3);
-  require_end(all.tool(1, {"transfer", "--group", "2", "--to", "4"}), 1, "node 4 is no member of group 2");
-  REQUIRE(comes_true([&] { return is_done({"transfer", "--from", "3"}); }));
-  const auto groups = all.shards(1).at("groups");
-  for (const auto& each : groups)
-    CHECK(each.at("leader") != 3);
+  all.await_end(1, {"transfer", "--group", "2", "--to", "4"}, 1, "node 4 is no member of group 2");
+  // An election may undo a transfer before the test looks. Then it is repeated.
+  REQUIRE(comes_true([&] {
+    all.await_end(1, {"transfer", "--group", "2", "--to", "3"}, 0, "node 3 leads group 2");
+    return all.shards(1).at("groups").at(1).at("leader") == 3;
+  }));
+  CHECK(comes_true([&] {
+    all.await_end(1, {"transfer", "--from", "3"}, 0);
+    const auto groups = all.shards(1).at("groups");
+    return std::all_of(groups.begin(), groups.end(),
+                       [](const nlohmann::json& each) { return each.at("leader") == 1 || each.at("leader") == 2; });
+  }));
 }
 
 TEST_CASE("shards: a node in both groups of a move keeps no second copy of the shard") {
-  sharded_nodes all;
+  constexpr int keys = 256;
+  constexpr int value_kib = 256;
+  sharded_nodes all{3, {"--log-window", "4MiB"}};
+  const auto value_bytes = std::to_string(value_kib * 1024);
   auto client = all.client(1);
-  for (int i = 0; i < 8; ++i)
-    REQUIRE(client({"SETRANGE", "{large}" + std::to_string(i), "16000000", "x"}) == "16000001");
-  const auto peak_kib = [&] {
-    std::ifstream status{"/proc/" + std::to_string(all.node(1).process->id()) + "/status"};
-    std::string word;
-    while (status >> word && word != "VmHWM:") {
-    }
-    std::int64_t kib = 0;
-    REQUIRE(static_cast<bool>(status >> kib));
-    return kib;
-  };
-  const auto before = peak_kib();
+  for (int i = 0; i < keys; ++i)
+    REQUIRE(client({"SETRANGE", "{large}" + std::to_string(i), value_bytes, "x"})
+            == std::to_string(value_kib * 1024 + 1));
+  all.await_all(1);
+  std::array<std::int64_t, 3> grown_kib{};
+  for (std::size_t i = 0; i < grown_kib.size(); ++i)
+    grown_kib[i] = -peak_resident_kib(*all.node(i + 1).process);
   const auto shard = shard_of(slot_of("large"));
-  require_end(all.tool(1, {"shard", "move", std::to_string(shard), shard < 86 ? "2" : "1"}), 0, "done");
-  MESSAGE("the peak has grown by ", peak_kib() - before, " KiB");
+  all.await_end(1, {"shard", "move", std::to_string(shard), shard < 86 ? "2" : "1"}, 0, "done");
+  all.await_all(1);
+  for (std::size_t i = 0; i < grown_kib.size(); ++i)
+    grown_kib[i] += peak_resident_kib(*all.node(i + 1).process);
+  // A log holds what its disk has not synced. Only one node can lag at a time, so two lag by half the shard at most.
+  std::ranges::sort(grown_kib);
+  MESSAGE("the peaks have grown by ", grown_kib[0], ", ", grown_kib[1], " and ", grown_kib[2], " KiB");
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-  CHECK(peak_kib() - before < 185'000); // A copy and the log's window alone would take 190,000 KiB.
+  CHECK(grown_kib[1] < keys * value_kib);
 #endif
-  CHECK(client({"APPEND", "{large}0", "y"}) == "16000002");
+  CHECK(client({"APPEND", "{large}0", "y"}) == std::to_string(value_kib * 1024 + 2));
 }
 
 TEST_CASE("shards: a node whose --sharded differs from its disk or its cluster is refused") {
@@ -113,7 +131,7 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
     all.node(id).process.reset();
   CHECK(comes_true(
       [&] { return has(all.tool(5, {"status"}).out, "group 2 has no leader, so its 51 shards do not serve"); }));
-  require_end(all.tool(5, {"shard", "status"}), 3, "it needs 2 of the nodes 2, 3, 4");
+  all.await_end(5, {"shard", "status"}, 3, "it needs 2 of the nodes 2, 3, 4");
   CHECK(comes_true([&] { return all.shards(5).at("down") == 103; }));
   CHECK(comes_true([&] { return has(all.tool(5, {"status"}).err, "warning: 103 of 256 shards are down"); }));
   CHECK(comes_true([&] {
@@ -134,26 +152,27 @@ TEST_CASE("shards: status, INFO and troupe log show the groups, and a group with
 }
 
 TEST_CASE("shards: commands that wait for a group that is down take no memory from the others") {
-  // An empty node needs 15 MB of the limit. A batch on its way to a leader is held twice, and may have 4 MiB.
-  sharded_nodes all{5, {"--client-deadline", "3s", "--max-memory", "32MiB"}};
+  constexpr std::size_t limit = std::size_t{32} << 20; // An empty node needs half of it.
+  sharded_nodes all{5, {"--client-deadline", "600s"}};
   for (const std::uint64_t id : {2, 3})
     all.node(id).process.reset();
   REQUIRE(comes_true([&] { return all.shards(5).at("down") == 103; }));
-  const auto write = [&] { return all.ask(5, {"SET", key_in(250), "1"}); };
-  REQUIRE(comes_true([&] { return write().is_ok(); }));
+  const auto waits_beyond_limit = [&] {
+    return status_at(all.node(5).client).at("memory_held_by").at("client_input") >= limit;
+  };
+  auto waiting = all.client(5);
+  const words command{"SET", key_in(60), std::string(65'536, 'x')};
+  for (std::size_t sent = 0; sent < limit; sent += command.back().size())
+    waiting.connection.send(command, fault_patience);
+  REQUIRE(comes_true(waits_beyond_limit));
 
-  const std::vector<words> commands(900, words{"SET", key_in(60), std::string(65'536, 'x')});
-  auto refused = std::async(std::launch::async, [&, client = all.client(5)]() mutable {
-    return client.connection.call_all(commands, fault_patience);
-  });
-  std::uint64_t most_waiting = 0;
-  while (refused.wait_for(std::chrono::milliseconds{50}) != std::future_status::ready) {
-    const auto reply = write();
-    REQUIRE_MESSAGE(!reply.is_error("OOM"), reply.text);
-    const auto status = nlohmann::json::parse(all.ask(5, {"TROUPE", "STATUS"}).text);
-    most_waiting = std::max(most_waiting, status.at("memory_held_by").at("client_input").get<std::uint64_t>());
-  }
-  CHECK(most_waiting > 20 << 20);
+  // Only a measurement from now on can end the refusals.
+  const auto write = [&] { return all.ask(5, {"SET", key_in(250), "1"}); };
+  REQUIRE(all.ask(5, {"CONFIG", "SET", "maxmemory", "1"}).is_ok());
+  REQUIRE(comes_true([&] { return write().is_error("OOM"); }));
+  REQUIRE(all.ask(5, {"CONFIG", "SET", "maxmemory", std::to_string(limit)}).is_ok());
+  CHECK_MESSAGE(comes_true([&] { return write().is_ok(); }), all.log_tails());
+  CHECK(waits_beyond_limit());
 }
 
 TEST_CASE("shards: INFO counts the lease reads of data groups, and troupe shard reads a node's file") {

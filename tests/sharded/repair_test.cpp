@@ -11,8 +11,8 @@ TEST_CASE("shards: a repair brings back the groups of two lost nodes, which are 
   REQUIRE(comes_true([&] { return has(all.tool(3, {"upgrade", "finish"}).out, "feature level 3"); }));
   all.fill(keys);
   all.await_all(3);
-  require_end(all.tool(3, {"shard", "repair", "1", "--accept-loss"}), 1, "still has its majority");
-  require_end(all.tool(3, {"shard", "repair", "300", "--accept-loss"}), 1, "there is no group 300");
+  all.await_end(3, {"shard", "repair", "1", "--accept-loss"}, 1, "still has its majority");
+  all.await_end(3, {"shard", "repair", "300", "--accept-loss"}, 1, "there is no group 300");
 
   const auto members = all.shards(3).at("groups").at(0).at("members").get<std::vector<std::uint64_t>>();
   const auto survivor = members.back();
@@ -20,7 +20,7 @@ TEST_CASE("shards: a repair brings back the groups of two lost nodes, which are 
   for (const auto id : lost)
     all.node(id).process.reset();
   REQUIRE(comes_true([&] { return has(all.tool(survivor, {"shard", "repair", "1"}).err, "add --accept-loss"); }));
-  require_end(all.tool(survivor, {"shard", "repair", "1", "--accept-loss"}), 0, "group 1 is repaired");
+  all.await_end(survivor, {"shard", "repair", "1", "--accept-loss"}, 0, "group 1 is repaired");
   check_filled(all.node(survivor).client, keys);
 
   const auto backup = all.scratch / "before.rdb";

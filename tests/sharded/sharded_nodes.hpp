@@ -35,6 +35,31 @@ struct text_client {
   resp_client connection;
 };
 
+/// Returns a node's TROUPE STATUS. A node that is late with it is asked again.
+inline nlohmann::json status_at(const endpoint& at) {
+  std::string text;
+  nlohmann::json status;
+  const auto has_shards = [&] {
+    text = text_client{at}({"TROUPE", "STATUS"});
+    status = nlohmann::json::parse(text, nullptr, false);
+    return status.contains("shards");
+  };
+  REQUIRE_MESSAGE(comes_true(has_shards), text);
+  return status;
+}
+
+/// Runs a tool until it ends with `code` and prints `text`. An election or a silent node may have it refused at first.
+inline outcome await_tool_end(const endpoint& at, words command, int code, const std::string& text = {}) {
+  command.insert(command.end(), {"--at", to_string(at)});
+  outcome last;
+  const auto ends_so = [&] {
+    last = run_to_end(command, patience_for_moves);
+    return last.end.words() == "exit code " + std::to_string(code) && has(last.out + last.err, text);
+  };
+  REQUIRE_MESSAGE(comes_true(ends_so), last.end.words(), last.out, last.err);
+  return last;
+}
+
 struct sharded_nodes : growing_cluster {
   explicit sharded_nodes(std::uint64_t founders = 3, words flags = {})
       : growing_cluster{founders, with_shards(std::move(flags))} {
@@ -47,11 +72,12 @@ struct sharded_nodes : growing_cluster {
     return run_to_end(command, patience_for_moves);
   }
   void await_all(std::uint64_t at) { require_end(tool(at, {"status", "--wait", "--timeout", "500s"}), 0); }
+  outcome await_end(std::uint64_t at, words command, int code, const std::string& text = {}) {
+    return await_tool_end(node(at).client, std::move(command), code, text);
+  }
 
   [[nodiscard]] text_client client(std::uint64_t at) { return text_client{node(at).client}; }
-  [[nodiscard]] nlohmann::json shards(std::uint64_t at) {
-    return nlohmann::json::parse(ask(at, {"TROUPE", "STATUS"}).text).at("shards");
-  }
+  [[nodiscard]] nlohmann::json shards(std::uint64_t at) { return status_at(node(at).client).at("shards"); }
 
   void await_moves(std::uint64_t at) {
     const auto have_ended = [&] {

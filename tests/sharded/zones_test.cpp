@@ -9,8 +9,8 @@ namespace {
 
 /// Each letter is a founder with its zone, and `-` is one without a zone.
 struct zoned_nodes : real_cluster {
-  explicit zoned_nodes(std::string letters)
-      : real_cluster{letters.size(), {"--sharded", "--repair-after", "3s"}}, zones{std::move(letters)} {
+  explicit zoned_nodes(std::string letters, const std::string& repair_after = "off")
+      : real_cluster{letters.size(), {"--sharded", "--repair-after", repair_after}}, zones{std::move(letters)} {
     std::vector<std::uint64_t> all;
     while (all.size() < zones.size())
       all.push_back(all.size() + 1);
@@ -39,7 +39,26 @@ struct zoned_nodes : real_cluster {
     return run_to_end(command, patience_for_moves);
   }
 
-  nlohmann::json shards() { return nlohmann::json::parse(call(peer_id{1}, {"TROUPE", "STATUS"}).text).at("shards"); }
+  outcome await_end(words command, int code, const std::string& text) {
+    return await_tool_end(node(1).client, std::move(command), code, text);
+  }
+
+  void await_problem(const std::string& text) {
+    std::string status;
+    CHECK_MESSAGE(comes_true([&] { return has(status = tool({"status"}).out, text); }), text, status);
+  }
+
+  nlohmann::json shards() { return status_at(node(1).client).at("shards"); }
+
+  /// Writes what `check_filled` reads. No write may fail.
+  void fill(int keys) {
+    std::vector<words> writes;
+    writes.reserve(static_cast<std::size_t>(keys));
+    for (int i = 0; i < keys; ++i)
+      writes.push_back({"SET", "key:" + std::to_string(i), "key:" + std::to_string(i)});
+    for (const auto& reply : text_client{node(1).client}.connection.call_all(writes, fault_patience))
+      REQUIRE(shown(reply) == "OK");
+  }
 
   /// Returns how many shards have their replicas in three zones, and none at the node `lost`.
   int sound_shards(std::uint64_t lost = 0) {
@@ -62,22 +81,17 @@ struct zoned_nodes : real_cluster {
 
 TEST_CASE("shards: six nodes lose a zone without an error, and then regain the copies of a dead node unattended") {
   constexpr int keys = 1000;
-  zoned_nodes all{"aabbcc"};
+  zoned_nodes all{"aabbcc", "3s"};
   CHECK(all.sound_shards() == 256);
-  CHECK(has(all.tool({"shard", "status"}).out, "zone c has nodes 5,6; its loss would stop no shard"));
-  auto redis = text_client{all.node(1).client};
-  std::vector<words> writes;
-  writes.reserve(keys);
-  for (int i = 0; i < keys; ++i)
-    writes.push_back({"SET", "key:" + std::to_string(i), "key:" + std::to_string(i)});
-  REQUIRE(std::ranges::all_of(redis.connection.call_all(writes, fault_patience), &resp_reply::is_ok));
+  all.await_end({"shard", "status"}, 0, "zone c has nodes 5,6; its loss would stop no shard");
+  all.fill(keys);
   steady_client first{all.node(1).client, 500};
   steady_client second{all.node(4).client, 500};
 
   all.node(5).process.reset();
   all.node(6).process.reset();
   const auto written = first.written();
-  CHECK(comes_true([&] { return has(all.tool({"status"}).out, "no connected node with room in a suitable zone"); }));
+  all.await_problem("no connected node with room in a suitable zone");
   CHECK(comes_true([&] { return first.written() > written + 100; }));
   check_filled(all.node(2).client, keys);
   all.run({5, 6});
@@ -87,24 +101,23 @@ TEST_CASE("shards: six nodes lose a zone without an error, and then regain the c
                   all.log_tails());
   CHECK_MESSAGE(first.stop().empty(), listed(first.stop()));
   CHECK_MESSAGE(second.stop().empty(), listed(second.stop()));
-  require_end(all.tool({"shard", "rebalance", "--dry-run"}), 0, "nothing was changed");
+  all.await_end({"shard", "rebalance", "--dry-run"}, 0, "nothing was changed");
   all.node(5).process.reset(); // Half of the shards now depend on their new copy.
   check_filled(all.node(1).client, keys);
 }
 
 TEST_CASE("shards: status warns of too few zones and of a node without one, and a dry run changes nothing") {
   zoned_nodes all{"aa-"};
-  const auto status = all.tool({"status"}).out;
-  CHECK_MESSAGE(has(status, "the loss of zone a would stop 256 shards: 0-255"), status);
-  CHECK_MESSAGE(has(status, "there are too few zones for 3 replicas"), status);
-  CHECK_MESSAGE(has(status, "node 3 has no zone"), status);
+  all.await_problem("the loss of zone a would stop 256 shards: 0-255");
+  all.await_problem("there are too few zones for 3 replicas");
+  all.await_problem("node 3 has no zone");
 
   for (const auto* shard : {"0", "1", "2", "3"})
-    require_end(all.tool({"shard", "move", shard, "3"}), 0, "done");
+    all.await_end({"shard", "move", shard, "3"}, 0, "done");
   const auto before = all.shards();
   CHECK(before.at("pinned").size() == 4);
-  require_end(all.tool({"shard", "rebalance", "--dry-run"}), 0, "nothing was changed");
-  const auto plan = all.tool({"shard", "rebalance", "--dry-run", "--output", "json"});
+  all.await_end({"shard", "rebalance", "--dry-run"}, 0, "nothing was changed");
+  const auto plan = all.await_end({"shard", "rebalance", "--dry-run", "--output", "json"}, 0, "to_move");
   CHECK(nlohmann::json::parse(plan.out).at("to_move") > 0);
   CHECK(all.shards().at("configuration") == before.at("configuration"));
   require_end(all.tool({"shard", "status", "--dry-run"}), 2, "does not take it");
@@ -113,13 +126,15 @@ TEST_CASE("shards: status warns of too few zones and of a node without one, and 
 
 TEST_CASE("shards: status warns of a zone with half of the voters, and its loss stops no key") {
   zoned_nodes all{"abcc"};
-  const auto status = all.tool({"status"}).out;
-  CHECK_MESSAGE(has(status, "the loss of zone c would stop group 0"), status);
+  all.await_problem("the loss of zone c would stop group 0");
   steady_client client{all.node(1).client, 500};
   all.node(3).process.reset();
   all.node(4).process.reset();
+  REQUIRE(comes_true([&] { return all.await_status(peer_id{1}).leader == nobody; }));
   const auto written = client.written();
-  CHECK(comes_true([&] { return client.written() > written + 1000; }));
+  all.fill(1000);
+  check_filled(all.node(2).client, 1000);
+  CHECK(comes_true([&] { return client.written() > written + 10; }));
   CHECK_MESSAGE(client.stop().empty(), listed(client.stop()));
 }
 
