@@ -191,6 +191,9 @@ cluster_facts cluster_picture::facts(const shard_map& map, const membership& ros
   known.bytes.resize(shards_);
   for (const auto& [shard, size] : sizes_)
     known.bytes[shard] = size.bytes;
+  for (const auto& [id, node] : connected_)
+    if (const auto& last = node.last_cancelled; last && last->shard < shards_ && last->seconds_ago < 3)
+      known.cancelled.insert(last->shard);
   return known;
 }
 

@@ -26,6 +26,16 @@ std::string ids_with_commas(const std::set<peer_id>& nodes) {
   return all;
 }
 
+/// No verdict: the search is still to come.
+obstacle lack_of_room(std::size_t shards, std::optional<room_verdict> verdict) {
+  auto why = text(shards) + " shards find no connected node with room in a suitable zone";
+  if (verdict == room_verdict::nothing_fits)
+    why += ", and no moves of unpinned shards make room for all";
+  else if (verdict)
+    why += ", and the search for moves that make room has reached its bound";
+  return {std::move(why), "start the lost node, add one to its zone, or raise a memory limit"};
+}
+
 /// Returns the controller's own rebalance, which makes a ring of `nodes`. No nodes: all members.
 placer::output ring_of(const std::set<peer_id>& nodes, const shard_map& map, const membership& roster,
                        std::uint32_t replicas) {
@@ -43,7 +53,7 @@ placer::output placer::step(const shard_map& map, const membership& roster, cons
                             const level_state& levels, instant now) {
   now_ = now;
   if (map.shards_to_move() > 0)
-    moved_at_ = now;
+    search_due_ = now + room_settles_after;
   follow_nodes(map, roster, facts);
   auto deletion = delete_empty_group(map);
   if (!options_.places_groups || roster.members.empty())
@@ -174,11 +184,13 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
   if (leaving.empty() || (TROUPE_MUTANT(H28) && !absent.empty()))
     return out;
   auto [plan, unplaced] = plan_successors(map, facts, leaving);
-  if (unplaced > 0)
-    out.blocked = {text(unplaced) + " shards find no connected node with room in a suitable zone",
-                   "start the lost node, add one to its zone, or raise a memory limit"};
-  if (unplaced > 0 && !changes_placement(plan, map) && now_ - moved_at_ >= room_settles_after)
-    plan = plan_room(map, facts, leaving);
+  if (unplaced > 0) {
+    plan = make_room(map, facts, leaving, std::move(plan));
+    if (const bool is_searched = searched_for_ == leaving; !is_searched || verdict_ != room_verdict::fits)
+      out.blocked = lack_of_room(unplaced, is_searched ? std::optional{verdict_} : std::nullopt);
+  } else {
+    searched_for_.clear();
+  }
   if (changes_placement(plan, map)) {
     std::set<peer_id> ids;
     for (const auto& each : leaving)
@@ -188,6 +200,22 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
     out.log = "event=shard_repair lost_nodes=" + ids_with_commas(ids) + " unplaced_shards=" + text(unplaced);
   }
   return out;
+}
+
+// While all shards can fit, the search alone moves them. A successor could take room that the search needs on its way.
+shard_plan placer::make_room(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
+                             shard_plan successors) {
+  std::optional<shard_plan> searched;
+  if (now_ >= search_due_) {
+    auto found = plan_room(map, facts, leaving);
+    searched = std::move(found.plan);
+    search_due_ = now_ + room_settles_after;
+    searched_for_ = leaving;
+    verdict_ = found.verdict;
+  }
+  if ((searched_for_ != leaving || verdict_ != room_verdict::fits) && changes_placement(successors, map))
+    return successors;
+  return searched ? std::move(*searched) : plan_without_blocked_moves(map, facts);
 }
 
 placer::output placer::take_back(const shard_map& map, const cluster_facts& facts) const {

@@ -2,7 +2,7 @@
 /// The changes that group 0's leader makes by itself: it founds the groups, repairs them, and deletes replaced ones.
 #pragma once
 
-#include "actors/shards/planner.hpp"
+#include "actors/shards/room_search.hpp"
 #include "actors/shards/shard_view.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/membership.hpp"
@@ -19,7 +19,7 @@ public:
   static constexpr duration return_after = std::chrono::seconds{30};
   /// A replacement removes its node, and then invites it again. So a removed node keeps its place for this long.
   static constexpr duration removal_patience = std::chrono::seconds{10};
-  /// Healthy shards make room only after so long without a move. By then the nodes have reported what was freed.
+  /// A search for room waits so long behind a move, for the nodes to report what was freed, and behind another search.
   static constexpr duration room_settles_after = std::chrono::seconds{5};
 
   struct output {
@@ -57,6 +57,9 @@ private:
                              const level_state& levels);
   [[nodiscard]] output mend_ring(const shard_map& map, const membership& roster) const;
   [[nodiscard]] output repair(const shard_map& map, const cluster_facts& facts);
+  /// Returns the plan to log instead of `successors`, which has found no room for some shards.
+  [[nodiscard]] shard_plan make_room(const shard_map& map, const cluster_facts& facts,
+                                     const std::set<group_member>& leaving, shard_plan successors);
   [[nodiscard]] output take_back(const shard_map& map, const cluster_facts& facts) const;
   [[nodiscard]] output delete_empty_group(const shard_map& map);
 
@@ -64,7 +67,9 @@ private:
   std::map<peer_id, presence> nodes_;       ///< Of all members, and of removed ones that hold shards.
   std::map<group_id, instant> empty_since_; ///< Of replaced groups.
   std::optional<instant> unfounded_since_;
-  instant moved_at_{}; ///< When a shard last had to move.
+  instant search_due_{};
+  std::set<group_member> searched_for_; ///< The leaving members of the last search for room, while room is short.
+  room_verdict verdict_ = room_verdict::unknown; ///< Of that search.
   instant now_{};
 };
 

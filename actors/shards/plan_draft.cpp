@@ -35,20 +35,34 @@ std::vector<shard_id> plan_draft::shards_of(std::size_t group) const {
   return shards;
 }
 
+std::set<std::size_t> plan_draft::empty_groups() const {
+  std::set<std::size_t> empty;
+  for (std::size_t group = 0; group < groups_.size(); ++group)
+    if (group_loads_[group] == 0)
+      empty.insert(group);
+  return empty;
+}
+
 void plan_draft::assign(shard_id shard, std::size_t group) {
-  const auto count = [&](std::size_t at, auto operation) {
+  const auto count = [&](std::size_t at, bool adds) {
     if (at == nowhere)
       return;
-    group_loads_[at] = operation(group_loads_[at], weight(shard));
+    const auto change = [adds](std::uint64_t& sum, std::uint64_t by) { sum = adds ? sum + by : sum - by; };
+    change(group_loads_[at], weight(shard));
     for (const auto& member : groups_[at]) {
-      auto& load = node_loads_[member.id];
-      auto& arriving = arriving_bytes_[member];
-      load = operation(load, weight(shard));
-      arriving = operation(arriving, holds(member, shard) ? 0 : bytes_[shard]);
+      change(node_loads_[member.id], weight(shard));
+      if (holds(member, shard))
+        continue;
+      auto& [bytes, sizes] = arrivals_[member];
+      change(bytes, bytes_[shard]);
+      if (adds)
+        sizes.insert(bytes_[shard]);
+      else
+        sizes.erase(sizes.find(bytes_[shard]));
     }
   };
-  count(std::exchange(wanted_[shard], group), std::minus<std::uint64_t>{});
-  count(group, std::plus<std::uint64_t>{});
+  count(std::exchange(wanted_[shard], group), false);
+  count(group, true);
 }
 
 std::uint64_t plan_draft::total_weight() const {
@@ -79,9 +93,13 @@ bool plan_draft::has_room(const group_member& member, shard_id shard) const {
   if (node.inherits && std::ranges::count(holders(shard), member.id, &group_member::id) > 0)
     return true;
   const bool is_counted = wanted_[shard] != nowhere && std::ranges::count(groups_[wanted_[shard]], member) > 0;
-  const auto found = arriving_bytes_.find(member);
-  const auto others = (found != arriving_bytes_.end() ? found->second : 0) - (is_counted ? bytes_[shard] : 0);
-  return others + room_for_move(bytes_[shard]) < node.room;
+  auto bytes = is_counted ? 0 : bytes_[shard];
+  auto largest = bytes_[shard];
+  if (const auto found = arrivals_.find(member); found != arrivals_.end() && !found->second.sizes.empty()) {
+    bytes += found->second.bytes;
+    largest = std::max(largest, *found->second.sizes.rbegin());
+  }
+  return bytes - largest + room_for_move(largest) < node.room;
 }
 
 bool plan_draft::fits(shard_id shard, std::size_t group) const {

@@ -20,6 +20,7 @@ public:
   [[nodiscard]] std::size_t group_of(shard_id shard) const { return wanted_[shard]; }
   /// Returns the heaviest first.
   [[nodiscard]] std::vector<shard_id> shards_of(std::size_t group) const;
+  [[nodiscard]] std::set<std::size_t> empty_groups() const;
   /// `group` may be `nowhere`.
   void assign(shard_id shard, std::size_t group);
 
@@ -33,7 +34,7 @@ public:
   [[nodiscard]] const member_list& holders(shard_id shard) const;
   [[nodiscard]] bool holds(const group_member& member, shard_id shard) const;
   /// Returns whether the member holds the shard, or has room for it beside all that is assigned to it.
-  /// A shard that leaves frees no room, since it may move last.
+  /// The largest of those may arrive last. A shard that leaves frees no room, since it may move later still.
   [[nodiscard]] bool has_room(const group_member& member, shard_id shard) const;
   /// Returns whether all members of the group have room for the shard.
   [[nodiscard]] bool fits(shard_id shard, std::size_t group) const;
@@ -42,6 +43,12 @@ public:
   [[nodiscard]] shard_plan finish(const std::set<std::size_t>& kept, std::uint32_t replicas) const;
 
 private:
+  /// The shards that a member is to get.
+  struct arrivals {
+    std::uint64_t bytes = 0;
+    std::multiset<std::uint64_t> sizes;
+  };
+
   const shard_map& map_;
   const cluster_facts& facts_;
   std::vector<std::uint64_t> bytes_;
@@ -50,7 +57,7 @@ private:
   std::vector<std::size_t> wanted_;
   std::vector<std::uint64_t> group_loads_;
   std::map<peer_id, std::uint64_t> node_loads_;
-  std::map<group_member, std::uint64_t> arriving_bytes_;
+  std::map<group_member, arrivals> arrivals_;
 };
 
 } // namespace troupe::sharding

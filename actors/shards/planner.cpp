@@ -366,109 +366,6 @@ private:
   std::set<peer_id> searched_;                            ///< By `make_room`, since its last success.
 };
 
-/// Frees room at the *candidates*, the nodes that could take a leaving member's place.
-/// Healthy shards go only to other nodes, so no later plan moves them back.
-class room_maker {
-public:
-  room_maker(const shard_map& map, cluster_facts facts, const std::set<group_member>& leaving)
-      : map_{map}, facts_{std::move(facts)}, draft_{map, facts_}, leaving_{leaving} {
-    facts_.bytes.resize(map.owners.size());
-  }
-
-  [[nodiscard]] shard_plan make() {
-    const auto is_leaving = [this](const group_member& each) { return leaving_.contains(each); };
-    const auto is_sound = [this](const group_member& each) { return is_usable(each); };
-    std::set<std::size_t> kept;
-    std::vector<shard_id> waiting;
-    for (std::size_t group = 0; group < draft_.groups().size(); ++group) {
-      const bool loses_member = std::ranges::any_of(draft_.groups()[group], is_leaving);
-      if (!loses_member)
-        kept.insert(group);
-      for (const auto shard : draft_.shards_of(group))
-        if (loses_member)
-          waiting.push_back(shard);
-        else if (std::ranges::all_of(draft_.groups()[group], is_sound) && !map_.notes.pinned.contains(shard))
-          healthy_.push_back(shard);
-    }
-    for (const auto shard : waiting)
-      for (const auto& each : candidates_for(shard))
-        candidates_.insert(each.id);
-    // The smallest come first, so a node that fails for one shard would fail for the rest.
-    std::ranges::stable_sort(waiting, std::less{}, [this](shard_id shard) { return facts_.bytes[shard]; });
-    std::set<peer_id> exhausted;
-    for (const auto shard : waiting)
-      for (const auto& each : candidates_for(shard)) {
-        if (!exhausted.contains(each.id) && reserve(each, shard))
-          break;
-        exhausted.insert(each.id);
-      }
-    return draft_.finish(kept, map_.replicas);
-  }
-
-private:
-  [[nodiscard]] bool is_usable(const group_member& node) const {
-    return facts_.is_connected(node) && !leaving_.contains(node);
-  }
-
-  [[nodiscard]] member_list candidates_for(shard_id shard) const {
-    auto staying = draft_.holders(shard);
-    const auto limit = std::max(zone_limit_, most_in_one_zone(facts_.zones, staying));
-    std::erase_if(staying, [this](const group_member& each) { return leaving_.contains(each); });
-    auto nodes = disks_;
-    std::erase_if(nodes, [&](const group_member& each) {
-      return !is_usable(each) || !may_join(facts_.zones, staying, each.id, limit);
-    });
-    return nodes;
-  }
-
-  /// Passes the node's healthy shards on until `shard` fits there. If it never does, they all stay.
-  [[nodiscard]] bool reserve(const group_member& node, shard_id shard) {
-    auto& room = facts_.nodes.at(node.id).room;
-    std::map<shard_id, std::size_t> passed; // With their earlier groups.
-    for (const auto other : healthy_) {
-      if (draft_.has_room(node, shard))
-        break;
-      if (const auto group = draft_.group_of(other); facts_.bytes[other] > 0 && pass_on(other, node)) {
-        passed[other] = group;
-        room += facts_.bytes[other];
-      }
-    }
-    if (draft_.has_room(node, shard)) {
-      room -= std::min(room, facts_.bytes[shard]);
-      return true;
-    }
-    for (const auto& [other, group] : passed)
-      draft_.assign(other, group);
-    return false;
-  }
-
-  /// Returns whether another node takes the place of `node` for this shard. No zone gets more of its replicas.
-  [[nodiscard]] bool pass_on(shard_id shard, const group_member& node) {
-    const auto members = draft_.groups()[draft_.group_of(shard)];
-    if (!has_node(members, node.id))
-      return false;
-    auto successor = without_member(members, node);
-    const auto limit = most_in_one_zone(facts_.zones, members);
-    for (const auto& each : disks_)
-      if (!candidates_.contains(each.id) && is_usable(each) && may_join(facts_.zones, successor, each.id, limit)
-          && draft_.has_room(each, shard)) {
-        successor.push_back(each);
-        draft_.assign(shard, draft_.index_of(successor));
-        return true;
-      }
-    return false;
-  }
-
-  const shard_map& map_;
-  cluster_facts facts_; ///< A candidate's room is what it will have once the shards have moved.
-  plan_draft draft_;
-  const std::set<group_member>& leaving_;
-  std::size_t zone_limit_ = zone_limit(facts_, map_.replicas);
-  member_list disks_ = disks_in(facts_);
-  std::vector<shard_id> healthy_; ///< Those that may move.
-  std::set<peer_id> candidates_;
-};
-
 } // namespace
 
 bool cluster_facts::has(const group_member& member) const {
@@ -543,10 +440,6 @@ planned plan_rebalance(const shard_map& map, const cluster_facts& facts, std::ui
 
 planned plan_successors(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving) {
   return successor_finder{map, facts, leaving}.find();
-}
-
-shard_plan plan_room(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving) {
-  return room_maker{map, facts, leaving}.make();
 }
 
 bool changes_placement(const shard_plan& plan, const shard_map& map) {

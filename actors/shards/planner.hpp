@@ -20,6 +20,7 @@ struct cluster_facts {
   std::map<peer_id, node> nodes; ///< Those that may hold shards.
   zone_names zones = {};
   std::vector<std::uint64_t> bytes = {}; ///< By shard. A missing one counts as empty.
+  std::set<shard_id> cancelled = {};     ///< The shards whose move was cancelled within the last seconds.
 
   [[nodiscard]] bool has(const group_member& member) const;
   [[nodiscard]] bool is_connected(const group_member& member) const;
@@ -53,11 +54,6 @@ struct planned {
 /// The map must have a joined group.
 [[nodiscard]] planned plan_successors(const shard_map& map, const cluster_facts& facts,
                                       const std::set<group_member>& leaving);
-
-/// Moves healthy shards away from the nodes that lack room to take a leaving member's place. Pinned shards stay.
-/// `plan_successors` can use that room once they have moved. The map must have no shard to move.
-[[nodiscard]] shard_plan plan_room(const shard_map& map, const cluster_facts& facts,
-                                   const std::set<group_member>& leaving);
 
 /// Returns whether the plan changes the joined groups, or the group in which a shard is wanted.
 [[nodiscard]] bool changes_placement(const shard_plan& plan, const shard_map& map);
