@@ -25,6 +25,8 @@ constexpr std::uint64_t most_growth_of_payload = 128;
 /// A small value that changes its form adds no more, and neither does a HyperLogLog.
 constexpr std::uint64_t most_bytes_of_new_form = std::uint64_t{32} << 10;
 
+constexpr std::string_view before_needed_bytes = " This write needs ";
+
 std::uint64_t bytes_of_arguments(command_words arguments) {
   std::uint64_t sum = 0;
   for (const auto each : arguments)
@@ -156,8 +158,20 @@ bool has_room_for(kv::databases& all, std::uint64_t bytes) {
 }
 
 std::string cannot_fit(kv::databases& all, std::uint64_t bytes) {
-  return std::string{out_of_memory} + " This write needs " + std::to_string(bytes) + " bytes, and at most "
+  return std::string{out_of_memory}.append(before_needed_bytes) + std::to_string(bytes) + " bytes, and at most "
       + std::to_string(room_left_in(all)) + " fit; nothing was done";
+}
+
+std::uint64_t bytes_needed_by(std::string_view reply) {
+  const auto at = reply.starts_with("-OOM") ? reply.find(before_needed_bytes) : std::string_view::npos;
+  if (at == std::string_view::npos)
+    return 0;
+  reply.remove_prefix(at + before_needed_bytes.size());
+  return static_cast<std::uint64_t>(strict_integer(reply.substr(0, reply.find(' '))).value_or(0));
+}
+
+bool may_add_more(const planned_write& write, std::uint64_t bytes) {
+  return copies_values(write.row->name) || highest_offset_of(write) + most_added_by(write) > bytes;
 }
 
 std::uint64_t room_to_begin(const command& row, command_words arguments) {

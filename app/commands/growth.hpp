@@ -9,6 +9,7 @@
 #include <functional>
 #include <span>
 #include <string>
+#include <string_view>
 
 namespace troupe::commands {
 
@@ -20,6 +21,8 @@ inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 
 /// Returns the error for a write of `bytes` that does not fit.
 [[nodiscard]] std::string cannot_fit(kv::databases& all, std::uint64_t bytes);
+/// Returns the `bytes` that such an error names; 0 for any other reply.
+[[nodiscard]] std::uint64_t bytes_needed_by(std::string_view reply);
 
 /// Returns the bytes that a write must have room for before it begins; 0 if the margin covers it.
 /// A handler whose effect can be far larger than its arguments calls `call::require_memory`, too.
@@ -31,6 +34,9 @@ struct planned_write {
   unsigned database = 0;
   command_words arguments;
 };
+
+/// Returns whether a write could add more than `bytes`, judged by its arguments alone.
+[[nodiscard]] bool may_add_more(const planned_write& write, std::uint64_t bytes);
 
 /// Returns whether all `writes` fit together, and so would the copies that a view or a fork needs of their strings.
 /// If an estimate leaves doubt, `run` executes them on a fork of `all`. It must not touch `all` itself.

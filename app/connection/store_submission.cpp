@@ -1,8 +1,10 @@
 #include "app/connection/store_submission.hpp"
 
 #include "app/connection/blocked_client.hpp"
+#include "app/connection/large_write.hpp"
 #include "app/connection/upload_submission.hpp"
 
+#include <utility>
 #include <vector>
 
 namespace troupe::resp {
@@ -39,6 +41,14 @@ dispatch_result submit_to_store(connection_call& c) {
   auto& encoder = c.connection.encoder;
   if (c.text.size() > c.connection.limits.piece_bytes && !has_read_form(c) && needs_upload(c)) [[unlikely]]
     return submit_upload(c);
+  if (c.connection.node.settings.now().policy != kv::eviction_policy::noeviction && may_await_room(c)
+      && !has_read_form(c)) [[unlikely]] {
+    if (!c.connection.requests.is_idle()) // So the entry is encoded only once.
+      return dispatch_result::postponed();
+    std::string entry;
+    encoder.append_call(entry, c.row, c.arguments);
+    return submit_large_write(c, std::move(entry));
+  }
   if (encoder.is_short(c.row, c.arguments)) {
     const auto entry = commands::plan_short_entry(c.row, c.arguments);
     if (!entry.error.empty())

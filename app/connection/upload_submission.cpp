@@ -1,5 +1,6 @@
 #include "app/connection/upload_submission.hpp"
 
+#include "app/connection/large_write.hpp"
 #include "app/protocol/reply.hpp"
 
 #include <algorithm>
@@ -44,9 +45,17 @@ dispatch_result submit_uploaded_call(const connection_call& c, std::size_t posit
   auto& connection = c.connection;
   const auto bytes = entry_encoder::encoded_bytes(c.arguments) - c[position].size() + commands::most_header_bytes
       + commands::upload_overhead_bytes;
-  return c.submit({.bytes = bytes}, [&](std::string& out) {
+  const auto encode = [&](std::string& out) {
     const auto header = connection.encoder.header_for(c.row, connection.client.database);
     commands::append_uploaded_call(out, connection.encoder.last_upload(), header, c.arguments, position);
+  };
+  if (may_await_room(c)) {
+    std::string entry;
+    encode(entry);
+    return submit_large_write(c, std::move(entry));
+  }
+  return c.submit({.bytes = bytes}, [&](std::string& out) {
+    encode(out);
     connection.prepared.large_value.reset();
   });
 }

@@ -91,6 +91,7 @@ std::optional<opcode> command_reader::code() {
   case opcode::effects:
   case opcode::backup_done:
   case opcode::evict:
+  case opcode::want_room:
   case opcode::eviction:
   case opcode::subscriptions:
   case opcode::users:

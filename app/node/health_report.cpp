@@ -35,7 +35,7 @@ void visit_members(Visitor& visit, Part& of) {
     all(of.group, of.last, of.applied);
   else if constexpr (std::is_same_v<plain, memory_report>)
     all(of.limit, of.is_backstop, of.used, of.used_without_views, of.live_bytes, of.needed, of.is_view_held, of.margin,
-        of.most_room, of.groups, of.growth);
+        of.most_room, of.groups, of.growth, of.wanted, of.wanting_group);
   else if constexpr (std::is_same_v<plain, follower_report>)
     all(of.id, of.match, of.is_connected, of.behind_for);
   else

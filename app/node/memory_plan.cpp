@@ -1,5 +1,6 @@
 #include "app/node/memory_plan.hpp"
 
+#include "app/store/room_request.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -21,13 +22,24 @@ std::int64_t share_of_room(const memory_report& of) {
   return TROUPE_MUTANT(N4) ? of.room() + of.limit : std::min(of.room(), (of.room() + of.margin / 2) / of.groups);
 }
 
-/// Eviction begins when less than this part of the limit is free, and ends at twice as much.
-constexpr std::int64_t reserve_part = 20;
+using commands::reserve_part;
+
+/// Returns the most room that the system's limit bears at once in a cache.
+std::int64_t most_room_of_cache(const memory_report& of) {
+  return of.most_room != 0 && !of.is_view_held ? of.most_room : memory_limits::unbounded;
+}
 
 // Evicting frees nothing while a view holds the keys, so the measured memory would empty the store.
 std::int64_t share_of_evicting(const memory_report& of) {
-  const auto room = of.limit - of.used_without_views;
-  return (of.most_room != 0 && !of.is_view_held ? std::min(room, of.most_room) : room) / of.groups;
+  return std::min(of.limit - of.used_without_views - of.wanted, most_room_of_cache(of)) / of.groups;
+}
+
+// All groups evict for a waiting write. Its own group gets that room once all of it is free.
+std::int64_t room_of_evicting(const memory_report& of, std::uint64_t group) {
+  const auto share = share_of_evicting(of);
+  const auto used = of.is_view_held ? std::max(of.used_without_views, of.used - of.margin / 4) : of.used_without_views;
+  const bool is_granted = of.wanted > 0 && of.wanting_group == group && used + of.wanted <= of.limit;
+  return is_granted ? std::max(share, std::min(share + of.wanted, most_room_of_cache(of))) : share;
 }
 
 // Evicting groups get no room on top. They take that half of the margin here instead, so that larger values fit.
@@ -77,8 +89,12 @@ void add_later_growth(memory_report& voter, std::span<const memory_account> acco
     const auto known = std::ranges::find(accounts, group, &memory_account::group);
     if (known == accounts.end() || (!known->is_set && group != 0))
       return;
-    if (known->growth > growth)
-      added += known->growth - std::exchange(growth, known->growth);
+    if (known->growth <= growth)
+      continue;
+    const auto grown = known->growth - std::exchange(growth, known->growth);
+    added += grown;
+    if (group == later.wanting_group) // The waiting write may have run, and must not count twice.
+      later.wanted -= std::min(later.wanted, grown);
   }
   later.used += added;
   later.used_without_views += added;
@@ -104,14 +120,16 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
     const auto margin = share_of_margin(each, has_policy);
     const bool is_first = planned.limit == 0;
     planned.most_growth =
-        std::min(planned.most_growth, growth + (has_policy ? share_of_evicting(each) : share_of_room(each)));
+        std::min(planned.most_growth, growth + (has_policy ? room_of_evicting(each, own.group) : share_of_room(each)));
     if (has_policy && each.limit <= lowest_limit) {
       lowest_limit = each.limit;
       planned.reserve = std::max<std::int64_t>(each.limit / reserve_part / each.groups, 1);
     }
     planned.margin = is_first ? margin : std::min(planned.margin, margin);
-    planned.capacity =
-        std::min(planned.capacity, std::max(each.limit - each.used_without_views + each.live_bytes, least_entry_room));
+    auto capacity = each.limit - each.used_without_views + each.live_bytes;
+    if (has_policy) // Eviction must promise no room that the system's limit would not bear.
+      capacity = std::min(capacity, std::max<std::int64_t>(most_room_of_cache(each), 0) + margin);
+    planned.capacity = std::min(planned.capacity, std::max(capacity, least_entry_room));
     planned.limit = is_first ? each.limit : std::min(planned.limit, each.limit);
   }
   if (planned.reserve > 0) {

@@ -23,6 +23,8 @@ struct memory_report {
   std::int64_t groups = 1;             ///< How many groups share its room.
   /// The `memory_account::growth` of its replicas, by group.
   std::vector<std::pair<std::uint64_t, std::int64_t>> growth = {};
+  std::int64_t wanted = 0;         ///< By the largest write that waits for eviction. 0: none does.
+  std::uint64_t wanting_group = 0; ///< That write's.
 
   /// Returns whether even an empty node would reach its `maxmemory`, so that neither deleting nor evicting helps.
   [[nodiscard]] bool is_limit_too_low() const { return limit > 0 && !is_backstop && needed >= limit; }

@@ -119,9 +119,9 @@ void memory_watch::measure(std::size_t buffer_bytes) {
   const bool was_full = is_full_;
   update_fullness(own, is_limit_new);
   if (limit != 0 || node_.memory.contains(self)) {
-    const bool was_strained = is_strained(std::exchange(node_.memory[self], own), 4);
+    const auto last = std::exchange(node_.memory[self], own);
     const bool is_urgent = std::exchange(is_report_urgent_, false) || is_limit_new || is_full_ != was_full
-        || is_strained(own, 4) != was_strained;
+        || is_strained(own, 4) != is_strained(last, 4) || own.wanted != 0 || last.wanted != 0;
     out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_urgent});
   }
   if (node_.level < commands::memory_room_level)
@@ -174,6 +174,12 @@ memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_b
   for (const auto& each : accounts)
     if (each.is_set || each.group == 0) // A new replica of a data group knows nothing of its growth yet.
       own.growth.emplace_back(each.group, each.growth);
+  // Waiting writes take turns, in the same order at all nodes. Together they might not fit.
+  for (const auto& each : node_.stores.room_requests)
+    if (node_.store_time < each.until && std::pair{each.bytes, each.group} > std::pair{own.wanted, own.wanting_group}) {
+      own.wanted = each.bytes;
+      own.wanting_group = each.group;
+    }
   return own;
 }
 

@@ -61,6 +61,8 @@ std::int64_t store::growth_of_entry() const {
 // An entry loses its own keys only if half the margin was gone before it. That bounds a key that keeps growing.
 void store::evict_for_entry() {
   const auto growth = growth_of_entry();
+  if (growth > room_request_.bytes / 2) // This is the write that has waited, or one that has taken its room.
+    room_request_ = {};
   const auto quarter = account_->limits.margin / 4;
   const auto excess = growth - account_->room() - quarter;
   if (growth > 0 && excess > 0)
@@ -294,6 +296,8 @@ void store::add_statistics(commands::store_statistics& to) {
   to.functions += catalog.function_count();
   to.libraries += catalog.library_count();
   to.live_bytes += all_.live_bytes();
+  if (room_request_.bytes != 0 && all_.clock().now < room_request_.until)
+    to.room_requests.push_back(room_request_);
   if (std::exchange(has_dropped_views_, false))
     to.has_dropped_views = true;
   to.is_view_held = to.is_view_held || is_view_held();
@@ -448,6 +452,10 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
     const auto argument = arguments.next();
     return argument && arguments.ended()
         && commands::apply_evict_entry(all_, account_->limits, account_->room() - growth_of_entry(), *argument, out);
+  }
+  case opcode::want_room: {
+    const auto argument = arguments.next();
+    return argument && arguments.ended() && commands::apply_want_room(all_, *argument, room_request_, out);
   }
   case opcode::backup_done:
     if (!arguments.ended())

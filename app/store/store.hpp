@@ -9,6 +9,7 @@
 #include "app/store/key_changes.hpp"
 #include "app/store/open_backups.hpp"
 #include "app/store/replica_events.hpp"
+#include "app/store/room_request.hpp"
 #include "app/store/sessions.hpp"
 #include "app/store/store_statistics.hpp"
 #include "app/store/uploads.hpp"
@@ -175,6 +176,7 @@ private:
   message_feed feed_;                                              ///< Not reported yet.
   std::shared_ptr<read_log> reads_ = std::make_shared<read_log>(); ///< A fork shares it.
   commands::eviction_sampler sampler_;
+  commands::room_request room_request_;
   std::int64_t room_before_ = 0;                  ///< The present entry.
   std::optional<memory_account> changed_account_; ///< Not reported yet.
   commands::open_backups backups_;

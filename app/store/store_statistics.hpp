@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/kv/databases.hpp"
+#include "app/store/room_request.hpp"
 #include "messages/memory_account.hpp"
 
 #include <array>
@@ -31,6 +32,7 @@ struct store_statistics {
   bool is_view_held = false;                 ///< A snapshot, backup or move shares the values of some store.
   std::vector<memory_account> accounts = {}; ///< Of each of the node's replicas.
   std::array<double, kv::databases::count> deadline_sums{}; ///< In milliseconds since 1970.
+  std::vector<room_request> room_requests = {};             ///< Some may have lapsed.
   // Since the stores were last asked:
   std::uint64_t evicted_keys = 0;
   std::uint64_t hits = 0;

@@ -4,6 +4,7 @@
 #include "app/commands/growth.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/protocol/reply.hpp"
+#include "app/store/room_request.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -80,11 +81,14 @@ bool uploads::take_piece(kv::databases& all, std::string_view content, std::stri
   // A deposed leader may deliver a piece late, when its client has begun the next upload.
   if (const auto old = all_.find(owner); offset == 0 && old != all_.end() && old->second.number <= number)
     all_.erase(old);
-  if (offset == 0 && all.context().account != nullptr && (all.shared().is_full || !has_room_for(all, size))) {
+  const bool may_await_room = offset == 0 && size <= room_by_eviction(all);
+  if (offset == 0 && all.context().account != nullptr
+      && (all.shared().is_full || !(may_await_room || has_room_for(all, size)))) {
     reply::append_error(out, all.shared().is_full ? std::string{out_of_memory} : cannot_fit(all, size));
     return true;
   }
-  if (offset == 0 && size > 0 && !all.shared().is_full && has_room(size) && has_room_for(all, this->bytes() + size))
+  if (offset == 0 && size > 0 && !all.shared().is_full && has_room(size)
+      && ((may_await_room && all_.empty()) || has_room_for(all, this->bytes() + size)))
     all_.try_emplace(std::string{owner}, upload{number, size, 0, {now, *key, std::string_view{}}});
   const auto found = all_.find(owner);
   auto* one = found != all_.end() ? &found->second : nullptr;
@@ -111,11 +115,14 @@ bool uploads::execute_call(kv::databases& all, std::string_view content, std::st
     reply::append_error(out, "TRYAGAIN the large value waited too long for its command; nothing was done");
     return true;
   }
-  const auto whole = std::move(all_.extract(found).mapped().arrived);
+  auto taken = all_.extract(found);
+  const auto& whole = taken.mapped().arrived;
   asked->arguments[upload_number(numbers, 1)] = whole.value();
   all.context().uploaded = &whole;
   execute(all, asked->header, asked->arguments, true, out);
   all.context().uploaded = nullptr;
+  if (all.context().lacks_room && taken.mapped().size <= room_by_eviction(all)) // Its command will be repeated.
+    all_.insert(std::move(taken));
   return true;
 }
 

@@ -103,7 +103,8 @@ public:
     const auto store_at = [&](std::uint32_t i) -> state_machine& {
       return lists.contains(batch) ? shard(lists.at(batch).at(i).shard) : store;
     };
-    return carried_out(batches.at(batch), store_at, from, count, std::max(core.node().level, 1U));
+    return carried_out(batches.at(batch), store_at, from, count, std::max(core.node().level, 1U),
+                       has_log_time ? unix_microseconds() : 0);
   }
   /// The server receives what the store has done with keys. That precedes the store's own answers.
   void reports_keys() {
@@ -266,6 +267,7 @@ public:
   std::optional<instant> wakes_at; ///< The last alarm that was asked for.
   int looks_due = 0;               ///< How often it is still to look at those who wait.
   bool is_reminded = false;
+  bool has_log_time = false; ///< Entries have the time of `now`, and not 0.
   std::map<shard_id, std::shared_ptr<state_machine>> shards; ///< The last member: they report their end.
 };
 

@@ -18,7 +18,8 @@ namespace troupe::resp {
 /// Carries out operations `from` .. `from + count - 1` of a batch. `store_at(i)` returns the store of operation `i`.
 inline std::shared_ptr<const answer_list> carried_out(const request_batcher::submission& batch,
                                                       const std::function<state_machine&(std::uint32_t)>& store_at,
-                                                      std::uint32_t from, std::uint32_t count, feature_level level) {
+                                                      std::uint32_t from, std::uint32_t count, feature_level level,
+                                                      std::int64_t log_time = 0) {
   auto answers = std::make_shared<answer_list>();
   std::uint32_t at = 0;
   for (auto entry = entry_iterator{batch.block.payload.view(), log_index{1}}; at < batch.block.count; ++entry, ++at) {
@@ -27,7 +28,8 @@ inline std::shared_ptr<const answer_list> carried_out(const request_batcher::sub
     if (batch.what == operation::query) {
       store_at(at).query((*entry).content, *answers);
     } else {
-      const auto one = command{log_index{batch.number * 1'000'000 + at}, term_number{1}, 0, 0, (*entry).content, level};
+      const auto one =
+          command{log_index{batch.number * 1'000'000 + at}, term_number{1}, log_time, 0, (*entry).content, level};
       answer_list own; // A store applies nothing while its list is full.
       (void)store_at(at).apply({&one, 1}, own);
       answers->add(own.bytes);

@@ -38,15 +38,17 @@ TEST_CASE("A sharded cache evicts in all its groups, and moves a shard while it 
   CHECK_MESSAGE(comes_true(is_filled), three.log_tails());
 }
 
-TEST_CASE("A full sharded cache takes a large value, and evicts other keys for it") {
+TEST_CASE("A full sharded cache evicts other keys for a value beyond its group's margin") {
   sharded_nodes three{3, {"--max-memory", "96MiB", "--max-memory-policy", "allkeys-lru"}};
   three.await_moves(1);
   flood_cache(three, "a");
-  const auto before = three.ask(1, {"DBSIZE"}).number;
   auto client = three.client(1);
-  REQUIRE(client({"SET", "large", std::string(std::size_t{30} * 1000 * 1000, 'v')}) == "OK");
-  CHECK_MESSAGE(comes_true([&] { return three.ask(1, {"DBSIZE"}).number < before - 150; }), three.log_tails());
-  CHECK(client({"STRLEN", "large"}) == "30000000");
+  const std::vector<words> commands{{"SETRANGE", "large", "44999999", "x"}, {"STRLEN", "large"}};
+  for (const auto& reply : client.connection.call_all(commands, fault_patience))
+    CHECK_MESSAGE(shown(reply) == "45000000", three.log_tails());
+  // The limit has room for 556 other keys.
+  CHECK_MESSAGE(comes_true([&] { return three.ask(1, {"DBSIZE"}).number < 556; }), three.log_tails());
+  CHECK(three.ask(1, {"DBSIZE"}).number > 1);
 }
 
 TEST_CASE("A sharded node leaves its logs out of its used memory as soon as they grow") {

@@ -10,9 +10,18 @@ namespace {
 
 constexpr std::uint64_t other_bytes = 1'000'000;
 
+server_limits with_small_pieces() {
+  server_limits limits;
+  limits.each.piece_bytes = 400'000;
+  return limits;
+}
+
 /// A leader at level 3 that has room for a megabyte of keys.
 struct evicting_leader : fake_gateway {
-  explicit evicting_leader(const std::string& policy) {
+  explicit evicting_leader(const std::string& policy, std::int64_t margin = usual_memory_margin)
+      : fake_gateway{with_small_pieces()} {
+    has_log_time = true;
+    core.node().memory_margin = margin;
     core.node().level = 3;
     core.node().home.node = 1;
     core.node().settings =
@@ -47,6 +56,21 @@ struct evicting_leader : fake_gateway {
     }
   }
 
+  /// Returns the replies that come within two seconds, while the node measures every 100 ms.
+  std::string await(const std::string& commands) {
+    auto replies = ask(commands);
+    for (int times = 0; times < 20; ++times) {
+      most_live = std::max(most_live, live());
+      memory = other_bytes + live();
+      passed += std::chrono::milliseconds{100};
+      wakes();
+      step(node_status{});
+      replies += ask("");
+    }
+    return replies;
+  }
+
+  std::uint64_t most_live = 0; ///< That `await` has seen.
   std::uint64_t client = client_comes();
   int written = 0;
   std::string late_replies; ///< Those that came while it measured.
@@ -155,6 +179,96 @@ TEST_CASE("A value larger than the room costs the least recently used keys") {
   one.measure();
   CHECK(one.live() <= 900'000);
   CHECK(one.ask("EXISTS k1 k2 k3 k4 k5 k6 k7 k8 k9 k10") == ":10\r\n");
+}
+
+TEST_CASE("A write beyond room and margin waits for eviction, and its client's next command waits for it") {
+  const auto with_value = [](std::size_t bytes) {
+    return "*3\r\n$6\r\nAPPEND\r\n$5\r\nlarge\r\n$" + std::to_string(bytes) + "\r\n" + std::string(bytes, 'x');
+  };
+  const std::map<std::size_t, std::string> writes{
+      {350'000, with_value(350'000)}, {500'000, "SETRANGE large 499999 x"}, {600'000, with_value(600'000)}};
+  for (const auto& each : writes) { // The last one is an upload.
+    CAPTURE(each.first);
+    const auto length = ':' + std::to_string(each.first) + "\r\n";
+    evicting_leader one{"allkeys-lru", 100'000};
+    one.fill(85);
+    one.measure();
+    CHECK(one.await(each.second + "\r\nSTRLEN large") == length + length);
+    one.measure();
+    CHECK(one.most_live <= 1'000'000);
+    CHECK(one.ask("STRLEN large") == length);
+    CHECK(one.store.size() > 10);
+    CHECK(one.store.state().uploads.bytes() == 0);
+  }
+}
+
+TEST_CASE("No key is evicted for a large write that eviction might not make room for") {
+  for (const std::string policy : {"allkeys-lru", "volatile-lru"}) {
+    evicting_leader one{policy, 100'000};
+    REQUIRE(one.ask("SETRANGE source 499999 x") == ":500000\r\n");
+    one.fill(30);
+    one.ask("EXPIRE k1 1000");
+    one.measure();
+    CHECK(one.await("SETRANGE large 1099999 x").starts_with("-OOM"));
+    CHECK(one.await("COPY source target").starts_with("-OOM"));
+    CHECK(one.store.size() == 31);
+  }
+}
+
+TEST_CASE("All groups evict for a waiting write, and its group gets the room once that is free") {
+  const auto room_of = [](std::uint64_t group, std::int64_t used, std::int64_t later_growth = 0) {
+    std::array voters{memory_report{.limit = 1000,
+                                    .used = used,
+                                    .used_without_views = used,
+                                    .live_bytes = used,
+                                    .margin = 60,
+                                    .groups = 3,
+                                    .growth = {{1, 0}, {2, 0}},
+                                    .wanted = 400,
+                                    .wanting_group = 1}};
+    const std::array accounts{memory_account{1, true, later_growth}, memory_account{2, true}};
+    add_later_growth(voters[0], accounts);
+    const auto& own = accounts.at(group - 1);
+    return plan_limits(own, voters, {kv::eviction_policy::allkeys_lru}).most_growth - own.growth;
+  };
+  CHECK(room_of(1, 900) == -100);
+  CHECK(room_of(2, 900) == -100);
+  CHECK(room_of(1, 570) == 410);
+  CHECK(room_of(2, 570) == 10);
+  CHECK(room_of(1, 570, 400) == 10); // The write has run since the report.
+  CHECK(room_of(2, 570, 400) == 10);
+}
+
+// The group may hold less than the overdraft beside the new value, and would then evict that value.
+TEST_CASE("A data group leaves a large write's overdraft to the next renewal, for a second") {
+  for (const bool is_renewed : {true, false}) {
+    const sharded_mode mode;
+    fake_gateway one;
+    one.core.node().level = 3;
+    one.leads();
+    auto map = std::make_shared<shard_map>();
+    map->owners.assign(shard_count, group_id{2});
+    map->owners[0] = group_id{1};
+    auto view = std::make_shared<sharding::shard_view>();
+    view->map = map;
+    view->groups = map->owners;
+    view->leaders[group_id{1}].leader = peer_id{1};
+    one.step(sharding::shard_news{view, {}, {}});
+    const auto begins_round_with = [&](std::int64_t room) {
+      memory_limits limits{.most_growth = room, .margin = 3200, .limit = 9600, .reserve = 160, .overdraft = 3200};
+      limits.policy = static_cast<std::uint64_t>(kv::eviction_policy::allkeys_lru);
+      commands::store_statistics stores;
+      stores.accounts = {{1, true, 0, limits}, {2, true}, {3, true}};
+      one.step(stores);
+      one.turn_ends();
+      return std::ranges::any_of(one.lists, [](const auto& each) { return each.second[0].tag.client == own_eviction; });
+    };
+    CHECK_FALSE(begins_round_with(-2700));
+    one.passed += std::chrono::milliseconds{900};
+    CHECK_FALSE(begins_round_with(-2700));
+    one.passed += std::chrono::milliseconds{is_renewed ? 0 : 100};
+    CHECK(begins_round_with(is_renewed ? -700 : -2700));
+  }
 }
 
 TEST_CASE("Eviction is refused below feature level 3, with the remedy") {
