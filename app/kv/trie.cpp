@@ -379,6 +379,11 @@ void trie_prefetch::add(const trie& in, std::string_view key) {
     lookups_[count_++] = {in.root_.get(), key_hash(key)};
 }
 
+void trie_prefetch::add(const trie& in, std::uint64_t hash) {
+  if (count_ < most_keys && in.size() >= least_entries_)
+    lookups_[count_++] = {in.root_.get(), hash};
+}
+
 void trie_prefetch::run() {
   const auto all = std::span{lookups_}.first(std::exchange(count_, 0));
   bool descends = true;

@@ -136,6 +136,7 @@ public:
 
   /// Keys beyond `most_keys` are ignored. `in` must not change before `run`.
   void add(const trie& in, std::string_view key);
+  void add(const trie& in, std::uint64_t hash);
   void run();
 
 private:

@@ -18,7 +18,7 @@ namespace troupe::resp {
 namespace {
 
 /// A round holds up the applier for some milliseconds at most.
-constexpr std::uint64_t most_victims_of_round = 4096;
+constexpr std::uint64_t most_victims_of_round = 6144;
 constexpr std::uint64_t least_samples_of_round = 256;
 constexpr auto patience_with_round = std::chrono::seconds{1};
 constexpr auto pause_behind_failed_round = std::chrono::milliseconds{100};

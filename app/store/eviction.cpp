@@ -79,6 +79,13 @@ const kv::record* find_victim(const kv::keyspace& in, const eviction_candidate& 
   return found;
 }
 
+void prefetch_victims(const kv::databases& all, std::span<const eviction_candidate> next) {
+  kv::trie_prefetch keys;
+  for (const auto& each : next.first(std::min(next.size(), kv::trie_prefetch::most_keys)))
+    keys.add(all.at(each.database).keys(), each.key_hash);
+  keys.run();
+}
+
 /// Returns the live bytes that have gone.
 std::uint64_t evict_record(kv::keyspace& from, const kv::record& victim) {
   const auto before = from.live_bytes();
@@ -91,7 +98,7 @@ std::uint64_t evict_record(kv::keyspace& from, const kv::record& victim) {
 // -- at the node -----------------------------------------------------------------------------------------------------
 
 std::uint64_t samples_per_victim(eviction_policy policy) {
-  return policy == eviction_policy::allkeys_random || policy == eviction_policy::volatile_random ? 1 : 8;
+  return policy == eviction_policy::allkeys_random || policy == eviction_policy::volatile_random ? 1 : 5;
 }
 
 std::string candidates_query(eviction_policy policy, std::uint64_t share, std::int64_t time) {
@@ -144,31 +151,40 @@ bool eviction_sampler::answer(kv::databases& all, std::string_view argument, std
   const auto share = std::min(in.next(), whole_share);
   if (kind != asks_candidates || !in.complete())
     return false;
-  std::vector<eviction_candidate> found;
+  std::vector<sampled_key> found;
   for (unsigned database = 0; database < kv::databases::count; ++database) {
     const auto count = (evictable_keys(all.at(database), policy) * share + whole_share - 1) / whole_share;
     if (count > 0)
       sample(all, database, policy, std::min(count, most_samples_of_query), found);
   }
-  // The node chooses among all stores, and this one may have more than its share of the worst keys.
-  const auto kept = std::min<std::size_t>(found.size(), 2 * found.size() / samples_per_victim(policy) + 2);
+  // Scoring would wait for memory at each record, so it loads them ahead.
+  constexpr std::size_t ahead = 16;
+  const auto seed = kv::entry_hash(samples_, all.clock().index, 0);
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    if (i + ahead < found.size())
+      found[i + ahead].record->prefetch();
+    auto& each = found[i];
+    each.score = eviction_score(*each.record, all.shared().meter, policy, (each.hash ^ seed) * 0x9e3779b97f4a7c15);
+  }
+  // The node chooses among all shards, and this one may have more than its share of the worst keys.
+  const std::size_t shares = all.context().is_shard ? 2 : 1;
+  const auto kept = std::min<std::size_t>(found.size(), shares * found.size() / samples_per_victim(policy) + 2);
   std::ranges::nth_element(found, found.begin() + static_cast<std::ptrdiff_t>(kept), std::greater{},
-                           &eviction_candidate::score);
+                           &sampled_key::score);
   put_numbers(out += sample_mark, all.live_bytes());
   for (const auto& each : std::span{found}.first(kept))
-    put_numbers(out, each.database, each.key_hash, each.state_hash, each.bytes, each.score);
+    put_numbers(out, each.database, each.hash, each.record->state_hash(each.hash), each.record->live_bytes(),
+                each.score);
   return true;
 }
 
-/// Adds `count` candidates. The database must have so many.
+/// Adds `count` keys, without their scores. The database must have so many.
 void eviction_sampler::sample(const kv::databases& all, unsigned database, eviction_policy policy, std::uint64_t count,
-                              std::vector<eviction_candidate>& found) {
+                              std::vector<sampled_key>& found) {
   const auto& space = all.at(database);
   const auto seed = kv::entry_hash(++samples_, all.clock().index, 0);
-  const auto add = [&](std::uint64_t hash, const kv::record& each) {
-    const auto score = eviction_score(each, all.shared().meter, policy, (hash ^ seed) * 0x9e3779b97f4a7c15);
-    found.push_back({database, hash, each.state_hash(hash), each.live_bytes(), score});
-  };
+  const auto add = [&](std::uint64_t hash, const kv::record& each) { found.push_back({&each, hash, 0, database}); };
+  found.reserve(found.size() + count);
   const bool is_by_deadline = policy == eviction_policy::volatile_ttl;
   if (kv::is_volatile(policy) && !TROUPE_MUTANT(N11) && (is_by_deadline || space.expiring() < space.size() / 4)) {
     // Neighbours in this order were mostly written together, so a fair sample takes strides.
@@ -212,9 +228,10 @@ bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int
   if (!in.complete() || all.context().level < kv::eviction_level)
     return false;
   const auto policy = policy_in_force(all, limits.policy);
-  for (const auto& each : victims) {
-    if (policy == eviction_policy::noeviction || room >= wanted_room)
-      break;
+  for (std::size_t i = 0; i < victims.size() && policy != eviction_policy::noeviction && room < wanted_room; ++i) {
+    if (i % kv::trie_prefetch::most_keys == 0)
+      prefetch_victims(all, std::span{victims}.subspan(i));
+    const auto& each = victims[i];
     auto& space = all.at(each.database);
     if (const auto* found = find_victim(space, each); found != nullptr && is_evictable_key(*found, policy))
       room += static_cast<std::int64_t>(evict_record(space, *found));

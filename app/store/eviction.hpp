@@ -61,8 +61,15 @@ public:
   [[nodiscard]] bool answer(kv::databases& all, std::string_view argument, std::string& out);
 
 private:
+  struct sampled_key {
+    const kv::record* record = nullptr;
+    std::uint64_t hash = 0;
+    std::uint64_t score = 0;
+    unsigned database = 0;
+  };
+
   void sample(const kv::databases& all, unsigned database, kv::eviction_policy policy, std::uint64_t count,
-              std::vector<eviction_candidate>& found);
+              std::vector<sampled_key>& found);
 
   std::array<std::uint64_t, kv::databases::count> next_hash_{};
   std::uint64_t samples_ = 0; ///< Seeds what is random.
