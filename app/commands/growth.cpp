@@ -2,6 +2,7 @@
 
 #include "app/commands/call.hpp"
 #include "app/kv/command.hpp"
+#include "app/kv/fork_budget.hpp"
 #include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
 
@@ -145,7 +146,7 @@ changed_strings measure_changed_strings(const kv::databases& all, std::span<cons
 
 std::uint64_t room_left_in(kv::databases& all) {
   const auto most = all.context().most_live_bytes;
-  return most - std::min(most, all.counted_bytes());
+  return most - std::min(most, all.live_bytes());
 }
 
 } // namespace
@@ -177,6 +178,8 @@ bool may_add_more(const planned_write& write, std::uint64_t bytes) {
 std::uint64_t room_to_begin(const command& row, command_words arguments) {
   constexpr std::uint64_t negligible_bytes = std::uint64_t{16} << 10;
   const auto bytes = bytes_of_arguments(arguments);
+  if (bytes <= negligible_bytes && row.name.front() != 'x') [[likely]]
+    return 0;
   if (bytes > negligible_bytes && (row.takes_memory() || row.name.starts_with("rename")))
     return bytes;
   return adds_deliveries(row.name) ? bytes : 0;
@@ -206,9 +209,13 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   trial.context().is_shard = context.is_shard;
   trial.context().account = context.account;
   trial.context().most_live_bytes = context.most_live_bytes;
-  trial.context().most_orphaned_bytes = trial.orphaned_bytes() + spare; // `all` keeps what the trial deletes.
-  run(trial);
-  return !trial.is_past_room();
+  kv::fork_budget budget{room + spare};
+  try {
+    run(trial);
+  } catch (const kv::fork_budget::spent&) {
+    return false;
+  }
+  return !trial.is_past_room() && !budget.is_spent();
 }
 
 } // namespace troupe::commands

@@ -13,7 +13,7 @@
 
 namespace troupe::commands {
 
-/// A transaction's or script's copies of strings may pass its room by so much.
+/// A transaction's or script's copies may pass its room by so much.
 inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 
 /// Returns whether the present entry may add `bytes` to the live bytes. If not, it sets `apply_context::lacks_room`.
@@ -39,7 +39,8 @@ struct planned_write {
 [[nodiscard]] bool may_add_more(const planned_write& write, std::uint64_t bytes);
 
 /// Returns whether all `writes` fit together, and so would the copies that a view or a fork needs of their strings.
-/// If an estimate leaves doubt, `run` executes them on a fork of `all`. It must not touch `all` itself.
+/// If an estimate leaves doubt, `run` executes them on a fork of `all`, whose copies must fit, too.
+/// It must not touch `all` itself.
 [[nodiscard]] bool fit_together(kv::databases& all, std::span<const planned_write> writes,
                                 const std::function<void(kv::databases&)>& run);
 

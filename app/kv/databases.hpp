@@ -37,21 +37,9 @@ public:
       sum += all_[number].live_bytes();
     return sum;
   }
-  /// Returns the sum of `trie::orphaned_bytes`.
-  [[nodiscard]] std::uint64_t orphaned_bytes() const {
-    std::uint64_t sum = 0;
-    for (unsigned number = 0; number < count; ++number)
-      sum += all_[number].keys().orphaned_bytes();
-    return sum;
-  }
-  /// Returns what counts towards `apply_context::most_live_bytes`.
-  [[nodiscard]] std::uint64_t counted_bytes() const {
-    const auto most_orphaned = shared_->context.most_orphaned_bytes;
-    return live_bytes() + (std::max(orphaned_bytes(), most_orphaned) - most_orphaned);
-  }
   /// Returns whether the present entry has added more than `apply_context::most_live_bytes` allows, or has tried to.
   [[nodiscard]] bool is_past_room() const {
-    return shared_->context.lacks_room || counted_bytes() > shared_->context.most_live_bytes;
+    return shared_->context.lacks_room || live_bytes() > shared_->context.most_live_bytes;
   }
   /// Returns a copy that shares the values. Changes to either leave the other as it is. See `trie::fork`.
   [[nodiscard]] databases fork(fork_kind of_kind = fork_kind::lasting);

@@ -1,5 +1,6 @@
 #include "app/kv/keyspace.hpp"
 
+#include "app/kv/fork_budget.hpp"
 #include "app/kv/stream.hpp"
 #include "messages/mutant.hpp"
 
@@ -280,6 +281,7 @@ void keyspace::close(record& changed, std::uint64_t hash, bool is_new, for_watch
   keys_.close(changed, hash);
   changed.note_limits(shared_->context.limits);
   if (changed.what() != kind::stream && changed.size() == 0) {
+    const fork_budget::enforcement in_destructor{false};
     notify(event_class::generic, "del", changed.key());
     remove(changed.key(), hash);
     return;

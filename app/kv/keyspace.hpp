@@ -83,8 +83,6 @@ struct apply_context {
   static constexpr std::uint64_t no_bound = ~std::uint64_t{};
   std::uint64_t most_live_bytes = no_bound;
   bool lacks_room = false; ///< That bound has refused a command of the entry.
-  /// Only for scripts and trials: what `databases::orphaned_bytes` has beyond this counts as live bytes.
-  std::uint64_t most_orphaned_bytes = no_bound;
   /// Takes the hits and misses of reads. Null: nobody counts them.
   read_log* reads = nullptr;
   bool is_tip = false;            ///< A tip counts only the reads of scripts. The replica counts the others.

@@ -1,5 +1,6 @@
 #include "app/kv/record.hpp"
 
+#include "app/kv/fork_budget.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/stream.hpp"
 #include "messages/allocation_meter.hpp"
@@ -50,6 +51,8 @@ std::size_t room_for_growing(std::size_t size) {
 } // namespace
 
 void release(record_block* block) {
+  if (auto* budget = fork_budget::active()) [[unlikely]]
+    budget->remove(block);
   auto* part = reinterpret_cast<char*>(block + 1) + (block->has_deadline ? sizeof(std::int64_t) : 0);
   if (block->what != kind::string)
     with_type(block->what, [&]<class T>(T*) { std::destroy_at(reinterpret_cast<T*>(part)); });
@@ -72,11 +75,16 @@ held<record_block> record::make(generation now, kind what, std::string_view key,
   const auto head = sizeof(record_block) + (has_deadline ? sizeof(std::int64_t) : 0);
   const auto before = head + part_bytes(what) + key.size();
   const auto whole = (before + value_room + 8 + 15) / 16 * 16 - 8; // As the C library's blocks are.
+  auto* const budget = fork_budget::active();
+  if (budget != nullptr) [[unlikely]]
+    budget->require(); // A string that grows frees its old record at once, so this one may pass the budget.
   auto* place = std::malloc(whole);
   if (place == nullptr)
     throw std::bad_alloc{};
   allocation_meter::note(whole);
   auto* block = new (place) record_block{now, what, has_deadline, static_cast<std::uint32_t>(key.size())};
+  if (budget != nullptr) [[unlikely]]
+    budget->add(block, bytes_beside_key + key.size() + value_room);
   if (has_deadline)
     new (block + 1) std::int64_t{0};
   auto* part = static_cast<char*>(place) + head;

@@ -61,7 +61,7 @@ public:
   [[nodiscard]] std::uint64_t state_hash(std::uint64_t key_hash) const;
   /// Estimates its memory in constant time, with its place in a database. It follows from the content alone.
   /// Verdicts in logs depend on it, so a change of the estimate needs a feature level.
-  [[nodiscard]] std::uint64_t live_bytes() const {
+  [[nodiscard, gnu::always_inline]] std::uint64_t live_bytes() const {
     return bytes_beside_key + block_->key_bytes + (deadline() != 0 ? bytes_of_deadline + block_->key_bytes : 0)
         + (what() == kind::string ? string().value_bytes : live_bytes_of_elements());
   }

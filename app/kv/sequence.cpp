@@ -1,5 +1,6 @@
 #include "app/kv/sequence.hpp"
 
+#include "app/kv/fork_budget.hpp"
 #include "app/kv/sequence_leaf.hpp"
 #include "troupe/assert.hpp"
 
@@ -230,9 +231,46 @@ std::size_t memory_of(const node& of) {
   return sum;
 }
 
+/// Charges one change of a sequence to the active budget, under the sequence's root.
+/// Replicas split their leaves differently, so it estimates the copies. They never exceed the sequence itself.
+class charged_change {
+public:
+  charged_change(const sequence& of, const link& root, bool is_at_end, std::size_t item_bytes)
+      : budget_{fork_budget::active()}, of_{of}, root_{root} {
+    constexpr std::uint64_t bytes_of_path = 2048; // A leaf, and its share of the nodes above.
+    if (budget_ == nullptr) [[likely]]
+      return;
+    budget_->require();
+    bytes_ = budget_->remove(root.get());
+    if (bytes_ == 0 || !is_at_end) // Changes at an end keep to one path.
+      bytes_ += bytes_of_path;
+    bytes_ += item_bytes + item_bytes / 8 + 8;
+    fork_budget::activate(nullptr); // The steps of the change depend on the leaves.
+  }
+  charged_change(const charged_change&) = delete;
+  charged_change& operator=(const charged_change&) = delete;
+  ~charged_change() {
+    if (budget_ == nullptr) [[likely]]
+      return;
+    fork_budget::activate(budget_);
+    if (root_)
+      budget_->add(root_.get(), std::min(bytes_, of_.live_bytes()));
+  }
+
+  [[nodiscard]] bool has_budget() const { return budget_ != nullptr; }
+
+private:
+  fork_budget* budget_;
+  const sequence& of_;
+  const link& root_;
+  std::uint64_t bytes_ = 0;
+};
+
 } // namespace
 
 void release(sequence_node* node) {
+  if (auto* budget = fork_budget::active()) [[unlikely]]
+    budget->remove(node);
   if (node->is_leaf)
     free_leaf(node);
   else
@@ -300,6 +338,7 @@ std::string_view sequence::at(std::uint64_t place) const {
 
 void sequence::insert(generation now, std::uint64_t place, std::string_view item) {
   TROUPE_ASSERT(place <= size(), "an item is added between others, or at an end");
+  const charged_change charged{*this, root_, place == 0 || place == size(), item.size()};
   if (!root_)
     root_ = empty_leaf(now);
   const auto bytes = packed_bytes() + bytes_in_leaf(item);
@@ -319,6 +358,7 @@ void sequence::insert(generation now, std::uint64_t place, std::string_view item
 
 void sequence::replace(generation now, std::uint64_t place, std::string_view item) {
   TROUPE_ASSERT(place < size(), "there is an item at that place");
+  const charged_change charged{*this, root_, place == 0 || place + 1 == size(), item.size()};
   // On the way down nodes are made writable, whether or not the item fits.
   auto* of = &root_;
   auto within = place;
@@ -352,17 +392,28 @@ void sequence::erase(generation now, std::uint64_t place, std::uint64_t count) {
     return;
   if (count == size())
     return clear();
+  const charged_change charged{*this, root_, place == 0 || place + count == size(), 0};
   const auto before = packed_bytes();
   const auto erased = erase_in(root_, now, place, place + count);
-  while (!root_->is_leaf && root_->count == 1)
-    root_ = link{inner(*root_).children[0].child};
+  while (!root_->is_leaf && root_->count == 1) {
+    const auto& only = inner(*root_).children[0].child;
+    if (charged.has_budget() && only->is_leaf && only->made != now) // A budget needs a root that the fork alone owns.
+      break;
+    root_ = link{only};
+  }
   set_packed_bytes(now, before - erased);
 }
 
 sequence sequence::copied(generation now) const {
   sequence copy;
-  if (root_)
-    copy.root_ = copy_of(*root_, now);
+  if (!root_)
+    return copy;
+  auto* const budget = fork_budget::active();
+  if (budget != nullptr)
+    budget->require(live_bytes());
+  copy.root_ = copy_of(*root_, now);
+  if (budget != nullptr)
+    budget->add(copy.root_.get(), live_bytes());
   return copy;
 }
 

@@ -1,5 +1,6 @@
 #include "app/kv/trie.hpp"
 
+#include "app/kv/fork_budget.hpp"
 #include "app/kv/hash.hpp"
 #include "messages/mutant.hpp"
 #include "troupe/assert.hpp"
@@ -101,6 +102,8 @@ const trie_branch& as_inner(const trie_node& node) {
 /// The node, to be written to in generation `now`: itself or, if a view shows it, a copy in its place.
 trie_node& writable(std::shared_ptr<trie_node>& link, generation now) {
   if (link->made != now) {
+    if (auto* budget = fork_budget::active())
+      budget->add(link->is_leaf ? 64 + 16 * as_leaf(*link).slots.size() : 160);
     if (link->is_leaf) {
       as_leaf(*link).prefetch_records(); // The copy counts one more owner in each.
       link = std::make_shared<leaf_node>(as_leaf(*link));
@@ -255,7 +258,6 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
     auto& entry = leaf.slots[at].entry;
     state_hash_ -= entry.state_hash(hash);
     live_bytes_ -= entry.live_bytes();
-    note_orphan(entry);
     const auto use = entry.use();
     how(entry);
     if (meter_ != nullptr)
@@ -280,7 +282,6 @@ void trie::change(std::string_view key, std::uint64_t hash, const Make& make, co
 void trie::clear() {
   root_ = std::make_shared<leaf_node>(now_);
   state_hash_ = 0;
-  orphaned_bytes_ += live_bytes_;
   live_bytes_ = 0;
 }
 
@@ -316,7 +317,6 @@ bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* drop
     return false;
   state_hash_ -= found->entry.state_hash(hash);
   live_bytes_ -= found->entry.live_bytes();
-  note_orphan(found->entry);
   note_dropped(found->entry, dropped);
   auto* link = &root_;
   for (std::size_t depth = 0;; ++depth) {

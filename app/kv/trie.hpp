@@ -85,9 +85,6 @@ public:
   [[nodiscard]] std::size_t size() const;
   /// Returns the sum of `record::live_bytes`, without a value that is open.
   [[nodiscard]] std::uint64_t live_bytes() const { return live_bytes_; }
-  /// Returns the live bytes of all strings of older generations that it has replaced or erased, and of all that it has
-  /// cleared. A fork's origin still holds them. The count only rises, and replicas differ in it.
-  [[nodiscard]] std::uint64_t orphaned_bytes() const { return orphaned_bytes_; }
 
   /// A checksum of keys and values: the sum, modulo 2^64, of each entry's `entry_hash`. So it is at hand at any time,
   /// whatever the order in which entries came.
@@ -109,10 +106,6 @@ private:
   friend class trie_prefetch;
 
   void walk_from(std::uint64_t from, void* who, seen see) const;
-  void note_orphan(const record& old) {
-    if (old.made() != now_ && old.what() == kind::string)
-      orphaned_bytes_ += old.live_bytes();
-  }
 
   template <class Make, class How>
   void change(std::string_view key, std::uint64_t hash, const Make& make, const How& how);
@@ -122,7 +115,6 @@ private:
   use_meter* meter_ = nullptr;
   std::uint64_t state_hash_ = 0;
   std::uint64_t live_bytes_ = 0;
-  std::uint64_t orphaned_bytes_ = 0;
 };
 
 /// Brings the records of several keys into the processor's cache. One lookup waits for memory at each level of a large

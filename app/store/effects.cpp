@@ -2,6 +2,7 @@
 
 #include "app/commands/growth.hpp"
 #include "app/commands/scripts/script_runner.hpp"
+#include "app/kv/fork_budget.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/store/transaction.hpp"
 #include "messages/memory_account.hpp"
@@ -9,6 +10,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 namespace troupe::commands {
@@ -190,12 +192,20 @@ void write_script_reply(call& c, std::string_view reply) {
     c.reply.raw(reply);
 }
 
+bool is_budget_spent() {
+  const auto* budget = kv::fork_budget::active();
+  return budget != nullptr && budget->is_spent();
+}
+
 class recording_runner final : public script_runner {
 public:
   recording_runner(script_engine& engine, script_request& request) : engine_{engine}, request_{request} {}
 
   void run(call& c) override {
+    const kv::fork_budget::enforcement in_engine{false};
     const auto reply = engine_.run(c, request_);
+    if (is_budget_spent()) // No later command of a transaction may meet a value that was changed in part.
+      throw script_aborted{std::string{script_lacks_room}};
     request_.report.end_script(request_.effects);
     request_.effects.add_reply(reply);
     write_script_reply(c, reply);
@@ -276,7 +286,15 @@ void effect_log::execute(const command& row, const call_header& header, command_
   }
   const scoped_value has_room{all_.shared().is_full, false};
   const scoped_value in_script{all_.context().is_in_script, true};
-  commands::execute(all_, row, with_limits, arguments, true, out, room_for_inner_reply(all_));
+  const auto before = out.size();
+  try {
+    const kv::fork_budget::enforcement in_command{true};
+    commands::execute(all_, row, with_limits, arguments, true, out, room_for_inner_reply(all_));
+  } catch (const kv::fork_budget::spent&) {
+    out.resize(before);
+    reply::append_error(out, script_lacks_room);
+    all_.context().lacks_room = true;
+  }
 }
 
 void effect_log::add_source(std::string_view digest, std::string_view source) {
@@ -356,17 +374,16 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
                                    TROUPE_MUTANT(N6)        ? kv::apply_context::no_bound
                                        : account != nullptr ? most_live_bytes - account->entry_room() / 2
                                                             : most_live_bytes};
-  // The store also keeps the strings that the script replaces. They may take the other half, and a few more bytes.
-  const scoped_value other_half{fork.all.context().most_orphaned_bytes,
-                                account != nullptr
-                                    ? fork.all.orphaned_bytes() + account->entry_room() / 2 + spare_copied_bytes
-                                    : kv::apply_context::no_bound};
+  // The store also keeps what the script changes or deletes. So its copies may take the other half, and a little more.
+  std::optional<kv::fork_budget> budget;
+  if (account != nullptr)
+    budget.emplace(account->entry_room() + spare_copied_bytes);
   recording_runner runner{engine, request};
   const scoped_value in_use{fork.all.context().scripts, &runner};
   try {
     std::string answer;
     fork.execute(entry, answer);
-    if (fork.all.is_past_room())
+    if (fork.all.is_past_room() || is_budget_spent())
       throw script_aborted{std::string{script_lacks_room}};
     // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.
     const bool keeps_entry = is_wrapper(entry) || request.effects.steps().empty();
@@ -383,6 +400,8 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     if (why.is_limit)
       engine.report_limit(request, why.error);
     return aborted(fork.all, why.error, is_long_level ? time_held_up(request, false) : 0);
+  } catch (const kv::fork_budget::spent&) {
+    return aborted(fork.all, script_lacks_room, is_long_level ? time_held_up(request, false) : 0);
   } catch (const unknown_entry&) {
     return aborted(fork.all, "ERR the leader does not know a command of this request; nothing was done");
   }

@@ -249,6 +249,25 @@ TEST_CASE("A script cannot copy more strings than room and margin hold, but it c
   CHECK(both.eval("return redis.call('del','a','b')") == ":2\r\n");
 }
 
+TEST_CASE("A script cannot copy more of a collection than room and margin hold, but it can change or delete it") {
+  replicas both{3};
+  words push{"RPUSH", "l"};
+  for (int item = 0; item < 12'000; ++item)
+    push.push_back(item % 2 == 0 ? "gone" : std::string(1000, 'e'));
+  both.ask(push);
+  both.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 100'000, .limit = 10'000'000}));
+  const auto before = both.leader.state_hash();
+  for (const std::string source :
+       {"redis.pcall('lrem','l',0,'gone') return 1", "for i=1,11999,2 do redis.call('lset','l',i,'short') end",
+        "redis.call('del','l') for i=1,50 do redis.call('setrange',i,100000,'x') end"}) {
+    CAPTURE(source);
+    CHECK(both.eval(source).starts_with("-OOM"));
+    CHECK(both.leader.state_hash() == before);
+  }
+  CHECK(both.eval("redis.call('lset','l',5000,'x') redis.call('rename','l','m') return 1") == ":1\r\n");
+  CHECK(both.eval("for i=1,5000 do redis.call('rpop','m') end return redis.call('del','m')") == ":1\r\n");
+}
+
 TEST_CASE("A script that exceeds a limit gets its error and has no effect") {
   const std::vector<std::pair<std::string, std::string>> cases{
       {"while true do end", "--script-timeout"},

@@ -1,0 +1,84 @@
+/// \file
+/// Bounds the memory that a fork holds alone, while it runs a script or tries a transaction.
+#pragma once
+
+#include <cstdint>
+#include <unordered_map>
+#include <utility>
+
+namespace troupe::kv {
+
+/// Counts the records, parts of collections and trie nodes that its thread makes, until they are freed.
+/// Deleting what the origin still holds gives nothing back. Like an `allocation_meter`, it must end within one call.
+///
+/// On a new fork the count follows from the content and the commands, so all replicas reach the same verdict.
+/// Verdicts in logs depend on it, so a change of its estimates needs a feature level.
+class fork_budget {
+public:
+  /// Is thrown in the middle of a command. The fork can then only be destroyed.
+  struct spent {};
+
+  /// Decides until the end of its scope whether the active budget may throw. At first it may.
+  class enforcement {
+  public:
+    explicit enforcement(bool is_on)
+        : of_{active_}, was_on_{of_ != nullptr && std::exchange(of_->is_enforced_, is_on)} {}
+    enforcement(const enforcement&) = delete;
+    enforcement& operator=(const enforcement&) = delete;
+    ~enforcement() {
+      if (of_ != nullptr)
+        of_->is_enforced_ = was_on_;
+    }
+
+  private:
+    fork_budget* of_;
+    bool was_on_;
+  };
+
+  explicit fork_budget(std::uint64_t most_bytes) : most_bytes_{most_bytes}, outer_{std::exchange(active_, this)} {}
+  fork_budget(const fork_budget&) = delete;
+  fork_budget& operator=(const fork_budget&) = delete;
+  ~fork_budget() { active_ = outer_; }
+
+  /// Returns the calling thread's budget; null if it has none.
+  [[nodiscard]] static fork_budget* active() { return active_; }
+  /// Replaces it, and returns the old one.
+  static fork_budget* activate(fork_budget* next) { return std::exchange(active_, next); }
+
+  [[nodiscard]] bool is_spent() const { return has_thrown_ || bytes_ > most_bytes_; }
+  /// Throws `spent` unless `bytes` more would fit.
+  void require(std::uint64_t bytes = 0) {
+    if (!is_enforced_ || bytes_ + bytes <= most_bytes_)
+      return;
+    has_thrown_ = true;
+    throw spent{};
+  }
+
+  /// Counts bytes for good.
+  void add(std::uint64_t bytes) { bytes_ += bytes; }
+  /// Counts bytes until `remove` names `part`. The fork alone must own that part.
+  void add(const void* part, std::uint64_t bytes) {
+    parts_[part] += bytes;
+    bytes_ += bytes;
+  }
+  /// Returns the bytes that `part` had; 0 if it was never added.
+  std::uint64_t remove(const void* part) {
+    const auto found = parts_.extract(part);
+    const std::uint64_t bytes = found ? found.mapped() : 0;
+    bytes_ -= bytes;
+    return bytes;
+  }
+
+private:
+  // Only its own thread reads or writes it, so actors share nothing.
+  static inline thread_local fork_budget* active_ = nullptr;
+
+  std::uint64_t most_bytes_;
+  fork_budget* outer_;
+  std::uint64_t bytes_ = 0;
+  std::unordered_map<const void*, std::uint64_t> parts_; ///< Never iterated.
+  bool is_enforced_ = true;
+  bool has_thrown_ = false;
+};
+
+} // namespace troupe::kv
