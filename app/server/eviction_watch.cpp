@@ -216,7 +216,7 @@ bool eviction_watch::takes_writes(std::uint64_t group) const {
 
 // Only the groups of the founding, or of a rising level, lack limits. A later one gets them with its first shard.
 bool eviction_watch::awaits_first_limits() {
-  if (has_first_limits_ || !node_.shards || node_.settings.now().max_memory == 0 || !node_.has_peer)
+  if (has_first_limits_ || !node_.shards || node_.memory_limit() == 0 || !node_.has_peer)
     return false;
   std::span<const group_id> owners;
   if (node_.shards->view)
@@ -229,7 +229,11 @@ bool eviction_watch::awaits_first_limits() {
   const bool is_overdue = first_limits_due_ && node_.now >= *first_limits_due_;
   if (is_overdue)
     first_limits_due_.reset();
-  const auto has_limits = [this](group_id owner) { return is_known_to_have_limits(node_, owner.value()); };
+  // Nearly every node has the backstop. Its restart must not stop the writes to all shards for a group that is down.
+  const bool skips_down_groups = node_.settings.now().max_memory == 0;
+  const auto has_limits = [&](group_id owner) {
+    return is_known_to_have_limits(node_, owner.value()) || (skips_down_groups && !takes_writes(owner.value()));
+  };
   has_first_limits_ = !is_founding && !owners.empty() && (is_overdue || std::ranges::all_of(owners, has_limits));
   return !has_first_limits_ && !is_overdue;
 }

@@ -100,6 +100,8 @@ void server::handle(event::leader_changed change) {
   memory_.renew();
   if (node_.shards) // This event also follows each new level, and precedes the first client.
     eviction_.limit_writers();
+  if (node_.shards && node_.paused.awaits_room && node_.memory_limit() != node_.settings.now().max_memory)
+    check_memory(); // With only the backstop, the next one may be a second away.
   node_.sentinel.set_leader(change.leader);
   update_master();
 }

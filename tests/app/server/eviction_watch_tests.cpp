@@ -349,6 +349,35 @@ TEST_CASE("Writers wait for a data group's first limits, but not for ever") {
   }
 }
 
+TEST_CASE("With only the backstop, writers wait for the first limits of the groups that are not down") {
+  struct backstopped : fake_gateway {
+    [[nodiscard]] std::uint64_t memory_allowed() const override { return std::uint64_t{1} << 30; }
+  };
+  for (const bool is_down : {false, true}) {
+    const sharded_mode mode;
+    backstopped one;
+    one.core.node().level = 3;
+    one.core.node().home.node = 1;
+    one.step(event::watch_memory{});
+    auto map = std::make_shared<shard_map>();
+    map->owners.assign(shard_count, group_id{1});
+    map->groups[group_id{1}].members = {{peer_id{2}, {}}};
+    auto view = std::make_shared<sharding::shard_view>();
+    view->map = map;
+    view->groups = map->owners;
+    view->leaders[group_id{1}].leader = peer_id{2};
+    if (!is_down)
+      view->connected.insert(peer_id{2});
+    one.step(sharding::shard_news{view, {}, {}});
+    one.leads(false);
+    const auto client = one.client_comes();
+    CHECK(one.asks(client, "SET k v\r\n").empty() == !is_down);
+    one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 2'000'000, .growth = {{1, 0}}}}}});
+    one.step(one.figures());
+    CHECK(one.asks(client, "") == (is_down ? "" : "+OK\r\n"));
+  }
+}
+
 TEST_CASE("A cache evicts nothing for an abandoned snapshot") {
   evicting_leader one{"allkeys-lru"};
   one.fill(80);
