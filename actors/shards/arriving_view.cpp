@@ -56,6 +56,13 @@ std::shared_ptr<state_machine> arriving_view::finish() {
   return twin_;
 }
 
+std::uint64_t arriving_view::held_bytes() const {
+  std::uint64_t sum = 0;
+  for (const auto& each : pieces_)
+    sum += each.size();
+  return sum;
+}
+
 std::unique_ptr<state_view> arriving_view::save() const {
   auto rest = view_of_pieces(pieces());
   if (equal_bytes_ == 0)

@@ -30,6 +30,8 @@ public:
   [[nodiscard]] bool empty() const { return equal_bytes_ == 0 && pieces_.empty(); }
   /// Returns the bytes that no twin stands for.
   [[nodiscard]] std::vector<shared_bytes> pieces() const { return {pieces_.begin(), pieces_.end()}; }
+  /// Returns the size of `pieces`.
+  [[nodiscard]] std::uint64_t held_bytes() const;
   /// Returns all bytes that have arrived.
   [[nodiscard]] std::unique_ptr<state_view> save() const;
 

@@ -7,6 +7,15 @@
 
 namespace troupe::sharding {
 
+bool gets_copy(const shard_map& map, const shard_move& move, peer_id node) {
+  const auto from = map.groups.find(move.from);
+  const auto to = map.groups.find(move.to);
+  if (from == map.groups.end() || to == map.groups.end())
+    return false;
+  const auto disk = std::ranges::find(to->second.members, node, &group_member::id);
+  return disk != to->second.members.end() && std::ranges::count(from->second.members, *disk) == 0;
+}
+
 void cluster_picture::receive(peer_id from, const node_report& report, instant now) {
   const auto before = connected_.find(from);
   has_changed_ = has_changed_ || before == connected_.end() || before->second.is_full != report.is_full
@@ -168,6 +177,17 @@ std::string cluster_picture::why_no_room(const shard_map& map, shard_id shard, c
           + text(*report->room >> 20) + "; raise its --max-memory, or choose another group";
   }
   return {};
+}
+
+std::optional<std::uint64_t> cluster_picture::reserved_for(const shard_map& map, const shard_move& move) const {
+  std::optional<std::uint64_t> least;
+  for (const auto& [id, node] : connected_) {
+    if (!node.room || !gets_copy(map, move, id))
+      continue;
+    const std::uint64_t bytes = node.reserved.contains(move.number) ? node.reserved.at(move.number) : 0;
+    least = std::min(least.value_or(bytes), bytes);
+  }
+  return least;
 }
 
 cluster_facts cluster_picture::facts(const shard_map& map, const membership& roster) const {

@@ -10,6 +10,9 @@
 
 namespace troupe::sharding {
 
+/// Returns whether `node` is in the move's target, and cannot share the memory of a replica in its source.
+[[nodiscard]] bool gets_copy(const shard_map& map, const shard_move& move, peer_id node);
+
 /// Believes the highest term of each group, and the highest epoch of each shard. Passes both on to the router.
 class cluster_picture {
 public:
@@ -39,6 +42,9 @@ public:
   [[nodiscard]] bool is_full(const shard_map& map, group_id to, group_id from = no_group) const;
   /// Returns which node lacks the memory to receive the shard, beside the earlier open moves; empty if none does.
   [[nodiscard]] std::string why_no_room(const shard_map& map, shard_id shard, const shard_move& move) const;
+  /// Returns the least that a connected node has reserved for the move, of those that get a copy and have a limit.
+  /// Returns nothing if there is no such node.
+  [[nodiscard]] std::optional<std::uint64_t> reserved_for(const shard_map& map, const shard_move& move) const;
 
   /// Returns what the planner needs, for the members that have joined. A silent member keeps its zone from `map`.
   [[nodiscard]] cluster_facts facts(const shard_map& map, const membership& roster) const;

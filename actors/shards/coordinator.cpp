@@ -509,6 +509,7 @@ void coordinator::report() {
   }
   own.room = room_.room;
   own.evictable = room_.evictable;
+  own.reserved = room_.reserved;
   own.senders = relays_.senders();
   leaders_.report(own);
   moves_.report(own, now_);
@@ -603,8 +604,8 @@ void coordinator::handle(const link_sighting& seen) {
 }
 
 void coordinator::handle(room_changed change) {
-  is_report_due_ = is_report_due_ || room_.is_full != change.is_full;
-  room_ = change;
+  is_report_due_ = is_report_due_ || room_.is_full != change.is_full || room_.reserved != change.reserved;
+  room_ = std::move(change);
 }
 
 // -- repairs ---------------------------------------------------------------------------------------------------------

@@ -1,5 +1,6 @@
 #include "actors/shards/hosted_shard.hpp"
 
+#include "actors/shards/planner.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/mutant.hpp"
 
@@ -28,6 +29,10 @@ private:
 
 std::uint64_t hosted_shard::copied_move() const {
   return phase_ >= move_phase::copying && phase_ <= move_phase::sealed ? move_ : 0;
+}
+
+std::uint64_t hosted_shard::arrived_bytes() const {
+  return machine_ ? room_for_move(machine_->measure_state().bytes) : view_.held_bytes();
 }
 
 move_report hosted_shard::report() const {

@@ -21,6 +21,7 @@ void move_driver::run(shard_id shard, const auto& event, const facts& known) {
   auto& running = movers_.at(shard);
   const auto pace = running.core.pace();
   running.core.set_room(known.room);
+  running.core.set_reserved(known.picture.reserved_for(known.map, running.core.move()));
   auto [next, log, why_cancelled] = running.core.step(event, now_);
   out_.needs_report = out_.needs_report || pace != running.core.pace() || !why_cancelled.empty();
   if (!why_cancelled.empty()) {

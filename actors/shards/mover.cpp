@@ -2,6 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/shards/controller.hpp"
+#include "actors/shards/shard_view.hpp"
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"
 
@@ -13,6 +14,7 @@ namespace {
 
 constexpr auto between_build_polls = std::chrono::milliseconds{5};
 constexpr auto between_step_retries = std::chrono::milliseconds{50};
+constexpr duration patience_with_reservation = std::chrono::seconds{10};
 
 } // namespace
 
@@ -136,6 +138,9 @@ void mover::receive_from_source(const move_report& report) {
 void mover::receive_part(const move_report& report) {
   if (report.kind == part_kind::missing)
     return cancel("the source's leader has no view of the shard, or has abandoned it for lack of memory");
+  if (reserved_ && report.shard_bytes > *reserved_ + most_unreserved_bytes)
+    return await_reservation();
+  unreserved_since_.reset();
   backlog_bytes_ = report.backlog_bytes;
   is_drained_ = frozen_at_ && report.kind == part_kind::commands && backlog_bytes_ == 0;
   if (is_drained_ && report.bytes.empty() && last_part_ == part_kind::commands)
@@ -143,6 +148,15 @@ void mover::receive_part(const move_report& report) {
   last_part_ = report.kind;
   last_part_bytes_ = report.bytes.size();
   enter(stage::adding, {.kind = report.kind, .bytes = report.bytes});
+}
+
+void mover::await_reservation() {
+  const auto since = unreserved_since_.value_or(now_);
+  unreserved_since_ = since;
+  if (now_ - since < (frozen_at_ ? limits_.patience : patience_with_reservation))
+    enter_after(stage::reading, between_step_retries);
+  else
+    cancel("a member of the target cannot reserve memory for the shard; raise its --max-memory");
 }
 
 void mover::receive_from_target(const move_report& report) {

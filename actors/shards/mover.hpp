@@ -65,6 +65,8 @@ public:
 
   /// Takes the memory that this node has left, which the backlog is to spare. Nothing: it has no limit.
   void set_room(std::optional<std::uint64_t> room) { room_ = room; }
+  /// Takes the size of a shard that the target's new nodes have reserved memory for. Nothing: they need not.
+  void set_reserved(std::optional<std::uint64_t> bytes) { reserved_ = bytes; }
 
   [[nodiscard]] const shard_move& move() const { return move_; }
   [[nodiscard]] bool is_under_way() const { return stage_ < stage::closing; }
@@ -96,6 +98,7 @@ private:
 
   void receive_from_source(const move_report& report);
   void receive_part(const move_report& report);
+  void await_reservation();
   void receive_from_target(const move_report& report);
   void go_on_copying();
   void cancel(std::string_view why);
@@ -117,7 +120,9 @@ private:
   std::uint64_t backlog_bytes_ = 0;
   std::uint64_t last_part_bytes_ = 0;
   std::optional<std::uint64_t> room_;
-  std::optional<pace_control> progress_; ///< From `began_` on.
+  std::optional<std::uint64_t> reserved_;
+  std::optional<instant> unreserved_since_; ///< Set while the next part waits for a reservation.
+  std::optional<pace_control> progress_;    ///< From `began_` on.
   instant began_{};
   std::optional<instant> silent_since_; ///< When the first request went that the target has not answered.
   std::optional<instant> frozen_at_;

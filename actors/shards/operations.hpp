@@ -152,6 +152,8 @@ struct move_report {
   part_kind kind = part_kind::missing;
   std::uint64_t backlog_bytes = 0; ///< Recorded commands that no part has yet.
   std::string_view bytes = {};
+  /// The most that the copy measures with this part. Only an exporter sends it, to its own node's mover.
+  std::uint64_t shard_bytes = 0;
 };
 
 inline void put_step(std::string& out, const move_step& m) {
@@ -170,6 +172,8 @@ inline void put_step(std::string& out, const move_step& m) {
 inline void put_report(std::string& out, const move_report& m) {
   put_numbers(out, m.move, m.phase, m.attempt, m.parts, m.epoch, m.count, m.hash, m.is_built, m.kind, m.backlog_bytes);
   put_bytes(out, m.bytes);
+  if (m.shard_bytes != 0)
+    put_numbers(out, m.shard_bytes);
 }
 
 [[nodiscard]] inline std::optional<move_report> read_report(std::string_view content) {
@@ -177,6 +181,8 @@ inline void put_report(std::string& out, const move_report& m) {
   move_report m;
   in.take(m.move, m.phase, m.attempt, m.parts, m.epoch, m.count, m.hash, m.is_built, m.kind, m.backlog_bytes);
   m.bytes = in.bytes();
+  if (!in.rest().empty())
+    in.take(m.shard_bytes);
   return in.complete() ? std::optional{m} : std::nullopt;
 }
 

@@ -16,6 +16,7 @@ enum class report_field : std::uint64_t {
   sizes = 2,
   zone = 10,
   room = 11,
+  reserved = 12,
   senders = 30,
   unready = 31,
   paces = 32,
@@ -42,6 +43,10 @@ void put_report_fields(std::string& body, const node_report& own) {
   put_report_field(body, report_field::room, [&](std::string& out) {
     if (own.room)
       put_numbers(out, *own.room, own.evictable);
+  });
+  put_report_field(body, report_field::reserved, [&](std::string& out) {
+    for (const auto& [move, bytes] : own.reserved)
+      put_numbers(out, move, bytes);
   });
   put_report_field(body, report_field::zone, [&](std::string& out) { out = own.zone; });
   put_report_field(body, report_field::sizes, [&](std::string& out) {
@@ -88,6 +93,10 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
   case report_field::room:
     report.room = in.next();
     report.evictable = in.next();
+    break;
+  case report_field::reserved:
+    while (!in.rest().empty())
+      in.take(report.reserved[in.next()]);
     break;
   case report_field::zone: report.zone = in.rest().substr(0, longest_zone_name); break;
   case report_field::log_ends:

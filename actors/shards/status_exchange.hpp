@@ -50,6 +50,8 @@ struct node_report {
   std::optional<std::uint64_t> room = {};         ///< See `room_changed`.
   std::uint64_t evictable = 0;                    ///< Likewise.
   std::map<group_id, log_position> log_ends = {}; ///< Of the open replicas.
+
+  std::map<std::uint64_t, std::uint64_t> reserved = {}; ///< See `room_changed`.
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.

@@ -3,6 +3,8 @@
 #include "actors/shards/sections.hpp"
 #include "messages/feature_level.hpp"
 
+#include <algorithm>
+
 namespace troupe::sharding {
 
 namespace {
@@ -31,6 +33,7 @@ shard_export::shard_export(std::shared_ptr<state_machine> machine, std::uint64_t
                            std::size_t part_bytes)
     : machine_{std::move(machine)}, view_{machine_->save()}, part_bytes_{part_bytes} {
   put_numbers(view_end_, count, time);
+  shard_bytes_ = machine_->measure_state().bytes;
 }
 
 void shard_export::record(std::int64_t time, std::string_view content, duration took) {
@@ -39,12 +42,12 @@ void shard_export::record(std::int64_t time, std::string_view content, duration 
   put_numbers(head, time, content.size());
   for (auto rest : {std::string_view{head}, content})
     while (!rest.empty()) {
-      if (recorded_.empty() || recorded_.back().size() == part_bytes_ || last_part_took_ >= longest_part) {
+      if (recorded_.empty() || recorded_.back().bytes.size() == part_bytes_ || last_part_took_ >= longest_part) {
         recorded_.emplace_back();
         last_part_took_ = {};
       }
-      const auto piece = rest.substr(0, part_bytes_ - recorded_.back().size());
-      recorded_.back() += piece;
+      const auto piece = rest.substr(0, part_bytes_ - recorded_.back().bytes.size());
+      recorded_.back().bytes += piece;
       rest.remove_prefix(piece.size());
     }
   last_part_took_ += took;
@@ -55,6 +58,8 @@ void shard_export::record(std::int64_t time, std::string_view content, const mem
   put_numbers(whole, time, account.group);
   put_account(whole, account);
   record(with_account, whole.append(content), took);
+  auto& most = recorded_.back().shard_bytes;
+  most = std::max<std::uint64_t>(most, machine_->measure_state().bytes);
 }
 
 void shard_export::record_level(feature_level level) {
@@ -75,7 +80,8 @@ void shard_export::read(std::uint64_t number, move_report& out) {
     return;
   out.kind = kind_;
   out.bytes = part_;
-  out.backlog_bytes = recorded_.empty() ? 0 : (recorded_.size() - 1) * part_bytes_ + recorded_.back().size();
+  out.backlog_bytes = recorded_.empty() ? 0 : (recorded_.size() - 1) * part_bytes_ + recorded_.back().bytes.size();
+  out.shard_bytes = shard_bytes_;
 }
 
 void shard_export::make_next_part() {
@@ -83,8 +89,10 @@ void shard_export::make_next_part() {
   part_.clear();
   if (!view_) {
     kind_ = part_kind::commands;
+    shard_bytes_ = 0;
     if (!recorded_.empty()) {
-      part_ = std::move(recorded_.front());
+      part_ = std::move(recorded_.front().bytes);
+      shard_bytes_ = recorded_.front().shard_bytes;
       recorded_.pop_front();
     }
     return;

@@ -36,6 +36,11 @@ public:
   void read(std::uint64_t number, move_report& out);
 
 private:
+  struct recorded_part {
+    std::string bytes;
+    std::uint64_t shard_bytes = 0; ///< See `move_report`.
+  };
+
   void make_next_part();
 
   std::shared_ptr<state_machine> machine_; ///< Its view may refer to it.
@@ -44,11 +49,12 @@ private:
   std::size_t chunk_at_ = 0;
   std::string view_end_;
   std::size_t part_bytes_;
-  std::deque<std::string> recorded_; ///< Each but the last counts as `part_bytes_`.
+  std::deque<recorded_part> recorded_; ///< Each but the last counts as `part_bytes_`.
   duration last_part_took_{};
   std::uint64_t parts_ = 0;
   part_kind kind_ = part_kind::missing; ///< Of the last part.
   std::string part_;
+  std::uint64_t shard_bytes_ = 0; ///< With the last part.
 };
 
 /// A shard's state machine at the target. `state` has not taken its place yet, unless it is null.

@@ -82,6 +82,14 @@ std::int64_t most_room_within(std::int64_t allowed, std::int64_t used) {
   return allowed == 0 ? 0 : ((usable - used) / most_copies_of_new_data) | 1; // Never 0.
 }
 
+memory_report with_more_used(memory_report node, std::int64_t bytes) {
+  node.used += bytes;
+  node.used_without_views += bytes;
+  if (node.most_room != 0)
+    node.most_room = (node.most_room - bytes / most_copies_of_new_data) | 1;
+  return node;
+}
+
 void add_later_growth(memory_report& voter, std::span<const memory_account> accounts) {
   auto later = voter;
   std::int64_t added = 0;
@@ -96,12 +104,8 @@ void add_later_growth(memory_report& voter, std::span<const memory_account> acco
     if (group == later.wanting_group) // The waiting write may have run, and must not count twice.
       later.wanted -= std::min(later.wanted, grown);
   }
-  later.used += added;
-  later.used_without_views += added;
   later.live_bytes += added;
-  if (later.most_room != 0)
-    later.most_room = (later.most_room - added / most_copies_of_new_data) | 1;
-  voter = std::move(later);
+  voter = with_more_used(std::move(later), added);
 }
 
 // Each voter's room is added to its own growth at that time. So an old report grants nothing twice.

@@ -22,6 +22,9 @@ inline constexpr std::int64_t usual_memory_margin = std::int64_t{64} << 20;
 /// Returns `memory_report::most_room` of a node that has allocated `used` bytes.
 [[nodiscard]] std::int64_t most_room_within(std::int64_t allowed, std::int64_t used);
 
+/// Returns the report of a node that uses `bytes` more beside its keys.
+[[nodiscard]] memory_report with_more_used(memory_report node, std::int64_t bytes);
+
 /// Adds to a voter's report what its groups have grown since, as the leader's node knows from its own `accounts`.
 /// So neither a late report nor a lagging voter stops writers early. It changes nothing unless all groups are known.
 void add_later_growth(memory_report& voter, std::span<const memory_account> accounts);

@@ -56,9 +56,13 @@ public:
         group->limit_replies(kept_reply_share(memory_limit));
         found.kept_reply_bytes += group->reply_bytes();
         copy_key_counter copies{found};
-        for (const auto& shard : group->shards())
+        for (shard_id id = 0; id < group->shards().size(); ++id) {
+          const auto& shard = group->shards()[id];
           if (shard.machine() && !shard.is_owned())
             copies.visit(*shard.machine());
+          if (const auto bytes = shard.arrived_bytes(); bytes >= std::uint64_t{1} << 20)
+            found.arrived_bytes[id] = std::max(found.arrived_bytes[id], bytes);
+        }
       }
       composite->visit_parts(*this);
     }

@@ -1,5 +1,7 @@
 #include "app/server/memory_watch.hpp"
 
+#include "actors/shards/cluster_picture.hpp"
+#include "app/node/group_health.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/store/memory_entry.hpp"
 #include "messages/mutant.hpp"
@@ -60,8 +62,9 @@ void memory_watch::begin_check(std::size_t buffer_bytes) {
   const auto own = node_.memory.find(peer_id{node_.home.node});
   const bool nears_backstop = own != node_.memory.end() && own->second.limit != 0
       && own->second.limit - own->second.used < (1 << 30) && own->second.live_bytes > own->second.limit / 16;
+  const bool is_awaited = allowed_ != 0 && (node_.paused.awaits_room || !arrivals().empty());
   const duration usual =
-      std::chrono::milliseconds{limit_ != 0 || nears_backstop || node_.is_memory_full() ? 100 : 1000};
+      std::chrono::milliseconds{limit_ != 0 || nears_backstop || is_awaited || node_.is_memory_full() ? 100 : 1000};
   // Measuring takes longer the more memory is used. It must not take much of the node's time.
   const auto after = std::max(usual, 50 * took_);
   timers_.set(timer_kind::memory, node_.now + after);
@@ -104,7 +107,7 @@ void memory_watch::measure(std::size_t buffer_bytes) {
   const peer_id self{node_.home.node};
   const bool is_limit_new = std::exchange(is_limit_new_, false);
   const auto limit = limit_ != 0 ? as_memory_size(limit_) : backstop_within(allowed_);
-  const auto own = limit != 0 ? make_report(limit, buffer_bytes) : memory_report{};
+  auto own = limit != 0 ? make_report(limit, buffer_bytes) : memory_report{};
   if (is_limit_new && own.is_limit_too_low())
     out_.add(action::log{action::log::warn,
                          "event=memory_limit_too_low max_bytes=" + std::to_string(limit)
@@ -118,10 +121,13 @@ void memory_watch::measure(std::size_t buffer_bytes) {
                          "run troupe upgrade finish\""});
   const bool was_full = is_full_;
   update_fullness(own, is_limit_new);
+  reserve_for_moves(own);
   if (limit != 0 || node_.memory.contains(self)) {
     const auto last = std::exchange(node_.memory[self], own);
+    // Writers may be waiting for that group's first limits.
+    const bool has_new_group = node_.shards && own.is_backstop && own.growth.size() > last.growth.size();
     const bool is_urgent = std::exchange(is_report_urgent_, false) || is_limit_new || is_full_ != was_full
-        || is_strained(own, 4) != is_strained(last, 4) || own.wanted != 0 || last.wanted != 0;
+        || is_strained(own, 4) != is_strained(last, 4) || own.wanted != 0 || last.wanted != 0 || has_new_group;
     out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_urgent});
   }
   if (node_.level < commands::memory_room_level)
@@ -214,8 +220,80 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
     next.room = in_whole_mib(own.limit - own.used);
   if (is_limited && evicts && !own.is_backstop)
     next.evictable = in_whole_mib(evictable_bytes(node_.stores, node_.settings.now().policy));
+  next.reserved = shards_room_.reserved;
   if (std::exchange(shards_room_, next) != next)
     out_.add(next);
+}
+
+// -- moves -----------------------------------------------------------------------------------------------------------
+
+// The mover may know a newer size. So a reservation begins well before it needs one.
+std::map<std::uint64_t, shard_id> memory_watch::arrivals() const {
+  std::map<std::uint64_t, shard_id> found;
+  const auto* view = node_.shards ? node_.shards->view.get() : nullptr;
+  if (view == nullptr || !shards_room_.room)
+    return found;
+  for (const auto& [shard, move] : view->map->moves)
+    if (view->sizes.contains(shard) && sharding::gets_copy(*view->map, move, peer_id{node_.home.node})
+        && (view->sizes.at(shard).bytes > sharding::most_unreserved_bytes / 2
+            || shards_room_.reserved.contains(move.number)))
+      found[move.number] = shard;
+  return found;
+}
+
+bool memory_watch::note_moves() {
+  const auto open = arrivals();
+  const bool is_due = !open.empty() && open.rbegin()->first > last_arrival_;
+  if (is_due)
+    last_arrival_ = open.rbegin()->first;
+  return is_due;
+}
+
+/// Returns what clients may still add to this node's replicas. A group without a leader or shards takes no writes.
+std::int64_t memory_watch::granted_room() const {
+  std::int64_t sum = 0;
+  for (const auto& group : groups()) {
+    const auto account = std::ranges::find(node_.stores.accounts, group.id, &memory_account::group);
+    if (account != node_.stores.accounts.end() && account->is_set
+        && live_leader_of(*node_.shards->view, group_id{static_cast<std::uint32_t>(group.id)}) != nobody)
+      sum = std::min(sum + std::max<std::int64_t>(account->room(), 0), memory_limits::unbounded);
+  }
+  return sum;
+}
+
+// What a copy still needs counts as used, so the leaders take it from their groups' room.
+// Movers learn of a reservation only once this node's replicas have applied such limits.
+// A replaced disk or a cache may begin a move without room, so a reservation may use the margin.
+void memory_watch::reserve_for_moves(memory_report& own) {
+  const bool evicts =
+      std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.policy != 0; });
+  const auto left_in = [evicts](const memory_report& node) {
+    return node.margin + (evicts ? node.limit - node.used_without_views : node.room());
+  };
+  const auto need_of = [this](shard_id shard, std::uint64_t bytes) {
+    const auto& arrived = node_.stores.arrived_bytes;
+    const auto need = sharding::room_for_move(bytes);
+    return as_memory_size(need - std::min<std::uint64_t>(need, arrived.contains(shard) ? arrived.at(shard) : 0));
+  };
+  const auto open = arrivals();
+  auto kept = shards_room_.reserved;
+  std::erase_if(kept, [&](const auto& each) { return !open.contains(each.first); });
+  for (const auto& [move, bytes] : kept)
+    own = with_more_used(own, need_of(open.at(move), bytes));
+  auto wanted = kept;
+  for (const auto& [move, shard] : open) {
+    const std::uint64_t before = kept.contains(move) ? kept.at(move) : 0;
+    const std::uint64_t bytes = node_.shards->view->sizes.at(shard).bytes >> 20 << 20;
+    const auto more = with_more_used(own, need_of(shard, bytes) - need_of(shard, before));
+    if (bytes > before && left_in(more) >= 0) {
+      own = more;
+      wanted[move] = bytes;
+    }
+  }
+  is_report_urgent_ = is_report_urgent_ || wanted != kept;
+  const auto& reserved = wanted != kept && granted_room() <= left_in(own) ? wanted : kept;
+  if (std::exchange(shards_room_.reserved, reserved) != reserved)
+    out_.add(shards_room_);
 }
 
 // -- renewing --------------------------------------------------------------------------------------------------------

@@ -35,6 +35,9 @@ public:
   /// Returns whether a check is due at once, because writers have taken much of the room since the last one.
   [[nodiscard]] bool note_shrinking(const memory_account& account);
 
+  /// Returns whether a check is due at once, because a move has begun that needs a reservation. Call it for each view.
+  [[nodiscard]] bool note_moves();
+
   /// Replaces the other nodes' reports.
   void receive(const event::memory_reported& others);
   /// Logs new limits for each group that needs them. Call it when leaders, the level or reports have changed.
@@ -55,6 +58,10 @@ private:
   void measure(std::size_t buffer_bytes);
   [[nodiscard]] memory_report make_report(std::int64_t limit, std::size_t buffer_bytes);
   void update_fullness(const memory_report& own, bool is_limit_new);
+  /// Returns the large shards of which this node gets a copy, by the numbers of their moves.
+  [[nodiscard]] std::map<std::uint64_t, shard_id> arrivals() const;
+  void reserve_for_moves(memory_report& own);
+  [[nodiscard]] std::int64_t granted_room() const;
   [[nodiscard]] std::vector<known_group> groups() const;
   [[nodiscard]] memory_account account_of(std::uint64_t group) const;
   [[nodiscard]] bool has_measured(std::uint64_t group) const;
@@ -85,6 +92,7 @@ private:
   std::optional<std::int64_t> least_other_bytes_; ///< What the node needs without keys.
   bool is_full_ = false;                          ///< By its own memory.
   sharding::room_changed shards_room_;            ///< The last one.
+  std::uint64_t last_arrival_ = 0;                ///< The highest move that `note_moves` has seen.
   std::map<std::uint64_t, sent_limits> sent_;     ///< By group.
 };
 

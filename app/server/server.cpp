@@ -543,6 +543,8 @@ void server::handle(const sharding::shard_news& news) {
   if (news.view) {
     submissions_.follow(*news.view);
     memory_.renew();
+    if (memory_.note_moves())
+      check_memory();
   }
   if (news.evaluation)
     handle(*news.evaluation);

@@ -8,6 +8,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <vector>
 
 namespace troupe::commands {
@@ -39,6 +40,8 @@ struct store_statistics {
   std::uint64_t misses = 0;
   std::vector<kv::read_sample> read_samples = {}; ///< Group 0's.
   bool has_dropped_views = false;                 ///< For lack of memory.
+
+  std::map<std::uint32_t, std::uint64_t> arrived_bytes = {}; ///< By shard: see `hosted_shard::arrived_bytes`.
 };
 
 /// Nothing that is replicated depends on these.

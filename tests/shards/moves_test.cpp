@@ -60,6 +60,7 @@ struct modelled_move {
       backlog -= report.kind == part_kind::commands ? size : 0;
       report.bytes = std::string_view{part}.substr(0, size);
       report.backlog_bytes = backlog;
+      report.shard_bytes = view_parts * mib + (report.kind == part_kind::commands ? grown : 0);
     } else if (asked.kind == operation_kind::add_part) {
       now += 100ms;
       backlog += (keeps_pace && driver.pace() != 0 ? std::min(written, 3 * driver.pace()) : written) / 10;
@@ -75,6 +76,7 @@ struct modelled_move {
   }
 
   std::uint64_t written = 0; ///< Per second, by three nodes.
+  std::uint64_t grown = 0;   ///< What the commands behind the view add to the shard.
   bool keeps_pace = true;
   std::optional<std::uint64_t> room; ///< Of the source's leader, before the move.
   instant target_fails_at = instant::max();
@@ -428,6 +430,46 @@ TEST_CASE("A move needs room only at the nodes that lack its shard, beside the e
   CHECK(why_with(three, 170 * mib) == "");
   map.moves[1] = {4, group_id{1}, group_id{2}};
   CHECK(why_with(three, 170 * mib).starts_with("node 3 needs 179 MiB"));
+}
+
+TEST_CASE("A move sends nothing for which its target has not reserved memory") {
+  modelled_move move;
+  SUBCASE("it waits, and then goes on") {
+    move.driver.set_reserved(0);
+    move.run_until(operation_kind::read_part);
+    move.follow(move.driver.step(mover::answered{move.answer_to(move.next.value())}, move.now));
+    CHECK_FALSE(move.next.has_value());
+    move.driver.set_reserved(190 * mib);
+    move.run_until(operation_kind::freeze);
+    CHECK(move.why_cancelled == "");
+  }
+  SUBCASE("it is cancelled if the shard outgrows the reservation") {
+    move.driver.set_reserved(200 * mib);
+    move.grown = 100 * mib;
+    move.run_until(operation_kind::freeze);
+    CHECK(move.why_cancelled.find("cannot reserve memory") != std::string::npos);
+    CHECK(move.parts == 201);
+  }
+}
+
+TEST_CASE("A move needs the reservations of the limited nodes that get a copy") {
+  router routes{router_options{}};
+  cluster_picture picture{one, 2, routes};
+  shard_map map;
+  map.groups[group_id{1}].members = {{one}, {two}};
+  map.groups[group_id{2}].members = {{two}, {three}};
+  const auto mibs_after = [&](peer_id node, std::optional<std::uint64_t> room, std::uint64_t move) {
+    node_report own;
+    own.room = room;
+    own.reserved[move] = 50 * mib;
+    const auto sent = status_exchange{1}.encode(own, {one}).front();
+    picture.receive(node, status_exchange{1}.decode(node, sent.bytes).report.value(), {});
+    return picture.reserved_for(map, {5, group_id{1}, group_id{2}}).value_or(999 * mib) / mib;
+  };
+  CHECK(mibs_after(two, mib, 4) == 999);
+  CHECK(mibs_after(three, std::nullopt, 4) == 999);
+  CHECK(mibs_after(three, mib, 4) == 0);
+  CHECK(mibs_after(three, mib, 5) == 50);
 }
 
 TEST_CASE("A plan counts on what a cache would evict") {

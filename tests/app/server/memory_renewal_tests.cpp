@@ -45,6 +45,55 @@ struct measured_leader : fake_gateway {
   int keys = 0;
 };
 
+/// Node 1, with a limit of 400 MiB. It follows in group 2, to which move 5 brings shard 0.
+struct move_target : fake_gateway {
+  move_target() : fake_gateway{sharded()} {
+    core.node().level = 3;
+    core.node().home.node = 1;
+    core.node().settings = server_settings{server_settings::pairs{{"maxmemory", std::to_string(400 * mib)}}};
+    memory = 50 * mib;
+    step(event::watch_memory{});
+  }
+  static server_limits sharded() {
+    server_limits limits;
+    limits.is_sharded = true;
+    return limits;
+  }
+
+  /// With size 0 the move is closed.
+  void learn_size(std::uint64_t shard_bytes) {
+    auto map = std::make_shared<shard_map>();
+    map->owners.assign(shard_count, group_id{2});
+    map->owners[0] = group_id{1};
+    map->groups[group_id{1}].members = {{peer_id{2}, {}}};
+    map->groups[group_id{2}].members = {{peer_id{1}, {}}, {peer_id{2}, {}}};
+    if (shard_bytes != 0)
+      map->moves[0] = {5, group_id{1}, group_id{2}};
+    auto view = std::make_shared<sharding::shard_view>();
+    view->map = map;
+    view->groups = map->owners;
+    view->leaders[group_id{2}].leader = peer_id{2};
+    view->connected.insert(peer_id{2});
+    view->sizes[0].bytes = shard_bytes;
+    step(sharding::shard_news{view, {}, {}});
+  }
+  /// Returns the MiB that the node reports as used, while group 2 has that room.
+  std::int64_t measure(std::int64_t room, std::uint64_t arrived = 0) {
+    passed += std::chrono::seconds{1};
+    wakes();
+    commands::store_statistics stores;
+    stores.accounts.push_back({2, true, 0, {.most_growth = room, .limit = 400 * mib}});
+    stores.arrived_bytes[0] = arrived;
+    step(stores);
+    for (const auto& each : core.step(node_status{}, now()).actions)
+      if (const auto* change = std::get_if<sharding::room_changed>(&each))
+        reserved = change->reserved.contains(5) ? change->reserved.at(5) >> 20 : 0;
+    return core.node().memory.at(peer_id{1}).used / mib;
+  }
+
+  std::uint64_t reserved = 0; ///< In MiB, as the movers know it.
+};
+
 memory_limits plan_for(const memory_account& own, const std::vector<memory_report>& voters) {
   return plan_limits(own, voters);
 }
@@ -190,6 +239,24 @@ TEST_CASE("After an abandoned snapshot, writes get OOM until the next one has en
   view.reset();
   node.measure();
   CHECK(node.writes(1));
+}
+
+TEST_CASE("A move's target takes the copy's memory from its groups' room, and only then lets the mover go on") {
+  move_target node;
+  CHECK(node.measure(350 * mib) == 50);
+  node.learn_size(100 * mib);
+  CHECK(node.measure(350 * mib) == 218);
+  CHECK(node.reserved == 0);
+  CHECK(node.measure(182 * mib) == 218);
+  CHECK(node.reserved == 100);
+  node.memory += 60 * mib;
+  CHECK(node.measure(182 * mib, 60 * mib) == 218);
+  node.learn_size(300 * mib); // That would pass the margin.
+  CHECK(node.measure(0, 60 * mib) == 218);
+  CHECK(node.reserved == 100);
+  node.learn_size(0);
+  CHECK(node.measure(0) == 110);
+  CHECK(node.reserved == 0);
 }
 
 } // namespace troupe::resp::memory_renewal_tests

@@ -1,5 +1,6 @@
 // Live bytes, and the room that writes take them from: in a store, and in a data group.
 #include "actors/shards/hosted_shard.hpp"
+#include "app/commands/growth.hpp"
 #include "app/store/memory_entry.hpp"
 #include "app/store/shard_store.hpp"
 #include "app/store/transaction.hpp"
@@ -316,6 +317,70 @@ TEST_CASE("A transaction cannot have more strings copied than its room holds") {
   CHECK(one.store.state_hash() == before);
   CHECK(one.apply(transaction({change_a, change_a})) == "*2\r\n:0\r\n:1\r\n");
   CHECK(one.apply(transaction({{"DEL", "a"}, {"DEL", "b"}})) == "*2\r\n:1\r\n:1\r\n");
+}
+
+TEST_CASE("A tried transaction copies no more of a collection than its room holds, alike at all replicas") {
+  replica one;
+  words push{"RPUSH", "list"};
+  for (int item = 0; item < 12'000; ++item)
+    push.push_back(item % 2 == 0 ? "gone" : std::string(1000, 'e'));
+  one.ask(push);
+  one.grant(limits_of(100 * kib));
+  replica loaded{.index = one.index}; // Its leaves are split in other places.
+  loaded.store.load(*one.store.save());
+  const auto runs = [&](std::vector<words> all) {
+    all.insert(all.end(), 8, words{"SET", "k", "v"}); // The estimate for these leaves doubt.
+    const allocation_meter allocated;
+    const auto reply = one.apply(transaction(all));
+    if (reply.starts_with("-EXECABORT"))
+      CHECK(allocated.bytes() < commands::spare_copied_bytes + 1024 * kib);
+    CHECK(loaded.apply(transaction(all)) == reply);
+    CHECK(loaded.store.state_hash() == one.store.state_hash());
+    return reply.starts_with('*');
+  };
+  CHECK_FALSE(runs({{"LREM", "list", "0", "gone"}}));
+  CHECK_FALSE(runs({{"RENAME", "list", "other"}, {"LREM", "other", "0", "gone"}}));
+  CHECK(runs({{"LSET", "list", "5000", "x"}, {"EXPIRE", "list", "100"}, {"RENAME", "list", "other"}}));
+  CHECK(runs(std::vector<words>(5000, {"RPUSH", "other", "job"})));
+  CHECK(runs({{"LTRIM", "other", "0", "9999"}}));
+  CHECK(runs({{"DEL", "other"}}));
+}
+
+TEST_CASE("A tried transaction gets back the room of its own collections, but not that of stored ones") {
+  replica one;
+  words push{"RPUSH", "a"};
+  push.insert(push.end(), 2000, std::string(1000, 'e'));
+  one.ask(push);
+  for (const auto* key : {"b", "c", "d"})
+    one.ask({"COPY", "a", key});
+  one.grant(limits_of(3 * kib * kib));
+  const auto copy_to = [](const char* key) { return words{"COPY", "a", key, "REPLACE"}; };
+  const words drop{"DEL", "new"};
+  CHECK(one.apply(transaction({copy_to("b"), copy_to("c"), copy_to("d"), copy_to("new")})).starts_with("-EXECABORT"));
+  CHECK(one.apply(transaction({copy_to("new"), drop, copy_to("new"), drop, copy_to("new"), drop, copy_to("new")}))
+            .starts_with("*7"));
+}
+
+TEST_CASE("Each part of a move names the most that the shard measures with it") {
+  using namespace sharding;
+  plain::group source;
+  source.machine = std::make_shared<host>(host::parts{1, {kv::make_shard_factory({})}, peer_id{1}, 1});
+  source.log_time = 1'000'000;
+  source.step(operation_kind::activate, {.move = 1, .epoch = 1});
+  source.write(commands::memory_entry(0, limits_of(1024 * kib)));
+  source.write(call(string_of("a", 100 * kib)));
+  source.step(operation_kind::begin_export, {.move = 2, .attempt = 2});
+  source.write(call(string_of("b", 200 * kib)));
+  source.write(call({"DEL", "b"}));
+  std::map<part_kind, std::uint64_t> kibs;
+  for (std::uint64_t part = 0; !kibs.contains(part_kind::commands); ++part) {
+    const auto answer = source.read_part({.move = 2, .attempt = 2, .part = part});
+    const auto report = read_report(answer).value();
+    REQUIRE((report.kind != part_kind::missing));
+    kibs[report.kind] = report.shard_bytes / 1024;
+  }
+  CHECK(kibs[part_kind::view] == 100);
+  CHECK(kibs[part_kind::commands] == 300);
 }
 
 } // namespace troupe::memory_room_tests
