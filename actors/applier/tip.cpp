@@ -3,6 +3,7 @@
 #include "actors/applier/timers.hpp"
 #include "messages/allocation_meter.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/fork_abandoned.hpp"
 #include "messages/mutant.hpp"
 #include "messages/single_entry.hpp"
 
@@ -158,8 +159,12 @@ void tip::apply(const command& one) {
   dropped_answers_.ends.clear();
   dropped_answers_.shared.clear();
   const allocation_meter allocated;
-  static_cast<void>(fork_->apply({&one, 1}, dropped_answers_));
-  add_cost(allocated.bytes());
+  try {
+    static_cast<void>(fork_->apply({&one, 1}, dropped_answers_));
+    add_cost(allocated.bytes());
+  } catch (const fork_abandoned&) {
+    add_cost(most_cost_bytes + 1);
+  }
 }
 
 // Results go to the log in parts. So the peer's watch covers little more than one request, and log time stays fresh.

@@ -212,7 +212,7 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   kv::fork_budget budget{room + spare};
   try {
     run(trial);
-  } catch (const kv::fork_budget::spent&) {
+  } catch (const fork_abandoned&) {
     return false;
   }
   return !trial.is_past_room() && !budget.is_spent();

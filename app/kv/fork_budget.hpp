@@ -1,6 +1,8 @@
 /// \file
-/// Bounds the memory that a fork holds alone, while it runs a script or tries a transaction.
+/// Bounds the memory that a fork holds alone, while it runs a script, a transaction or another command.
 #pragma once
+
+#include "messages/fork_abandoned.hpp"
 
 #include <cstdint>
 #include <unordered_map>
@@ -15,9 +17,6 @@ namespace troupe::kv {
 /// Verdicts in logs depend on it, so a change of its estimates needs a feature level.
 class fork_budget {
 public:
-  /// Is thrown in the middle of a command. The fork can then only be destroyed.
-  struct spent {};
-
   /// Decides until the end of its scope whether the active budget may throw. At first it may.
   class enforcement {
   public:
@@ -46,12 +45,12 @@ public:
   static fork_budget* activate(fork_budget* next) { return std::exchange(active_, next); }
 
   [[nodiscard]] bool is_spent() const { return has_thrown_ || bytes_ > most_bytes_; }
-  /// Throws `spent` unless `bytes` more would fit.
+  /// Throws `fork_abandoned` unless `bytes` more would fit.
   void require(std::uint64_t bytes = 0) {
     if (!is_enforced_ || bytes_ + bytes <= most_bytes_)
       return;
     has_thrown_ = true;
-    throw spent{};
+    throw fork_abandoned{};
   }
 
   /// Counts bytes for good.

@@ -290,7 +290,7 @@ void effect_log::execute(const command& row, const call_header& header, command_
   try {
     const kv::fork_budget::enforcement in_command{true};
     commands::execute(all_, row, with_limits, arguments, true, out, room_for_inner_reply(all_));
-  } catch (const kv::fork_budget::spent&) {
+  } catch (const fork_abandoned&) {
     out.resize(before);
     reply::append_error(out, script_lacks_room);
     all_.context().lacks_room = true;
@@ -400,7 +400,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     if (why.is_limit)
       engine.report_limit(request, why.error);
     return aborted(fork.all, why.error, is_long_level ? time_held_up(request, false) : 0);
-  } catch (const kv::fork_budget::spent&) {
+  } catch (const fork_abandoned&) {
     return aborted(fork.all, script_lacks_room, is_long_level ? time_held_up(request, false) : 0);
   } catch (const unknown_entry&) {
     return aborted(fork.all, "ERR the leader does not know a command of this request; nothing was done");

@@ -1,6 +1,7 @@
 #include "app/store/store.hpp"
 #include "app/store/short_entries.hpp"
 
+#include "app/kv/fork_budget.hpp"
 #include "app/protocol/reply.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/memory_entry.hpp"
@@ -23,6 +24,8 @@ constexpr std::string_view undecodable = "ERR command could not be decoded; noth
 /// One that has nothing else to do may remove more keys than other entries, in about a millisecond.
 constexpr std::uint64_t most_expired_by_tick = 2000;
 constexpr std::uint64_t most_sessions_ended_by_entry = 20;
+/// A tip that has copied so much ends anyway. So it need not finish its entry.
+constexpr std::uint64_t most_copied_by_tip = std::uint64_t{16} << 20;
 
 /// Returns whether release 0.1 cannot read entries with this code.
 bool is_new_form(opcode code) {
@@ -135,6 +138,9 @@ inline void store::end_entry() {
 std::size_t store::apply(std::span<const command> commands, answer_list& answers) {
   std::size_t applied = 0;
   const allocation_meter allocated;
+  std::optional<fork_budget> budget;
+  if (is_fork_ && account_->is_set) [[unlikely]]
+    budget.emplace(most_copied_by_tip);
   begin_entries();
   while (applied < commands.size() && !answers.is_full() && !allocated.is_portion_full()) {
     if (applied % trie_prefetch::most_keys == 0 && applied + 1 < commands.size()) // One lookup overlaps with none.

@@ -2,6 +2,7 @@
 #include "actors/applier/applier_core.hpp"
 #include "actors/peer/evaluations.hpp"
 #include "messages/allocation_meter.hpp"
+#include "messages/fork_abandoned.hpp"
 #include "tests/cores/lone_peer.hpp"
 #include "troupe/evaluation_watch.hpp"
 
@@ -15,6 +16,8 @@ using namespace test;
 struct scribe final : state_machine, view_holder {
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     seen += std::string{commands.front().content} + '@' + std::to_string(commands.front().index.value()) + ' ';
+    if (commands.front().content == "abandon")
+      throw fork_abandoned{};
     if (commands.front().content == "copy") {
       allocation_meter::note(tip::most_cost_bytes / 2 + 1);
       ++*copies;
@@ -179,6 +182,14 @@ TEST_CASE_FIXTURE(scribe_applier, "A tip that has allocated much ends within its
   const auto result = evaluate(1, four_copies_and("?a"));
   CHECK(result.block.count == 2);
   CHECK_FALSE(result.is_early);
+  CHECK(machine->copies.use_count() == 1);
+}
+
+TEST_CASE_FIXTURE(scribe_applier, "A fork that is abandoned in a command evaluates nothing behind it") {
+  entry_block_builder commands;
+  commands.add(entry_kind::command, "abandon");
+  commands.add(entry_kind::command, "?a");
+  CHECK(evaluate(1, commands.take()).block.count == 1);
   CHECK(machine->copies.use_count() == 1);
 }
 

@@ -5,6 +5,7 @@
 #include "app/store/shard_store.hpp"
 #include "app/store/transaction.hpp"
 #include "messages/allocation_meter.hpp"
+#include "messages/fork_abandoned.hpp"
 #include "tests/app/kv_world.hpp"
 #include "tests/shards/plain_group.hpp"
 #include "troupe/dice.hpp"
@@ -359,6 +360,20 @@ TEST_CASE("A tried transaction gets back the room of its own collections, but no
   CHECK(one.apply(transaction({copy_to("b"), copy_to("c"), copy_to("d"), copy_to("new")})).starts_with("-EXECABORT"));
   CHECK(one.apply(transaction({copy_to("new"), drop, copy_to("new"), drop, copy_to("new"), drop, copy_to("new")}))
             .starts_with("*7"));
+}
+
+TEST_CASE("A tip gives up a command that would copy much of a collection") {
+  replica one;
+  words push{"RPUSH", "list"};
+  for (int item = 0; item < 50'000; ++item)
+    push.push_back(item % 2 == 0 ? "gone" : std::string(1000, 'e'));
+  one.ask(push);
+  one.grant(limits_of(kib));
+  const auto removal = call({"LREM", "list", "0", "gone"});
+  const auto tip = one.store.fork();
+  CHECK(apply_to(*tip, one.index + 1, call({"LSET", "list", "1", "x"})) == "+OK\r\n");
+  CHECK_THROWS_AS(apply_to(*tip, one.index + 2, removal), fork_abandoned);
+  CHECK(one.apply(removal) == ":25000\r\n");
 }
 
 TEST_CASE("Each part of a move names the most that the shard measures with it") {
