@@ -1,6 +1,7 @@
 #include "app/connection/large_write.hpp"
 
 #include "app/commands/growth.hpp"
+#include "app/connection/upload_submission.hpp"
 #include "app/store/room_request.hpp"
 
 #include <algorithm>
@@ -18,11 +19,22 @@ constexpr auto longest_wait_for_room = std::chrono::seconds{25};
 /// The smallest margin holds a write of this size.
 constexpr std::int64_t least_large_write_bytes = std::int64_t{256} << 10;
 
+bool evicts_any_key(const node_state& node) {
+  const auto policy = node.settings.now().policy;
+  return policy != kv::eviction_policy::noeviction && !kv::is_volatile(policy) && node.level >= kv::eviction_level;
+}
+
+bool are_writes_paused(const node_state& node) {
+  return node.now < std::max(node.paused.all_until, node.paused.writes_until);
+}
+
 class large_write final : public pending_command {
 public:
   large_write(const connection_call& c, std::string entry, bool is_uploaded)
-      : entry_{std::move(entry)}, gives_up_at_{c.connection.node.now + longest_wait_for_room}, is_uploaded_{
-                                                                                                   is_uploaded} {
+      : entry_{std::move(entry)}, gives_up_at_{c.connection.node.now}, is_uploaded_{is_uploaded} {
+    if (!may_await_room(c))
+      return;
+    gives_up_at_ += longest_wait_for_room;
     for (const auto& each :
          commands::find_keys(c.row.key_specs(), c.arguments).value_or(std::vector<commands::found_key>{}))
       if ((each.flags & commands::key_flag::ow) == 0)
@@ -30,47 +42,67 @@ public:
   }
 
   output step(const event& what, connection_state& connection) override {
-    if (asks_at_ && std::holds_alternative<woken>(what))
+    if (asks_at_ && (std::holds_alternative<woken>(what) || std::holds_alternative<dismissed>(what)))
       return ask_for_room(connection);
     const auto* answer = std::get_if<answered>(&what);
     if (answer == nullptr)
       return {};
-    if (!std::exchange(is_asking_, false)) {
-      needed_bytes_ = commands::bytes_needed_by(answer->reply);
-      if (needed_bytes_ == 0)
-        return {.is_done = true, .reply = std::string{answer->reply}};
-      refusal_ = answer->reply;
-      return ask_for_room(connection);
-    }
-    if (answer->reply == commands::room_is_free)
-      return {.entry = entry_};
-    if (answer->reply != commands::room_is_awaited)
+    if (!std::exchange(is_asking_, false))
+      return receive_reply(answer->reply, connection);
+    const bool is_free = answer->reply == commands::room_is_free;
+    if (has_client_left(connection) || (!is_free && answer->reply != commands::room_is_awaited))
       return give_up(connection);
-    asks_at_ = connection.node.now + between_room_requests;
-    return {};
+    if (is_free && !are_writes_paused(connection.node))
+      return {.entry = entry_};
+    return ask_later(connection.node);
   }
 
   [[nodiscard]] std::optional<instant> wakes_at() const override { return asks_at_; }
 
 private:
+  static bool has_client_left(const connection_state& connection) {
+    return connection.has_input_ended || connection.client.is_closing;
+  }
+
+  output receive_reply(std::string_view reply, connection_state& connection) {
+    auto& kept = connection.prepared.large_value;
+    if (!reply.starts_with('-')) {
+      kept.reset();
+      return {.is_done = true, .reply = std::string{reply}};
+    }
+    // The replicas keep a value that lacked room. So the connection has an upload again, which also ends with it.
+    if (is_uploaded_ && !kept && reply.starts_with("-OOM"))
+      kept = std::make_unique<upload>(0, connection.limits);
+    refusal_ = reply;
+    needed_bytes_ = commands::bytes_needed_by(reply);
+    return needed_bytes_ == 0 ? give_up(connection) : ask_for_room(connection);
+  }
+
   output ask_for_room(connection_state& connection) {
     asks_at_.reset();
-    if (connection.node.now >= gives_up_at_ || connection.node.is_stopping)
+    const auto& node = connection.node;
+    if (node.now >= gives_up_at_ || node.is_stopping || has_client_left(connection) || !evicts_any_key(node))
       return give_up(connection);
+    if (are_writes_paused(node))
+      return ask_later(node);
     is_asking_ = true;
     const std::vector<std::string_view> keys{needed_keys_.begin(), needed_keys_.end()};
     return {.entry = commands::want_room_entry(needed_bytes_, connection.client.database, keys)};
   }
 
+  output ask_later(const node_state& node) {
+    asks_at_ = node.now + between_room_requests;
+    return {};
+  }
+
   output give_up(connection_state& connection) {
-    if (is_uploaded_ && connection.node.has_peer)
-      connection.requests.submit_unanswered(commands::end_of_upload(connection.encoder.last_upload()));
+    abandon_upload(connection);
     return {.is_done = true, .reply = std::move(refusal_)};
   }
 
   std::string entry_;
   std::vector<std::string> needed_keys_; ///< Those that the write does not replace.
-  std::string refusal_;                  ///< The last `OOM`.
+  std::string refusal_;                  ///< The write's last error.
   std::uint64_t needed_bytes_ = 0;
   instant gives_up_at_;
   std::optional<instant> asks_at_; ///< Set between two requests.
@@ -82,10 +114,13 @@ private:
 
 // Writers wait once the room is gone. So a write of half the margin still fits.
 bool may_await_room(const connection_call& c) {
-  if (!c.row.takes_memory() || c.row.has(blocking | evaluated))
+  const auto& node = c.connection.node;
+  if (!c.row.takes_memory() || c.row.has(blocking | evaluated) || !evicts_any_key(node))
     return false;
   auto margin = memory_limits::unbounded;
-  for (const auto& each : c.connection.node.stores.accounts)
+  if (node.shards && std::ranges::none_of(node.stores.accounts, &memory_account::group))
+    margin = 0; // Without a data replica, the node does not know it.
+  for (const auto& each : node.stores.accounts)
     if (each.limits.reserve > 0 && !kv::is_volatile(static_cast<kv::eviction_policy>(each.limits.policy)))
       margin = std::min(margin, each.limits.margin);
   return margin != memory_limits::unbounded

@@ -49,7 +49,8 @@ dispatch_result submit_uploaded_call(const connection_call& c, std::size_t posit
     const auto header = connection.encoder.header_for(c.row, connection.client.database);
     commands::append_uploaded_call(out, connection.encoder.last_upload(), header, c.arguments, position);
   };
-  if (may_await_room(c)) {
+  // The replicas keep a value that lacks room. `submit_large_write` ends that upload, also if the write does not wait.
+  if (c.row.takes_memory() && connection.node.level >= kv::eviction_level) {
     std::string entry;
     encode(entry);
     return submit_large_write(c, std::move(entry));

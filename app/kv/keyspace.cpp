@@ -278,10 +278,10 @@ record keyspace::copy_of(const record& from, std::string_view key) const {
 }
 
 void keyspace::close(record& changed, std::uint64_t hash, bool is_new, for_watchers change) {
+  const fork_budget::enforcement in_destructor{false};
   keys_.close(changed, hash);
   changed.note_limits(shared_->context.limits);
   if (changed.what() != kind::stream && changed.size() == 0) {
-    const fork_budget::enforcement in_destructor{false};
     notify(event_class::generic, "del", changed.key());
     remove(changed.key(), hash);
     return;

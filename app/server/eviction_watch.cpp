@@ -229,13 +229,19 @@ bool eviction_watch::awaits_first_limits() {
   const bool is_overdue = first_limits_due_ && node_.now >= *first_limits_due_;
   if (is_overdue)
     first_limits_due_.reset();
+  if (is_founding || owners.empty())
+    return !is_overdue;
+  const auto has_limits = [&](group_id owner) { return is_known_to_have_limits(node_, owner.value()); };
+  has_first_limits_ = is_overdue || std::ranges::all_of(owners, has_limits);
   // Nearly every node has the backstop. Its restart must not stop the writes to all shards for a group that is down.
   const bool skips_down_groups = node_.settings.now().max_memory == 0;
-  const auto has_limits = [&](group_id owner) {
-    return is_known_to_have_limits(node_, owner.value()) || (skips_down_groups && !takes_writes(owner.value()));
+  const auto is_awaited = [&](group_id owner) {
+    return !has_limits(owner) && (!skips_down_groups || takes_writes(owner.value()));
   };
-  has_first_limits_ = !is_founding && !owners.empty() && (is_overdue || std::ranges::all_of(owners, has_limits));
-  return !has_first_limits_ && !is_overdue;
+  if (!has_first_limits_ && std::ranges::any_of(owners, is_awaited))
+    return true;
+  first_limits_due_.reset();
+  return false;
 }
 
 void eviction_watch::limit_writers() {

@@ -5,6 +5,7 @@
 #include "messages/memory_account.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::commands {
 
@@ -60,7 +61,7 @@ bool apply_want_room(kv::databases& all, std::string_view argument, room_request
   if (has_room_for(all, bytes)) {
     out += room_is_free;
   } else if (account->limits.policy == 0) { // Eviction pauses while a view keeps too much.
-    out += room_is_awaited;
+    out += std::cmp_greater(bytes, account->limits.capacity) ? room_is_impossible : room_is_awaited;
   } else if (bytes + room_taken_by(key_bytes, account->limits) > room_by_eviction(all)) {
     out += room_is_impossible;
   } else {

@@ -4,6 +4,7 @@
 #include "app/commands/growth.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/protocol/reply.hpp"
+#include "app/store/execute.hpp"
 #include "app/store/room_request.hpp"
 #include "messages/mutant.hpp"
 
@@ -121,7 +122,8 @@ bool uploads::execute_call(kv::databases& all, std::string_view content, std::st
   all.context().uploaded = &whole;
   execute(all, asked->header, asked->arguments, true, out);
   all.context().uploaded = nullptr;
-  if (all.context().lacks_room && taken.mapped().size <= room_by_eviction(all)) // Its command will be repeated.
+  // Its node repeats the command, or ends the upload.
+  if (all.context().lacks_room && command_of(asked->arguments).takes_memory())
     all_.insert(std::move(taken));
   return true;
 }

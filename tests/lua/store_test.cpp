@@ -4,6 +4,7 @@
 #include "app/store/memory_entry.hpp"
 #include "app/store/store.hpp"
 #include "app/store/transaction.hpp"
+#include "app/store/watching.hpp"
 
 #include <doctest/doctest.h>
 
@@ -255,6 +256,9 @@ TEST_CASE("A script cannot copy more of a collection than room and margin hold, 
   for (int item = 0; item < 12'000; ++item)
     push.push_back(item % 2 == 0 ? "gone" : std::string(1000, 'e'));
   both.ask(push);
+  std::string watch; // It ends in a destructor, which must not throw.
+  commands::append_watch(watch, 0, std::vector<std::string_view>{"l", "unchanged"}, 100);
+  REQUIRE(both.apply(watch).starts_with(':'));
   both.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 100'000, .limit = 10'000'000}));
   const auto before = both.leader.state_hash();
   for (const std::string source :

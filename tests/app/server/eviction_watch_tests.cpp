@@ -1,5 +1,7 @@
 // A leader's rounds of eviction, and what they mean for its clients.
 #include "app/node/memory_plan.hpp"
+#include "app/store/memory_entry.hpp"
+#include "app/store/room_request.hpp"
 #include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
@@ -202,6 +204,122 @@ TEST_CASE("A write beyond room and margin waits for eviction, and its client's n
   }
 }
 
+namespace {
+
+std::string large_set() {
+  return "*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n$600000\r\n" + std::string(600'000, 'x');
+}
+
+/// A full cache, in which the uploaded SET of `writer` waits for room.
+struct waiting_upload : evicting_leader {
+  waiting_upload() : evicting_leader{"allkeys-lru", 100'000} {
+    fill(85);
+    measure();
+    REQUIRE(asks(writer, large_set() + "\r\n").empty());
+    REQUIRE(store.state().uploads.bytes() == 600'000);
+  }
+  void grant(const memory_limits& limits) {
+    const auto entry = commands::memory_entry(0, limits);
+    const command one{log_index{store.last_index() + 1}, term_number{1}, unix_microseconds(), 0, entry, 3};
+    answer_list replies;
+    REQUIRE(store.apply({&one, 1}, replies) == 1);
+  }
+  /// Lets the write ask again, while the node measures nothing.
+  void repeat_request() {
+    passed += std::chrono::milliseconds{50};
+    wakes();
+    turn_ends();
+  }
+
+  std::uint64_t writer = client_comes();
+};
+
+} // namespace
+
+TEST_CASE("A waiting large write ends with its client, and frees its upload") {
+  for (const std::string how : {"close", "reset", "kill"}) {
+    CAPTURE(how);
+    waiting_upload one;
+    if (how == "close")
+      one.ends_input(one.writer);
+    else if (how == "reset")
+      one.hangs_up(one.writer);
+    else
+      one.step(event::dismiss{one.writer, "ERR dismissed"});
+    one.await("");
+    CHECK(one.ask("EXISTS large") == ":0\r\n");
+    CHECK(one.store.state().uploads.bytes() == 0);
+  }
+}
+
+TEST_CASE("A waiting large write is held back by CLIENT PAUSE") {
+  waiting_upload one;
+  REQUIRE(one.ask("CLIENT PAUSE 3000 WRITE") == "+OK\r\n");
+  one.await("");
+  CHECK(one.ask("EXISTS large") == ":0\r\n");
+  one.await("");
+  one.await("");
+  CHECK(one.hears(one.writer) == "+OK\r\n");
+}
+
+TEST_CASE("A waiting large write gets OOM at once when it can no longer fit") {
+  for (const bool is_policy_changed : {true, false}) {
+    waiting_upload one;
+    if (is_policy_changed)
+      one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory", "2000000"}}};
+    one.grant({.most_growth = 0, .capacity = is_policy_changed ? 1'000'000 : 500'000, .limit = 2'000'000});
+    one.repeat_request();
+    CHECK(one.asks(one.writer, "").starts_with("-OOM"));
+    one.ask("");
+    CHECK(one.store.state().uploads.bytes() == 0);
+  }
+}
+
+TEST_CASE("A waiting large write keeps its upload while eviction pauses") {
+  waiting_upload one;
+  const memory_limits roomy{.most_growth = 2'000'000, .capacity = 1'000'000, .limit = 2'000'000};
+  auto strained = roomy;
+  strained.most_growth = 1'000'000;
+  one.grant(roomy);
+  one.repeat_request();
+  while (one.batches.contains(one.answered + 1)) { // The request finds room, but the write does not.
+    one.answers(++one.answered);
+    one.grant(strained);
+    one.turn_ends();
+  }
+  CHECK(one.store.state().uploads.bytes() == 600'000);
+  one.await("");
+  CHECK(one.hears(one.writer) == "+OK\r\n");
+}
+
+TEST_CASE("A refused large write that does not wait frees its upload at once") {
+  evicting_leader one{"noeviction", 100'000};
+  REQUIRE(one.ask("SETRANGE a 199999 x") == ":200000\r\n");
+  const auto value = std::string(500'000, 'x'); // It fits, but not behind that offset.
+  CHECK(one.ask("*4\r\n$8\r\nSETRANGE\r\n$1\r\nb\r\n$6\r\n900000\r\n$500000\r\n" + value).starts_with("-OOM"));
+  CHECK(one.store.state().uploads.bytes() == 0);
+}
+
+TEST_CASE("A large write waits for room also at a node without a data replica") {
+  const sharded_mode mode;
+  fake_gateway one;
+  one.core.node().level = 3;
+  one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory-policy", "allkeys-lru"}}};
+  const auto client = one.client_comes();
+  one.says(client, "SETRANGE large 499999 x\r\n");
+  one.turn_ends();
+  const auto answer = [&](std::string_view reply) {
+    REQUIRE(one.batches.contains(++one.answered));
+    auto replies = std::make_shared<answer_list>();
+    replies->add(reply);
+    one.delivers(one.answered, replies);
+    one.turn_ends();
+  };
+  answer("-OOM No room. This write needs 500000 bytes\r\n");
+  answer(commands::room_is_free);
+  CHECK(one.asks(client, "") == ":500000\r\n");
+}
+
 TEST_CASE("No key is evicted for a large write that eviction might not make room for") {
   for (const std::string policy : {"allkeys-lru", "volatile-lru"}) {
     evicting_leader one{policy, 100'000};
@@ -371,10 +489,17 @@ TEST_CASE("With only the backstop, writers wait for the first limits of the grou
     one.step(sharding::shard_news{view, {}, {}});
     one.leads(false);
     const auto client = one.client_comes();
-    CHECK(one.asks(client, "SET k v\r\n").empty() == !is_down);
+    if (is_down) {
+      CHECK(one.asks(client, "SET k v\r\n") == "+OK\r\n");
+      view = std::make_shared<sharding::shard_view>(*view);
+      view->connected.insert(peer_id{2});
+      one.step(sharding::shard_news{view, {}, {}});
+      one.step(one.figures());
+    }
+    CHECK(one.asks(client, "SET k v\r\n").empty());
     one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 2'000'000, .growth = {{1, 0}}}}}});
     one.step(one.figures());
-    CHECK(one.asks(client, "") == (is_down ? "" : "+OK\r\n"));
+    CHECK(one.asks(client, "") == "+OK\r\n");
   }
 }
 

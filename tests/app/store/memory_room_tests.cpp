@@ -4,6 +4,7 @@
 #include "app/store/memory_entry.hpp"
 #include "app/store/shard_store.hpp"
 #include "app/store/transaction.hpp"
+#include "app/store/watching.hpp"
 #include "messages/allocation_meter.hpp"
 #include "messages/fork_abandoned.hpp"
 #include "tests/app/kv_world.hpp"
@@ -57,6 +58,12 @@ struct replica {
   std::string apply(const std::string& content) { return apply_to(store, ++index, content); }
   std::string ask(const words& arguments) { return apply(call(arguments)); }
   void grant(const memory_limits& limits) { REQUIRE(apply(commands::memory_entry(0, limits)) == "+OK\r\n"); }
+  /// Watches `key` and another one.
+  void watch(std::string_view key) {
+    std::string entry;
+    commands::append_watch(entry, 0, std::vector<std::string_view>{key, "unchanged"}, 100);
+    REQUIRE(apply(entry).starts_with(':'));
+  }
   std::uint64_t live() { return store.state().all.live_bytes(); }
 
   kv::store store{};
@@ -327,6 +334,7 @@ TEST_CASE("A tried transaction copies no more of a collection than its room hold
     push.push_back(item % 2 == 0 ? "gone" : std::string(1000, 'e'));
   one.ask(push);
   one.grant(limits_of(100 * kib));
+  one.watch("list");                  // That watch ends in a destructor, which must not throw.
   replica loaded{.index = one.index}; // Its leaves are split in other places.
   loaded.store.load(*one.store.save());
   const auto runs = [&](std::vector<words> all) {
@@ -373,6 +381,8 @@ TEST_CASE("A tip gives up a command that would copy much of a collection") {
   const auto tip = one.store.fork();
   CHECK(apply_to(*tip, one.index + 1, call({"LSET", "list", "1", "x"})) == "+OK\r\n");
   CHECK_THROWS_AS(apply_to(*tip, one.index + 2, removal), fork_abandoned);
+  one.watch("list");
+  CHECK_THROWS_AS(apply_to(*one.store.fork(), one.index + 1, removal), fork_abandoned);
   CHECK(one.apply(removal) == ":25000\r\n");
 }
 
