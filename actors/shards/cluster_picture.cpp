@@ -54,8 +54,11 @@ void cluster_picture::note_sizes(const node_report& report) {
     if (!report.leads.contains(group) && leader != nullptr && leader->sizes.contains(group))
       continue;
     for (const auto& [shard, size] : sizes)
-      if (shard < shards_ && (router_.group_of(shard) == group || router_.group_of(shard) == no_group))
+      if (shard < shards_ && (router_.group_of(shard) == group || router_.group_of(shard) == no_group)) {
+        // A mover may be waiting for this node to reserve that size.
+        has_changed_ = has_changed_ || size.bytes > sizes_[shard].bytes + most_unreserved_bytes / 2;
         sizes_[shard] = size;
+      }
   }
 }
 

@@ -20,10 +20,12 @@ constexpr duration pause_for_leader = std::chrono::milliseconds{100};
 void move_driver::run(shard_id shard, const auto& event, const facts& known) {
   auto& running = movers_.at(shard);
   const auto pace = running.core.pace();
+  const auto awaited = running.core.awaited_bytes();
   running.core.set_room(known.room);
   running.core.set_reserved(known.picture.reserved_for(known.map, running.core.move()));
   auto [next, log, why_cancelled] = running.core.step(event, now_);
-  out_.needs_report = out_.needs_report || pace != running.core.pace() || !why_cancelled.empty();
+  out_.needs_report = out_.needs_report || pace != running.core.pace() || awaited < running.core.awaited_bytes()
+      || !why_cancelled.empty();
   if (!why_cancelled.empty()) {
     last_cancelled_ = cancelled_move{shard, running.core.move(), std::move(why_cancelled)};
     cancelled_at_ = now_;
@@ -104,9 +106,15 @@ bool move_driver::is_moving_from(group_id group) const {
 }
 
 void move_driver::report(node_report& own, instant now) const {
-  for (const auto& [shard, running] : movers_)
+  for (const auto& [shard, running] : movers_) {
     if (const auto pace = running.core.pace(); pace != 0)
       own.paces[shard] = pace;
+    // The target reserves by the reported size. Its copy passes through sizes that the shard no longer has.
+    if (const auto awaited = running.core.awaited_bytes(); awaited != 0) {
+      auto& bytes = own.sizes[running.core.move().from][shard].bytes;
+      bytes = std::max<std::uint64_t>(bytes, awaited);
+    }
+  }
   if (last_cancelled_ && now - cancelled_at_ < std::chrono::hours{1})
     own.last_cancelled.emplace(*last_cancelled_).seconds_ago =
         static_cast<std::uint64_t>((now - cancelled_at_) / std::chrono::seconds{1});

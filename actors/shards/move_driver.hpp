@@ -53,7 +53,7 @@ public:
 
   /// Returns whether a shard is leaving the group. A handover would cancel that move.
   [[nodiscard]] bool is_moving_from(group_id group) const;
-  /// Fills in `paces` and `last_cancelled`.
+  /// Fills in `paces` and `last_cancelled`, and raises `sizes` to what movers await a reservation for.
   void report(node_report& own, instant now) const;
   /// Returns when a `tick` is due.
   [[nodiscard]] instant deadline() const;

@@ -138,7 +138,8 @@ void mover::receive_from_source(const move_report& report) {
 void mover::receive_part(const move_report& report) {
   if (report.kind == part_kind::missing)
     return cancel("the source's leader has no view of the shard, or has abandoned it for lack of memory");
-  if (reserved_ && report.shard_bytes > *reserved_ + most_unreserved_bytes)
+  awaited_bytes_ = reserved_ && report.shard_bytes > *reserved_ + most_unreserved_bytes ? report.shard_bytes : 0;
+  if (awaited_bytes_ != 0)
     return await_reservation();
   unreserved_since_.reset();
   backlog_bytes_ = report.backlog_bytes;

@@ -72,6 +72,8 @@ public:
   [[nodiscard]] bool is_under_way() const { return stage_ < stage::closing; }
   /// Returns the bytes of commands that each node may send to the shard per second; 0 for any number.
   [[nodiscard]] std::uint64_t pace() const { return progress_ && stage_ < stage::releasing ? progress_->pace() : 0; }
+  /// Returns the size of the shard for which the next part awaits a reservation; 0 if it awaits none.
+  [[nodiscard]] std::uint64_t awaited_bytes() const { return stage_ == stage::reading ? awaited_bytes_ : 0; }
   /// Returns when a `tick` is due.
   [[nodiscard]] instant deadline() const { return due_; }
 
@@ -119,6 +121,7 @@ private:
   part_kind last_part_ = part_kind::missing;
   std::uint64_t backlog_bytes_ = 0;
   std::uint64_t last_part_bytes_ = 0;
+  std::uint64_t awaited_bytes_ = 0;
   std::optional<std::uint64_t> room_;
   std::optional<std::uint64_t> reserved_;
   std::optional<instant> unreserved_since_; ///< Set while the next part waits for a reservation.

@@ -213,9 +213,15 @@ shard_plan placer::make_room(const shard_map& map, const cluster_facts& facts, c
     searched_for_ = leaving;
     verdict_ = found.verdict;
   }
+  auto plan = searched ? std::move(*searched) : plan_without_blocked_moves(map, facts);
+  // A move that fails for another reason than room may fail forever, and no search runs while it is wanted.
+  const auto is_retried = [&](shard_id shard) { return map.configuration.wanted[shard] != map.owners[shard]; };
+  if (verdict_ == room_verdict::fits && std::ranges::any_of(facts.cancelled, is_retried)
+      && !changes_placement(plan, map))
+    searched_for_.clear();
   if ((searched_for_ != leaving || verdict_ != room_verdict::fits) && changes_placement(successors, map))
     return successors;
-  return searched ? std::move(*searched) : plan_without_blocked_moves(map, facts);
+  return plan;
 }
 
 placer::output placer::take_back(const shard_map& map, const cluster_facts& facts) const {

@@ -41,6 +41,22 @@ bool has_member(const data_group& group, peer_id node) {
   return std::ranges::any_of(group.members, [node](const auto& each) { return each.id == node; });
 }
 
+/// Returns whether the group's leader counts the node's memory, and its limits reach the node's replica.
+bool follows_limits(const sharding::shard_view& view, group_id group, peer_id node) {
+  const auto leader = view.leader_of(group);
+  const auto health = view.health.find({group, node});
+  const bool is_cut = view.cut_links.contains({leader, node}) || view.cut_links.contains({node, leader});
+  return leader == node
+      || (view.connected.contains(leader) && !is_cut
+          && (health == view.health.end() || health->second == sharding::replica_health::sound));
+}
+
+/// Returns whether some node can send the shards of `source`.
+bool can_send(const sharding::shard_view& view, group_id source) {
+  const auto& repair = view.map->groups.at(source).repair;
+  return repair ? view.connected.contains(repair->survivor) : live_leader_of(view, source) != nobody;
+}
+
 } // namespace
 
 // -- measuring -------------------------------------------------------------------------------------------------------
@@ -235,6 +251,7 @@ std::map<std::uint64_t, shard_id> memory_watch::arrivals() const {
     return found;
   for (const auto& [shard, move] : view->map->moves)
     if (view->sizes.contains(shard) && sharding::gets_copy(*view->map, move, peer_id{node_.home.node})
+        && can_send(*view, move.from)
         && (view->sizes.at(shard).bytes > sharding::most_unreserved_bytes / 2
             || shards_room_.reserved.contains(move.number)))
       found[move.number] = shard;
@@ -249,13 +266,14 @@ bool memory_watch::note_moves() {
   return is_due;
 }
 
-/// Returns what clients may still add to this node's replicas. A group without a leader or shards takes no writes.
+/// Returns what clients may still add to this node's replicas. A replica without a leader or shards takes no writes.
 std::int64_t memory_watch::granted_room() const {
   std::int64_t sum = 0;
   for (const auto& group : groups()) {
     const auto account = std::ranges::find(node_.stores.accounts, group.id, &memory_account::group);
     if (account != node_.stores.accounts.end() && account->is_set
-        && live_leader_of(*node_.shards->view, group_id{static_cast<std::uint32_t>(group.id)}) != nobody)
+        && follows_limits(*node_.shards->view, group_id{static_cast<std::uint32_t>(group.id)},
+                          peer_id{node_.home.node}))
       sum = std::min(sum + std::max<std::int64_t>(account->room(), 0), memory_limits::unbounded);
   }
   return sum;
@@ -263,7 +281,7 @@ std::int64_t memory_watch::granted_room() const {
 
 // What a copy still needs counts as used, so the leaders take it from their groups' room.
 // Movers learn of a reservation only once this node's replicas have applied such limits.
-// A replaced disk or a cache may begin a move without room, so a reservation may use the margin.
+// A reservation may grow into the margin. Only a replaced disk or a cache may begin a move without room.
 void memory_watch::reserve_for_moves(memory_report& own) {
   const bool evicts =
       std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.policy != 0; });
@@ -285,7 +303,10 @@ void memory_watch::reserve_for_moves(memory_report& own) {
     const std::uint64_t before = kept.contains(move) ? kept.at(move) : 0;
     const std::uint64_t bytes = node_.shards->view->sizes.at(shard).bytes >> 20 << 20;
     const auto more = with_more_used(own, need_of(shard, bytes) - need_of(shard, before));
-    if (bytes > before && left_in(more) >= 0) {
+    const auto& map = *node_.shards->view->map;
+    const bool is_new_disk = has_member(map.groups.at(map.moves.at(shard).from), peer_id{node_.home.node});
+    const bool may_use_margin = before != 0 || evicts || is_new_disk;
+    if (bytes > before && left_in(more) >= 0 && (may_use_margin || more.used <= more.limit)) {
       own = more;
       wanted[move] = bytes;
     }

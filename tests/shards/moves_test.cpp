@@ -452,6 +452,48 @@ TEST_CASE("A move sends nothing for which its target has not reserved memory") {
   }
 }
 
+TEST_CASE("A move reports the size that it awaits, even if the shard has shrunk since") {
+  router routes{router_options{}};
+  cluster_picture picture{one, 1, routes};
+  shard_map map;
+  map.groups[group_id{1}].members = {{one}};
+  map.groups[group_id{2}].members = {{two}};
+  map.configuration.wanted = {group_id{2}};
+  map.moves[0] = {1, group_id{1}, group_id{2}};
+  node_report target;
+  target.room = 1000 * mib;
+  picture.receive(two, target, {});
+  const move_driver::facts known{map, picture, std::nullopt};
+  move_driver driver{{}, 6};
+  modelled_move groups;
+  auto out = driver.step(move_driver::role{group_id{1}, true}, known, {});
+  const auto answer = [&] {
+    REQUIRE(out.requests.size() == 1);
+    const auto bytes = groups.answer_to(out.requests[0].second);
+    out = driver.step(move_driver::answered{out.requests[0].first, bytes}, known, {});
+  };
+  const auto reported_bytes = [&] {
+    node_report own;
+    own.sizes[group_id{1}][0].bytes = mib;
+    driver.report(own, {});
+    picture.receive(one, own, {});
+    return picture.sizes().at(0).bytes;
+  };
+  answer();
+  CHECK(reported_bytes() == mib);
+  static_cast<void>(picture.take_change());
+  answer();
+  CHECK(out.needs_report);
+  CHECK(reported_bytes() == 200 * mib);
+  CHECK(picture.take_change());
+  target.reserved[1] = 200 * mib;
+  picture.receive(two, target, {});
+  out = driver.step(move_driver::tick{}, known, driver.deadline());
+  answer();
+  CHECK((out.requests.at(0).second.kind == operation_kind::add_part));
+  CHECK(reported_bytes() == mib);
+}
+
 TEST_CASE("A move needs the reservations of the limited nodes that get a copy") {
   router routes{router_options{}};
   cluster_picture picture{one, 2, routes};

@@ -228,6 +228,24 @@ TEST_CASE("Room: a move whose target has filled up is called off, and the search
   CHECK(all.heals(chance));
 }
 
+TEST_CASE("Room: a move that is cancelled despite its room does not hide the lack of room") {
+  dice chance{1};
+  tight_cluster all{"aaaabc"};
+  all.add_shard(10, 0b110001);
+  all.add_shard(6, 0b110010);
+  all.limits = {11, 13, 7, 7, 17, 17};
+  all.found();
+  all.ask_placer();
+  all.ask_placer();
+  REQUIRE(all.root.map().moves.contains(1));
+  CHECK(all.blocked == "");
+  all.facts.cancelled = {1};
+  all.ask_placer();
+  CHECK(all.blocked.starts_with("1 shards find no connected node with room"));
+  all.facts.cancelled = {};
+  CHECK(all.heals(chance));
+}
+
 // Each node has room for what it holds now or in a hidden placement, and for one more shard.
 TEST_CASE("Room: a cluster of 256 shards regains its copies if a placement fits with one shard to spare") {
   over_seeds(20, [](std::uint64_t seed) {

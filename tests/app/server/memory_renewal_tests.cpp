@@ -65,7 +65,7 @@ struct move_target : fake_gateway {
     auto map = std::make_shared<shard_map>();
     map->owners.assign(shard_count, group_id{2});
     map->owners[0] = group_id{1};
-    map->groups[group_id{1}].members = {{peer_id{2}, {}}};
+    map->groups[group_id{1}].members = source;
     map->groups[group_id{2}].members = {{peer_id{1}, {}}, {peer_id{2}, {}}};
     if (shard_bytes != 0)
       map->moves[0] = {5, group_id{1}, group_id{2}};
@@ -73,7 +73,10 @@ struct move_target : fake_gateway {
     view->map = map;
     view->groups = map->owners;
     view->leaders[group_id{2}].leader = peer_id{2};
+    view->leaders[group_id{1}].leader = source_leader;
     view->connected.insert(peer_id{2});
+    view->cut_links = cut_links;
+    view->health[{group_id{2}, peer_id{1}}] = health;
     view->sizes[0].bytes = shard_bytes;
     step(sharding::shard_news{view, {}, {}});
   }
@@ -92,6 +95,10 @@ struct move_target : fake_gateway {
   }
 
   std::uint64_t reserved = 0; ///< In MiB, as the movers know it.
+  std::vector<group_member> source = {{peer_id{2}, {}}};
+  peer_id source_leader{2};
+  std::set<std::pair<peer_id, peer_id>> cut_links;
+  sharding::replica_health health = sharding::replica_health::sound; ///< Of its replica of group 2.
 };
 
 memory_limits plan_for(const memory_account& own, const std::vector<memory_report>& voters) {
@@ -257,6 +264,59 @@ TEST_CASE("A move's target takes the copy's memory from its groups' room, and on
   node.learn_size(0);
   CHECK(node.measure(0) == 110);
   CHECK(node.reserved == 0);
+}
+
+TEST_CASE("A move's target with three groups gets the renewals that its reservation awaits") {
+  for (const auto policy : {kv::eviction_policy::noeviction, kv::eviction_policy::allkeys_lru}) {
+    const memory_report idle{
+        .limit = 1100 * mib, .used = 76 * mib, .used_without_views = 76 * mib, .margin = 64 * mib, .groups = 3};
+    for (std::int64_t need = mib; need < 1088 * mib; need += mib) {
+      memory_account each{1, true};
+      each.limits = plan_limits(each, std::vector{idle}, {policy});
+      const auto reserving = with_more_used(idle, need);
+      if (const auto planned = plan_limits(each, std::vector{reserving}, {policy}); needs_renewal(each, planned))
+        each.limits = planned;
+      REQUIRE(3 * each.room() <= reserving.room() + reserving.margin);
+    }
+  }
+}
+
+TEST_CASE("A move's target does not wait for a replica that gets no new limits") {
+  move_target node;
+  SUBCASE("it is cut off from its leader") {
+    node.cut_links.emplace(peer_id{2}, peer_id{1});
+  }
+  SUBCASE("it lags") {
+    node.health = sharding::replica_health::lagging;
+  }
+  node.measure(350 * mib);
+  node.learn_size(100 * mib);
+  node.measure(350 * mib);
+  CHECK(node.reserved == 100);
+}
+
+TEST_CASE("A move's target reserves nothing while the source is down") {
+  move_target node;
+  node.measure(350 * mib);
+  node.learn_size(100 * mib);
+  CHECK(node.measure(182 * mib) == 218);
+  node.source_leader = peer_id{3};
+  node.learn_size(100 * mib);
+  CHECK(node.measure(182 * mib) == 50);
+  CHECK(node.reserved == 0);
+}
+
+TEST_CASE("A move's target reserves nothing for a shard that does not fit, unless its disk was replaced") {
+  move_target node;
+  node.memory = 260 * mib;
+  node.measure(140 * mib);
+  node.learn_size(100 * mib);
+  CHECK(node.measure(140 * mib) == 260);
+  node.source.push_back({peer_id{1}, {}});
+  ++node.source.back().since;
+  node.learn_size(100 * mib);
+  CHECK(node.measure(0) == 428);
+  CHECK(node.reserved == 100);
 }
 
 } // namespace troupe::resp::memory_renewal_tests
