@@ -380,7 +380,9 @@ TEST_CASE("A tip gives up a command that would copy much of a collection") {
   const auto removal = call({"LREM", "list", "0", "gone"});
   const auto tip = one.store.fork();
   CHECK(apply_to(*tip, one.index + 1, call({"LSET", "list", "1", "x"})) == "+OK\r\n");
-  CHECK_THROWS_AS(apply_to(*tip, one.index + 2, removal), fork_abandoned);
+  const command large{log_index{one.index + 2}, term_number{1}, 1'000'000, 0, removal, 3};
+  answer_list answers;
+  CHECK_THROWS_AS(static_cast<void>(tip->apply({&large, 1}, answers)), fork_abandoned);
   one.watch("list");
   CHECK_THROWS_AS(apply_to(*one.store.fork(), one.index + 1, removal), fork_abandoned);
   CHECK(one.apply(removal) == ":25000\r\n");
