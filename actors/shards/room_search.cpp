@@ -366,10 +366,12 @@ room_plan plan_room(const shard_map& map, const cluster_facts& facts, const std:
 shard_plan plan_without_blocked_moves(const shard_map& map, const cluster_facts& facts) {
   plan_draft draft{map, facts};
   const auto kept = draft.empty_groups();
-  for (const auto shard : facts.cancelled)
-    if (map.owners[shard] != no_group && !map.is_given_up(map.owners[shard])
-        && !draft.fits(shard, draft.group_of(shard)))
-      draft.assign(shard, draft.index_of(draft.holders(shard)));
+  // The target would refuse the later shards, too, and each only after a pause.
+  for (const auto cancelled : facts.cancelled)
+    if (const auto target = draft.group_of(cancelled); !draft.fits(cancelled, target))
+      for (const auto shard : draft.shards_of(target))
+        if (map.owners[shard] != no_group && !map.is_given_up(map.owners[shard]) && !draft.fits(shard, target))
+          draft.assign(shard, draft.index_of(draft.holders(shard)));
   return draft.finish(kept, map.replicas);
 }
 

@@ -209,22 +209,23 @@ TEST_CASE("Room: a search that reaches its bound says so, and moves nothing in v
   CHECK(all.blocked.ends_with("has reached its bound"));
 }
 
-TEST_CASE("Room: a move whose target has filled up is called off, and the search goes on") {
+TEST_CASE("Room: the moves to a target that has filled up are called off, and the search goes on") {
   dice chance{1};
   tight_cluster all{"aaaabc"};
   all.add_shard(10, 0b110001);
-  all.add_shard(6, 0b110010);
+  all.add_shard(3, 0b110010);
+  all.add_shard(3, 0b110010);
   all.limits = {11, 13, 7, 7, 17, 17};
   all.found();
   all.ask_placer();
   all.ask_placer();
   REQUIRE(all.root.map().moves.contains(1));
   const auto move = all.root.map().moves.at(1);
-  all.limits.at(all.root.map().groups.at(move.to).members.back().id.value() - 1) = 5;
+  all.limits.at(all.root.map().groups.at(move.to).members.back().id.value() - 1) = 2;
   all.facts.cancelled = {1};
   all.ask_placer();
   static_cast<void>(all.root.apply(close_command(1, move.number, false)));
-  CHECK(all.root.map().moves.empty());
+  CHECK(all.root.map().shards_to_move() == 0);
   CHECK(all.heals(chance));
 }
 
@@ -232,7 +233,8 @@ TEST_CASE("Room: a move that is cancelled despite its room does not hide the lac
   dice chance{1};
   tight_cluster all{"aaaabc"};
   all.add_shard(10, 0b110001);
-  all.add_shard(6, 0b110010);
+  all.add_shard(3, 0b110010);
+  all.add_shard(3, 0b110010);
   all.limits = {11, 13, 7, 7, 17, 17};
   all.found();
   all.ask_placer();
