@@ -148,10 +148,11 @@ bool connection::run_command(command_words arguments) {
   state_.client.last_command = &row;
   state_.requests.aim_at(root_store);
   connection_call call{{row, arguments, parser_.text()}, state_};
+  const bool is_uploaded = state_.prepared.large_value && !state_.prepared.large_value->is_declined;
   auto result = dispatch(call);
   if (!result.pending)
     return result.is_consumed;
-  if (result.is_consumed) // A pending command may keep its arguments.
+  if (result.is_consumed && !is_uploaded) // A pending command may keep its arguments, unless the store has them.
     state_.pending_bytes += parser_.command_size() + arguments.size() * sizeof(std::string);
   set_pending(std::move(result.pending),
               result.is_consumed ? state_.requests.replies().next_sequence() - 1 : pipeline::preparation_sequence);

@@ -63,7 +63,7 @@ struct evicting_leader : fake_gateway {
     auto replies = ask(commands);
     for (int times = 0; times < 20; ++times) {
       most_live = std::max(most_live, live());
-      memory = other_bytes + live();
+      memory = other_bytes + live() + (replies.empty() ? commands.size() : 0); // A waiting value is held once.
       passed += std::chrono::milliseconds{100};
       wakes();
       step(node_status{});
