@@ -384,7 +384,7 @@ TEST_CASE("A tip gives up a command that would copy much of a collection") {
   answer_list answers;
   CHECK_THROWS_AS(static_cast<void>(tip->apply({&large, 1}, answers)), fork_abandoned);
   one.watch("list");
-  CHECK_THROWS_AS(apply_to(*one.store.fork(), one.index + 1, removal), fork_abandoned);
+  CHECK_THROWS_AS(static_cast<void>(one.store.fork()->apply({&large, 1}, answers)), fork_abandoned);
   CHECK(one.apply(removal) == ":25000\r\n");
 }
 
