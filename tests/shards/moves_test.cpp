@@ -453,7 +453,9 @@ TEST_CASE("A move sends nothing for which its target has not reserved memory") {
 }
 
 TEST_CASE("A move reports the size that it awaits, even if the shard has shrunk since") {
-  router routes{router_options{}};
+  router_options options;
+  options.shards = 1;
+  router routes{options};
   cluster_picture picture{one, 1, routes};
   shard_map map;
   map.groups[group_id{1}].members = {{one}};

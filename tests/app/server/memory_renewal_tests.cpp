@@ -308,7 +308,7 @@ TEST_CASE("A move's target reserves nothing while the source is down") {
 
 TEST_CASE("A move's target reserves nothing for a shard that does not fit, unless its disk was replaced") {
   move_target node;
-  node.memory = 260 * mib;
+  node.memory = 260 * mib + mib / 2;
   node.measure(140 * mib);
   node.learn_size(100 * mib);
   CHECK(node.measure(140 * mib) == 260);
