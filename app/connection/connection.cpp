@@ -148,12 +148,14 @@ bool connection::run_command(command_words arguments) {
   state_.client.last_command = &row;
   state_.requests.aim_at(root_store);
   connection_call call{{row, arguments, parser_.text()}, state_};
-  const bool is_uploaded = state_.prepared.large_value && !state_.prepared.large_value->is_declined;
+  const auto* value = state_.prepared.large_value.get();
+  const bool is_uploaded = value != nullptr && !value->is_declined && !value->is_stale(state_.node.now);
+  const auto uploaded_bytes = is_uploaded ? std::ranges::max(arguments, {}, &std::string_view::size).size() : 0;
   auto result = dispatch(call);
   if (!result.pending)
     return result.is_consumed;
-  if (result.is_consumed && !is_uploaded) // A pending command may keep its arguments, unless the store has them.
-    state_.pending_bytes += parser_.command_size() + arguments.size() * sizeof(std::string);
+  if (result.is_consumed) // A pending command may keep the arguments that the store does not have.
+    state_.pending_bytes += parser_.command_size() - uploaded_bytes + arguments.size() * sizeof(std::string);
   set_pending(std::move(result.pending),
               result.is_consumed ? state_.requests.replies().next_sequence() - 1 : pipeline::preparation_sequence);
   return result.is_consumed;

@@ -49,15 +49,16 @@ dispatch_result submit_uploaded_call(const connection_call& c, std::size_t posit
     const auto header = connection.encoder.header_for(c.row, connection.client.database);
     commands::append_uploaded_call(out, connection.encoder.last_upload(), header, c.arguments, position);
   };
-  // The replicas keep a value that lacks room. `submit_large_write` ends that upload, also if the write does not wait.
-  if (c.row.takes_memory() && connection.node.level >= kv::eviction_level) {
+  if (may_await_room(c)) {
     std::string entry;
     encode(entry);
     return submit_large_write(c, std::move(entry));
   }
   return c.submit({.bytes = bytes}, [&](std::string& out) {
     encode(out);
-    connection.prepared.large_value.reset();
+    // The replicas keep a value that lacks room. So the connection abandons such an upload behind its command.
+    if (!c.row.takes_memory() || connection.node.level < kv::eviction_level)
+      connection.prepared.large_value.reset();
   });
 }
 

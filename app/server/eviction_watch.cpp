@@ -222,8 +222,10 @@ bool eviction_watch::awaits_first_limits() {
   if (node_.shards->view)
     owners = node_.shards->view->map->owners;
   const bool is_founding = !node_.waits_for.empty() || std::ranges::count(owners, no_group) > 0;
-  if (!is_founding && std::max(node_.level, node_.promised) < commands::memory_room_level)
+  if (!is_founding && std::max(node_.level, node_.promised) < commands::memory_room_level) {
+    first_limits_due_.reset();
     return false;
+  }
   if (!first_limits_due_ && node_.paused.has_writers)
     first_limits_due_ = node_.now + patience_with_first_limits;
   const bool is_overdue = first_limits_due_ && node_.now >= *first_limits_due_;

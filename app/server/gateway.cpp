@@ -310,7 +310,7 @@ void gateway::execute(sharding::shard_notice& notice) {
   send(options_.shards, std::move(notice));
 }
 void gateway::execute(sharding::room_changed change) {
-  send(options_.shards, change);
+  send(options_.shards, std::move(change));
 }
 
 void gateway::execute(const action::change_shards& order) {

@@ -179,6 +179,7 @@ void store::set_time_back(const command& at, std::int64_t offset) {
     state_.uploads.set_time_back(step);
     state_.sessions.set_time_back(all_.clock().now);
     backups_.set_time_back(step);
+    room_request_ = {}; // A write that still waits repeats it.
   }
   settle_account();
   end_entries();

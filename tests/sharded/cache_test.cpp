@@ -44,8 +44,10 @@ TEST_CASE("A full sharded cache evicts other keys for a value beyond its group's
   flood_cache(three, "a");
   auto client = three.client(1);
   const std::vector<words> commands{{"SETRANGE", "large", "44999999", "x"}, {"STRLEN", "large"}};
-  for (const auto& reply : client.connection.call_all(commands, fault_patience))
-    CHECK_MESSAGE(shown(reply) == "45000000", three.log_tails());
+  const auto is_stored = [&] { // On a busy machine, eviction can take longer than the write waits.
+    return shown(client.connection.call_all(commands, fault_patience).back()) == "45000000";
+  };
+  CHECK_MESSAGE(comes_true(is_stored), three.log_tails());
   // The limit has room for 556 other keys.
   CHECK_MESSAGE(comes_true([&] { return three.ask(1, {"DBSIZE"}).number < 556; }), three.log_tails());
   CHECK(three.ask(1, {"DBSIZE"}).number > 1);

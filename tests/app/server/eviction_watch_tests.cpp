@@ -300,6 +300,25 @@ TEST_CASE("A refused large write that does not wait frees its upload at once") {
   CHECK(one.store.state().uploads.bytes() == 0);
 }
 
+TEST_CASE("Without eviction, a client's next command does not wait for an uploaded write") {
+  evicting_leader one{"noeviction"};
+  one.says(one.client, large_set() + "\r\nINCR next\r\n");
+  for (one.turn_ends(); one.store.size() == 0; one.turn_ends()) {
+    REQUIRE(one.batches.contains(++one.answered));
+    one.answers(one.answered);
+  }
+  CHECK(one.store.size() == 2);
+}
+
+TEST_CASE("A request for room ends when the log's time is set back") {
+  waiting_upload one;
+  REQUIRE(one.figures().room_requests.size() == 1);
+  const command at{
+      log_index{one.store.last_index() + 1}, term_number{1}, one.unix_microseconds() - 60'000'000, 0, {}, 3};
+  one.store.set_time_back(at, 60'000'000);
+  CHECK(one.figures().room_requests.empty());
+}
+
 TEST_CASE("A large write waits for room also at a node without a data replica") {
   const sharded_mode mode;
   fake_gateway one;
