@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 using lines = std::vector<std::string>;
 
 /// The bytes that release 0.4 appends to the report of an unsharded node.
-constexpr std::size_t appended_bytes = 80;
+constexpr std::size_t appended_bytes = 96;
 
 struct virtual_node {
   peer_state peer;
