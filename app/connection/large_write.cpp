@@ -28,6 +28,10 @@ bool are_writes_paused(const node_state& node) {
   return node.now < std::max(node.paused.all_until, node.paused.writes_until);
 }
 
+bool is_any_limit_too_low(const node_state& node) {
+  return std::ranges::any_of(node.memory, [](const auto& each) { return each.second.is_limit_too_low(); });
+}
+
 class large_write final : public pending_command {
 public:
   large_write(const connection_call& c, std::string entry, bool is_uploaded)
@@ -75,7 +79,12 @@ private:
       kept = std::make_unique<upload>(0, connection.limits);
     refusal_ = reply;
     needed_bytes_ = commands::bytes_needed_by(reply);
-    return needed_bytes_ == 0 ? give_up(connection) : ask_for_room(connection);
+    if (needed_bytes_ != 0)
+      return ask_for_room(connection);
+    // A cache is full only while its eviction pauses. The write may have been under way when that began.
+    const auto& node = connection.node;
+    const bool is_pause = reply.starts_with("-OOM") && node.now < gives_up_at_ && !is_any_limit_too_low(node);
+    return is_pause ? ask_later(node) : give_up(connection);
   }
 
   output ask_for_room(connection_state& connection) {
@@ -83,7 +92,7 @@ private:
     const auto& node = connection.node;
     if (node.now >= gives_up_at_ || node.is_stopping || has_client_left(connection) || !evicts_any_key(node))
       return give_up(connection);
-    if (are_writes_paused(node))
+    if (are_writes_paused(node) || (needed_bytes_ == 0 && node.paused.awaits_room))
       return ask_later(node);
     is_asking_ = true;
     const std::vector<std::string_view> keys{needed_keys_.begin(), needed_keys_.end()};
@@ -103,7 +112,7 @@ private:
   std::string entry_;
   std::vector<std::string> needed_keys_; ///< Those that the write does not replace.
   std::string refusal_;                  ///< The write's last error.
-  std::uint64_t needed_bytes_ = 0;
+  std::uint64_t needed_bytes_ = 0;       ///< 0: the store was full, and has not measured the write.
   instant gives_up_at_;
   std::optional<instant> asks_at_; ///< Set between two requests.
   bool is_uploaded_;

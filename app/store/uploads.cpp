@@ -123,7 +123,8 @@ bool uploads::execute_call(kv::databases& all, std::string_view content, std::st
   execute(all, asked->header, asked->arguments, true, out);
   all.context().uploaded = nullptr;
   // Its node repeats the command, or ends the upload.
-  if (all.context().lacks_room && command_of(asked->arguments).takes_memory())
+  const bool lacks_room = all.context().lacks_room || (all.context().account != nullptr && all.shared().is_full);
+  if (lacks_room && command_of(asked->arguments).takes_memory())
     all_.insert(std::move(taken));
   return true;
 }

@@ -1,6 +1,8 @@
 // A sharded cluster as a cache.
 #include "tests/sharded/sharded_nodes.hpp"
 
+#include <utility>
+
 namespace troupe::sharded_tests {
 
 namespace {
@@ -13,8 +15,19 @@ void flood_cache(sharded_nodes& nodes, const std::string& prefix) {
   writes.reserve(keys_of_flood);
   for (int i = 0; i < keys_of_flood; ++i)
     writes.push_back({"SETRANGE", prefix + std::to_string(i), "99999", "x"});
-  for (const auto& reply : nodes.client(2).connection.call_all(writes, fault_patience))
-    REQUIRE(shown(reply) == "100000");
+  // Eviction pauses while a snapshot keeps too many evicted values. Writes that are under way then get OOM.
+  const auto are_all_written = [&] {
+    const auto sent = std::exchange(writes, {});
+    const auto replies = nodes.client(2).connection.call_all(sent, fault_patience);
+    for (std::size_t i = 0; i < sent.size(); ++i) {
+      if (replies.at(i).is_error("OOM"))
+        writes.push_back(sent[i]);
+      else
+        REQUIRE(shown(replies[i]) == "100000");
+    }
+    return writes.empty();
+  };
+  REQUIRE_MESSAGE(comes_true(are_all_written), nodes.log_tails());
 }
 
 } // namespace

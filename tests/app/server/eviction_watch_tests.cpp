@@ -292,6 +292,21 @@ TEST_CASE("A waiting large write keeps its upload while eviction pauses") {
   CHECK(one.hears(one.writer) == "+OK\r\n");
 }
 
+TEST_CASE("A waiting large write outlasts a full store") {
+  waiting_upload one;
+  one.grant({.most_growth = 2'000'000, .capacity = 1'000'000, .limit = 2'000'000});
+  one.repeat_request();
+  while (one.batches.contains(one.answered + 1)) { // The request finds room, but the write finds none at all.
+    one.answers(++one.answered);
+    one.grant({.most_growth = 0, .capacity = 1'000'000, .limit = 2'000'000});
+    one.turn_ends();
+  }
+  CHECK(one.hears(one.writer).empty());
+  CHECK(one.store.state().uploads.bytes() == 600'000);
+  one.await("");
+  CHECK(one.hears(one.writer) == "+OK\r\n");
+}
+
 TEST_CASE("A refused large write that does not wait frees its upload at once") {
   evicting_leader one{"noeviction", 100'000};
   REQUIRE(one.ask("SETRANGE a 199999 x") == ":200000\r\n");
