@@ -35,10 +35,8 @@ bool is_any_limit_too_low(const node_state& node) {
 class large_write final : public pending_command {
 public:
   large_write(const connection_call& c, std::string entry, bool is_uploaded)
-      : entry_{std::move(entry)}, gives_up_at_{c.connection.node.now}, is_uploaded_{is_uploaded} {
-    if (!may_await_room(c))
-      return;
-    gives_up_at_ += longest_wait_for_room;
+      : entry_{std::move(entry)}, is_uploaded_{is_uploaded} {
+    gives_up_at_ = c.connection.node.now + longest_wait_for_room;
     for (const auto& each :
          commands::find_keys(c.row.key_specs(), c.arguments).value_or(std::vector<commands::found_key>{}))
       if ((each.flags & commands::key_flag::ow) == 0)
