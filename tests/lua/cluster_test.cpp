@@ -1,4 +1,5 @@
 #include "actors/client/resp_client.hpp"
+#include "tests/process/freeze.hpp"
 #include "tests/process/growing_cluster.hpp"
 
 #include <future>
@@ -122,11 +123,12 @@ TEST_CASE("A script may exceed an entry and the client deadline, while others wa
 }
 
 TEST_CASE("The first call of a script that no leader has begun survives a failover") {
-  real_cluster three{3, quick_elections()};
+  real_cluster three;
   three.start_all();
-  three.set(three.await_leader(), "n", "1");
   const auto leader = three.await_leader();
-  three.cluster.at(leader).process->send_signal(SIGSTOP);
+  REQUIRE(comes_true([&] { return has(three.call(leader, {"INFO"}).text, "raft_feature_level:3"); }, fault_patience));
+  three.set(leader, "n", "1");
+  freeze(*three.cluster.at(leader).process);
   const auto reply = three.call(three.other_than(leader), {"EVAL", increment, "1", "n"});
   CHECK_MESSAGE(reply.number == 2, reply.text);
   three.cluster.kill_hard(leader);
