@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/cli/demo_cluster.hpp"
+#include "tests/process/highest_level.hpp"
 #include "tests/support/free_ports.hpp"
 #include "tests/support/patience.hpp"
 
@@ -31,7 +32,7 @@ namespace troupe {
   return given ? given : TROUPE_PROGRAM;
 }
 
-/// A cluster of real processes in a directory of its own, with a leader.
+/// A cluster of real processes in a directory of its own, with a leader and its highest feature level.
 /// The nodes have ports of their own, and `testing::patient` flags.
 class served_cluster {
 public:
@@ -41,6 +42,11 @@ public:
                 program_under_test()} {
     const auto wrong = cluster.start_all(testing::longest_wait);
     REQUIRE_MESSAGE(!wrong, *wrong);
+    const auto deadline = std::chrono::steady_clock::now() + testing::longest_wait;
+    while (!has_highest_level(cluster)) {
+      REQUIRE((std::chrono::steady_clock::now() < deadline));
+      ::usleep(5000);
+    }
     const auto found = await_leader();
     leader = found.id;
     term = found.term;

@@ -28,7 +28,7 @@ void await_script(real_cluster& nodes, peer_id at) {
 TEST_CASE("Pipelined scripts run once each and in order while leaders are killed, without NOSCRIPT") {
   real_cluster three{3, {"--state-hash-entries", "50", "--snapshot-log-entries", "3000"}};
   three.start_all();
-  auto leader = three.await_leader();
+  auto leader = three.await_level();
   const auto digest = three.call(leader, {"SCRIPT", "LOAD", increment}).text;
   REQUIRE(three.call(leader, {"FUNCTION", "LOAD", library}).text == "l");
   std::vector<words> round;
@@ -60,7 +60,7 @@ TEST_CASE("TROUPE.ONCE runs a script or its transaction once, at any node") {
   real_cluster three;
   three.start_all();
   const auto end =
-      std::to_string(std::stoll(three.call(three.await_leader(), {"TIME"}).elements.at(0).text) * 1000 + 600'000);
+      std::to_string(std::stoll(three.call(three.await_level(), {"TIME"}).elements.at(0).text) * 1000 + 600'000);
   const std::string random = "return redis.call('incr','n')..'/'..math.random(1e9)";
   const words once{"TROUPE.ONCE", std::string(16, 'i'), end, "1", "EVAL", random, "0"};
   const auto first = three.call(peer_id{1}, once);
@@ -77,7 +77,7 @@ TEST_CASE("TROUPE.ONCE runs a script or its transaction once, at any node") {
 TEST_CASE("A script that never ends is undone at its limit, and the commands around it run") {
   real_cluster three{3, {"--script-timeout", "200ms"}};
   three.start_all();
-  const auto leader = three.await_leader();
+  const auto leader = three.await_level();
   const words counts{"EVAL", increment, "1", "n"};
   const auto replies =
       client_of(three, three.other_than(leader))
@@ -125,8 +125,7 @@ TEST_CASE("A script may exceed an entry and the client deadline, while others wa
 TEST_CASE("The first call of a script that no leader has begun survives a failover") {
   real_cluster three;
   three.start_all();
-  const auto leader = three.await_leader();
-  REQUIRE(comes_true([&] { return has(three.call(leader, {"INFO"}).text, "raft_feature_level:3"); }, fault_patience));
+  const auto leader = three.await_level();
   three.set(leader, "n", "1");
   freeze(*three.cluster.at(leader).process);
   const auto reply = three.call(three.other_than(leader), {"EVAL", increment, "1", "n"});
@@ -137,7 +136,7 @@ TEST_CASE("The first call of a script that no leader has begun survives a failov
 TEST_CASE("SCRIPT KILL at the leader ends a script, and undoes its writes") {
   real_cluster three{3, {"--script-timeout", "600s"}};
   three.start_all();
-  const auto leader = three.await_leader();
+  const auto leader = three.await_level();
   auto killer = client_of(three, leader);
   CHECK(killer.call({"SCRIPT", "KILL"}, fault_patience).is_error("NOTBUSY"));
   auto running = std::async([&] {
@@ -151,7 +150,7 @@ TEST_CASE("SCRIPT KILL at the leader ends a script, and undoes its writes") {
 TEST_CASE("After busy-reply-threshold the leader refuses commands, until the script is killed") {
   real_cluster one{1, {"--script-timeout", "600s"}};
   one.start_all();
-  const auto id = one.await_leader();
+  const auto id = one.await_level();
   auto client = client_of(one, id);
   client.call_all({{"MULTI"}, {"SET", "a", "1"}}, fault_patience).clear();
   auto running = std::async([&] { return one.call(id, {"EVAL", "while true do end", "0"}); });
@@ -166,7 +165,7 @@ TEST_CASE("After busy-reply-threshold the leader refuses commands, until the scr
 TEST_CASE("A script whose first call its leader does not survive spares the next leader") {
   real_cluster three{3, {"--script-timeout", "600s"}};
   three.start_all();
-  const auto leader = three.await_leader();
+  const auto leader = three.await_level();
   const auto own = three.other_than(leader);
   const words counts{"EVAL", increment, "1", "n"};
   REQUIRE(three.call(own, counts).number == 1);
@@ -183,7 +182,7 @@ TEST_CASE("A script whose first call its leader does not survive spares the next
 TEST_CASE("A queue of endless scripts is refused before it keeps other clients out") {
   real_cluster one{1, {"--script-timeout", "500ms", "--client-deadline", "4s"}};
   one.start_all();
-  const auto id = one.await_leader();
+  const auto id = one.await_level();
   const std::vector<words> endless(1000, {"EVAL", "while true do end", "0"});
   const auto last = client_of(one, id).call_all(endless, fault_patience).back();
   CHECK_MESSAGE(last.what == resp_reply::kind::error, last.text);
@@ -212,7 +211,7 @@ TEST_CASE("Members come and go while scripts always wait at the leader") {
 TEST_CASE("Scripts that only read count as reads for CLIENT PAUSE and TROUPE.ONCE") {
   real_cluster one{1};
   one.start_all();
-  auto client = client_of(one, one.await_leader());
+  auto client = client_of(one, one.await_level());
   const words reads{"EVAL_RO", "return 7", "0"};
   const auto replies = client.call_all({{"ACL", "SETUSER", "u", "on", "nopass", "+eval_ro"},
                                         {"CLIENT", "PAUSE", "600000", "WRITE"},
@@ -229,9 +228,9 @@ TEST_CASE("Scripts that only read count as reads for CLIENT PAUSE and TROUPE.ONC
 }
 
 TEST_CASE("A pattern that cannot be interrupted costs only its leader") {
-  real_cluster three{3, quick_elections()};
+  real_cluster three;
   three.start_all();
-  const auto leader = three.await_leader();
+  const auto leader = three.await_level();
   const auto follower = three.other_than(leader);
   three.set(follower, "kept", "yes");
   const auto reply = three.call(
@@ -250,7 +249,7 @@ TEST_CASE("A pattern that cannot be interrupted costs only its leader") {
 TEST_CASE("A command that a script was denied is in the ACL LOG of the client's node") {
   real_cluster three;
   three.start_all();
-  auto client = client_of(three, three.other_than(three.await_leader()));
+  auto client = client_of(three, three.other_than(three.await_level()));
   REQUIRE(client.call({"ACL", "SETUSER", "u", "on", "nopass", "+@all", "~a*"}, fault_patience).is_ok());
   REQUIRE(client.call({"AUTH", "u", "x"}, fault_patience).is_ok());
   CHECK(client.call({"EVAL", "redis.pcall('get','b') return 5", "0"}, fault_patience).number == 5);
@@ -261,7 +260,7 @@ TEST_CASE("A command that a script was denied is in the ACL LOG of the client's 
 TEST_CASE("Functions travel in a backup, into a running cluster and into a new one") {
   real_cluster one{1};
   one.start_all();
-  const auto at = to_string(one.cluster.at(one.await_leader()).client);
+  const auto at = to_string(one.cluster.at(one.await_level()).client);
   const peer_id id{1};
   REQUIRE(one.call(id, {"FUNCTION", "LOAD", library}).text == "l");
   one.set(id, "n", "5");
@@ -296,7 +295,7 @@ TEST_CASE("Functions travel in a backup, into a running cluster and into a new o
 TEST_CASE("Below feature level 2 there are no scripts to list or flush, and running one is refused") {
   real_cluster one{1, {"--max-feature-level", "1"}};
   one.start_all();
-  const auto id = one.await_leader();
+  const auto id = one.await_level();
   CHECK(one.call(id, {"SCRIPT", "FLUSH"}).is_ok());
   CHECK(one.call(id, {"SCRIPT", "EXISTS", "a"}).elements.size() == 1);
   CHECK(one.call(id, {"FUNCTION", "LIST"}).what == resp_reply::kind::array);

@@ -39,7 +39,7 @@ struct mixed_backup {
   }
 
   outcome restore_to(real_cluster& target, std::vector<std::string> flags = {}) const {
-    target.await_leader();
+    target.await_level();
     flags.insert(flags.begin(), {"restore", file, "--at", to_string(target.cluster.at(one).client)});
     return run_to_end(flags, fault_patience);
   }
@@ -175,7 +175,7 @@ TEST_CASE("Restore succeeds at the least maxmemory that its check accepts, and a
 
   real_cluster target{1};
   target.start_all();
-  const auto at = to_string(target.cluster.at(target.await_leader()).client);
+  const auto at = to_string(target.cluster.at(target.await_level()).client);
   const auto restore_with = [&](int megabytes) {
     REQUIRE(target.call(one, {"CONFIG", "SET", "maxmemory", std::to_string(megabytes) + "mb"}).is_ok());
     return run_to_end({"restore", file, "--at", at, "--replace"});
@@ -199,7 +199,7 @@ TEST_CASE("Restore succeeds at the least maxmemory that its check accepts, and a
 TEST_CASE("A restore that is stopped within a large key deletes that key, and says so") {
   real_cluster one{1};
   one.start_all();
-  const auto id = one.await_leader();
+  const auto id = one.await_level();
   const auto at = to_string(one.cluster.at(id).client);
   std::vector<std::string> pushing(50'000, "item");
   pushing[0] = "RPUSH";

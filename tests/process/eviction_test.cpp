@@ -54,7 +54,7 @@ void check_event_of_eviction(real_cluster& nodes, peer_id at) {
 TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evicting after a failover") {
   real_cluster three{3, {"--max-memory", "40MiB", "--snapshot-log-size", "4MiB", "--log-window", "4MiB"}};
   three.start_all();
-  const auto leader = three.await_leader();
+  const auto leader = three.await_level();
   const auto follower = three.other_than(leader);
   REQUIRE(comes_true([&] {
     return three.call(follower, {"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"}).is_ok();
@@ -82,7 +82,7 @@ TEST_CASE("Snapshots during eviction do not empty the cache, and it goes on evic
 TEST_CASE("A value larger than the limit evicts nothing") {
   real_cluster one{1, {"--max-memory", "28MiB", "--max-memory-policy", "allkeys-lru"}};
   one.start_all();
-  const auto id = one.await_leader();
+  const auto id = one.await_level();
   one.set(id, "key", "v");
   CHECK(one.call(id, {"SET", "large", std::string(std::size_t{32} << 20, 'x')}).is_error("OOM"));
   CHECK(comes_true([&] { return info_number(one, id, "used_memory:") < 20'000'000; }));
@@ -92,7 +92,7 @@ TEST_CASE("A value larger than the limit evicts nothing") {
 TEST_CASE("A restore fails if another node's limit has evicted keys") {
   real_cluster two{2, {"--max-memory-policy", "allkeys-random"}};
   two.start_all();
-  const auto leader = two.await_leader();
+  const auto leader = two.await_level();
   const auto at = to_string(two.cluster.at(leader).client);
   const auto file = two.scratch / "backup.rdb";
   REQUIRE(flood(two, leader, "a") == 0);

@@ -19,7 +19,7 @@ struct growing_cluster : real_cluster {
   explicit growing_cluster(std::uint64_t founders, const words& flags = {}, const std::string& program = troupe_program)
       : real_cluster{founders, flags, program}, flags{testing::patient(flags)} {
     start_all();
-    await_leader();
+    await_level();
     const auto ports = testing::free_ports(14);
     for (auto id = founders + 1; id <= 6; ++id) {
       auto& next = joiners[id];

@@ -23,6 +23,7 @@ void start_under_limit(real_cluster& three) {
   const auto wrong = three.cluster.start_all(fault_patience);
   REQUIRE(::setrlimit(RLIMIT_DATA, &before) == 0);
   REQUIRE_MESSAGE(!wrong, *wrong, three.log_tails());
+  three.await_level();
   require_end(run_to_end({"status", "--at", to_string(three.doors().front()), "--wait", "--timeout", "60s"}), 0);
 }
 

@@ -2,6 +2,7 @@
 /// A cluster of real processes in a directory of its own.
 #pragma once
 
+#include "tests/process/highest_level.hpp"
 #include "tests/process/program.hpp"
 #include "tests/support/free_ports.hpp"
 
@@ -53,6 +54,12 @@ struct real_cluster {
                         fault_patience),
                     log_tails());
     return found->id;
+  }
+
+  /// Waits until all nodes of a new cluster are at their highest feature level, and returns the leader.
+  peer_id await_level() {
+    REQUIRE_MESSAGE(comes_true([&] { return has_highest_level(cluster); }, fault_patience), log_tails());
+    return await_leader();
   }
 
   /// The status of a node that runs. It is asked again if it answers late.
