@@ -1,4 +1,5 @@
 // `troupe bench` against real nodes, as its users start it.
+#include "tests/process/freeze.hpp"
 #include "tests/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>
@@ -71,7 +72,7 @@ TEST_CASE("A rate that a stopped node cannot keep is told, and its latency count
     const auto at = text.find("cmdstat_get:calls=");
     return at != std::string::npos && std::stoi(text.substr(at + 18)) > 10;
   }));
-  node.process->send_signal(SIGSTOP);
+  freeze(*node.process);
   std::this_thread::sleep_for(5s); // This long it is silent.
   node.process->send_signal(SIGCONT);
   const auto said = nlohmann::json::parse(bench->read_rest(fault_patience), nullptr, false);

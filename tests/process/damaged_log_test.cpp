@@ -1,6 +1,7 @@
 // A bit of what was synced goes bad while a node is down: it starts all the same, keeps what is good, has no say until
 // a leader has repaired it, and then counts like any other.
 #include "tests/process/chance.hpp"
+#include "tests/process/freeze.hpp"
 #include "tests/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>
@@ -105,10 +106,16 @@ struct written_cluster {
       logged_before[each.id] = contents(each.log).size();
   }
 
-  void signal_all_but(peer_id id, int number) {
+  void freeze_all_but(peer_id id) {
     for (const auto& each : three.cluster.members())
       if (each.id != id)
-        each.process->send_signal(number);
+        freeze(*each.process);
+  }
+
+  void resume_all_but(peer_id id) {
+    for (const auto& each : three.cluster.members())
+      if (each.id != id)
+        each.process->send_signal(SIGCONT);
   }
 
   real_cluster three{3, flags};
@@ -144,7 +151,7 @@ TEST_CASE(
     on.write(three.await_leader(victim), written_meanwhile);
 
     // While the others stand still, nobody repairs it.
-    on.signal_all_but(victim, SIGSTOP);
+    on.freeze_all_but(victim);
     three.start(victim);
     CHECK(comes_true([&] { return on.has_logged(victim, "event=log_lost "); }));
     CHECK(comes_true([&] { return on.has_logged(victim, "event=no_say "); }));
@@ -155,7 +162,7 @@ TEST_CASE(
     const auto table = three.status(victim, "table").out;
     CHECK_MESSAGE(table.find("\ncan_vote  no: its log was damaged") != std::string::npos, table);
 
-    on.signal_all_but(victim, SIGCONT);
+    on.resume_all_but(victim);
     REQUIRE(comes_true([&] { return on.is_told(victim, "raft_can_vote:1"); }, fault_patience));
     CHECK(comes_true([&] { return on.has_logged(victim, "event=repaired "); }));
     const auto is_noticed = [&] {

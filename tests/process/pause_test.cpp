@@ -205,7 +205,7 @@ TEST_CASE("A leader that was paused under load says so in its log and in INFO, a
   const auto says = [&](const std::string& words) { return contents(node.log).find(words) != std::string::npos; };
   REQUIRE_MESSAGE(comes_true([&] { return says("event=paused ms="); }), three.log_tails());
   CHECK_MESSAGE(!says("disk_stalled"), three.log_tails());
-  const auto info = three.call(leader, {"INFO", "raft"}).text;
+  const auto info = three.info(leader);
   const std::string field = "raft_longest_pause_us:";
   REQUIRE(info.find(field) != std::string::npos);
   CHECK(std::stoll(info.substr(info.find(field) + field.size())) >= 250'000);

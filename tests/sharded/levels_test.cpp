@@ -25,7 +25,7 @@ void start_with_level_3_allowed(sharded_nodes& all) {
 } // namespace
 
 TEST_CASE("shards: a shard reaches level 3 only behind upgrade finish, and keeps it when it moves") {
-  sharded_nodes all{3, quick_elections({"--max-feature-level", "2"})};
+  sharded_nodes all{3, {"--max-feature-level", "2"}};
   const auto move_to = [&](const char* group) {
     require_end(all.tool(1, {"shard", "move", std::to_string(shard_of(slot_of("key"))), group}), 0, "done");
   };
