@@ -63,10 +63,12 @@ struct unpacked_cluster : real_cluster {
     std::string why;
     // Debian's interpreter has Debian's redis module.
     auto script = child_process::start(
-        "/usr/bin/python3", {released_file("c60195c", "contents.py"), std::to_string(cluster.at(id).client.port)},
+        "/usr/bin/python3", {"-u", released_file("c60195c", "contents.py"), std::to_string(cluster.at(id).client.port)},
         errors, {}, why);
     REQUIRE_MESSAGE(script, why);
-    const auto listing = script->read_rest(fault_patience);
+    std::string listing; // It takes thousands of round trips, so the patience is for each line.
+    while (const auto line = script->read_line(fault_patience))
+      listing += *line + '\n';
     REQUIRE_MESSAGE(script->wait(fault_patience).value().words() == "exit code 0", contents(errors));
     CHECK(listing == contents(file("contents.txt")));
     if (stored.level >= 2)
