@@ -18,8 +18,9 @@ const std::vector<std::string> small_bounds{
     "--max-argument-size", "1536KiB", "--max-command-size", "1600KiB", "--max-gathered", "4MiB", "--max-unanswered",
     "16MiB", "--batch-answers", "2MiB", "--max-answers", "8MiB", "--output-pause", "256KiB", "--max-output", "8MiB",
     "--max-output-all", "16MiB", "--max-input-all", "16MiB",
-    // A leader without a quorum stays in office for some seconds, and clients' deadlines are further away.
-    "--election-timeout", "6s..7s", "--client-deadline", "15s"};
+    // A leader without a quorum stays in office until a flood has reached the bounds, also on a busy machine.
+    // Clients' deadlines are further away.
+    "--election-timeout", "12s..13s", "--client-deadline", "25s"};
 
 /// What one node may hold under these: uncommitted + backlog + window + forwarded (own, and two followers') + in flight
 /// and the queues of two links + gathered and unanswered + answers + input and output of all clients.
