@@ -196,6 +196,7 @@ TEST_CASE("Members come and go while scripts always wait at the leader") {
   std::promise<void> end;
   const auto ended = end.get_future().share();
   std::vector<std::future<void>> clients;
+  clients.reserve(4);
   for (int i = 0; i < 4; ++i)
     clients.push_back(std::async(std::launch::async, [&nodes, own, ended] {
       const std::vector<words> endless(3, {"EVAL", "while true do end", "0"});
