@@ -24,6 +24,7 @@ struct prepared_state {
   std::optional<refusal> users_refused;     ///< Why the leader did not answer that query.
   std::optional<std::string> level_refused; ///< Why the feature level did not rise.
   std::unique_ptr<upload> large_value;
+  bool may_keep_upload = false; ///< The pending write was uploaded. The replicas keep its value while it lacks room.
   /// What group 0 has answered about a script's code: the code, an error reply, or nothing if it has none.
   std::shared_ptr<const std::string> script_code;
 };

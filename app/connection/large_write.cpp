@@ -34,8 +34,7 @@ bool is_any_limit_too_low(const node_state& node) {
 
 class large_write final : public pending_command {
 public:
-  large_write(const connection_call& c, std::string entry, bool is_uploaded)
-      : entry_{std::move(entry)}, is_uploaded_{is_uploaded} {
+  large_write(const connection_call& c, std::string entry) : entry_{std::move(entry)} {
     gives_up_at_ = c.connection.node.now + longest_wait_for_room;
     for (const auto& each :
          commands::find_keys(c.row.key_specs(), c.arguments).value_or(std::vector<commands::found_key>{}))
@@ -67,14 +66,10 @@ private:
   }
 
   output receive_reply(std::string_view reply, connection_state& connection) {
-    auto& kept = connection.prepared.large_value;
     if (!reply.starts_with('-')) {
-      kept.reset();
+      connection.prepared.may_keep_upload = false;
       return {.is_done = true, .reply = std::string{reply}};
     }
-    // The replicas keep a value that lacked room. So the connection has an upload again, which also ends with it.
-    if (is_uploaded_ && !kept && reply.starts_with("-OOM"))
-      kept = std::make_unique<upload>(0, connection.limits);
     refusal_ = reply;
     needed_bytes_ = commands::bytes_needed_by(reply);
     if (needed_bytes_ != 0)
@@ -113,8 +108,7 @@ private:
   std::uint64_t needed_bytes_ = 0;       ///< 0: the store was full, and has not measured the write.
   instant gives_up_at_;
   std::optional<instant> asks_at_; ///< Set between two requests.
-  bool is_uploaded_;
-  bool is_asking_ = false; ///< The entry under way is a request, and not the write.
+  bool is_asking_ = false;         ///< The entry under way is a request, and not the write.
 };
 
 } // namespace
@@ -141,7 +135,8 @@ dispatch_result submit_large_write(const connection_call& c, std::string entry) 
   return c.submit({.bytes = entry.size()}, encode, [&] {
     if (is_uploaded)
       c.connection.prepared.large_value.reset();
-    return std::make_unique<large_write>(c, std::move(entry), is_uploaded);
+    c.connection.prepared.may_keep_upload = is_uploaded;
+    return std::make_unique<large_write>(c, std::move(entry));
   });
 }
 

@@ -111,7 +111,8 @@ dispatch_result submit_upload(const connection_call& c) {
 
 // If this entry is lost, the replicas drop the pieces in time.
 void abandon_upload(connection_state& connection) {
-  if (std::exchange(connection.prepared.large_value, nullptr) && connection.node.has_peer)
+  const bool may_be_kept = std::exchange(connection.prepared.may_keep_upload, false);
+  if ((std::exchange(connection.prepared.large_value, nullptr) || may_be_kept) && connection.node.has_peer)
     connection.requests.submit_unanswered(commands::end_of_upload(connection.encoder.last_upload()));
 }
 

@@ -58,7 +58,7 @@ bool apply_want_room(kv::databases& all, std::string_view argument, room_request
   }
   if (!in.complete())
     return false;
-  if (has_room_for(all, bytes)) {
+  if (!all.shared().is_full && has_room_for(all, bytes)) {
     out += room_is_free;
   } else if (account->limits.policy == 0) { // Eviction pauses while a view keeps too much.
     out += std::cmp_greater(bytes, account->limits.capacity) ? room_is_impossible : room_is_awaited;

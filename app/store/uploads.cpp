@@ -124,8 +124,10 @@ bool uploads::execute_call(kv::databases& all, std::string_view content, std::st
   all.context().uploaded = nullptr;
   // Its node repeats the command, or ends the upload.
   const bool lacks_room = all.context().lacks_room || (all.context().account != nullptr && all.shared().is_full);
-  if (lacks_room && command_of(asked->arguments).takes_memory())
+  if (lacks_room && command_of(asked->arguments).takes_memory()) {
+    taken.mapped().due = all.clock().now + patience;
     all_.insert(std::move(taken));
+  }
   return true;
 }
 

@@ -210,6 +210,22 @@ std::string large_set() {
   return "*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n$600000\r\n" + std::string(600'000, 'x');
 }
 
+/// A full cache that has the value of `writer`, but has not applied its SET yet.
+struct submitted_upload : evicting_leader {
+  submitted_upload() : evicting_leader{"allkeys-lru", 100'000} {
+    fill(85);
+    measure();
+    says(writer, large_set() + "\r\n");
+    const auto& uploads = store.state().uploads;
+    for (turn_ends(); uploads.rows().empty() || uploads.rows().front().bytes.size() < 600'000; turn_ends()) {
+      REQUIRE(batches.contains(++answered));
+      answers(answered);
+    }
+  }
+
+  std::uint64_t writer = client_comes();
+};
+
 /// A full cache, in which the uploaded SET of `writer` waits for room.
 struct waiting_upload : evicting_leader {
   waiting_upload() : evicting_leader{"allkeys-lru", 100'000} {
@@ -218,11 +234,12 @@ struct waiting_upload : evicting_leader {
     REQUIRE(asks(writer, large_set() + "\r\n").empty());
     REQUIRE(store.state().uploads.bytes() == 600'000);
   }
-  void grant(const memory_limits& limits) {
-    const auto entry = commands::memory_entry(0, limits);
+  void grant(const memory_limits& limits) { apply(commands::memory_entry(0, limits)); }
+  std::string apply(const std::string& entry) {
     const command one{log_index{store.last_index() + 1}, term_number{1}, unix_microseconds(), 0, entry, 3};
     answer_list replies;
     REQUIRE(store.apply({&one, 1}, replies) == 1);
+    return replies.bytes;
   }
   /// Lets the write ask again, while the node measures nothing.
   void repeat_request() {
@@ -305,6 +322,28 @@ TEST_CASE("A waiting large write outlasts a full store") {
   CHECK(one.store.state().uploads.bytes() == 600'000);
   one.await("");
   CHECK(one.hears(one.writer) == "+OK\r\n");
+}
+
+TEST_CASE("A full store has no room for a waiting write that it has not measured") {
+  waiting_upload one;
+  one.grant({.most_growth = 0, .capacity = 1'000'000, .limit = 2'000'000});
+  CHECK(one.apply(commands::want_room_entry(0, 0, {})) == commands::room_is_awaited);
+}
+
+TEST_CASE("An upload whose write is under way ends with its client") {
+  submitted_upload one;
+  one.hangs_up(one.writer);
+  one.ask("");
+  CHECK(one.store.state().uploads.bytes() == 0);
+}
+
+TEST_CASE("An upload's time begins anew when its write begins to wait") {
+  submitted_upload one;
+  for (const int seconds : {12, 20}) {
+    one.passed += std::chrono::seconds{seconds};
+    one.ask("DEL absent");
+    CHECK(one.store.state().uploads.bytes() == 600'000);
+  }
 }
 
 TEST_CASE("A refused large write that does not wait frees its upload at once") {
