@@ -63,8 +63,8 @@ public:
   /// Background work calls `write_back` after so many bytes. A group commit then waits behind no more of them.
   static constexpr std::size_t write_back_bytes = std::size_t{128} << 10;
 
-  /// Waits until the device has taken that part, where the system can tell. Makes nothing durable. A failure counts as
-  /// one of `sync_data`, which may not report it again.
+  /// Waits until the device has taken the earlier parts, and starts to write this one, where the system can.
+  /// Makes nothing durable. A failure counts as one of `sync_data`, which may not report it again.
   virtual void write_back(std::uint64_t /*offset*/, std::uint64_t /*bytes*/) {}
 
   [[nodiscard]] virtual std::uint64_t size() const = 0;

@@ -209,9 +209,8 @@ public:
     // Sandboxes may lack the call. Without flags it does nothing, so its failure can hide no failed write.
     if (!can_write_back_)
       can_write_back_ = ::sync_file_range(handle_.number(), 0, 0, 0) == 0;
-    constexpr auto flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    if (*can_write_back_
-        && ::sync_file_range(handle_.number(), static_cast<off_t>(offset), static_cast<off_t>(bytes), flags) != 0)
+    constexpr auto flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE;
+    if (*can_write_back_ && ::sync_file_range(handle_.number(), 0, static_cast<off_t>(offset + bytes), flags) != 0)
       throw io_error{"sync", path_, errno};
   }
 
