@@ -3,9 +3,12 @@
 /// reader says at the end whether they were exactly what was asked for.
 #pragma once
 
+#include <algorithm>
+#include <bit>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -19,8 +22,9 @@ public:
   template <std::unsigned_integral T>
   wire_writer& put(T value) {
     char bytes[sizeof(T)];
-    for (std::size_t i = 0; i < sizeof(T); ++i)
-      bytes[i] = static_cast<char>(static_cast<std::uint64_t>(value) >> (8 * i));
+    std::memcpy(bytes, &value, sizeof(T));
+    if constexpr (std::endian::native == std::endian::big)
+      std::ranges::reverse(bytes);
     out_.append(bytes, sizeof(T));
     return *this;
   }
@@ -47,9 +51,12 @@ public:
   template <std::unsigned_integral T>
   [[nodiscard]] T take() {
     const auto bytes = take_bytes(sizeof(T));
+    if (bytes.empty())
+      return 0;
     std::uint64_t value = 0;
-    for (std::size_t i = 0; i < bytes.size(); ++i)
-      value |= static_cast<std::uint64_t>(static_cast<unsigned char>(bytes[i])) << (8 * i);
+    std::memcpy(&value, bytes.data(), sizeof(T));
+    if constexpr (std::endian::native == std::endian::big)
+      value = __builtin_bswap64(value);
     return static_cast<T>(value);
   }
 
