@@ -32,6 +32,12 @@ struct hashed_place {
 [[nodiscard]] std::string encode_time_offset(std::int64_t offset);
 [[nodiscard]] std::optional<std::int64_t> decode_time_offset(std::string_view content);
 
+/// From the applier to its peer: answers to awaited commands of one batch, from the number `first` on.
+struct session_answers {
+  std::uint64_t first = 0;
+  answer_list answers;
+};
+
 /// Reported after each `apply_entries`; the peer may then hand on so many bytes more.
 struct applied {
   group_id group;
@@ -46,6 +52,7 @@ struct applied {
   duration took{};                                  ///< The time that applying these entries took.
   /// By `state_machine::measure_state`. Only in a report without entries, which follows a visit.
   std::optional<std::uint64_t> state_bytes = {};
+  std::optional<session_answers> answers = {}; ///< The last ones of these entries, which need no message of their own.
 };
 
 /// An actor, as a core holds it. Only actors look inside (actors/answering.hpp).
@@ -75,12 +82,6 @@ struct client_reply {
 struct awaited_commands {
   session_id id;
   std::uint64_t first = 0;
-};
-
-/// From the applier to its peer: answers to awaited commands of one batch, from the number `first` on.
-struct session_answers {
-  std::uint64_t first = 0;
-  answer_list answers;
 };
 
 /// The next committed entries.

@@ -88,6 +88,8 @@ void applier_core::answer(answered_portion<awaiting> portion, bool is_of_replica
 // A service gets more only when it is through, so its mailbox never holds more than the peer hands on at a time.
 void applier_core::advance(entries& batch) {
   was_applying_ = true;
+  if (!keeps_tip_)
+    tip_.reset();
   if (applied_ < resumed())
     skip_resumed(batch);
   pass_time(batch);
@@ -249,7 +251,12 @@ void applier_core::finish_front() {
   if (on_disk_ && applied_ > resumed() && (batch == nullptr || on_disk_->note_applied(batch->bytes()))
       && pieces_.empty())
     store_checkpoint(false);
-  out_.to_peer.emplace_back(report_applied(batch != nullptr ? batch->bytes() : 0));
+  auto report = report_applied(batch != nullptr ? batch->bytes() : 0);
+  if (auto* answers = out_.to_peer.empty() ? nullptr : std::get_if<session_answers>(&out_.to_peer.back())) {
+    report.answers = std::move(*answers);
+    out_.to_peer.pop_back();
+  }
+  out_.to_peer.emplace_back(std::move(report));
   if (const auto* source = tip_ ? dynamic_cast<const fork_source*>(machine_.get()) : nullptr;
       source != nullptr && source->is_fork_outdated())
     tip_.reset();
@@ -390,6 +397,8 @@ void applier_core::advance(evaluation_workload& block) {
       out_.to_peer.emplace_back(entries_evaluated{.block = {}, .is_early = true});
       return work_.pop_front();
     }
+    tip_policy_.note_block(tip_->setup_time(), now_);
+    keeps_tip_ = tip_policy_.keeps_tip(machine_->measure_state().bytes);
     block.began_at = now_;
     out_.to_peer.emplace_back(evaluation_begun{});
   } else if (block.advance(*tip_, now_)) {

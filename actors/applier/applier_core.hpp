@@ -5,6 +5,7 @@
 #include "actors/applier/checkpoints.hpp"
 #include "actors/applier/part_builder.hpp"
 #include "actors/applier/tip.hpp"
+#include "actors/applier/tip_policy.hpp"
 #include "actors/applier/view_guard.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
@@ -127,6 +128,8 @@ private:
   command_pieces pieces_; ///< No snapshot or checkpoint is taken while there are any.
   awaited_commands own_;
   std::optional<tip> tip_; ///< Only at a leader that has just evaluated requests.
+  tip_policy tip_policy_;
+  bool keeps_tip_ = false; ///< Beyond the next entries.
   view_guard views_;
   std::deque<work> work_;
   bool waits_ = false; ///< For the service, the disk worker, a part, or its next turn.

@@ -45,8 +45,10 @@ bool tip::catch_up(instant now) {
   const duration life = TROUPE_MUTANT(V5) ? std::chrono::seconds{60} : least_life;
   if (!ends_at_)
     ends_at_ = now + std::max(life, 10 * (now - forked_at_));
-  if (noted_.empty() || is_costly())
+  if (noted_.empty() || is_costly()) {
+    setup_time_ = setup_time_.value_or(now - forked_at_);
     return false;
+  }
   const auto& batch = noted_.front();
   pieces_.enter(batch.term());
   for (const auto entry : batch) {

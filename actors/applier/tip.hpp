@@ -15,7 +15,7 @@ namespace troupe {
 /// Treats each entry as `applier_core` does, but answers nobody.
 class tip {
 public:
-  /// A tip lasts this long, or ten times as long as its fork took.
+  /// A tip that is kept lasts this long, or ten times as long as its fork took.
   static constexpr auto least_life = std::chrono::milliseconds{100};
   /// See `evaluation_limits::split_bytes`.
   static constexpr std::size_t most_split_bytes = std::size_t{256} << 20;
@@ -51,6 +51,8 @@ public:
   [[nodiscard]] state_machine& fork() { return *fork_; }
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   [[nodiscard]] instant ends_at() const { return ends_at_.value_or(instant::max()); }
+  /// Returns how long it took to fork, and to catch up for the first time.
+  [[nodiscard]] duration setup_time() const { return setup_time_.value_or(duration{}); }
   /// Returns whether the fork differs from the log. It must be dropped then.
   [[nodiscard]] bool is_spoiled() const { return is_spoiled_; }
   /// Counts bytes that the fork or the state has allocated. The other one may hold the values that they replace.
@@ -81,6 +83,7 @@ private:
   answer_list dropped_answers_;
   instant forked_at_;
   std::optional<instant> ends_at_;
+  std::optional<duration> setup_time_;
   std::uint64_t cost_bytes_ = 0;
   bool is_spoiled_ = false;
 };

@@ -311,7 +311,9 @@ void peer_core::pass_on(const level_agreement::output& out) {
 // -- the state machine and its snapshots -----------------------------------------------------------------------------
 
 // Now and then the leader has everyone hash the state. The entry also tells its own hash of the time before.
-void peer_core::handle(const applied& report) {
+void peer_core::handle(applied report) {
+  if (report.answers)
+    session_.handle(std::move(*report.answers));
   const auto level = std::max(report.level, levels_.state().in_force); // A data group's level is in no entry.
   raft_.set_applied(report.up_to, level >= 2 ? report.time_offset : std::nullopt);
   agenda_.handle(report);

@@ -110,7 +110,7 @@ private:
   void handle(const lost_request& lost);
   void handle(const fetch_entries& request) { feed_.handle(request); }
   void handle(const log_read& read) { feed_.handle(read); }
-  void handle(const applied& report);
+  void handle(applied report);
   void handle(evaluation_begun event) { evaluations_.handle(event); }
   void handle(entries_evaluated&& result) { evaluations_.handle(std::move(result)); }
   void watch_evaluation(duration late);

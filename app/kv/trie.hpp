@@ -29,7 +29,7 @@ struct trie_view {
 
 enum class fork_kind : std::uint8_t {
   lasting, ///< Both sides may be written to.
-  trial,   ///< The origin must not be changed, viewed or forked until the fork is destroyed. It keeps its generation.
+  trial,   ///< The origin keeps its generation. While the fork lives, it may be changed only in a later one.
 };
 
 /// Strings by keys, in a trie over the bits of their `key_hash`, from the highest down. Its order, by hash and then by

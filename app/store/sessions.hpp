@@ -67,9 +67,9 @@ public:
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
   /// See `kv::trie::fork`.
-  [[nodiscard]] sessions fork() {
+  [[nodiscard]] sessions fork(kv::fork_kind of_kind) {
     auto made = *this;
-    made.rows_ = rows_.fork();
+    made.rows_ = rows_.fork(of_kind);
     return made;
   }
 

@@ -42,6 +42,8 @@ void store::set_options(const commands::replica_options& options, commands::even
 }
 
 void store::begin_entries() {
+  if (std::exchange(was_forked_, false)) [[unlikely]]
+    separate_from_forks();
   all_.context().limits = options_.encodings;
   all_.context().keys = notify_keys_ ? &keys_ : nullptr;
   all_.context().dropped = listeners_.notify ? &dropped_ : nullptr;
@@ -190,14 +192,27 @@ bool store::needs_evaluation(std::string_view content) const {
   return at < content.size() && content[at] == static_cast<char>(opcode::request);
 }
 
-store_state store_state::fork() {
-  return {all.fork(), TROUPE_MUTANT(V2) ? commands::waiting_clients{} : waiting, users, uploads.fork(), sessions.fork(),
+store_state store_state::fork(fork_kind of_kind) {
+  return {all.fork(of_kind),
+          TROUPE_MUTANT(V2) ? commands::waiting_clients{} : waiting,
+          users,
+          uploads.fork(),
+          sessions.fork(of_kind),
           account};
+}
+
+// A trial fork becomes a lasting one when its origin begins a new generation.
+void store::separate_from_forks() {
+  if (const bool has_forks = reads_.use_count() > 1; has_forks) {
+    static_cast<void>(all_.fork(fork_kind::lasting));
+    static_cast<void>(state_.sessions.fork(fork_kind::lasting));
+  }
 }
 
 std::unique_ptr<state_machine> store::fork() {
   auto made = std::make_unique<store>(store_listeners{{}, false, listeners_.scripts, listeners_.role});
-  made->state_ = state_.fork();
+  made->state_ = state_.fork(TROUPE_MUTANT(V1) ? fork_kind::lasting : fork_kind::trial);
+  was_forked_ = true;
   made->is_fork_ = true;
   made->reads_ = reads_;
   return made;

@@ -43,7 +43,7 @@ struct store_state {
         + account.state_hash();
   }
   /// Returns a copy for the leader's tip. Keys and sessions are shared; blocked clients and uploads are copied.
-  [[nodiscard]] store_state fork();
+  [[nodiscard]] store_state fork(fork_kind of_kind = fork_kind::lasting);
   /// When an entry is wanted next; see `commands::entry_due`. 0: at no time.
   [[nodiscard]] std::int64_t next_due() const;
 };
@@ -103,7 +103,8 @@ public:
   void set_time_back(const command& at, std::int64_t offset) override;
 
   [[nodiscard]] bool needs_evaluation(std::string_view content) const override;
-  /// The fork has no listeners, so it notifies nobody. It cannot be saved or forked.
+  /// The fork has no listeners, so it notifies nobody. It cannot be saved or forked, and stays with the caller's actor.
+  /// If it is destroyed before the next entry, this store copies nothing for it.
   [[nodiscard]] std::unique_ptr<state_machine> fork() override;
   [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override;
 
@@ -130,6 +131,7 @@ public:
 
 private:
   [[nodiscard]] bool is_view_held() const { return view_token_.use_count() > 1 || !backups_.is_empty(); }
+  void separate_from_forks();
   void begin_entries();
   void begin_entry(const command& entry);
   void end_entry();
@@ -184,6 +186,7 @@ private:
   std::int64_t held_up_ = 0;       ///< See `effect_target`. Only within an entry.
   bool has_dropped_views_ = false; ///< Not reported yet.
   bool is_fork_ = false;
+  bool was_forked_ = false;   ///< Since the last entry.
   bool is_reloading_ = false; ///< DEBUG RELOAD replaces the state by an equal one.
 };
 

@@ -231,6 +231,7 @@ public:
 
   /// Returns a copy of the state machine, whose changes affect nothing else. Needed only for requests. The leader
   /// applies uncommitted entries to it, and drops their answers. Called like `apply`, about ten times a second at most.
+  /// A state of 256 KiB or more, by `measure_state`, is forked for each request while that takes little of the time.
   [[nodiscard]] virtual std::unique_ptr<state_machine> fork() { return nullptr; }
 
   /// Called on a fork that has applied all entries before `request`. Returns the command for the log, and applies it to

@@ -39,8 +39,10 @@ struct scribe final : state_machine, view_holder {
   }
   [[nodiscard]] bool has_guarded_views() const override { return true; }
   [[nodiscard]] std::uint64_t memory_left() const override { return left_bytes; }
+  [[nodiscard]] state_size measure_state() const override { return size; }
   void drop_views() override { has_dropped_views = true; }
 
+  state_size size;
   std::uint64_t left_bytes = 1;
   bool has_dropped_views = false;
   bool had_dropped_views_in_command = false;
@@ -378,6 +380,34 @@ TEST_CASE_FIXTURE(scribe_applier, "Views are abandoned only when commands alloca
   CHECK_THROWS_AS(static_cast<void>(abandoned->next_chunk()), out_of_space);
   CHECK(machine->had_dropped_views_in_command);
   CHECK(read_all(*view().view) == machine->seen);
+}
+
+TEST_CASE("The tip of a large state outlives an entry only while requests are dense") {
+  scribe_applier one;
+  const auto outlives_entry = [&] {
+    one.apply(1, one.evaluate(1, command_of("?a")).block);
+    return one.machine->copies.use_count() > 1;
+  };
+  CHECK(outlives_entry());
+  one.machine->size.bytes = 1 << 20;
+  CHECK_FALSE(outlives_entry());
+  for (int block = 0; block < 60; ++block)
+    outlives_entry();
+  CHECK(outlives_entry());
+}
+
+TEST_CASE("Requests are dense if their forks would take much of the time") {
+  tip_policy policy;
+  instant now;
+  const auto keeps_tip_at = [&](duration gap, duration cost) {
+    for (int block = 0; block < 200; ++block)
+      policy.note_block(cost, now += gap);
+    return policy.keeps_tip(1 << 20);
+  };
+  CHECK_FALSE(keeps_tip_at(50ms, 5ms));
+  CHECK(keeps_tip_at(50ms, 20ms));
+  CHECK(keeps_tip_at(1ms, 0ms));
+  CHECK_FALSE(keeps_tip_at(5ms, 0ms));
 }
 
 } // namespace troupe::evaluations_test

@@ -70,13 +70,15 @@ struct replica {
   void take(applier_output out) {
     failure += out.failure;
     replies.insert(replies.end(), out.replies.begin(), out.replies.end());
-    for (auto& each : out.to_peer)
-      if (const auto* part = std::get_if<session_answers>(&each))
+    for (auto& each : out.to_peer) {
+      const auto* report = std::get_if<applied>(&each);
+      if (const auto* part = report && report->answers ? &*report->answers : std::get_if<session_answers>(&each))
         reported += std::to_string(part->first) + part->answers.bytes;
-      else if (const auto* view = std::get_if<state_view_taken>(&each))
+      if (const auto* view = std::get_if<state_view_taken>(&each))
         saved = view->sessions;
-      else if (const auto hashed = std::get<applied>(each).hashed)
-        hash = hashed->hash;
+      if (report && report->hashed)
+        hash = report->hashed->hash;
+    }
   }
 
   std::shared_ptr<echo> machine = std::make_shared<echo>();

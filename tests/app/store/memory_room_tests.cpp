@@ -370,6 +370,20 @@ TEST_CASE("A tried transaction gets back the room of its own collections, but no
             .starts_with("*7"));
 }
 
+TEST_CASE("A store copies for a fork only if that outlives its next entry") {
+  replica one;
+  one.ask({"SET", "a", "1"});
+  const auto generation = one.store.state().all.at(0).now();
+  CHECK(apply_to(*one.store.fork(), one.index + 1, call({"INCRBY", "a", "5"})) == ":6\r\n");
+  CHECK(one.ask({"INCR", "a"}) == ":2\r\n");
+  CHECK(one.store.state().all.at(0).now() == generation);
+
+  const auto tip = one.store.fork();
+  CHECK(one.ask({"INCR", "a"}) == ":3\r\n");
+  CHECK(apply_to(*tip, one.index, call({"INCRBY", "a", "5"})) == ":7\r\n");
+  CHECK(one.ask({"INCR", "a"}) == ":4\r\n");
+}
+
 TEST_CASE("A tip gives up a command that would copy much of a collection") {
   replica one;
   words push{"RPUSH", "list"};
