@@ -152,6 +152,21 @@ void require_machine(const std::shared_ptr<state_machine>& machine) {
     throw std::invalid_argument{"node: there is no state machine"};
 }
 
+/// Calls `begin` with a callback, and returns the future of what that receives.
+/// A plain thread has no mailbox: here, and only here, one waits behind a std::promise.
+template <class Result>
+std::future<Result> future_of(const auto& begin) {
+  auto promised = std::make_shared<std::promise<Result>>();
+  begin([promised](Result result) { promised->set_value(std::move(result)); });
+  return promised->get_future();
+}
+
+command_list list_of(std::vector<std::string> commands, std::function<void(std::vector<outcome>)> then,
+                     shard_id shard = 0) {
+  auto outcomes = std::make_shared<awaited_outcomes>(commands.size(), std::move(then));
+  return {std::move(commands), std::move(outcomes), shard};
+}
+
 /// An actor system that was made for one node.
 struct own_system {
   node_system_config config;
@@ -235,9 +250,13 @@ struct node::inside {
     caf::anon_send(port, call{what, std::move(content), std::make_shared<awaited_outcome>(std::move(then))});
   }
 
-  void ask(shard_id shard, operation what, std::string content, std::function<void(outcome)> then) const {
+  void require_shard(shard_id shard) const {
     if (shard >= shard_count)
       throw std::out_of_range{"there is no shard " + std::to_string(shard)};
+  }
+
+  void ask(shard_id shard, operation what, std::string content, std::function<void(outcome)> then) const {
+    require_shard(shard);
     caf::anon_send(shards, sharding::shard_call{shard, what, shared_bytes{std::move(content)},
                                                 std::make_shared<awaited_outcome>(std::move(then))});
   }
@@ -282,17 +301,20 @@ void node::read(std::string query, std::function<void(outcome)> then) {
   inside_->ask(operation::query, std::move(query), std::move(then));
 }
 
-// A plain thread has no mailbox: here, and only here, one waits behind a std::promise.
+void node::submit_all(std::vector<std::string> commands, std::function<void(std::vector<outcome>)> then) {
+  caf::anon_send(inside_->port, list_of(std::move(commands), std::move(then)));
+}
+
 std::future<outcome> node::submit(std::string command) {
-  auto promised = std::make_shared<std::promise<outcome>>();
-  submit(std::move(command), [promised](outcome how) { promised->set_value(std::move(how)); });
-  return promised->get_future();
+  return future_of<outcome>([&](auto then) { submit(std::move(command), std::move(then)); });
 }
 
 std::future<outcome> node::read(std::string query) {
-  auto promised = std::make_shared<std::promise<outcome>>();
-  read(std::move(query), [promised](outcome how) { promised->set_value(std::move(how)); });
-  return promised->get_future();
+  return future_of<outcome>([&](auto then) { read(std::move(query), std::move(then)); });
+}
+
+std::future<std::vector<outcome>> node::submit_all(std::vector<std::string> commands) {
+  return future_of<std::vector<outcome>>([&](auto then) { submit_all(std::move(commands), std::move(then)); });
 }
 
 peer_state node::state() const {
@@ -366,16 +388,22 @@ void sharded_node::read(shard_id shard, std::string query, std::function<void(ou
   internals().ask(shard, operation::query, std::move(query), std::move(then));
 }
 
+void sharded_node::submit_all(shard_id shard, std::vector<std::string> commands,
+                              std::function<void(std::vector<outcome>)> then) {
+  internals().require_shard(shard);
+  caf::anon_send(internals().shards, list_of(std::move(commands), std::move(then), shard));
+}
+
 std::future<outcome> sharded_node::submit(shard_id shard, std::string command) {
-  auto promised = std::make_shared<std::promise<outcome>>();
-  submit(shard, std::move(command), [promised](outcome how) { promised->set_value(std::move(how)); });
-  return promised->get_future();
+  return future_of<outcome>([&](auto then) { submit(shard, std::move(command), std::move(then)); });
 }
 
 std::future<outcome> sharded_node::read(shard_id shard, std::string query) {
-  auto promised = std::make_shared<std::promise<outcome>>();
-  read(shard, std::move(query), [promised](outcome how) { promised->set_value(std::move(how)); });
-  return promised->get_future();
+  return future_of<outcome>([&](auto then) { read(shard, std::move(query), std::move(then)); });
+}
+
+std::future<std::vector<outcome>> sharded_node::submit_all(shard_id shard, std::vector<std::string> commands) {
+  return future_of<std::vector<outcome>>([&](auto then) { submit_all(shard, std::move(commands), std::move(then)); });
 }
 
 shard_result sharded_node::change_shards(const shard_change& change) {

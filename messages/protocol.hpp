@@ -65,8 +65,6 @@ struct read_log_request {
   read_log what;
 };
 
-/// Behind a persister's queue: makes the next group of writes out of what has gathered.
-struct gather_due {};
 /// The group that was submitted is durable.
 struct group_durable {};
 struct chore_finished {
@@ -105,7 +103,7 @@ struct release_log {
 /// It writes log and votes. Snapshots and old entries it passes on to the disk worker.
 using persister_actor =
     caf::typed_actor<caf::replies_to<recover_log>::with<recovered_group>, caf::reacts_to<release_log>,
-                     caf::reacts_to<persist_request>, caf::reacts_to<read_log_request>, caf::reacts_to<gather_due>,
+                     caf::reacts_to<persist_request>, caf::reacts_to<read_log_request>,
                      caf::reacts_to<group_durable>, caf::reacts_to<chore_finished>, caf::reacts_to<room_due>,
                      caf::reacts_to<idle_due>, caf::reacts_to<snapshot_job>, caf::reacts_to<build_job>,
                      caf::reacts_to<let_go>, caf::reacts_to<chore_due>, caf::reacts_to<turn_wanted>>;
@@ -190,9 +188,6 @@ struct store_promise {
 /// Owns the file that holds a node's promise.
 using promise_keeper = caf::typed_actor<caf::reacts_to<store_promise>>;
 
-/// A peer sends itself this, so that it flushes behind all that has arrived.
-struct flush_due {};
-
 } // namespace troupe
 
 TROUPE_LOCAL_MESSAGE(persist_request)
@@ -224,7 +219,6 @@ TROUPE_LOCAL_MESSAGE(recover_log)
 TROUPE_LOCAL_MESSAGE(release_log)
 TROUPE_LOCAL_MESSAGE(recovered_group)
 TROUPE_LOCAL_MESSAGE(log_read)
-TROUPE_LOCAL_MESSAGE(gather_due)
 TROUPE_LOCAL_MESSAGE(group_durable)
 TROUPE_LOCAL_MESSAGE(chore_finished)
 TROUPE_LOCAL_MESSAGE(chore_due)
@@ -248,7 +242,6 @@ TROUPE_LOCAL_MESSAGE(follower_heard)
 TROUPE_LOCAL_MESSAGE(beat_due)
 TROUPE_LOCAL_MESSAGE(notice_due)
 TROUPE_LOCAL_MESSAGE(deadline_due)
-TROUPE_LOCAL_MESSAGE(flush_due)
 TROUPE_LOCAL_MESSAGE(founding_news)
 TROUPE_LOCAL_MESSAGE(lost_request)
 TROUPE_LOCAL_MESSAGE(level_state)

@@ -36,8 +36,8 @@ public:
   }
 
   behavior_type make_behavior() override {
-    return {from_peer<apply_entries>(),
-            from_peer<answer_queries>(),
+    return {frequent(from_peer<apply_entries>()),
+            frequent(from_peer<answer_queries>()),
             from_peer<load_snapshot>(),
             from_peer<take_state_view>(),
             from_peer<evaluate_entries>(),

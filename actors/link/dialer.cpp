@@ -62,17 +62,15 @@ public:
 private:
   behavior_type make_behavior() override {
     return {
-        // The frequent messages come first: CAF tries the handlers in this order.
-        [this](link_flush_due) { flush_burst(); },
-        [this](const append_entries& m) { pass_on(m); },
-        [this](const append_reply& m) { pass_on(m); },
+        frequent([this](const append_entries& m) { pass_on(m); }),
+        frequent([this](const append_reply& m) { pass_on(m); }),
         [this](const request_vote& m) { pass_on(m); },
         [this](const vote_reply& m) { pass_on(m); },
         [this](const install_snapshot& m) { pass_on(m); },
         [this](const snapshot_reply& m) { pass_on(m); },
         [this](const timeout_now& m) { pass_on(m); },
-        [this](const forward& m) { pass_on_or_refuse(m); },
-        [this](const forward_reply& m) { pass_on(m); },
+        frequent([this](const forward& m) { pass_on_or_refuse(m); }),
+        frequent([this](const forward_reply& m) { pass_on(m); }),
         [this](const ask_standing& m) { ask(m); },
         [this](const begin_dialing& m) { start(m); },
         [this](const dialed_by_peer& m) { note_remote_up(m.boot); },
@@ -119,8 +117,7 @@ private:
       link_->waiting.add(std::move(message), m.previous.index);
     else
       link_->waiting.add(std::move(message));
-    if (!std::exchange(flush_pending_, true))
-      send(this, link_flush_due{});
+    request_end_of_turn();
     return true;
   }
 
@@ -153,8 +150,7 @@ private:
 
   [[nodiscard]] std::size_t queued_bytes() const { return link_->waiting.bytes() + link_->socket_bytes; }
 
-  void flush_burst() {
-    flush_pending_ = false;
+  void end_turn() override {
     if (link_)
       feed_socket();
   }
@@ -685,7 +681,6 @@ private:
   instant retry_at_;
   std::optional<instant> timer_at_;
   std::uint64_t timer_epoch_ = 0;
-  bool flush_pending_ = false;
   bool closing_ = false;
   std::uint64_t dropped_ = 0;
   log_throttle said_;     ///< Of the time without a link.

@@ -127,13 +127,10 @@ struct addresses_resolved {
   std::string trouble;
 };
 
-/// Behind what has already arrived for a dialer: sends it off together.
-struct link_flush_due {};
-
 /// A link to one remote node; as a `raft_actor` it is what a peer sends to. Never use `request` with it.
 using dialer_actor =
     raft_actor::extend<caf::reacts_to<ask_standing>, caf::reacts_to<begin_dialing>, caf::reacts_to<dialed_by_peer>, caf::reacts_to<vouched>,
-                       caf::reacts_to<addresses_resolved>, caf::reacts_to<link_flush_due>, caf::reacts_to<link_due>,
+                       caf::reacts_to<addresses_resolved>, caf::reacts_to<link_due>,
                        caf::reacts_to<members_committed>, caf::reacts_to<credentials_reloaded>,
                        caf::reacts_to<level_state>, caf::reacts_to<announcement>, caf::reacts_to<watch_health>,
                        caf::reacts_to<health_frame>, caf::reacts_to<stop_link>>;
@@ -178,4 +175,3 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::ask_standing)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::begin_dialing)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::dialed_by_peer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::addresses_resolved)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::link_flush_due)

@@ -160,9 +160,23 @@ void event_loop::run() {
 void event_loop::take_turn() {
   sockets_->wait(next_turn());
   take_jobs_of_others();
+  run_deferred();
   send_due();
   run_jobs();
+  send_flushed();
+}
+
+void event_loop::send_flushed() {
   sockets_->send_flushed();
+  run_deferred();
+}
+
+void event_loop::run_deferred() {
+  while (!deferred_.empty()) {
+    const auto [owner, work] = std::move(deferred_.back());
+    deferred_.pop_back();
+    work();
+  }
 }
 
 std::optional<instant> event_loop::next_turn() {
@@ -203,7 +217,7 @@ void event_loop::run_jobs() {
     next_running_ = 0;
     running_.clear();
     if (has_backlog)
-      sockets_->send_flushed(); // Output does not wait for a long mailbox: its receivers can work meanwhile.
+      send_flushed(); // Output does not wait for a long mailbox: its receivers can work meanwhile.
   }
 }
 

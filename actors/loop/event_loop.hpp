@@ -12,6 +12,7 @@
 #include <caf/all.hpp>
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -54,6 +55,11 @@ public:
   /// for up to `slack`.
   void send_at(instant when, caf::strong_actor_ptr to, caf::mailbox_element_ptr what, duration slack = {});
 
+  /// Calls `work` when the sockets that are being served have all had their turn. `owner` lives until then.
+  void defer(caf::strong_actor_ptr owner, std::function<void()> work) {
+    deferred_.emplace_back(std::move(owner), std::move(work));
+  }
+
   /// While this is there, a message handler of one of the loop's actors may compute for long: the other actors, sockets
   /// and timers go on meanwhile. That actor may send, but not use the loop's sockets and timers.
   class long_work {
@@ -82,6 +88,8 @@ private:
   [[nodiscard]] std::optional<instant> next_turn();
   void take_jobs_of_others();
   void send_due();
+  void send_flushed();
+  void run_deferred();
   void run_jobs();
   /// Returns whether the actor has messages left.
   bool run_one(caf::resumable* job);
@@ -91,6 +99,7 @@ private:
 
   std::optional<sockets> sockets_; ///< Until the loop has ended.
   timers<later> timers_;
+  std::vector<std::pair<caf::strong_actor_ptr, std::function<void()>>> deferred_;
   std::vector<caf::resumable*> ready_;   ///< Each with a reference that is the loop's.
   std::vector<caf::resumable*> running_; ///< They have their turn now; those before `next_running_` had it.
   std::size_t next_running_ = 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/loop/event_loop.hpp"
+#include "actors/loop/turns.hpp"
 #include "messages/timer_slack.hpp"
 #include "troupe/assert.hpp"
 
@@ -20,9 +21,9 @@ namespace troupe {
 /// `Base` (a typed actor's) on a loop, whoever sends to it, if it is spawned with `spawn_at_place`.
 /// Spawned by CAF itself, as in the simulator, it runs on CAF's scheduler and clock.
 template <class Base>
-class on_loop : public Base {
+class on_loop : public with_turns<Base> {
 public:
-  explicit on_loop(caf::actor_config& config) : Base{config} {
+  explicit on_loop(caf::actor_config& config) : with_turns<Base>{config} {
     if (auto* host = dynamic_cast<event_loop*>(config.host))
       loop_ = place_.emplace(host->another_place()).loop();
   }
@@ -148,10 +149,21 @@ private:
       auto thrown = std::current_exception();
       this->quit(caf::scheduled_actor::default_exception_handler(this, thrown));
     }
-    this->finalize();
+    if (!this->finalize() && this->is_end_of_turn_due())
+      end_turn_behind_sockets();
+  }
+
+  void end_turn_behind_sockets() {
+    if (std::exchange(is_end_deferred_, true))
+      return;
+    this->loop().defer(this->ctrl(), [this] {
+      is_end_deferred_ = false;
+      act([this] { this->end_turn_if_due(); });
+    });
   }
 
   caf::strong_actor_ptr myself_; ///< Sockets keep their actor alive, until it ends.
+  bool is_end_deferred_ = false;
 };
 
 template <class Base>

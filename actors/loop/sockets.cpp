@@ -79,6 +79,11 @@ void stream::close() {
   home_->close(*this);
 }
 
+int stream::detach() {
+  home_->closed_.push_back(home_->remove(*this));
+  return descriptor_;
+}
+
 sockets::sockets(io_interface wanted)
     : epoll_{opened(::epoll_create1(EPOLL_CLOEXEC), "epoll_create1")},
       wake_{opened(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd")}, spare_{open_spare()}, wanted_{wanted} {
@@ -140,7 +145,7 @@ void sockets::wait(std::optional<instant> until) {
   if (!renewals_.empty())
     renew_some();
   // Who hears of an end may have work for the loop.
-  if (has_handshakes() || !renewals_.empty() || !closing_.empty() || !failed_.empty())
+  if ((has_handshakes() && !is_paused_) || !renewals_.empty() || !closing_.empty() || !failed_.empty())
     until = instant{};
   close_waiting(turn_sockets);
   closes_left_ = turn_sockets;
@@ -148,6 +153,8 @@ void sockets::wait(std::optional<instant> until) {
     if (!each->is_closed_)
       end(*each);
   forget_closed();
+  if (is_paused_)
+    return await_wake(until);
   collect_events(until);
   batch_.clear();
   for (const auto& event : events_)
@@ -159,6 +166,14 @@ void sockets::wait(std::optional<instant> until) {
   for (const auto& event : events_)
     if (const auto* listener = static_cast<stream*>(event.data.ptr); listener != nullptr && listener->is_listening_)
       accept_from(*listener);
+}
+
+// The counter may hold wakes that epoll has reported already. They cost one more turn.
+void sockets::await_wake(std::optional<instant> until) {
+  pollfd woken{wake_, POLLIN, 0};
+  if (eventfd_t count = 0; ::poll(&woken, 1, milliseconds_until(until)) > 0)
+    ::eventfd_read(wake_, &count);
+  turn_began_ = std::chrono::steady_clock::now();
 }
 
 void sockets::collect_events(std::optional<instant> until) {
@@ -380,21 +395,26 @@ void sockets::end(stream& which) {
   owner->hear_end(which);
 }
 
-void sockets::close(stream& which) {
-  if (std::exchange(which.is_closed_, true))
-    return;
+std::unique_ptr<stream> sockets::remove(stream& which) {
+  which.is_closed_ = true;
   // A copy of the descriptor may live on in a process that this one has forked.
   ::epoll_ctl(epoll_, EPOLL_CTL_DEL, which.descriptor_, nullptr);
   if (which.has_priority_)
     std::erase(prioritized_, &which);
   auto known = streams_.extract(which.id_);
   TROUPE_ASSERT(!known.empty(), "an open stream is known");
+  return std::move(known.mapped());
+}
+
+void sockets::close(stream& which) {
+  if (which.is_closed_)
+    return;
   if (which.is_listening_ || which.has_priority_) // A port must be free, and failover waits for the end of a link.
-    return close_descriptor(std::move(known.mapped()));
+    return close_descriptor(remove(which));
   if (closes_left_ == 0)
-    return closing_.push_back(std::move(known.mapped()));
+    return closing_.push_back(remove(which));
   --closes_left_;
-  close_descriptor(std::move(known.mapped()));
+  close_descriptor(remove(which));
 }
 
 void sockets::close_waiting(std::size_t most) {

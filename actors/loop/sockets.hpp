@@ -49,6 +49,8 @@ public:
   /// Waits until a socket has something to say, `wake` is called or `until` has come, and tells the owners.
   /// Nothing: however long. A time that is past: not at all.
   void wait(std::optional<instant> until);
+  /// While paused, `wait` serves no socket, and only `wake` or its time ends it. Flushed output is still sent.
+  void pause(bool is_paused) { is_paused_ = is_paused; }
   /// Ends `wait`, or the next one, from any thread.
   void wake();
   /// Sends what was flushed, once for each stream, and to `turn_sends` streams at most.
@@ -94,6 +96,8 @@ private:
   void end(stream& which);
   void flush(stream& which);
   void close(stream& which);
+  [[nodiscard]] std::unique_ptr<stream> remove(stream& which);
+  void await_wake(std::optional<instant> until);
   void close_waiting(std::size_t most);
   void close_descriptor(std::unique_ptr<stream> which);
   void refuse_one(const stream& listener);
@@ -121,6 +125,7 @@ private:
   int epoll_;
   int wake_;
   int spare_; ///< Given up for a moment when there are no descriptors left.
+  bool is_paused_ = false;
   std::uint64_t last_id_ = 0;
   std::size_t stranger_bytes_ = 0;
   std::vector<char> input_;

@@ -79,6 +79,10 @@ public:
   /// or some turns later if many are closed together.
   void close();
   [[nodiscard]] bool is_closed() const { return is_closed_; }
+  /// Closes a new stream, but leaves its connection open. Returns the descriptor, which another loop may take over.
+  [[nodiscard]] int detach();
+
+  std::uint64_t tag = 0; ///< The owner's own number for it.
 
 private:
   friend class sockets;

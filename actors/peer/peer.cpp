@@ -27,20 +27,19 @@ public:
   behavior_type make_behavior() override {
     introduce(std::exchange(parts_.others, {}));
     // CAF tries the handlers in this order, so those of every write and read stand first.
-    return {on<append_entries>(),
-            on<persisted>(), //
-            [this](submit& m) {
+    return {frequent(on<append_entries>()),
+            frequent(on<persisted>()), //
+            frequent([this](submit& m) {
               step(client_batch{{address_of(m.from), m.number}, m.what, std::move(m.block), m.reads});
-            },
-            [this](flush_due) { step(raft_event::flush{lease_time()}); },
-            on<append_reply>(),
-            on<follower_heard>(),
-            on<applied>(),
-            on<session_answers>(),
-            on<forward>(),
-            on<forward_reply>(),
-            on<evaluation_begun>(),
-            on<entries_evaluated>(),
+            }),
+            frequent(on<append_reply>()),
+            frequent(on<follower_heard>()),
+            frequent(on<applied>()),
+            frequent(on<session_answers>()),
+            frequent(on<forward>()),
+            frequent(on<forward_reply>()),
+            frequent(on<evaluation_begun>()),
+            frequent(on<entries_evaluated>()),
             on<effect_done>(),
             on<request_vote>(),
             on<vote_reply>(),
@@ -109,6 +108,8 @@ public:
   }
 
 private:
+  void end_turn() override { step(raft_event::flush{lease_time()}); }
+
   peer_output step(auto&& event) {
     log_heard(parts_.self, event);
     const auto before = clock().now();
@@ -174,7 +175,7 @@ private:
   void carry_out(applier_request& request) { send_any(this, parts_.applier, request); }
   void carry_out(client_reply& reply) { deliver(this, reply, /*is_relayed=*/true); }
   void carry_out(const set_timer& timer) { delayed_send(this, timer.after, deadline_due{timer.epoch}, timer.slack); }
-  void carry_out(raft_event::flush) { send(this, flush_due{}); }
+  void carry_out(raft_event::flush) { request_end_of_turn(); }
   void carry_out(const change_ended& end) { askers_.extract(end.asker).mapped().deliver(end.outcome); }
   void carry_out(make_promise m) { send(parts_.promises, store_promise{m.level, level_actor{this}}); }
   void carry_out(const level_reply& reply) { level_askers_.extract(reply.asker).mapped().deliver(reply.outcome); }

@@ -44,15 +44,14 @@ public:
       delayed_send(this, start_takes, room_due{});
     }
     return {
+        frequent([this](persist_request& m) { take_in(m); }),
         [this](const recover_log& m) { return recover(m); },
         [this](const release_log& m) {
           taken_.erase(m.group);
           writers_.erase(m.group);
         },
-        [this](persist_request& m) { take_in(m); },
         [this](const read_log_request& m) { guarded([&] { plan_read(m); }); },
-        [this](const gather_due&) { guarded([&] { submit_group(); }); },
-        [this](const group_durable&) { guarded([&] { finish_group(); }); },
+        frequent([this](const group_durable&) { guarded([&] { finish_group(); }); }),
         [this](const chore_finished& m) { guarded([&] { finish_chore(m); }); },
         [this](const chore_due&) {
           is_chore_due_ = false;
@@ -125,7 +124,7 @@ private:
     });
   }
 
-  // `gather_due` queues behind all writes that are in the mailbox now, so they all join this group commit.
+  // The turn ends behind all writes that are in the mailbox now, so they all join this group commit.
   void take_in(persist_request& m) {
     if (auto& writer = writers_[m.what.what.group]; writer != m.from) {
       writer = m.from;
@@ -134,12 +133,15 @@ private:
     }
     waiting_.push_back({std::move(m.from), m.what.what.group, m.what.id});
     writes_.push_back(std::move(m.what.what));
-    if (!is_busy_ && !std::exchange(is_gathering_, true))
-      send(this, gather_due{});
+    if (!is_busy_)
+      request_end_of_turn();
+  }
+
+  void end_turn() override {
+    guarded([&] { submit_group(); });
   }
 
   void submit_group() {
-    is_gathering_ = false;
     if (is_busy_ || writes_.empty())
       return;
     is_busy_ = true;
@@ -315,7 +317,6 @@ private:
   std::size_t submitted_bytes_ = 0;
   std::vector<recovery> recoveries_; ///< Of groups with writes under way.
   std::set<group_id> taken_;         ///< Groups of running peers, on a shared disk.
-  bool is_gathering_ = false;
   bool is_busy_ = false;
   bool is_chore_running_ = false;
   background_pace pace_;

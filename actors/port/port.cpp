@@ -86,18 +86,15 @@ private:
 
   behavior_type own_handlers() {
     return {
-        [this](call& m) { take_in(m.what, m.content, std::move(m.then)); }, // First: CAF tries them in order.
+        frequent([this](call& m) { take_in(m.what, m.content, std::move(m.then)); }),
         [this](const carry_out& m) { return promise(operation::command, m.command.view()); },
         [this](const look_up& m) { return promise(operation::query, m.query.view()); },
-        [this](const submit_due&) {
-          is_submit_armed_ = false;
-          submit_gathered();
-        },
+        frequent([this](command_list& m) { take_list(m); }),
         [this](const submission_accepted& m) {
           batcher_.accepted(m.number);
           submit_gathered();
         },
-        [this](const submission_answered& m) { hear(m); },
+        frequent([this](const submission_answered& m) { hear(m); }),
         [this](const submission_refused& m) {
           batcher_.refused(m, [&](const operation_run& run) { refuse(run, m.why); });
           submit_gathered();
@@ -120,7 +117,7 @@ private:
     caller who;
   };
 
-  /// The batcher sees all operations as one client's. Each waits under its own number.
+  /// The batcher sees all single operations as one client's, each under its own number. Each list is a further client.
   static constexpr std::uint64_t everyone = 1;
   /// So many do not wait for the rest of the mailbox: disks and followers work on them meanwhile.
   static constexpr std::size_t enough_operations = 512;
@@ -154,24 +151,39 @@ private:
   }
 
   void take_in(operation asked, std::string_view content, caller who, bool is_logged = false) {
-    const auto what = is_logged ? operation::command : asked;
+    if (const auto why = gather(is_logged ? operation::command : asked, content, everyone, last_operation_ + 1))
+      return tell(who, {why, {}});
+    waiting_.emplace(++last_operation_, operation_waiting{asked, std::move(who)});
+  }
+
+  void take_list(command_list& list) {
+    ++last_list_;
+    for (std::size_t i = 0; i < list.commands.size(); ++i)
+      if (const auto why = gather(operation::command, list.commands[i], last_list_, i))
+        list.then->set(i, {why, {}});
+    if (!list.then->is_complete())
+      lists_.emplace(last_list_, std::move(list.then));
+  }
+
+  /// Adds an operation to the next batch, or returns why it cannot.
+  std::optional<refusal> gather(operation what, std::string_view content, std::uint64_t client, std::uint64_t number) {
     const auto bytes = content.size() + entry_overhead_bytes;
     if (is_lost_)
-      return tell(who, {refusal::stopped, {}});
+      return refusal::stopped;
     if (!batcher_.could_hold(bytes))
-      return tell(who, {refusal::too_large, {}});
+      return refusal::too_large;
     if (!batcher_.has_room(bytes))
-      return tell(who, {refusal::busy, {}});
+      return refusal::busy;
     const auto answer_bytes = what == operation::query ? batcher_.value_bytes() : 0;
     batcher_.begin(what, bytes, answer_bytes) += content;
-    batcher_.end(everyone, ++last_operation_);
-    waiting_.emplace(last_operation_, operation_waiting{asked, std::move(who)});
+    batcher_.end(client, number);
     if (++gathered_ == enough_operations)
       submit_gathered();
-    // Runs behind everything that is in the mailbox by now: what arrives together travels together.
-    if (!std::exchange(is_submit_armed_, true))
-      send(this, submit_due{});
+    request_end_of_turn();
+    return std::nullopt;
   }
+
+  void end_turn() override { submit_gathered(); }
 
   void submit_gathered() {
     if (is_lost_)
@@ -188,7 +200,7 @@ private:
         std::string answer;
         part.answers.append_whole(part.first + i, answer);
         batcher_.learn_value_bytes(answer.size());
-        end(part.run.first_sequence + i, {std::nullopt, std::move(answer)});
+        end(part.run.client, part.run.first_sequence + i, {std::nullopt, std::move(answer)});
       }
     });
     submit_gathered();
@@ -196,10 +208,19 @@ private:
 
   void refuse(const operation_run& run, refusal why) {
     for (std::uint32_t i = 0; i < run.count; ++i)
-      end(run.first_sequence + i, {why, {}});
+      end(run.client, run.first_sequence + i, {why, {}});
   }
 
-  void end(std::uint64_t number, outcome how) {
+  void end(std::uint64_t client, std::uint64_t number, outcome how) {
+    if (client == everyone)
+      return end_single(number, std::move(how));
+    auto& list = *lists_.at(client);
+    list.set(number, std::move(how));
+    if (list.is_complete())
+      lists_.erase(client);
+  }
+
+  void end_single(std::uint64_t number, outcome how) {
     auto found = waiting_.extract(number);
     if (!found)
       return;
@@ -269,8 +290,9 @@ private:
   std::unordered_map<const caf::actor_control_block*, std::uint64_t> last_commands_;
   std::unordered_map<std::uint64_t, operation_waiting> waiting_;
   std::uint64_t last_operation_ = 0;
+  std::unordered_map<std::uint64_t, std::shared_ptr<awaited_outcomes>> lists_;
+  std::uint64_t last_list_ = everyone;
   std::size_t gathered_ = 0; ///< Operations taken in since the last try to submit.
-  bool is_submit_armed_ = false;
   bool is_lost_ = false;
   std::vector<leadership_callback> watchers_;
   bool is_subscribed_ = false;
@@ -282,6 +304,11 @@ private:
 void awaited_outcome::tell(outcome how) {
   if (const auto then = std::exchange(then_, nullptr))
     call_back(then, std::move(how));
+}
+
+awaited_outcomes::~awaited_outcomes() {
+  if (then_)
+    call_back(then_, std::move(all_));
 }
 
 node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,

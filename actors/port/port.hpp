@@ -5,10 +5,12 @@
 #include "messages/protocol.hpp"
 #include "troupe/node.hpp"
 #include "troupe/peer.hpp"
+#include "troupe/shards.hpp"
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace troupe {
 
@@ -36,18 +38,45 @@ struct call {
   std::shared_ptr<awaited_outcome> then;
 };
 
+/// Collects the outcomes of a `command_list`, and passes them on when it is destroyed. One actor at a time holds it.
+class awaited_outcomes {
+public:
+  /// A command without an outcome was never taken in, and counts as `stopped`.
+  awaited_outcomes(std::size_t count, std::function<void(std::vector<outcome>)> then)
+      : all_(count, outcome{refusal::stopped, {}}), then_{std::move(then)} {}
+  ~awaited_outcomes();
+
+  awaited_outcomes(const awaited_outcomes&) = delete;
+  awaited_outcomes& operator=(const awaited_outcomes&) = delete;
+
+  void set(std::size_t index, outcome how) {
+    all_.at(index) = std::move(how);
+    ++count_;
+  }
+  [[nodiscard]] bool is_complete() const { return count_ == all_.size(); }
+
+private:
+  std::vector<outcome> all_;
+  std::size_t count_ = 0;
+  std::function<void(std::vector<outcome>)> then_;
+};
+
+/// Commands that a plain thread submits together, to a port or to the shard actor.
+struct command_list {
+  std::vector<std::string> commands;
+  std::shared_ptr<awaited_outcomes> then;
+  shard_id shard = 0; ///< A port ignores it.
+};
+
 /// The port calls it with the present leadership, and then at each change.
 struct leadership_callback {
   std::function<void(const leadership_change&)> then;
   leadership_actor owner = {}; ///< If not null, the calls end when this actor does.
 };
 
-/// Behind what has already arrived for a port: submits it together.
-struct submit_due {};
-
 /// A port, as a managed node sees it.
 using node_port_actor =
-    port_actor::extend<caf::reacts_to<call>, caf::reacts_to<submit_due>, caf::reacts_to<submission_accepted>,
+    port_actor::extend<caf::reacts_to<call>, caf::reacts_to<command_list>, caf::reacts_to<submission_accepted>,
                        caf::reacts_to<submission_answered>, caf::reacts_to<submission_refused>,
                        caf::reacts_to<leadership_callback>, caf::reacts_to<peer_news>>;
 
@@ -59,5 +88,5 @@ using node_port_actor =
 } // namespace troupe
 
 TROUPE_LOCAL_MESSAGE(call)
-TROUPE_LOCAL_MESSAGE(submit_due)
+TROUPE_LOCAL_MESSAGE(command_list)
 TROUPE_LOCAL_MESSAGE(leadership_callback)

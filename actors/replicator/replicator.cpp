@@ -19,8 +19,8 @@ public:
         leader_{std::move(parts.leader)}, follower_{std::move(parts.follower)} {}
 
   behavior_type make_behavior() override {
-    return {on<leader_news>(),  on<append_reply>(),  on<entries_fetched>(), on<snapshot_reply>(),
-            on<lost_request>(), on<piece_fetched>(), on<beat_due>(),        on<notice_due>()};
+    return {frequent(on<leader_news>()), frequent(on<append_reply>()), on<entries_fetched>(), on<snapshot_reply>(),
+            on<lost_request>(), on<piece_fetched>(), on<beat_due>(), on<notice_due>()};
   }
 
   void on_exit() override {

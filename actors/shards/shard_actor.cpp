@@ -48,21 +48,15 @@ public:
     set_down_handler([this](const caf::down_msg& m) { note_end(m); });
     // CAF tries the handlers in this order, so those of every write and read stand first.
     return {
-        [this](append_entries& m) { deliver_entries(std::move(m)); },
-        from_link<append_reply>(),
-        [this](forward& m) { receive(std::move(m)); },
-        [this](forward_reply& m) { receive(std::move(m)); },
-        to_core<shard_batch>(),
-        [](submission_accepted) {},
-        [this](const submission_answered& m) { receive(m); },
-        [this](flush_due) {
-          is_flush_due_ = false;
-          step(event::flush{});
-        },
-        [this](shard_call& m) {
-          calls_[++last_asker_] = std::move(m.then);
-          step(event::called{{0, last_asker_}, m.shard, m.what, std::move(m.content)});
-        },
+        frequent([this](append_entries& m) { deliver_entries(std::move(m)); }),
+        frequent(from_link<append_reply>()),
+        frequent([this](forward& m) { receive(std::move(m)); }),
+        frequent([this](forward_reply& m) { receive(std::move(m)); }),
+        frequent(to_core<shard_batch>()),
+        frequent([](submission_accepted) {}),
+        frequent([this](const submission_answered& m) { receive(m); }),
+        [this](shard_call& m) { take_call(std::move(m)); },
+        [this](command_list& m) { take_calls(m); },
         to_core<shard_notice>(),
         [this](const submission_refused& m) {
           step(event::batch_refused{m.number, m.offset, m.why});
@@ -355,6 +349,21 @@ private:
       step(event::replica_ended{*group});
   }
 
+  void take_call(shard_call one) {
+    calls_[++last_asker_] = std::move(one.then);
+    step(event::called{{0, last_asker_}, one.shard, one.what, std::move(one.content)});
+  }
+
+  void take_calls(command_list& list) {
+    for (std::size_t i = 0; i < list.commands.size(); ++i) {
+      const auto then = [all = list.then, i](outcome how) { all->set(i, std::move(how)); };
+      take_call({list.shard, operation::command, shared_bytes{std::move(list.commands[i])},
+                 std::make_shared<awaited_outcome>(then)});
+    }
+  }
+
+  void end_turn() override { step(event::flush{}); }
+
   // -- the core's output ---------------------------------------------------------------------------------------------
 
   /// Returns false for a reply that the core does not await.
@@ -380,8 +389,8 @@ private:
       describe_replicas();
       measure_replicas();
     }
-    if (core_.wants_flush() && !std::exchange(is_flush_due_, true))
-      send(this, flush_due{});
+    if (core_.wants_flush())
+      request_end_of_turn();
     set_timer(now);
     return !out.is_unknown_batch;
   }
@@ -501,7 +510,6 @@ private:
   std::uint64_t last_asker_ = 0;
   std::uint64_t timer_epoch_ = 0;
   instant timer_due_ = instant::max();
-  bool is_flush_due_ = false;
   bool is_linked_ = false;
 };
 

@@ -10,6 +10,7 @@
 
 namespace troupe {
 class awaited_outcome;
+struct command_list;
 class replica_directory;
 } // namespace troupe
 
@@ -54,15 +55,14 @@ struct hand_over_groups {};
 /// `change_request` that would put shards at risk. A subscriber receives the news of group 0.
 using shard_handle =
     node_actor::extend<caf::reacts_to<shard_batch>, caf::reacts_to<serve_client>, caf::reacts_to<shard_call>,
-                       caf::reacts_to<shard_notice>, caf::reacts_to<room_changed>, caf::reacts_to<transfer_order>,
-                       caf::replies_to<ask_controller>::with<shard_result>,
+                       caf::reacts_to<command_list>, caf::reacts_to<shard_notice>, caf::reacts_to<room_changed>,
+                       caf::reacts_to<transfer_order>, caf::replies_to<ask_controller>::with<shard_result>,
                        caf::replies_to<hand_over_groups>::with<bool>>;
 
 /// All messages of the shard actor.
 using whole_shard_actor =
     shard_handle::extend<caf::reacts_to<root_attached>, caf::reacts_to<replica_made>,
                          caf::reacts_to<event::map_applied>, caf::reacts_to<event::holdings_applied>,
-                         caf::reacts_to<flush_due>,
                          caf::reacts_to<deadline_due>>::extend_with<link_receiver, client_actor, peer_subscriber>;
 
 struct shard_node_parts {

@@ -142,6 +142,13 @@ public:
   /// block. If the node has stopped, `then` runs on the caller's thread before this returns.
   void submit(std::string command, std::function<void(outcome)> then);
 
+  /// Submits commands in their order, at less cost than a `submit` for each. Returns one outcome for each command.
+  /// They are no transaction: others may run between them, and some may be refused while later ones run.
+  /// Those that exceed `node_config::gather` are refused as `busy`.
+  [[nodiscard]] std::future<std::vector<outcome>> submit_all(std::vector<std::string> commands);
+  /// The same with a callback. It is called once, when all have their outcomes, by the rules of `submit`.
+  void submit_all(std::vector<std::string> commands, std::function<void(std::vector<outcome>)> then);
+
   /// Asks the state machine one query, linearizably: the answer reflects every command whose outcome was known before
   /// this was called, whichever node it went through.
   [[nodiscard]] std::future<outcome> read(std::string query);

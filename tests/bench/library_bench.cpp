@@ -15,6 +15,7 @@
 #include <future>
 #include <iostream>
 #include <memory>
+#include <span>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -70,19 +71,29 @@ private:
     std::atomic<int> left = 0;
   };
 
-  /// There is no call for several commands: the node gathers what is submitted together.
   void propose(proposal& which) {
     which.left = entries_;
+    if (entries_ > 1 && submit_together(to_, which))
+      return;
     for (int i = 0; i < entries_; ++i)
-      to_.submit(std::string(entry_bytes, 'x'), [this, &which](const outcome& what) { take(which, what); });
+      to_.submit(std::string(entry_bytes, 'x'), [this, &which](const outcome& what) { take(which, {&what, 1}); });
   }
 
-  void take(proposal& which, const outcome& what) {
-    if (what.is_answered())
-      ++answered_;
-    else
-      refused_ = static_cast<int>(*what.refused) + 1;
-    if (--which.left > 0)
+  /// Returns false if this program is built against a release without `submit_all`.
+  bool submit_together(auto& to, proposal& which) {
+    constexpr bool has_call = requires { to.submit_all(std::vector<std::string>{}); };
+    if constexpr (has_call)
+      to.submit_all(std::vector(static_cast<std::size_t>(entries_), std::string(entry_bytes, 'x')),
+                    [this, &which](const std::vector<outcome>& all) { take(which, all); });
+    return has_call;
+  }
+
+  void take(proposal& which, std::span<const outcome> outcomes) {
+    for (const auto& each : outcomes)
+      if (!each.is_answered())
+        refused_ = static_cast<int>(*each.refused) + 1;
+    answered_ += outcomes.size();
+    if ((which.left -= static_cast<int>(outcomes.size())) > 0)
       return;
     if (refused_ == 0 && clock::now() < until_)
       propose(which);
