@@ -1,7 +1,7 @@
 # Floor 5: the `troupe` program. Each folder is a target, and links the one below it.
 # Only the files in this list include CAF. The rest is plain, and quick to compile.
 set(actors server/gateway.cpp server/socket_gateway.cpp server/node_stores.cpp server/replica_relay.cpp
-           server/health_actor.cpp
+           server/health_actor.cpp server/socket_actor.cpp
            cli/node_command.cpp cli/sim/clients_of.cpp cli/sim/sim_command.cpp
            cli/sim/scenario_command.cpp cli/sim/bench.cpp cli/sim/served/served_workload.cpp
            cli/sim/served/redis_connections.cpp cli/sim/served/simulated_nodes.cpp)

@@ -162,6 +162,18 @@ if(TARGET troupe)
     target_compile_definitions(health_tests PRIVATE TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
     add_dependencies(health_tests disk_shim)
   endif()
+  # The tests of limits, ends and TLS once more, with the clients' sockets on threads of their own.
+  function(troupe_tests_with_io_threads suite)
+    foreach(begin IN LISTS ARGN)
+      add_test(NAME "I/O threads: ${begin}" COMMAND ${suite}_tests "--test-case=${begin}*")
+      set_tests_properties("I/O threads: ${begin}" PROPERTIES ENVIRONMENT TROUPE_IO_THREADS=2 TIMEOUT 900 LABELS ${suite}
+                           SKIP_REGULAR_EXPRESSION "skipped: this test needs" FAIL_REGULAR_EXPRESSION "test cases: +0 ")
+    endforeach()
+  endfunction()
+  troupe_tests_with_io_threads(clients "a protocol error is read" "one client more than allowed" "a client that never reads"
+                               "commands that never end" "clients that vanish" "a client that ends its input"
+                               "a client that sends its whole pipeline")
+  troupe_tests_with_io_threads(security "large values and pipelines pass TLS" "SIGHUP replaces the CA")
   add_subdirectory(examples)
   add_subdirectory(programs)
   add_subdirectory(packaging)

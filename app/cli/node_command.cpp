@@ -38,7 +38,9 @@ namespace troupe {
 namespace {
 
 // Files of the log, links, CAF's own: far more than they are.
-constexpr std::uint64_t other_descriptors = 128;
+constexpr std::uint64_t own_descriptors = 128;
+// An I/O thread has four for its loop, and may be a turn late in closing its clients.
+constexpr std::uint64_t descriptors_per_io_thread = 4 + sockets::turn_sockets;
 // What a last word and the log's last lines may take.
 constexpr unsigned last_seconds = 3;
 // What clients and peers may take to hear of the end.
@@ -132,8 +134,12 @@ void await_end(caf::actor_system& system, const std::vector<caf::actor>& actors)
     self->receive([](const caf::down_msg&) {}, caf::after(farewell) >> [] {});
 }
 
+std::uint64_t other_descriptors_of(const node_settings& settings) {
+  return own_descriptors + settings.io_threads * descriptors_per_io_thread;
+}
+
 // Raises the limit of open files as far as clients need it and the system lets us.
-rlimit raise_descriptor_limit(std::uint64_t clients) {
+rlimit raise_descriptor_limit(std::uint64_t clients, std::uint64_t other_descriptors) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
     throw std::runtime_error{"cannot ask for the limit of open files"};
@@ -147,8 +153,8 @@ rlimit raise_descriptor_limit(std::uint64_t clients) {
 
 // Every client takes a file descriptor, and without one left the node could not even write its log. Returns how many
 // clients there is room for.
-std::uint64_t make_room_for_clients(std::uint64_t clients) {
-  const auto limit = raise_descriptor_limit(clients);
+std::uint64_t make_room_for_clients(std::uint64_t clients, std::uint64_t other_descriptors) {
+  const auto limit = raise_descriptor_limit(clients, other_descriptors);
   if (limit.rlim_cur >= clients + other_descriptors)
     return clients;
   if (limit.rlim_cur <= other_descriptors)
@@ -220,11 +226,13 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.gather = settings.gather;
   options.has_memory_backstop = settings.has_memory_backstop;
   options.batch_wait = settings.batch_wait;
+  options.io_threads = settings.io_threads;
   options.max_clients = max_clients;
   options.together.input_bytes = settings.max_input_all;
   options.vanished_after = settings.client_vanished_after;
-  options.most_clients = std::max(max_clients, raise_descriptor_limit(max_clients).rlim_max - other_descriptors);
-  options.make_room = [](std::size_t clients) { raise_descriptor_limit(clients); };
+  const auto others = other_descriptors_of(settings);
+  options.most_clients = std::max(max_clients, raise_descriptor_limit(max_clients, others).rlim_max - others);
+  options.make_room = [others](std::size_t clients) { raise_descriptor_limit(clients, others); };
   options.cluster = full_cluster_name(settings);
   options.cluster_listen = settings.cluster_client;
   options.sentinel_name = settings.sentinel_name;
@@ -368,7 +376,7 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
   try {
     if (settings.is_pod && !prepare_pod(settings, stop))
       leave(false, settings.logs_as);
-    serve(settings, make_room_for_clients(settings.max_clients), stop, changes);
+    serve(settings, make_room_for_clients(settings.max_clients, other_descriptors_of(settings)), stop, changes);
   } catch (const storage_error& fault) {
     code = exit_code::bad_data;
     words = fault.what();

@@ -101,6 +101,8 @@ server_settings::pairs shown_settings(const gateway_options& options) {
               {"tls-auth-clients", options.tls == tls_mode::off || options.clients.needs_certificate ? "yes" : "no"},
               {"bind", options.listen.host},
               {"protected-mode", options.insecure ? "no" : "yes"},
+              {"io-threads", std::to_string(options.io_threads + 1)}, // Redis counts its main thread.
+              {"io-threads-do-reads", options.io_threads > 0 ? "yes" : "no"},
               {"maxclients", std::to_string(options.max_clients)},
               {"tcp-keepalive", std::to_string(keepalive.count())},
               {"proto-max-bulk-len", std::to_string(options.limits.argument_bytes)},
@@ -150,11 +152,11 @@ gateway::behavior_type gateway::make_behavior() {
   run(event::watch_memory{});
   run(event::poll_users{});
   return {
-      // CAF looks for a message's handler from the first on: the frequent ones stand first.
-      [this](const submission_answered& m) { run(m); },
-      [this](const submission_accepted& m) { run(m); },
+      frequent([this](const submission_answered& m) { run(m); }),
+      frequent([this](const submission_accepted& m) { run(m); }),
+      frequent([this](const socket_events& m) { receive(m); }),
       [this](server_due m) { run(m); },
-      [this](const sharding::shard_outcomes& m) { run(m); },
+      frequent([this](const sharding::shard_outcomes& m) { run(m); }),
       [this](const sharding::shard_news& m) { run(m); },
       [this](const submission_refused& m) { run(m); },
       [this](const founding_news& m) { server_.node().waits_for = m.waits_for; },
@@ -209,9 +211,17 @@ void gateway::execute(const action::log& line) {
   logs().log(is_info ? spdlog::level::info : spdlog::level::warn, "{}", line.text);
 }
 
+// A submit that leaves work asks for another. That one is a message, so that other actors run in between.
 void gateway::execute(action::set_timer timer) {
-  timer.due.what == server_due::submit ? send(this, timer.due)
-                                       : delayed_send(this, timer.after, timer.due, timer.slack);
+  if (timer.due.what != server_due::submit)
+    return delayed_send(this, timer.after, timer.due, timer.slack);
+  std::exchange(is_submit_due_, true) ? send(this, timer.due) : request_end_of_turn();
+}
+
+void gateway::end_turn() {
+  if (is_submit_due_)
+    run(server_due{server_due::submit});
+  is_submit_due_ = false;
 }
 
 void gateway::execute(request_batcher::submission& batch) {

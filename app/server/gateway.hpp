@@ -14,6 +14,7 @@
 #include "app/server/health_actor.hpp"
 #include "app/server/replica_relay.hpp"
 #include "app/server/server.hpp"
+#include "app/server/socket_messages.hpp"
 #include "messages/protocol.hpp"
 
 #include <caf/all.hpp>
@@ -41,6 +42,7 @@ struct gateway_options {
   gateway_limits together;
   gather_limits gather;
   duration batch_wait = usual_batch_wait; ///< See `server_limits`.
+  std::size_t io_threads = 0;             ///< Socket actors. With none, the gateway serves its clients' sockets.
   /// Connections at a time; one more gets Redis's error and is closed.
   std::size_t max_clients = 10000;
   /// What CONFIG SET may raise that to.
@@ -95,7 +97,8 @@ using gateway_actor =
                          caf::reacts_to<founding_news>, caf::reacts_to<credentials_reloaded>, caf::reacts_to<peer_news>,
                          caf::reacts_to<announcements>, caf::reacts_to<status_due>, caf::reacts_to<visit_due>, caf::reacts_to<health_updated>,
                          caf::reacts_to<report_order>, caf::reacts_to<sharding::shard_outcomes>,
-                         caf::reacts_to<sharding::shard_news>, caf::replies_to<part_from_clients>::with<bool>>;
+                         caf::reacts_to<sharding::shard_news>, caf::reacts_to<socket_events>,
+                         caf::replies_to<part_from_clients>::with<bool>>;
 
 /// Runs a `server`, and exchanges its messages with the peer, the replica and the shards.
 /// A subclass has the connections: sockets in a node, simulated ones in the simulator.
@@ -117,10 +120,12 @@ protected:
   virtual void execute(const action::report_memory& order);
   /// Answers `part_from_clients`. The server has stopped reading.
   virtual void await_parting(caf::typed_response_promise<bool> is_over) { is_over.deliver(true); }
+  virtual void receive(const socket_events& /*events*/) {}
   virtual void renew(const tls::shared_credentials& /*credentials*/) {}
   /// Adds what only a real process has: its id, and TLS.
   virtual void describe_process(node_status& /*status*/) {}
 
+  void end_turn() override;
   void on_exit() override;
   void run(const auto& event) { execute_all(server_.step(event, now())); }
   [[nodiscard]] instant now() const { return clock().now(); }
@@ -173,6 +178,7 @@ private:
   std::uint64_t question_ = 0;        ///< The number of the last one for the peer's state.
   std::optional<instant> answer_due_; ///< Until it has ended.
   bool is_question_watched_ = false;
+  bool is_submit_due_ = false; ///< Until the end of the turn is over.
   std::map<std::uint64_t, std::function<void()>> visits_; ///< Those under way, with what still waits for each.
   std::uint64_t last_visit_ = 0;
   const server_output* output_ = nullptr; ///< Of the present step.
@@ -181,6 +187,7 @@ private:
 } // namespace troupe::resp
 
 TROUPE_LOCAL_MESSAGE(resp::connection_due)
+TROUPE_LOCAL_MESSAGE(resp::socket_events)
 TROUPE_LOCAL_MESSAGE(resp::status_due)
 TROUPE_LOCAL_MESSAGE(resp::visit_due)
 TROUPE_LOCAL_MESSAGE(resp::server_due)

@@ -3,6 +3,7 @@
 #include "actors/link/socket.hpp"
 #include "app/node/heap_trimmer.hpp"
 #include "app/node/process_memory.hpp"
+#include "app/server/socket_actor.hpp"
 #include "app/server/unix_socket.hpp"
 
 #include <netinet/in.h>
@@ -35,23 +36,39 @@ std::uint16_t own_port_of(int socket) {
   return is_known && address.sin6_family != AF_UNIX ? ntohs(address.sin6_port) : 0;
 }
 
-/// A client's connection.
+client_tls client_tls_of(const gateway_options& options) {
+  return {options.tls, options.credentials, options.clients};
+}
+
+/// A socket actor, as its gateway knows it.
+struct io_thread {
+  socket_actor actor;
+  socket_orders orders = {}; ///< They go at the end of the turn.
+  std::size_t clients = 0;
+  std::size_t stranger_bytes = 0;
+};
+
+/// A client's connection. It has the client's id.
 struct line {
-  std::uint64_t client = 0;
-  stream* socket = nullptr;
+  int descriptor = -1;
+  io_thread* thread = nullptr; ///< Null if the gateway has the socket.
   bool has_spoken = false;
   bool has_tls = false;   ///< Or may still turn out to have it, or needs none on the Unix socket.
   bool lingering = false; ///< Its last word is out, and no more can be said.
 };
 
-class socket_gateway final : public with_sockets<gateway> {
+class socket_gateway final : public with_client_sockets<gateway> {
 public:
-  socket_gateway(caf::actor_config& config, peer_actor peer, gateway_options options, std::vector<int> sockets)
-      : with_sockets{config, std::move(peer), std::move(options)}, sockets_{std::move(sockets)} {}
+  socket_gateway(caf::actor_config& config, peer_actor peer, const gateway_options& options, std::vector<int> sockets,
+                 std::vector<io_thread> threads)
+      : with_client_sockets{client_tls_of(options), config, std::move(peer), options}, sockets_{std::move(sockets)},
+        threads_{std::move(threads)} {}
 
 private:
   void on_exit() override {
-    lines_.clear(); // Their sockets are closed with this actor.
+    lines_.clear(); // Their sockets are closed with the actors that have them.
+    for (const auto& each : std::exchange(threads_, {}))
+      caf::anon_send_exit(each.actor, caf::exit_reason::user_shutdown);
     for (const int socket : sockets_)
       ::close(socket);
     if (!options_.unix_socket.empty())
@@ -60,6 +77,9 @@ private:
   }
 
   void accept_clients() override {
+    if (!sockets_.empty())
+      for (const auto& each : threads_)
+        link_to(each.actor); // Its clients would wait for ever if it ended alone.
     for (const int socket : std::exchange(sockets_, {}))
       listen_at(socket);
   }
@@ -67,12 +87,16 @@ private:
   void attend(connection_due due) override {
     switch (due.what) {
     case connection_due::linger: return hang_up(due.line);
-    case connection_due::handshake: return end_handshake(due.line);
+    case connection_due::handshake: return order({socket_order::end_handshake, due.line});
     case connection_due::parting: return look_who_is_left();
     }
   }
 
-  void renew(const tls::shared_credentials& credentials) override { renew_tls(options_.credentials = credentials); }
+  void renew(const tls::shared_credentials& credentials) override {
+    renew_credentials(options_.credentials = credentials);
+    for (const auto& each : threads_)
+      send(each.actor, credentials_reloaded{credentials});
+  }
 
   void describe_process(node_status& status) override {
     server_.node().io = to_string(loop().its_sockets().interface());
@@ -96,80 +120,89 @@ private:
       return from.close();
     }
     const auto full = server_.size() >= most_clients();
-    !options_.unix_socket.empty() && is_unix_socket(from.descriptor()) ? add_unix_client(from) : add_tcp_client(from);
+    const bool is_local = !options_.unix_socket.empty() && is_unix_socket(from.descriptor());
+    auto& added = add_line(from);
+    is_local ? add_unix_client(added) : add_tcp_client(added);
     if (!full)
       return;
     ++server_.node().traffic.refused_connections;
     run(event::dismiss{last_client_, "ERR max number of clients reached"});
   }
 
-  void add_tcp_client(stream& from) {
-    notice_vanished(from.descriptor(), options_.vanished_after);
-    const auto address = other_end_of(from.descriptor());
-    lines_.emplace(from.id(), line{++last_client_, &from, false, options_.tls != tls_mode::off});
-    tls_lines_ += options_.tls != tls_mode::off ? 1 : 0;
+  /// The thread with the fewest clients gets the socket at the end of the turn.
+  line& add_line(stream& from) {
+    auto& added = lines_[++last_client_] = {from.descriptor()};
+    if (threads_.empty()) {
+      add_client(last_client_, from);
+      return added;
+    }
+    added.thread = &*std::ranges::min_element(threads_, {}, &io_thread::clients);
+    ++added.thread->clients;
+    order({socket_order::open, last_client_, from.detach()});
+    return added;
+  }
+
+  void add_tcp_client(line& added) {
+    notice_vanished(added.descriptor, options_.vanished_after);
+    if (added.has_tls = options_.tls != tls_mode::off; added.has_tls) {
+      ++tls_lines_;
+      order({socket_order::start_tls, last_client_});
+      delayed_send(this, handshake_deadline, connection_due{connection_due::handshake, last_client_});
+    }
+    const auto address = other_end_of(added.descriptor);
     const auto& cluster = options_.cluster_listen;
-    const bool is_cluster_client = !cluster.host.empty() && own_port_of(from.descriptor()) == cluster.port;
+    const bool is_cluster_client = !cluster.host.empty() && own_port_of(added.descriptor) == cluster.port;
     run(event::connected{{last_client_,
                           to_string(address),
                           is_cluster_client ? to_string(cluster) : local_address_,
                           now(),
                           {.is_loopback = is_loopback(address), .is_cluster_client = is_cluster_client}},
-                         from.id()});
-    if (options_.tls != tls_mode::off) {
-      from.start_tls(options_.credentials, options_.clients);
-      delayed_send(this, handshake_deadline, connection_due{connection_due::handshake, from.id()});
-    }
+                         last_client_});
   }
 
   /// As in Redis, such a client counts as loopback, uses no TLS, and has the address `PATH:0`.
-  void add_unix_client(stream& from) {
-    lines_.emplace(from.id(), line{.client = ++last_client_, .socket = &from, .has_spoken = true, .has_tls = true});
+  void add_unix_client(line& added) {
+    added.has_spoken = added.has_tls = true;
     ++tls_lines_;
     const auto address = options_.unix_socket + ":0";
-    run(event::connected{{last_client_, address, address, now(), {.is_unix_socket = true}}, from.id()});
+    run(event::connected{{last_client_, address, address, now(), {.is_unix_socket = true}}, last_client_});
   }
 
-  void hear(stream& from, std::string_view bytes) override {
-    auto* at = find(from.id());
+  void receive(const socket_events& events) override {
+    auto& sender = threads_.at(events.sender);
+    sender.stranger_bytes = events.stranger_bytes;
+    events.all.for_each([this](const socket_event& each, std::string_view bytes) { handle_event(each, bytes); });
+    if (events.is_paused) {
+      sender.orders.resumes = true;
+      request_end_of_turn();
+    }
+  }
+
+  void handle_event(const socket_event& what, std::string_view bytes) override {
+    switch (what.what) {
+    case socket_event::received:
+    case socket_event::decrypted: return receive_bytes(what.client, bytes, what.what == socket_event::received);
+    case socket_event::written: return run(event::written{what.client, what.written_bytes});
+    case socket_event::input_ended: return run(event::input_ended{what.client});
+    case socket_event::lost: return hang_up(what.client, bytes);
+    }
+  }
+
+  void receive_bytes(std::uint64_t id, std::string_view bytes, bool is_plain) {
+    auto* at = find(id);
     if (at == nullptr)
       return;
     if (std::exchange(at->has_spoken, true))
-      return run(event::received{at->client, bytes});
-    const bool is_plain = from.tls_session() == nullptr;
+      return run(event::received{id, bytes});
     if (is_plain && std::exchange(at->has_tls, false))
       --tls_lines_;
     if (is_plain && options_.tls == tls_mode::require)
-      return run(event::dismiss{at->client,
+      return run(event::dismiss{id,
                                 "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or "
                                 "troupe --tls-ca FILE"});
     if (is_plain && tls::begins_as_tls(bytes))
-      return run(event::dismiss{at->client, "ERR the client tries TLS, which is off on this node"});
-    run(event::received{at->client, bytes, !is_plain && options_.clients.needs_certificate});
-  }
-
-  /// Where plain clients are served, a connection may stay silent for as long as it likes.
-  void end_handshake(std::uint64_t id) {
-    const auto* session = lines_.contains(id) ? socket_of(id).tls_session() : nullptr;
-    if (session != nullptr && session->is_opening()
-        && (session->state() != tls::session::phase::undecided || options_.tls != tls_mode::allow))
-      hang_up(id, "TLS: no handshake within 10 s");
-  }
-
-  void hear_taken(stream& by, std::size_t bytes) override {
-    if (auto* at = find(by.id()))
-      run(event::written{at->client, bytes});
-  }
-
-  void hear_last_byte(stream& from) override {
-    if (auto* at = find(from.id()))
-      run(event::input_ended{at->client});
-  }
-
-  /// The client has hung up, or the kernel has given it up.
-  void lose(stream& lost) override {
-    if (const auto gone = take_line(lost.id()))
-      run(event::hung_up{gone->client, lost.tls_trouble()});
+      return run(event::dismiss{id, "ERR the client tries TLS, which is off on this node"});
+    run(event::received{id, bytes, !is_plain && options_.clients.needs_certificate});
   }
 
   void await_parting(caf::typed_response_promise<bool> is_over) override {
@@ -191,26 +224,26 @@ private:
   }
 
   void hang_up(std::uint64_t id, std::string_view why = {}) {
-    if (const auto gone = take_line(id)) {
-      run(event::hung_up{gone->client, why});
-      gone->socket->close();
-    }
+    if (close_line(id))
+      run(event::hung_up{id, why});
   }
 
-  std::optional<line> take_line(std::uint64_t id) {
+  /// Returns false if it was closed already.
+  bool close_line(std::uint64_t id) {
+    order({socket_order::close, id});
     const auto gone = lines_.extract(id);
     if (!gone)
-      return std::nullopt;
+      return false;
     tls_lines_ -= gone.mapped().has_tls ? 1 : 0;
-    return gone.mapped();
+    if (auto* thread = gone.mapped().thread)
+      --thread->clients;
+    return true;
   }
 
   line* find(std::uint64_t id) {
     const auto at = lines_.find(id);
     return at == lines_.end() ? nullptr : &at->second;
   }
-
-  [[nodiscard]] stream& socket_of(std::uint64_t id) const { return *lines_.at(id).socket; }
 
   // --- Gauges --------------------------------------------------------------------------------------------------------
 
@@ -219,9 +252,10 @@ private:
     return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
   }
 
+  // A socket actor may have closed the descriptor. The answer is arbitrary then, and `lost` is on its way.
   [[nodiscard]] bool has_unread_input(std::uint64_t id) const override {
     int bytes = 0;
-    return ::ioctl(socket_of(id).descriptor(), FIONREAD, &bytes) == 0 && bytes > 0;
+    return ::ioctl(lines_.at(id).descriptor, FIONREAD, &bytes) == 0 && bytes > 0;
   }
 
   [[nodiscard]] duration turn_time() const override { return loop().its_sockets().turn_time(); }
@@ -229,7 +263,10 @@ private:
   [[nodiscard]] std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t bound) const override {
     const auto begin = now();
     const auto all = resp::memory_in_use(bound);
-    return {all - std::min<std::uint64_t>(all, loop().its_sockets().stranger_bytes()), now() - begin};
+    auto of_strangers = loop().its_sockets().stranger_bytes();
+    for (const auto& each : threads_)
+      of_strangers += each.stranger_bytes;
+    return {all - std::min<std::uint64_t>(all, of_strangers), now() - begin};
   }
 
   [[nodiscard]] std::uint64_t memory_allowed() const override {
@@ -243,41 +280,50 @@ private:
 
   // --- To the connections --------------------------------------------------------------------------------------------
 
-  void write(std::uint64_t id, std::string_view bytes) override {
-    auto& socket = socket_of(id);
-    socket.output().insert(socket.output().end(), bytes.begin(), bytes.end());
-    socket.flush();
+  void order(const socket_order& what, std::string_view bytes = {}) {
+    if (threads_.empty())
+      return execute_order(what, bytes);
+    if (const auto* at = find(what.client)) {
+      at->thread->orders.all.add(what, bytes);
+      request_end_of_turn();
+    }
   }
 
-  void execute(action::read order) override {
-    auto& socket = socket_of(order.line);
-    socket.read(order.is_wanted);
-    socket.read_little(order.is_little);
+  void end_turn() override {
+    gateway::end_turn();
+    for (auto& each : threads_)
+      if (each.orders.resumes || !each.orders.all.is_empty())
+        send(each.actor, std::exchange(each.orders, {}));
   }
 
-  void execute(action::close order) override {
-    if (const auto gone = take_line(order.line))
-      gone->socket->close();
+  void write(std::uint64_t id, std::string_view bytes) override { order({socket_order::write, id}, bytes); }
+
+  void execute(action::read how) override {
+    order({how.is_wanted ? socket_order::read : socket_order::stop_reading, how.line});
+    order({how.is_little ? socket_order::read_little : socket_order::read_much, how.line});
   }
+
+  void execute(action::close which) override { close_line(which.line); }
 
   /// What the client still sends is read and dropped for a while (`server_limits::lingers`).
   void execute(action::last_reply to) override {
     if (to.has_input_ended)
       return;
     delayed_send(this, linger_time, connection_due{connection_due::linger, to.line});
-    socket_of(to.line).read(true);
+    order({socket_order::read, to.line});
   }
 
   void execute(action::end_output of) override {
     if (auto& at = lines_.at(of.line); !std::exchange(at.lingering, true))
-      at.socket->end_output();
+      order({socket_order::end_output, of.line});
   }
 
   std::vector<int> sockets_; ///< Bound, until the actor listens at them.
+  std::vector<io_thread> threads_;
   std::string local_address_ = to_string(options_.listen);
   std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
   instant parts_until_;
-  std::unordered_map<std::uint64_t, line> lines_; ///< By the id of the stream.
+  std::unordered_map<std::uint64_t, line> lines_;
   mutable heap_trimmer trimmer_;
   std::size_t tls_lines_ = 0;
   std::uint64_t last_client_ = 0;
@@ -287,6 +333,13 @@ private:
 
 std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
                                                       const gateway_options& options) {
+  std::vector<io_thread> threads; // Each ends with its last handle, until it has a client.
+  try {
+    while (threads.size() < options.io_threads)
+      threads.push_back({spawn_socket_actor(system, threads.size(), client_tls_of(options))});
+  } catch (const std::system_error& failure) {
+    return std::string{"cannot start an I/O thread: "} + failure.what() + "; lower --io-threads";
+  }
   auto listening = listen_on(options.listen);
   if (auto* words = std::get_if<std::string>(&listening))
     return std::move(*words);
@@ -310,7 +363,7 @@ std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system,
     opened.sockets.push_back(std::get<int>(local));
   }
   complete.listen.port = opened.port;
-  return open_gateway{spawn_on_loop<socket_gateway>(system, peer, complete, opened.sockets), complete.listen,
+  return open_gateway{spawn_on_loop<socket_gateway>(system, peer, complete, opened.sockets, threads), complete.listen,
                       complete.cluster_listen};
 }
 

@@ -27,6 +27,29 @@ TEST_CASE("with --applier thread clients write, read and wait, while snapshots a
   CHECK_EQ(waiting.hear(served.size()), served);
 }
 
+TEST_CASE("with --io-threads every connection keeps its order, also beyond the point where its thread pauses") {
+  served_cluster one{{"--io-threads", "3", "--applier", "thread"}, 1};
+  const auto threads = "cat /proc/$(redis-cli -p " + std::to_string(one.port(one.leader))
+      + " INFO server | grep process_id | tr -dc 0-9)/task/*/comm | grep -c troupe-io";
+  std::deque<raw_connection> clients;
+  while (clients.size() < 9)
+    clients.emplace_back(one.port(one.leader));
+  for (int count = 0; count < 8000; count += 2000) {
+    std::string replies;
+    for (int i = 1; i <= 2000; ++i)
+      replies += ':' + std::to_string(count + i) + "\r\n";
+    for (std::size_t client = 0; client < clients.size(); ++client) {
+      std::string commands;
+      for (int i = 0; i < 2000; ++i)
+        commands += "INCR count" + std::to_string(client) + "\r\n";
+      REQUIRE(clients[client].say(commands) == commands.size());
+    }
+    for (auto& each : clients)
+      REQUIRE(each.hear(replies.size()) == replies);
+  }
+  CHECK(shell(one, threads).text == "3\n");
+}
+
 TEST_CASE("9,000 clients that ask for much work at once depose no leader") {
   TROUPE_NEEDS_FILES(10000);
   served_cluster three;

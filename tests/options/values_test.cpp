@@ -78,6 +78,7 @@ TEST_CASE("Every number lands in the field it names, and in no other") {
       {"batch-wait", "350us", microseconds([](auto& n) { return n.batch_wait; }), 350},
       {"client-deadline", "7s", microseconds([](auto& n) { return n.peer.client_deadline; }), 7'000'000},
       {"script-timeout", "3s", microseconds([](auto& n) { return n.peer.evaluation_limit; }), 3'000'000},
+      {"io-threads", "7", [](const node_settings& n) { return n.io_threads; }, 7},
       {"segment-size", "4KiB", [](const node_settings& n) { return n.segment_bytes; }, 4096},
       {"snapshot-log-size", "41MiB", [](const node_settings& n) { return n.peer.snapshots.log_bytes; }, 41u << 20},
       {"snapshot-log-entries", "42", [](const node_settings& n) { return n.peer.snapshots.log_entries; }, 42},

@@ -395,6 +395,11 @@ void add_event_loop(std::vector<setting>& table) {
                                  "epoll; INFO shows it as multiplexing_api."),
                            {"io_uring", "epoll"}, "io_uring",
                            [](program_options& options, std::string_view word) { node_of(options).io = word; }));
+  table.push_back(a_count(named("io-threads", section,
+                                "Threads that receive, decrypt and send for clients; 0: the event loop does that. They "
+                                "pay when many clients keep the loop busy, and each thread has a free core."),
+                          0, 0, 16,
+                          [](program_options& options) -> std::uint64_t& { return node_of(options).io_threads; }));
   table.push_back(a_choice(named("applier", section,
                                  "Where commands are carried out: on the event loop, or on a thread of their own. A "
                                  "thread pays when commands compute much and a core is free."),

@@ -71,6 +71,7 @@ struct node_settings {
   std::uint64_t max_input_all = 0;  ///< Commands of all of them that are not whole or wait for earlier ones, in bytes.
   std::uint64_t max_output_all = 0; ///< Replies that all of them have not taken, in bytes.
   gather_limits gather;
+  std::uint64_t io_threads = 0;
   duration batch_wait{}; ///< See `resp::server_limits`.
   /// All of the above that are set, as text, by the names of their settings.
   std::map<std::string, std::string, std::less<>> written;
