@@ -12,8 +12,8 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-from measuring.preparing import TOP, run_step
-from measuring.servers import Counters, Etcd, Impossible, Redis, Server, Troupe
+from measuring.preparing import TOP, compile_tool, run_step
+from measuring.servers import Counters, Etcd, Floor, Impossible, Redis, Server, Troupe, WaitingRedis, ask
 
 VALUE_BYTES = 128
 
@@ -45,6 +45,15 @@ def figure(pattern: str, output: str) -> str:
     if not (found := re.search(pattern, output)):
         raise Impossible("h2load's report lacks a figure: " + " ".join(output.split())[-300:])
     return found[1]
+
+
+def fill(port: int, keys: int, value_bytes: int) -> None:
+    """Writes each key that `redis-benchmark -r` with that number uses."""
+    value = "x" * value_bytes
+    for first in range(0, keys, 1000):
+        pairs = (word for key in range(first, min(first + 1000, keys)) for word in (f"key:{key:012}", value))
+        if (reply := ask(port, "MSET", *pairs, timeout=30)) != "+OK":
+            raise Impossible(f"MSET: {reply}")
 
 
 class Counted(abc.ABC):
@@ -93,14 +102,40 @@ class RedisBenchmark(Counted):
         return float(next(csv.DictReader(lines.splitlines()))["rps"])
 
 
+class ClosedLoop(Counted):
+    """SET or GET from tests/bench/closed_loop.cpp, the one client that can drive all yardsticks."""
+
+    keys = 100000
+
+    def __init__(self, command: str, clients: int, pipeline: int = 1) -> None:
+        super().__init__()
+        self.program = compile_tool("closed_loop")
+        self.command, self.clients, self.pipeline = command, clients, pipeline
+        self.first_requests = 2000 * pipeline
+
+    def send(self, server: Server, requests: int) -> float:
+        assert isinstance(server, (Troupe, Redis, Floor))
+
+        def run(command: str, *numbers: int) -> float:
+            kind = "set-wait" if command == "set" and isinstance(server, WaitingRedis) else command
+            return float(run_client([self.program, kind, *map(str, (port, *numbers, self.keys, VALUE_BYTES))]))
+
+        port = server.port()
+        if self.command == "get" and server not in self.rates:
+            run("set", 64, 32, 5 * self.keys)  # What is read is to be there.
+        return run(self.command, self.clients, self.pipeline, requests)
+
+
 class LockScript(Counted):
-    """Each request takes a lock that is free, or releases one that it holds."""
+    """Each request takes a lock that is free, or releases one that it holds, among a million other keys."""
 
     script = ("if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end "
               "return redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])")
 
     def send(self, server: Server, requests: int) -> float:
         assert isinstance(server, (Troupe, Redis))
+        if server not in self.rates:
+            fill(server.port(), 1_000_000, 16)
         port = str(server.port())
         digest = run_client(["redis-cli", "-e", "-p", port, "script", "load", self.script]).strip()
         lines = run_client(["redis-benchmark", "-p", port, "-c", "64", "-r", "1000", "-n", str(requests), "--csv",

@@ -3,6 +3,7 @@ import contextlib
 import signal
 import socket
 import threading
+import time
 from collections.abc import Callable, Iterator
 
 from measuring.servers import Troupe
@@ -99,6 +100,19 @@ def large_reader(nodes: Troupe) -> Doing:
                     if not (count := client.recv_into(room)) or room.startswith(b"-"):
                         raise OSError("a value of 32 MiB was not given")
                     left -= count
+    return thread(work)
+
+
+def small_scripts(nodes: Troupe) -> Doing:
+    """One client runs a script that increments a key, 20 times a second."""
+    def work(ended: threading.Event) -> None:
+        with connect(nodes.port()) as client:
+            due = time.monotonic()
+            while not ended.wait(due - time.monotonic()):
+                due += 1 / 20
+                client.sendall(command(b"EVAL", b"return redis.call('incr', KEYS[1])", b"1", b"counter"))
+                if not (answer := client.recv(1024)).startswith(b":"):
+                    raise OSError(f"a script was not run: {answer.decode(errors='replace').strip() or 'closed'}")
     return thread(work)
 
 

@@ -1,5 +1,6 @@
 """What has to be there before anything is measured: packages, programs, a machine's description."""
 import contextlib
+import glob
 import os
 import shutil
 import signal
@@ -11,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from measuring.servers import Impossible
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-FIRST_RELEASE = "022c53a"  # The commit of release 0.1.
+RELEASES = {"first": "022c53a", "previous": "530e518f"}  # The commits of releases 0.1 and 0.3.
 
 
 def say(words: str) -> None:
@@ -75,17 +76,28 @@ def build_in(tree: str, targets: Sequence[str]) -> list[str]:
     return [f"{tree}/build/release/bin/{target}" for target in targets]
 
 
-def build_first_release(target: str) -> str:
-    """The path of that program of release 0.1. Its library_bench is today's, linked with the library of then."""
-    tree = f"{TOP}/build/first-release"
+def build_release(which: str, target: str) -> str:
+    """The path of that program of one of RELEASES. A release without a library_bench gets today's."""
+    tree = f"{TOP}/build/{which}-release"
     os.makedirs(tree, exist_ok=True)
-    run_step(["git", "archive", "--output", f"{tree}.tar", FIRST_RELEASE], TOP)
+    run_step(["git", "archive", "--output", f"{tree}.tar", RELEASES[which]], TOP)
     run_step(["tar", "-xf", f"{tree}.tar"], tree)  # Files get the commit's time, so nothing is compiled twice.
-    with open(f"{tree}/CMakeLists.txt", "a") as lists:
-        lists.write(f'add_executable(library_bench "{TOP}/tests/bench/library_bench.cpp")\n'
-                    "target_include_directories(library_bench PRIVATE include)\n"
-                    "target_link_libraries(library_bench PRIVATE troupe_library)\n")
+    if not os.path.exists(f"{tree}/tests/bench/library_bench.cpp"):
+        with open(f"{tree}/CMakeLists.txt", "a") as lists:
+            lists.write(f'add_executable(library_bench "{TOP}/tests/bench/library_bench.cpp")\n'
+                        "target_include_directories(library_bench PRIVATE include)\n"
+                        "target_link_libraries(library_bench PRIVATE troupe_library)\n")
     return build_in(tree, [target])[0]
+
+
+def compile_tool(name: str, *flags: str) -> str:
+    """The path of what g++ makes of a source in tests/bench that needs nothing of Troupe."""
+    source, made = f"{TOP}/tests/bench/{name}.cpp", f"{TOP}/build/measuring/{name}"
+    newest = max(os.path.getmtime(path) for path in (source, *glob.glob(f"{TOP}/tests/bench/*.hpp")))
+    if not os.path.exists(made) or os.path.getmtime(made) < newest:
+        os.makedirs(os.path.dirname(made), exist_ok=True)
+        run_step(["g++", "-std=c++20", "-O2", "-pthread", "-I.", *flags, source, "-o", made], TOP)
+    return made
 
 
 def machine(place: str) -> str:

@@ -1,17 +1,21 @@
 """Servers that are measured: each on 127.0.0.1, durable, in a directory of its own, and ended with what started it."""
+import contextlib
 import glob
 import json
 import os
 import pathlib
+import shutil
 import socket
 import struct
 import subprocess
 import time
 import urllib.request
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NotRequired, TypedDict, TypeVar
 
 PATIENCE = 30  # Seconds for anything to start.
+NO_SNAPSHOTS = ("--snapshot-log-size", "1024GiB", "--snapshot-log-entries", "1000000000000",
+                "--snapshot-max-log", "1024GiB")
 
 Found = TypeVar("Found")
 
@@ -42,6 +46,9 @@ class Processes:
             self.all.append(subprocess.Popen(command, stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
                                              stdout=subprocess.PIPE if piped else log, stderr=log, text=True))
         return self.all[-1]
+
+    def await_ready(self) -> object:
+        raise NotImplementedError
 
     def log_end(self) -> str:
         """The last words of all their logs."""
@@ -85,6 +92,11 @@ class Processes:
             found.append((sum(int(each[0]) for each in threads) / 1e9, sum(int(each[2]) for each in threads)))
         return found
 
+    def thread_seconds(self, index: int) -> dict[str, float]:
+        """How long each thread of one of them has run, by the thread's id."""
+        return {path.parent.name: int(path.read_text().split()[0]) / 1e9
+                for path in pathlib.Path(f"/proc/{self.all[index].pid}/task").glob("*/schedstat")}
+
     def stop(self) -> None:
         for process in self.all:
             if process.stdin:
@@ -97,6 +109,20 @@ class Processes:
                 process.kill()
                 process.wait()
         self.all = []
+
+
+Started = TypeVar("Started", bound=Processes)
+
+
+@contextlib.contextmanager
+def running(server: Started) -> Iterator[Started]:
+    """Waits until it serves; stops it in the end, and removes its directory."""
+    try:
+        server.await_ready()
+        yield server
+    finally:
+        server.stop()
+        shutil.rmtree(server.directory, ignore_errors=True)
 
 
 def ask(port: int, *words: str, timeout: float = 5) -> str:
@@ -119,14 +145,15 @@ class TroupeStatus(TypedDict):
 
 class Troupe(Processes):
     """Nodes of one cluster. Clients reach node N at `base` + N, other nodes at `base` + 20 + N.
-    In `options`, {id} is N."""
+    In `options`, {id} is N. `under[N]` is a command that runs node N."""
 
-    def __init__(self, program: str, directory: str, base: int, voters: int = 3, options: Sequence[str] = ()) -> None:
+    def __init__(self, program: str, directory: str, base: int, voters: int = 3, options: Sequence[str] = (),
+                 under: Mapping[int, Sequence[str]] = {}) -> None:
         super().__init__(directory)
         self.base, self.voters = base, voters
         peers = ",".join(f"{i}={self.address(20 + i)}" for i in range(1, voters + 1))
-        self.commands = [[program, "node", "--id", str(i), "--peers", peers, "--client", self.address(i),
-                          "--data", f"{directory}/{i}", "--log-level", "warn",
+        self.commands = [[*under.get(i, ()), program, "node", "--id", str(i), "--peers", peers,
+                          "--client", self.address(i), "--data", f"{directory}/{i}", "--log-level", "warn",
                           *(word.replace("{id}", str(i)) for word in options)]
                          for i in range(1, voters + 1)]
         for number, command in enumerate(self.commands, 1):
@@ -146,7 +173,8 @@ class Troupe(Processes):
             return leaders.pop() if len(leaders) == 1 else None
         return self.until("an election", agreed)
 
-    await_ready = leader
+    def await_ready(self) -> None:
+        self.leader()
 
     def port(self) -> int:
         return self.base + self.leader()
@@ -165,13 +193,13 @@ class Troupe(Processes):
 class Redis(Processes):
     """One master, which syncs its log before it answers. Its replicas sync theirs, and listen on the next ports."""
 
-    def __init__(self, directory: str, port: int, replicas: int = 0) -> None:
+    def __init__(self, directory: str, port: int, replicas: int = 0, under: Sequence[str] = ()) -> None:
         super().__init__(directory)
         self.at, self.replicas = port, replicas
         for number in range(replicas + 1):
             os.makedirs(place := f"{directory}/{number}", exist_ok=True)
             role = ["--replicaof", "127.0.0.1", str(port)] if number > 0 else ["--repl-diskless-sync-delay", "0"]
-            self.start(["redis-server", "--port", str(port + number), "--bind", "127.0.0.1", "--dir", place,
+            self.start([*under, "redis-server", "--port", str(port + number), "--bind", "127.0.0.1", "--dir", place,
                         "--save", "", "--appendonly", "yes", "--appendfsync", "always",
                         "--auto-aof-rewrite-percentage", "0", *role], f"redis-{number}")
 
@@ -179,6 +207,29 @@ class Redis(Processes):
         self.until("the start of redis-server", lambda: ask(self.at, "PING") == "+PONG")
         self.until("the start of its replicas",
                    lambda: ask(self.at, "INFO", "replication").count("state=online") == self.replicas)
+
+    def port(self) -> int:
+        return self.at
+
+
+class WaitingRedis(Redis):
+    """A master with two replicas, whose clients send WAIT 1 0 behind their writes."""
+
+    def __init__(self, directory: str, port: int) -> None:
+        super().__init__(directory, port, replicas=2)
+
+
+class Floor(Processes):
+    """The least that three durable replicas can do; see tests/bench/floor.cpp."""
+
+    def __init__(self, program: str, directory: str, port: int) -> None:
+        super().__init__(directory)
+        self.at = port
+        for number in range(3):
+            self.start([program, str(number), str(port), f"{directory}/{number}"], f"floor-{number}")
+
+    def await_ready(self) -> None:
+        self.until("the start of the floor", lambda: ask(self.at, "SET", "ready", "1") == "+OK")
 
     def port(self) -> int:
         return self.at
@@ -269,4 +320,4 @@ class Counters(Processes):
         return None
 
 
-Server = Troupe | Redis | Etcd | Counters
+Server = Troupe | Redis | Floor | Etcd | Counters

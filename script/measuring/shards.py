@@ -3,20 +3,18 @@ import binascii
 import contextlib
 import itertools
 import json
-import shutil
 import socket
 import subprocess
 import time
-from collections.abc import Iterator
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from measuring.loads import run_client
 from measuring.preparing import say
-from measuring.servers import Impossible, Processes, Troupe, ask
+from measuring.servers import Impossible, Processes, Troupe, ask, running
 from measuring.table import markdown, middle, number
 
 COPIES = 3
-SHARDS = 256
+CLIENTS_PER_NODE = 32
 MOVED_KEYS = 100_000  # Of 1,000 bytes each.
 FIRST_SLOT_TAG = next(f"{{{i}}}" for i in itertools.count() if binascii.crc_hqx(str(i).encode(), 0) % 16384 == 0)
 
@@ -37,14 +35,8 @@ class Sharded(Troupe):
         return shards["to_move"] == 0 and len(shards["groups"]) == self.voters and all(
             group["leader"] == group["members"][0] for group in shards["groups"])
 
-    def await_settled(self) -> None:
+    def await_ready(self) -> None:
         self.until("the founding of groups", self.has_settled)
-
-    def gather(self) -> None:
-        """Moves all shards to group 1, which node 1 leads."""
-        for shard in range(SHARDS):
-            ask(self.base + 1, "TROUPE", "SHARD", "MOVE", str(shard), "1")
-        self.await_settled()
 
     def move_first_slot(self) -> list[str]:
         return [self.program, "shard", "move", "0", "2", "--at", self.address(1)]
@@ -65,7 +57,7 @@ class RedisCluster(Processes):
                         "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0",
                         "--repl-diskless-sync-delay", "0"], f"redis-{port}")
 
-    def await_settled(self) -> None:
+    def await_ready(self) -> None:
         self.until("the start of redis-server", lambda: all(ask(port, "PING") == "+PONG" for port in self.ports))
         run_client(["redis-cli", "--cluster", "create", *(f"127.0.0.1:{port}" for port in self.ports),
                     "--cluster-replicas", str(COPIES - 1), "--cluster-yes"])
@@ -77,20 +69,6 @@ class RedisCluster(Processes):
         source, target = (ask(port, "CLUSTER", "MYID") for port in self.ports[:2])
         return ["redis-cli", "--cluster", "reshard", f"127.0.0.1:{self.entry}", "--cluster-from", source,
                 "--cluster-to", target, "--cluster-slots", "1", "--cluster-yes"]
-
-
-Cluster = TypeVar("Cluster", bound=Processes)
-
-
-@contextlib.contextmanager
-def running(cluster: Cluster) -> Iterator[Cluster]:
-    try:
-        if isinstance(cluster, Sharded | RedisCluster):
-            cluster.await_settled()
-        yield cluster
-    finally:
-        cluster.stop()
-        shutil.rmtree(cluster.directory, ignore_errors=True)
 
 
 def by_node(values: list[float], nodes: int) -> list[float]:
@@ -105,8 +83,8 @@ class Written(NamedTuple):
 
 def write(cluster: Processes, nodes: int, writes: int, *options: str) -> Written:
     before = cluster.schedules()
-    output = run_client(["redis-benchmark", "-t", "set", "-r", "100000", "-d", "128", "-c", "96", "-n", str(writes),
-                         "--csv", *options])
+    output = run_client(["redis-benchmark", "-t", "set", "-r", "100000", "-d", "128",
+                         "-c", str(CLIENTS_PER_NODE * nodes), "-n", str(writes), "--csv", *options])
     used = [new[0] - old[0] for old, new in zip(before, cluster.schedules())]
     return Written(float(output.splitlines()[-1].split('"')[3]), max(by_node(used, nodes)) / writes * 1e6)
 
@@ -172,14 +150,9 @@ def measure(program: str, top: str, port: int, rounds: int, seconds: int, keys: 
                  for writes, depth in loads.values()]
         return [number(middle(values)) for each in found for values in zip(*each)]
 
-    with running(Troupe(program, place, base + 40)) as plain, running(Sharded(program, place + "-1", base, 3)) as one:
-        one.gather()
-        turns = [[write(cluster, 3, loads["`-P 32`"][0], "-P", "32", "-p", str(at)).per_second
-                  for cluster, at in ((plain, plain.port()), (one, base + 1))] for _ in range(rounds + 1)][1:]
+    with running(Troupe(program, place, base)) as plain:
         rows = [["unsharded, 3 nodes", *cells(plain, 3, "-p", str(plain.port()))]]
-    unsharded, gathered = (middle(each) for each in zip(*turns))
-    remarks = [f"With all shards in one group, pipelined SETs run at {gathered / unsharded:.2f} of unsharded: "
-               f"{number(gathered)} against {number(unsharded)} a second."]
+    remarks = []
 
     def start(name: str, nodes: int) -> Sharded | RedisCluster:
         return Sharded(program, place, base, nodes) if name == "sharded" else RedisCluster(place, base, nodes)
@@ -199,6 +172,7 @@ def measure(program: str, top: str, port: int, rounds: int, seconds: int, keys: 
         longest, took = (middle(each) for each in zip(*moves))
         remarks.append(f"{name}: 100 MB move in {number(took)} s, and their slowest write takes {number(longest)} ms.")
         say(f"shards: {moves}")
-    heads = ["", *(head for load in loads for head in (f"SET/s, {load}", "CPU µs each, busiest node")),
+    heads = [f"{CLIENTS_PER_NODE} clients per node",
+             *(head for load in loads for head in (f"SET/s, {load}", "CPU µs each, busiest node")),
              f"MiB per node, {keys:,} values of 1,000 B"]
     return "\n".join([markdown(heads, rows), "", *remarks, ""])

@@ -12,6 +12,7 @@ sys.dont_write_bytecode = True
 SCRIPTS = os.path.abspath(f"{os.path.dirname(__file__)}/../../script")
 sys.path.insert(0, SCRIPTS)  # The imports below are found there.
 from measuring import quiet  # noqa: E402
+from measuring.instructions import Counts, read_profile  # noqa: E402
 from measuring.loads import Speed, figure  # noqa: E402
 from measuring.servers import Etcd, Impossible  # noqa: E402
 from measuring.table import markdown, number  # noqa: E402
@@ -77,24 +78,29 @@ class Tables(unittest.TestCase):
                 compare.Row("bad", "GET", "redis", lambda _: (ask, fail))]
         one, other = Server([100, 1, 300, 200]), Server([400, 800, 600])
         with contextlib.redirect_stderr(io.StringIO()):
-            found = compare.measure(rows, (one, other), "", rounds=3, seconds=1)
+            found = compare.measure(rows, {compare.TROUPE: one, compare.OTHER: other}, "", rounds=3, seconds=1)
         self.assertEqual(asked, [one, other, one, other, one, one, other])  # By turns, and the failed row once.
         self.assertEqual(compare.cells(rows[0], found[rows[0]]), ["SET", "redis", "200", "600", "0.33", "7", "7"])
         self.assertEqual(compare.cells(rows[1], found[rows[1]]), ["GET", "redis", "not measured: nobody answers"])
 
-    def test_the_first_release_is_held_against_the_same_other(self):
+    def test_each_side_is_held_against_the_same_other_in_its_own_columns(self):
         compare = load("compare")
-        found = [[Speed(300, 3, 0)], [Speed(400, 2, 0)], [Speed(100, 9, 0)]]
-        self.assertEqual(compare.cells(compare.ROWS[0], found)[2:],
-                         ["300", "400", "0.75", "3", "2", "100", "0.25", "9"])
+        row, releases = compare.ROWS[0], ["first", "previous"]
+        found = {compare.TROUPE: [Speed(300, 3, 0)], compare.OTHER: [Speed(400, 2, 0)], "previous": [Speed(100, 9, 0)],
+                 compare.FLOOR: [Speed(800, 1, 0)], compare.WAITING: [Speed(200, 1, 0)]}
+        self.assertEqual(compare.cells(row, found, releases)[2:],
+                         ["300", "400", "0.75", "3", "2", "", "", "", "100", "0.25", "9"])
+        table, = compare.yardsticks({row: found}, releases)
+        self.assertIn("| SET, 1 client | 0.75 |  | 0.25 | 2.00 | 0.50 |", table)
 
     def test_a_ratio_is_that_of_the_printed_figures(self):
         compare = load("compare")
-        found = [[Speed(rate, 1, 0) for rate in rates] for rates in ((100, 400, 500), (800, 200, 400))]
+        found = {side: [Speed(rate, 1, 0) for rate in rates]
+                 for side, rates in ((compare.TROUPE, (100, 400, 500)), (compare.OTHER, (800, 200, 400)))}
         self.assertEqual(compare.cells(compare.ROWS[0], found)[2:5], ["400", "400", "1.00"])
 
-    def test_the_first_release_has_columns_only_on_request(self):
-        for words, columns in (([], 7), (["--first-release"], 10)):
+    def test_a_release_has_columns_only_on_request(self):
+        for words, columns in (([], 7), (["--first-release"], 10), (["--previous-release", "--first-release"], 13)):
             done = run("compare", "--rows", "set-1", *words, TROUPE_BUILD="/nowhere")
             self.assertEqual(done.stdout.splitlines()[1].count("---"), columns)
 
@@ -103,6 +109,14 @@ class Tables(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("| SET, 1 client | redis | not measured: "
                       "TROUPE_BUILD=/nowhere: there is no program bin/troupe |", done.stdout)
+
+
+class Profiles(unittest.TestCase):
+    def test_calls_of_all_callers_add_up_and_clock_reads_are_no_system_calls(self):
+        calls = [("caf::scheduled_actor::reactivate(caf::mailbox_element&)", 4), ("malloc", 6), ("malloc'2", 2),
+                 ("_int_malloc", 5), ("realloc", 2), ("clock_gettime", 12)]
+        profile = "".join(f"cfn={name}\ncalls={count} 0\n0 9\n" for name, count in calls) + "totals: 200 18 7\n"
+        self.assertEqual(read_profile(io.StringIO(profile), requests=2), Counts(100, 2, 5, 6, 3))
 
 
 class QuietRounds(unittest.TestCase):
