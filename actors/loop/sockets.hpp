@@ -64,6 +64,10 @@ public:
   /// Returns the memory of the streams whose other end is unknown: during a TLS handshake, or with `read_little`.
   [[nodiscard]] std::size_t stranger_bytes() const { return stranger_bytes_; }
 
+  /// Returns how many descriptors of streams have been closed so far, and whether more wait for that.
+  [[nodiscard]] std::uint64_t closed_count() const { return last_id_ - streams_.size() - closing_.size(); }
+  [[nodiscard]] bool is_closing() const { return !closing_.empty(); }
+
   /// The interface in use, which is `epoll` where the kernel forbids io_uring.
   [[nodiscard]] io_interface interface() { return calls().interface(); }
 

@@ -7,11 +7,11 @@ namespace troupe::resp {
 namespace {
 
 /// After so many bytes of events, the actor pauses until the gateway has handled them.
-/// So the gateway's mailbox holds no more than that and one turn's input, and flow control comes no later.
+/// So the gateway's mailbox holds no more than that and one turn's input. Clients that have not logged in get less.
 constexpr std::size_t most_unconfirmed_bytes = std::size_t{32} << 10;
 
-/// A handshake takes memory and makes no event. So `stranger_bytes` is checked this often while it is not zero.
-constexpr auto strangers_interval = std::chrono::milliseconds{20};
+/// Handshakes and queued closes change the `socket_usage` without an event. It is checked this often meanwhile.
+constexpr auto usage_interval = std::chrono::milliseconds{20};
 
 class socket_actor_impl final : public with_client_sockets<on_loop<socket_actor::base>> {
 public:
@@ -23,7 +23,7 @@ private:
     ::pthread_setname_np(::pthread_self(), "troupe-io");
     return {frequent([this](const socket_orders& m) { execute(m); }),
             [this](const credentials_reloaded& m) { renew_credentials(m.credentials); },
-            [this](strangers_due) {
+            [this](usage_due) {
               is_timer_set_ = false;
               request_end_of_turn();
             }};
@@ -37,7 +37,7 @@ private:
     orders.all.for_each([this](const socket_order& each, std::string_view bytes) { execute_order(each, bytes); });
     if (orders.resumes) {
       unconfirmed_bytes_ = 0;
-      loop().its_sockets().pause(false);
+      loop().its_sockets().pause(is_paused_ = false);
     }
     request_end_of_turn();
   }
@@ -48,23 +48,25 @@ private:
   }
 
   void end_turn() override {
-    const auto stranger_bytes = loop().its_sockets().stranger_bytes();
-    if (stranger_bytes > 0 && !std::exchange(is_timer_set_, true))
-      delayed_send(this, strangers_interval, strangers_due{});
-    if (std::exchange(reported_stranger_bytes_, stranger_bytes) == stranger_bytes && events_.is_empty())
+    auto& all = loop().its_sockets();
+    const socket_usage usage{all.stranger_bytes(), all.closed_count()};
+    if ((usage.stranger_bytes > 0 || all.is_closing()) && !std::exchange(is_timer_set_, true))
+      delayed_send(this, usage_interval, usage_due{});
+    if (std::exchange(reported_, usage) == usage && events_.is_empty())
       return;
-    const auto before = std::exchange(unconfirmed_bytes_, unconfirmed_bytes_ + events_.size_bytes());
-    const bool pauses = before < most_unconfirmed_bytes && unconfirmed_bytes_ >= most_unconfirmed_bytes;
-    if (pauses)
-      loop().its_sockets().pause(true);
-    send(gateway_, socket_events{std::exchange(events_, {}), number_, stranger_bytes, pauses});
+    unconfirmed_bytes_ += events_.size_bytes();
+    const auto most_bytes = usage.stranger_bytes > 0 ? sockets::little_read_bytes : most_unconfirmed_bytes;
+    const bool pauses = unconfirmed_bytes_ >= most_bytes && !std::exchange(is_paused_, true);
+    all.pause(is_paused_);
+    send(gateway_, socket_events{std::exchange(events_, {}), number_, usage, pauses});
   }
 
   std::size_t number_;
   socket_listener gateway_; ///< The sender of the first orders.
   socket_batch<socket_event> events_;
   std::size_t unconfirmed_bytes_ = 0;
-  std::size_t reported_stranger_bytes_ = 0;
+  socket_usage reported_;
+  bool is_paused_ = false;
   bool is_timer_set_ = false;
 };
 

@@ -80,11 +80,11 @@ private:
   std::unordered_map<std::uint64_t, stream*> streams_; ///< By client.
 };
 
-/// A socket actor's timer: it reports `stranger_bytes`.
-struct strangers_due {};
+/// A socket actor's timer: it reports its `socket_usage`.
+struct usage_due {};
 
-using socket_actor = caf::typed_actor<caf::reacts_to<socket_orders>, caf::reacts_to<credentials_reloaded>,
-                                      caf::reacts_to<strangers_due>>;
+using socket_actor =
+    caf::typed_actor<caf::reacts_to<socket_orders>, caf::reacts_to<credentials_reloaded>, caf::reacts_to<usage_due>>;
 using socket_listener = caf::typed_actor<caf::reacts_to<socket_events>>;
 
 /// Spawns an actor on a loop of its own. It receives, decrypts, encrypts and sends for the clients that it is given.
@@ -94,4 +94,4 @@ using socket_listener = caf::typed_actor<caf::reacts_to<socket_events>>;
 } // namespace troupe::resp
 
 TROUPE_LOCAL_MESSAGE(resp::socket_orders)
-TROUPE_LOCAL_MESSAGE(resp::strangers_due)
+TROUPE_LOCAL_MESSAGE(resp::usage_due)

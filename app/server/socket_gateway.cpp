@@ -45,7 +45,8 @@ struct io_thread {
   socket_actor actor;
   socket_orders orders = {}; ///< They go at the end of the turn.
   std::size_t clients = 0;
-  std::size_t stranger_bytes = 0;
+  std::uint64_t opened_count = 0;
+  socket_usage usage = {};
 };
 
 /// A client's connection. It has the client's id.
@@ -113,9 +114,10 @@ private:
   void let_in(stream& from) override {
     if (parting_)
       return from.close();
-    if (server_.size() >= most_clients())
+    const bool is_flooded = have_threads_too_many_sockets();
+    if (!is_flooded && server_.size() >= most_clients())
       run(event::make_room{most_clients()});
-    if (server_.size() >= most_clients() + most_refused_at_once) {
+    if (is_flooded || server_.size() >= most_clients() + most_refused_at_once) {
       ++server_.node().traffic.refused_connections;
       return from.close();
     }
@@ -129,6 +131,14 @@ private:
     run(event::dismiss{last_client_, "ERR max number of clients reached"});
   }
 
+  /// A thread closes its sockets later than the gateway forgets them. They must not take the descriptors of the log.
+  [[nodiscard]] bool have_threads_too_many_sockets() {
+    std::uint64_t count = 0;
+    for (const auto& each : threads_)
+      count += each.opened_count - each.usage.closed_count;
+    return count >= most_clients() + most_refused_at_once + threads_.size() * sockets::turn_sockets;
+  }
+
   /// The thread with the fewest clients gets the socket at the end of the turn.
   line& add_line(stream& from) {
     auto& added = lines_[++last_client_] = {from.descriptor()};
@@ -138,6 +148,7 @@ private:
     }
     added.thread = &*std::ranges::min_element(threads_, {}, &io_thread::clients);
     ++added.thread->clients;
+    ++added.thread->opened_count;
     order({socket_order::open, last_client_, from.detach()});
     return added;
   }
@@ -170,7 +181,7 @@ private:
 
   void receive(const socket_events& events) override {
     auto& sender = threads_.at(events.sender);
-    sender.stranger_bytes = events.stranger_bytes;
+    sender.usage = events.usage;
     events.all.for_each([this](const socket_event& each, std::string_view bytes) { handle_event(each, bytes); });
     if (events.is_paused) {
       sender.orders.resumes = true;
@@ -265,7 +276,7 @@ private:
     const auto all = resp::memory_in_use(bound);
     auto of_strangers = loop().its_sockets().stranger_bytes();
     for (const auto& each : threads_)
-      of_strangers += each.stranger_bytes;
+      of_strangers += each.usage.stranger_bytes;
     return {all - std::min<std::uint64_t>(all, of_strangers), now() - begin};
   }
 

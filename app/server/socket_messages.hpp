@@ -71,11 +71,18 @@ struct socket_orders {
   bool resumes = false; ///< The gateway has handled the events with `is_paused`.
 };
 
+/// What a socket actor's loop holds. See the functions of `sockets` with these names.
+struct socket_usage {
+  std::size_t stranger_bytes = 0;
+  std::uint64_t closed_count = 0;
+  friend bool operator==(const socket_usage&, const socket_usage&) = default;
+};
+
 struct socket_events {
   socket_batch<socket_event> all;
-  std::size_t sender = 0;         ///< The socket actor's number.
-  std::size_t stranger_bytes = 0; ///< See `sockets::stranger_bytes`.
-  bool is_paused = false;         ///< The sender reads nothing more until it is resumed.
+  std::size_t sender = 0; ///< The socket actor's number.
+  socket_usage usage = {};
+  bool is_paused = false; ///< The sender reads nothing more until it is resumed.
 };
 
 } // namespace troupe::resp
