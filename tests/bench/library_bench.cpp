@@ -81,7 +81,9 @@ private:
 
   /// Returns false if this program is built against a release without `submit_all`.
   bool submit_together(auto& to, proposal& which) {
-    constexpr bool has_call = requires { to.submit_all(std::vector<std::string>{}); };
+    constexpr bool has_call = requires {
+      to.submit_all(std::vector<std::string>{});
+    };
     if constexpr (has_call)
       to.submit_all(std::vector(static_cast<std::size_t>(entries_), std::string(entry_bytes, 'x')),
                     [this, &which](const std::vector<outcome>& all) { take(which, all); });

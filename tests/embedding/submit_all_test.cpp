@@ -40,8 +40,9 @@ void check_lists(node& one, const auto& submit_all) {
 
   auto under_way = submit_all(command_texts(1000, "1"));
   one.stop();
+  count = 2002;
   for (const auto& each : under_way.get())
-    REQUIRE((each.is_answered() || each.refused == refusal::uncertain || each.refused == refusal::stopped));
+    REQUIRE(each.answer == (each.is_answered() ? std::to_string(++count) : ""));
   CHECK(submit_all(command_texts{"1", "1"}).get().at(1).refused == refusal::stopped);
 }
 

@@ -42,7 +42,37 @@ operation_tally strike_leaders(std::uint64_t seed, const std::string& fault_name
   return world.ledger().tally();
 }
 
+/// Returns the usual number of actor messages for a lone operation at the leader: of all three nodes, and the client.
+std::uint64_t messages_per_operation(unsigned read_percent) {
+  world_options options;
+  options.knobs = plain_knobs(3);
+  options.knobs.most_in_a_batch = 1;
+  stage_world world{1, options, make_register_workload(5, read_percent, 16)};
+  auto& runtime = world.runtime();
+  world.start_all();
+  world.clients().let_ask(false);
+  runtime.run_for(seconds{3});
+  world.levels().request(peer_id{1});
+  runtime.run_for(seconds{2});
+  const auto answered = world.ledger().tally().answered;
+  std::vector<std::uint64_t> counts;
+  while (counts.size() < 100) {
+    const auto before = runtime.steps();
+    world.clients().ask_once(world.leader());
+    runtime.run_for(milliseconds{30});
+    counts.push_back(runtime.steps() - before);
+  }
+  REQUIRE(world.ledger().tally().answered >= answered + counts.size());
+  std::ranges::sort(counts);
+  return counts[counts.size() / 4]; // The higher ones include heartbeats.
+}
+
 } // namespace
+
+TEST_CASE("A lone write and a lone read take no more actor messages than they need") {
+  CHECK(messages_per_operation(0) <= 46);
+  CHECK(messages_per_operation(100) <= 14);
+}
 
 TEST_CASE("I13: clients of another node get every answer when the leader is killed, crashes, pauses or is cut off") {
   over_seeds(5, [](std::uint64_t seed) {
