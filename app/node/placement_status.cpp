@@ -61,9 +61,16 @@ std::string remedy_for_zones(const sharding::shard_view& view) {
 } // namespace
 
 nlohmann::ordered_json zones_json(const sharding::shard_view& view) {
+  std::set<peer_id> disconnected;
+  for (const auto& [id, group] : view.map->groups)
+    for (const auto& each : group.members)
+      if (!view.connected.contains(each.id))
+        disconnected.insert(each.id);
   auto all = nlohmann::ordered_json::array();
   for (const auto& [name, nodes] : nodes_by_zone(view)) {
-    const auto stopped = shards_stopped_without(*view.map, nodes);
+    auto lost = disconnected;
+    lost.insert(nodes.begin(), nodes.end());
+    const auto stopped = shards_stopped_without(*view.map, lost);
     nlohmann::ordered_json zone{{"name", name},
                                 {"nodes", nlohmann::ordered_json::array()},
                                 {"loss_stops", stopped.size()},

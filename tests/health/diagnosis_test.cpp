@@ -432,4 +432,12 @@ TEST_CASE("The meter counts each batch that a leader commits, and one slow sync 
   CHECK(state.since_last_sync == 6ms);
 }
 
+TEST_CASE("status --wait goes on while shards are down, although all logs are applied") {
+  node_status status;
+  status.json = R"({"id":1,"cluster":[],"shards":{"down":64}})";
+  CHECK(applied_watch{}.step(status, 1s) == "64 shards are down");
+  status.json = R"({"id":1,"cluster":[],"shards":{"down":0}})";
+  CHECK(applied_watch{}.step(status, 1s).empty());
+}
+
 } // namespace troupe::diagnosis_test

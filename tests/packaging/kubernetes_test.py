@@ -192,9 +192,11 @@ class StatefulSet(Case):
         self.until(lambda: self.execute("kubectl exec troupe-0 -- troupe status --wait"))
         self.client(0).set("greeting", "hello")
         self.assertEqual(self.client(5).get("greeting"), b"hello")
-        zones = json.loads(self.client(0).execute_command("TROUPE", "STATUS"))["shards"]["zones"]
-        self.assertEqual([(each["nodes"], each["loss_stops"]) for each in zones],
-                         [([1, 4], 0), ([2, 5], 0), ([3, 6], 0)])
+
+        def zones():
+            shards = json.loads(self.client(0).execute_command("TROUPE", "STATUS"))["shards"]
+            return [(each["nodes"], each["loss_stops"]) for each in shards["zones"]]
+        self.until(lambda: zones() == [([1, 4], 0), ([2, 5], 0), ([3, 6], 0)])
 
     def test_root_may_use_the_secret_unless_all_can_read_it(self):
         self.set["template"]["spec"]["securityContext"].update(runAsUser=0, runAsGroup=0)

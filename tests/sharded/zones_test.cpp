@@ -92,6 +92,7 @@ TEST_CASE("shards: six nodes lose a zone without an error, and then regain the c
   all.node(6).process.reset();
   const auto written = first.written();
   all.await_problem("no connected node with room in a suitable zone");
+  all.await_end({"shard", "status"}, 0, "zone a has nodes 1,2; its loss would stop shards 0-255");
   CHECK(comes_true([&] { return first.written() > written + 100; }));
   check_filled(all.node(2).client, keys);
   all.run({5, 6});

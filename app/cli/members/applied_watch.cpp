@@ -97,6 +97,8 @@ std::string applied_watch::step(const node_status& status, duration waited) try 
       missing = "node " + std::to_string(slowest.node) + " has applied " + std::to_string(slowest.applied) + " of "
           + std::to_string(goal) + " entries" + (group == 0 ? "" : " of group " + std::to_string(group));
   }
+  if (const auto down = json.contains("shards") ? json.at("shards").value("down", 0) : 0; missing.empty() && down > 0)
+    return std::to_string(down) + " shards are down";
   return missing;
 } catch (const nlohmann::json::exception&) {
   return "this program cannot read the node's list of members";
