@@ -78,12 +78,19 @@ TEST_CASE("one client's pipeline of CLIENT LIST beside 3,000 connections deposes
   std::deque<raw_connection> crowd;
   while (crowd.size() < 3000)
     crowd.emplace_back(three.port(three.leader));
-  std::string commands = "CLIENT REPLY OFF\r\n";
-  for (int i = 0; i < 500; ++i)
-    commands += "CLIENT LIST\r\n";
+  // The work takes a busy machine minutes. So each tenth has a reply, and the patience begins anew.
+  std::string commands;
+  std::string replies;
+  for (int part = 0; part < 10; ++part) {
+    commands += "CLIENT REPLY OFF\r\n";
+    for (int i = 0; i < 50; ++i)
+      commands += "CLIENT LIST\r\n";
+    commands += "CLIENT REPLY ON\r\n";
+    replies += "+OK\r\n";
+  }
   auto probe = probe_of(three);
-  crowd.back().say(commands + "CLIENT REPLY ON\r\n");
-  CHECK(crowd.back().hear(5) == "+OK\r\n");
+  crowd.back().say(commands);
+  CHECK(crowd.back().hear(replies.size()) == replies);
   CHECK(probe.finish() < 500); // The shortest election timeout by default.
   three.check_same_leader();
 }

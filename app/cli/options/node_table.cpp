@@ -397,7 +397,7 @@ void add_event_loop(std::vector<setting>& table) {
                            [](program_options& options, std::string_view word) { node_of(options).io = word; }));
   table.push_back(a_count(named("io-threads", section,
                                 "Threads that receive, decrypt and send for clients; 0: the event loop does that. They "
-                                "pay when many clients keep the loop busy, and each thread has a free core. At most 16."),
+                                "pay when many clients keep the loop busy, and each has a free core. At most 16."),
                           0, 0, 16,
                           [](program_options& options) -> std::uint64_t& { return node_of(options).io_threads; }));
   table.push_back(a_choice(named("applier", section,
