@@ -57,6 +57,11 @@ if(TROUPE_INSTALL_DEBUG_INFORMATION)
   add_compile_options($<$<CONFIG:Release>:-g1>)
 endif()
 
+# GCC limits inlining for each translation unit. A unity build reaches that limit, and then calls even tiny functions.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  add_compile_options("$<$<CONFIG:Release>:--param=inline-unit-growth=100;-fno-plt>")
+endif()
+
 # Floors from the bottom up; cmake/check_layers.cmake holds includes to them.
 add_subdirectory(messages)
 add_subdirectory(persistence)

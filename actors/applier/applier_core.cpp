@@ -398,10 +398,14 @@ void applier_core::advance(evaluation_workload& block) {
       return work_.pop_front();
     }
     tip_policy_.note_block(tip_->setup_time(), now_);
+    if (tip_policy_.is_dense())
+      tip_->prolong(now_);
     keeps_tip_ = tip_policy_.keeps_tip(machine_->measure_state().bytes);
     block.began_at = now_;
     out_.to_peer.emplace_back(evaluation_begun{});
-  } else if (block.advance(*tip_, now_)) {
+  } else if (!block.advance(*tip_, now_)) {
+    tip_policy_.note_request();
+  } else {
     out_.to_peer.emplace_back(entries_evaluated{block.done.take(), std::move(block.more), block.is_early});
     work_.pop_front();
     if (tip_->is_spoiled() || tip_->is_costly())

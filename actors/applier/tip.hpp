@@ -17,6 +17,8 @@ class tip {
 public:
   /// A tip that is kept lasts this long, or ten times as long as its fork took.
   static constexpr auto least_life = std::chrono::milliseconds{100};
+  /// Dense requests prolong its life up to this age. After each fork, both sides copy again what they change.
+  static constexpr auto prolonged_life = std::chrono::seconds{1};
   /// See `evaluation_limits::split_bytes`.
   static constexpr std::size_t most_split_bytes = std::size_t{256} << 20;
   /// A tip ends once it and the state have allocated more than this since the fork.
@@ -51,6 +53,8 @@ public:
   [[nodiscard]] state_machine& fork() { return *fork_; }
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   [[nodiscard]] instant ends_at() const { return ends_at_.value_or(instant::max()); }
+  /// Lets it last `least_life` from `now` on, within `prolonged_life`.
+  void prolong(instant now) { ends_at_ = std::max(ends_at(), std::min(now + least_life, forked_at_ + prolonged_life)); }
   /// Returns how long it took to fork, and to catch up for the first time.
   [[nodiscard]] duration setup_time() const { return setup_time_.value_or(duration{}); }
   /// Returns whether the fork differs from the log. It must be dropped then.

@@ -21,6 +21,10 @@ public:
     is_dense_ = paid_at_ > now + burst;
   }
 
+  /// Notes that a block goes on behind a request. Many clients make few blocks of many requests.
+  void note_request() { paid_at_ += least_gap / 4; }
+
+  [[nodiscard]] bool is_dense() const { return is_dense_; }
   /// `state_bytes` is by `state_machine::measure_state`.
   [[nodiscard]] bool keeps_tip(std::uint64_t state_bytes) const { return is_dense_ || state_bytes < small_state_bytes; }
 

@@ -156,7 +156,7 @@ private:
       ++run_;
   }
 
-  void add(command next, const Who* who) {
+  [[gnu::always_inline]] void add(command next, const Who* who) {
     if (TROUPE_MUTANT(canary) && next.index.value() % 10 == 0 && !next.content.empty())
       next.content.remove_suffix(1);
     commands_.push_back(next);

@@ -28,7 +28,8 @@ bool send_queue::may_pass(const encoded_message& message, log_index previous) co
   case message_type::forward_reply: return false;
   }
   const auto waiting = entries_.find(message.group);
-  return !has_entries(message) && (waiting == entries_.end() || previous <= *std::ranges::min_element(waiting->second));
+  const auto is_no_earlier = [previous](log_index other) { return previous <= other; };
+  return !has_entries(message) && (waiting == entries_.end() || std::ranges::all_of(waiting->second, is_no_earlier));
 }
 
 void send_queue::add(encoded_message message, log_index previous) {
@@ -60,7 +61,7 @@ void send_queue::begin(std::vector<char>& out, encoded_message message) {
   if (has_entries(message)) {
     const auto waiting = entries_.find(message.group);
     waiting->second.pop_front();
-    if (waiting->second.empty())
+    if (waiting->second.empty() && entries_.size() > 1) // One stays, so that a lone write allocates none.
       entries_.erase(waiting);
   }
   if (frame_bytes(message) <= piece_bytes)

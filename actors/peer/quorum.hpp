@@ -14,6 +14,10 @@ namespace troupe {
 /// be empty.
 template <class F>
 [[nodiscard]] auto majority_value(const std::vector<peer_id>& voters, F&& value_of) {
+  if (voters.size() == 3) { // The usual size needs no allocation.
+    const auto one = value_of(voters[0]), other = value_of(voters[1]);
+    return std::clamp(value_of(voters[2]), std::min(one, other), std::max(one, other));
+  }
   std::vector<decltype(value_of(peer_id{}))> values;
   values.reserve(voters.size());
   for (auto id : voters)

@@ -44,9 +44,8 @@ public:
 private:
   static constexpr int pause_ratio = 5;
   static constexpr duration longest_pause = std::chrono::milliseconds{10};
-  /// Work that is older has a third of the time at least, so a large snapshot ends in bounded time.
+  /// Work that is older has half of the time at least, so a large snapshot ends in bounded time.
   static constexpr duration old_after = std::chrono::seconds{4};
-  static constexpr int old_pause_ratio = 2;
   static constexpr duration longest_old_pause = std::chrono::milliseconds{20};
   static constexpr duration idle_after = std::chrono::milliseconds{100};
   /// Large commits keep the disk busy enough. The pieces of a large value follow each other more closely than `hold`.
@@ -61,7 +60,7 @@ private:
 
   [[nodiscard]] instant end_of_pause(const background_work& work, instant now) const {
     if (now - work.began >= old_after)
-      return work.stepped + std::min(work.worked * old_pause_ratio, longest_old_pause);
+      return work.stepped + std::min(work.worked, longest_old_pause);
     const auto rested_at = work.stepped + std::min(work.worked * pause_ratio, longest_pause);
     return std::max(rested_at, std::min(held_until_, work.stepped + longest_hold));
   }

@@ -146,7 +146,7 @@ bool stage_identities::believes(peer_id from, peer_id to) {
         && brings_newer_members(identity(other), introduce(identity(one), other)))
       adopt(other, at(one).members);
   const auto key = std::pair{from.value() << 32 | world_.life(from), to.value() << 32 | world_.life(to)};
-  const auto [known, is_new] = belief_.emplace(key, true);
+  const auto [known, is_new] = belief_.try_emplace(key, true);
   if (!is_new)
     return known->second;
   auto words = introduce(*speaker.identity, to);

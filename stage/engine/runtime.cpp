@@ -300,10 +300,6 @@ void stage_runtime::post_raw(const caf::strong_actor_ptr& whom, caf::message que
   whom->get()->enqueue(caf::make_mailbox_element(asker, id, {}, std::move(question)), nullptr);
 }
 
-void stage_runtime::tell_raw(const caf::strong_actor_ptr& whom, caf::message message) {
-  whom->get()->enqueue(caf::make_mailbox_element(nullptr, caf::message_id{}, {}, std::move(message)), nullptr);
-}
-
 void stage_runtime::adopt(const caf::strong_actor_ptr& actor, peer_id owner) {
   adopted_[actor->id()] = actor;
   engine_->owners[actor->id()] = owner;

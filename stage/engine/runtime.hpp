@@ -111,9 +111,9 @@ public:
   /// Puts a message into a mailbox, from nobody.
   template <class Handle, class Message>
   void tell(const Handle& whom, Message message) {
-    tell_raw(caf::actor_cast<caf::strong_actor_ptr>(whom), caf::make_message(std::move(message)));
+    caf::actor_cast<caf::abstract_actor*>(whom)->enqueue(
+        caf::make_mailbox_element(nullptr, caf::message_id{}, {}, std::move(message)), nullptr);
   }
-  void tell_raw(const caf::strong_actor_ptr& whom, caf::message message);
 
   /// An actor to end at the latest when the simulator is struck. What the actors of an owner spawn is the owner's, too.
   void adopt(const caf::strong_actor_ptr& actor, peer_id owner = nobody);

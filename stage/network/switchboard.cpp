@@ -12,6 +12,18 @@ namespace {
 /// Of a frame, around head and tail (actors/link/frame.hpp).
 constexpr std::size_t frame_header_bytes = 20;
 
+/// A plain `send` is known by its type, which spares CAF's comparison of names.
+template <class... Ts>
+std::optional<peer_message> take_plain(caf::mailbox_element& element, std::variant<Ts...>*) {
+  std::optional<peer_message> found;
+  const auto take = [&]<class T>(std::type_identity<T>) {
+    if (&typeid(element) == &typeid(caf::mailbox_element_vals<T>))
+      found.emplace(std::move(element.content().get_mutable_as<T>(0)));
+  };
+  (take(std::type_identity<Ts>{}), ...);
+  return found;
+}
+
 template <class... Ts>
 std::optional<peer_message> any_of(const caf::message& content, std::variant<Ts...>*) {
   std::optional<peer_message> found;
@@ -28,10 +40,6 @@ std::optional<peer_message> read(const caf::message& content) {
   return any_of(content, static_cast<peer_message*>(nullptr));
 }
 
-caf::message wrap(const peer_message& message) {
-  return std::visit([](const auto& m) { return caf::make_message(m); }, message);
-}
-
 } // namespace
 
 /// Stands for one peer in the hands of another.
@@ -41,7 +49,9 @@ public:
       : caf::actor_proxy{config}, over_{over}, speaker_{speaker} {}
 
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit*) override {
-    if (const auto message = read(element->move_content_to_message()))
+    if (const auto plain = take_plain(*element, static_cast<peer_message*>(nullptr)))
+      over_->send(speaker_, *plain);
+    else if (const auto message = read(element->move_content_to_message()))
       over_->send(speaker_, *message);
   }
   void kill_proxy(caf::execution_unit* context, caf::error reason) override { cleanup(std::move(reason), context); }
@@ -70,8 +80,8 @@ void switchboard::put(peer_id id, receiver who) {
 }
 
 void switchboard::put(peer_id id, const raft_actor& who) {
-  put(id, [this, to = caf::actor_cast<caf::strong_actor_ptr>(who)](const peer_message& message) {
-    runtime_.tell_raw(to, wrap(message));
+  put(id, [this, who](const peer_message& message) {
+    std::visit([&](const auto& each) { runtime_.tell(who, each); }, message);
   });
 }
 

@@ -80,7 +80,7 @@ TEST_CASE("Background work does not pause under a heavy load, and pauses less wh
   SUBCASE("old work") {
     disk.commits(64 * kibibyte, 1ms);
     CHECK(disk.pace.step({disk.now - 3999ms, disk.now, 1ms}, disk.now).pause == 10ms);
-    CHECK(disk.pace.step({disk.now - 4s, disk.now, 1ms}, disk.now).pause == 2ms);
+    CHECK(disk.pace.step({disk.now - 4s, disk.now, 1ms}, disk.now).pause == 1ms);
     CHECK(disk.pace.step({disk.now - 4s, disk.now, 500ms}, disk.now).pause == 20ms);
   }
 }

@@ -399,15 +399,19 @@ TEST_CASE("The tip of a large state outlives an entry only while requests are de
 TEST_CASE("Requests are dense if their forks would take much of the time") {
   tip_policy policy;
   instant now;
-  const auto keeps_tip_at = [&](duration gap, duration cost) {
-    for (int block = 0; block < 200; ++block)
+  const auto keeps_tip_at = [&](duration gap, duration cost, int requests = 1) {
+    for (int block = 0; block < 200; ++block) {
       policy.note_block(cost, now += gap);
+      for (int i = 1; i < requests; ++i)
+        policy.note_request();
+    }
     return policy.keeps_tip(1 << 20);
   };
   CHECK_FALSE(keeps_tip_at(50ms, 5ms));
   CHECK(keeps_tip_at(50ms, 20ms));
   CHECK(keeps_tip_at(1ms, 0ms));
   CHECK_FALSE(keeps_tip_at(5ms, 0ms));
+  CHECK(keeps_tip_at(5ms, 0ms, 32));
 }
 
 } // namespace troupe::evaluations_test
