@@ -180,6 +180,7 @@ if(TARGET troupe)
   add_subdirectory(http)
   add_subdirectory(browser)
   add_subdirectory(migration)
+  add_subdirectory(modes)
   add_subdirectory(fuzz)
 endif()
 

@@ -17,6 +17,7 @@ struct announcement {
   endpoint address;              ///< Where clients reach the node.
   std::string run_id;            ///< New at each start; at most 64 bytes.
   endpoint cluster_address = {}; ///< Where clients of Redis Cluster reach it. Without a host: nowhere.
+  endpoint sentinel_address = {}; ///< Where it is only a sentinel. Likewise.
   friend bool operator==(const announcement&, const announcement&) = default;
 };
 
@@ -32,7 +33,8 @@ struct announcements {
 };
 
 /// The head of a `link_frame::announcement`: the address as `HOST:PORT` and the run id, each as u16 length and text.
-/// Only in a sharded cluster, the cluster address may follow.
+/// The cluster address may follow. From feature level 3 on, the sentinel address may follow that, which may then be
+/// empty.
 [[nodiscard]] std::string encode(const announcement& own);
 /// Returns nothing for malformed input.
 [[nodiscard]] std::optional<announcement> decode_announcement(std::string_view head);

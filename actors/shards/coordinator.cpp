@@ -98,6 +98,8 @@ coordinator::output coordinator::finish_step() {
 void coordinator::handle(event::flush) {
   if (is_report_due_)
     report();
+  for (const auto& [node, bytes] : std::exchange(joined_notices_, {}))
+    send_notice(node, bytes);
   submit_paced(now_);
   router_.flush(now_);
   wants_flush_ = false;
@@ -179,14 +181,18 @@ void coordinator::handle(shard_batch&& batch) {
     auto content = contents.part(at, each.bytes);
     if (is_large && std::ranges::find(answering, router_.group_of(each.shard)) == answering.end()) [[unlikely]]
       content = shared_bytes{std::string{content.view()}};
-    submit({origin::gateway,
-            each.what,
-            {operation_kind::client, each.shard},
-            each.tag,
-            std::move(content),
-            each.answer_bytes,
-            {},
-            deadline});
+    routed_operation next{origin::gateway,
+                          each.what,
+                          {operation_kind::client, each.shard},
+                          each.tag,
+                          std::move(content),
+                          each.answer_bytes,
+                          {},
+                          deadline};
+    if (each.reads.what == read_policy::kind::stale && has_readable_replica(router_.group_of(each.shard))) [[unlikely]]
+      router_.submit_stale(std::move(next), each.reads.max_age);
+    else
+      submit(std::move(next));
     at += each.bytes;
   }
   router_.flush(now_);
@@ -403,6 +409,10 @@ bool coordinator::leads(group_id group) const {
   return found != replicas_.end() && found->second.leading_term != term_number{};
 }
 
+bool coordinator::has_readable_replica(group_id group) const {
+  return replicas_.contains(group) && !is_given_up(group);
+}
+
 bool coordinator::leads_data_groups() const {
   return std::ranges::any_of(replicas_, [this](const auto& each) { return leads(each.first); });
 }
@@ -583,12 +593,28 @@ void coordinator::receive_frame(peer_id origin, std::string_view bytes) {
 }
 
 void coordinator::handle(const shard_notice& notice) {
-  if (!leads(router_.group_of(notice.shard)))
+  if (notice.shard != shard_notice::from_node && !leads(router_.group_of(notice.shard)))
     return;
-  if (notice.to == options_.self)
-    out_.news.notices.push_back(notice.bytes);
+  if (!notice.may_join)
+    return send_notice(notice.to, notice.bytes);
+  constexpr std::size_t most_joined_bytes = std::size_t{256} << 10;
+  const auto join = [&](peer_id node) {
+    if ((joined_notices_[node] += notice.bytes).size() >= most_joined_bytes)
+      send_notice(node, joined_notices_.extract(node).mapped());
+  };
+  if (notice.to != nobody)
+    join(notice.to);
   else
-    send_frame(exchange_.encode_notice(notice.to, notice.bytes));
+    for (const auto& [node, member] : roster_.members)
+      join(node);
+  wants_flush_ = true;
+}
+
+void coordinator::send_notice(peer_id to, const std::string& bytes) {
+  if (to == options_.self)
+    out_.news.notices.push_back(bytes);
+  else
+    send_frame(exchange_.encode_notice(to, bytes));
 }
 
 void coordinator::handle(const link_sighting& seen) {

@@ -188,6 +188,8 @@ private:
   void handle(event::role_changed change);
   void handle(event::replica_ended end);
   void handle(const shard_notice& notice);
+  void send_notice(peer_id to, const std::string& bytes);
+  [[nodiscard]] bool has_readable_replica(group_id group) const;
   void handle(const membership& roster);
   void handle(const transfer_order& order);
   void handle(event::link_busy link);
@@ -256,6 +258,7 @@ private:
   room_changed room_;
   bool was_behind_ = true; ///< By the last report.
   bool is_report_due_ = false;
+  std::map<peer_id, std::string> joined_notices_; ///< They go at the next flush.
   bool wants_flush_ = false;
   instant round_due_{};
   instant now_{};

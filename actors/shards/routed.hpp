@@ -33,6 +33,7 @@ struct shard_batch {
     operation what = operation::command;
     std::uint32_t bytes = 0;        ///< Of its content.
     std::uint32_t answer_bytes = 0; ///< What its answer is expected to bring.
+    read_policy reads = {};         ///< A stale query goes to the node's own replica, if it has one.
   };
   std::vector<item> items;
   std::string contents; ///< One behind the other.
@@ -72,6 +73,7 @@ struct transmission {
   operation what = operation::command;
   entry_block block;
   peer_id relay = {}; ///< Carries the batch around a cut link, unless it is `nobody`.
+  read_policy reads = {}; ///< A stale batch is for this node's replica, whoever leads.
 };
 
 } // namespace troupe::sharding

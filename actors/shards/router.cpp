@@ -53,6 +53,12 @@ void router::submit(routed_operation next) {
     hold(by.held, std::move(next));
 }
 
+void router::submit_stale(routed_operation query, duration max_age) {
+  const auto& by = routes_.at(query.header.shard);
+  query.header.epoch = by.epoch;
+  stale_.add(by.group, max_age, std::move(query));
+}
+
 void router::submit(group_id group, routed_operation step) {
   auto& to = channel_of(group).of(step.what);
   to.add(std::move(step));
@@ -91,6 +97,7 @@ void router::resume(shard_id shard) {
 void router::flush(instant now) {
   constexpr std::size_t most_unreceipted_bytes = std::size_t{64} << 10;
   now_ = now;
+  stale_.flush(options_.sender.node, last_number_, out_.sends);
   for (auto& [group, to] : channels_) {
     if (to.leader == nobody)
       continue;
@@ -148,7 +155,20 @@ bool router::receive_at_lane(std::uint64_t number, const auto& receive) {
   return false;
 }
 
+void router::receive_stale(std::uint64_t number, const answer_list& answers) {
+  auto queries = stale_.take(number, answers.count());
+  for (std::size_t i = 0; i < queries.size(); ++i)
+    if (const auto answer = answers.at(i); answer.starts_with(static_cast<char>(verdict::executed)))
+      end(queries[i], std::nullopt, answer.substr(1), answers.shared_of(i));
+    else
+      submit(std::move(queries[i]));
+}
+
 bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, instant now) {
+  if (stale_.awaits(number)) {
+    receive_stale(number, answers);
+    return true;
+  }
   return receive_at_lane(number,
                          [&](channel& to, lane& each) {
                            if (&each == &to.commands)
@@ -161,6 +181,11 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_li
 }
 
 bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, instant now) {
+  if (stale_.awaits(number)) {
+    for (auto& each : stale_.take(number))
+      submit(std::move(each));
+    return true;
+  }
   return receive_at_lane(number, [&](channel&, lane& each) { each.receive(number, offset, why, *this, now); })
       || end_probe(number, false);
 }
@@ -256,6 +281,8 @@ void router::postpone(group_id group, duration by, const std::set<shard_id>& mov
 }
 
 void router::tick(instant now) {
+  for (auto& each : stale_.take_overdue(now))
+    end(each, refusal::no_leader);
   if (held_due_ <= now) {
     held_due_ = instant::max();
     for (const auto shard : holding_)
@@ -285,7 +312,7 @@ void router::tick(instant now) {
 }
 
 instant router::deadline(instant now) const {
-  auto due = held_.bytes() > 0 ? held_due_ : instant::max();
+  auto due = std::min(stale_.deadline(), held_.bytes() > 0 ? held_due_ : instant::max());
   for (const auto& [group, to] : channels_)
     due =
         std::min({due, probe_due(to), to.commands.deadline(may_lose(to), now), to.queries.deadline(may_lose(to), now)});

@@ -4,6 +4,7 @@
 
 #include "actors/requests/lane.hpp"
 #include "actors/requests/leader_probe.hpp"
+#include "actors/shards/stale_reads.hpp"
 #include "actors/shards/wait_budget.hpp"
 
 #include <algorithm>
@@ -36,6 +37,8 @@ public:
 
   /// Takes an operation of the kind `client`.
   void submit(routed_operation next);
+  /// Takes such a query for the node's own replica of its group. If that cannot answer, the query goes to the leader.
+  void submit_stale(routed_operation query, duration max_age);
   /// Takes a step of a move. Only a caller that awaits each step may use it: no bound applies.
   void submit(group_id group, routed_operation step);
 
@@ -91,6 +94,7 @@ private:
   [[nodiscard]] duration probe_interval() const;
   [[nodiscard]] instant probe_due(const channel& to) const;
   void send_probe(group_id group, channel& to, instant now);
+  void receive_stale(std::uint64_t number, const answer_list& answers);
   bool end_probe(std::uint64_t number, bool is_answered);
   void answered(routed_operation&& done, verdict what, std::string_view answer, lane::shared_parts shared) override;
   void refused(routed_operation&& done, refusal why) override;
@@ -103,6 +107,7 @@ private:
   router_options options_;
   std::vector<route> routes_;
   std::map<group_id, channel> channels_;
+  stale_reads stale_;
   std::set<shard_id> holding_; ///< The shards that have refused or held operations.
   feature_level level_ = first_shard_level;
   /// The node serves an embedding program. Its machine may hang, so a busy applier pauses no deadline.

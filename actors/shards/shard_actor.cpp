@@ -57,7 +57,7 @@ public:
         frequent([this](const submission_answered& m) { receive(m); }),
         [this](shard_call& m) { take_call(std::move(m)); },
         [this](command_list& m) { take_calls(m); },
-        to_core<shard_notice>(),
+        frequent(to_core<shard_notice>()),
         [this](const submission_refused& m) {
           step(event::batch_refused{m.number, m.offset, m.why});
         },
@@ -424,7 +424,7 @@ private:
     const auto link = links_.find(batch.to);
     if (batch.to == self_ && (batch.group == no_group || local != replicas_.end()))
       send(batch.group == no_group ? root_ : local->second.peer,
-           submit{client_actor{this}, batch.number, batch.what, std::move(batch.block)});
+           submit{client_actor{this}, batch.number, batch.what, std::move(batch.block), batch.reads});
     else if (batch.relay != nobody)
       send_to_link(through_relay({{batch.group, self_, batch.to, {}}, batch.number, batch.what, std::move(batch.block)},
                                  batch.relay));

@@ -105,9 +105,14 @@ struct shard_view {
 
 /// From a shard's state machine on any replica. The replica that leads passes it to the node `to`.
 struct shard_notice {
+  /// In place of a shard: the notice is the node's own, and always goes.
+  static constexpr shard_id from_node = ~shard_id{};
+
   shard_id shard = 0;
   peer_id to;
   std::string bytes;
+  /// Such notices may arrive as one, with their bytes in a row. Only they may go to `nobody`, which means all nodes.
+  bool may_join = false;
 };
 
 /// For a node's program.

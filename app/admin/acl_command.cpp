@@ -139,7 +139,8 @@ void show_denials(node_call& c) {
   c.reply.array(count);
   for (std::size_t i = 0; i < count; ++i) {
     const auto& one = all[i];
-    c.reply.map(7);
+    const bool has_ids = c.node.level >= commands::newer_commands_level;
+    c.reply.map(has_ids ? 10 : 7);
     c.reply.bulk("count");
     c.reply.integer(one.count);
     field(c, "reason", one.reason);
@@ -150,6 +151,14 @@ void show_denials(node_call& c) {
     c.reply.real(
         std::chrono::duration<double>{std::chrono::floor<std::chrono::milliseconds>(c.node.now - one.at)}.count());
     field(c, "client-info", one.client);
+    if (!has_ids)
+      continue;
+    c.reply.bulk("entry-id");
+    c.reply.integer(one.id);
+    c.reply.bulk("timestamp-created");
+    c.reply.integer(one.created);
+    c.reply.bulk("timestamp-last-updated");
+    c.reply.integer(one.updated);
   }
 }
 
@@ -183,7 +192,8 @@ constexpr commands::command acl_rows[] = {
      .run = list_users},
     {.name = "acl|load", .arity = 2, .flags = admin | noscript | loading | stale | audited, .run = load_users},
     {.name = "acl|log", .arity = -2, .flags = admin | noscript | loading | stale | audited, .run = show_denials},
-    {.name = "acl|save", .arity = 2, .flags = admin | noscript | loading | stale | audited, .run = save_users},
+    {.name = "acl|save", .arity = 2, .flags = admin | noscript | loading | stale | audited, .run = save_users,
+     .tips = to_all_nodes | all_succeeded},
     {.name = "acl|users", .arity = 2, .flags = admin | noscript | loading | stale | audited | shows_users,
      .run = list_users},
     {.name = "acl|whoami", .arity = 2, .flags = noscript | loading | stale | harmless, .run = who_am_i},

@@ -1,6 +1,7 @@
 // Commands that concern only their own connection: PING, SELECT, AUTH, HELLO and the like.
 #include "app/admin/node_call.hpp"
 #include "app/node/client_reports.hpp"
+#include "app/node/version.hpp"
 #include "app/protocol/integer.hpp"
 
 #include <algorithm>
@@ -65,19 +66,22 @@ void auth(node_call& c) {
 void greet(node_call& c) {
   const auto resp3 = c.client.resp3;
   auto reply = commands::reply_writer{c.reply.out(), resp3};
-  reply.map(7);
+  const auto& origin = c.client.who.origin;
+  reply.map(origin.is_sentinel_client ? 6 : 7);
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
-  reply.bulk("7.0.15");
+  reply.bulk(redis_version_at(c.node.level).text);
   reply.bulk("proto");
   reply.integer(resp3 ? 3 : 2);
   reply.bulk("id");
   reply.integer(c.client.who.id);
   reply.bulk("mode");
-  reply.bulk(c.client.who.origin.is_cluster_client ? "cluster" : "standalone");
-  reply.bulk("role");
-  reply.bulk("master");
+  reply.bulk(origin.mode());
+  if (!origin.is_sentinel_client) {
+    reply.bulk("role");
+    reply.bulk(origin.is_cluster_client && c.node.slots.own_master() != nullptr ? "replica" : "master");
+  }
   reply.bulk("modules");
   reply.array(0);
 }
@@ -136,7 +140,8 @@ constexpr commands::command basic_rows[] = {
      .summary = "Echo the given string"},
     {.name = "hello", .arity = -1, .flags = noscript | loading | stale | fast | no_auth | allow_busy, .run = hello,
      .summary = "Handshake with the server"},
-    {.name = "ping", .arity = -1, .flags = fast | harmless, .run = ping, .summary = "Ping the server"},
+    {.name = "ping", .arity = -1, .flags = fast | harmless, .run = ping, .summary = "Ping the server",
+     .tips = to_all_shards | all_succeeded},
     {.name = "quit", .arity = -1, .flags = noscript | loading | stale | fast | no_auth | allow_busy | not_queued,
      .run = quit, .summary = "Close the connection"},
     {.name = "select", .arity = 2, .flags = loading | stale | fast | harmless, .run = select_database,

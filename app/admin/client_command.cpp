@@ -2,6 +2,7 @@
 #include "app/admin/node_call.hpp"
 #include "app/node/client_reports.hpp"
 #include "app/protocol/integer.hpp"
+#include "app/store/change_reports.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -162,7 +163,7 @@ void client_info(node_call& c) {
 }
 
 void client_kill(node_call& c) {
-  const auto read = read_kill_filter(c.arguments.subspan(2), c.client.who.id);
+  const auto read = read_kill_filter(c.arguments.subspan(2), c.client.who.id, c.node.now);
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
   const auto& filter = read.filter;
@@ -239,10 +240,11 @@ void client_track(node_call& c) {
   if (!read.wrong.empty())
     return c.reply.error(read.wrong);
   const auto& node = c.node;
-  if (!read.is_on)
+  if (!read.is_on || c.client.who.origin.is_sentinel_client) // A sentinel has no keys.
     caching.reset();
-  else if (node.shards)
-    return c.reply.error("ERR a sharded cluster does not support CLIENT TRACKING; nothing was done");
+  else if (node.shards && node.level < commands::shard_reports_level)
+    return c.reply.error("ERR a sharded cluster has CLIENT TRACKING from feature level 3 on; upgrade every member, "
+                         "and run troupe upgrade finish");
   else if (node.level < 1)
     return c.reply.error("ERR CLIENT TRACKING ON is not served yet: not every node of the cluster runs a release that "
                          "knows it; nothing was done");
@@ -250,6 +252,8 @@ void client_track(node_call& c) {
     caching->change(std::move(read.mode));
   else
     caching = std::make_unique<caching_client>(node.tracked, c.client.who.id, std::move(read.mode));
+  if (caching && node.shards && !node.shards->is_tracking) // A transaction could not wait for that.
+    c.actions.emplace_back(client_action::await_reports{false});
   c.reply.ok();
 }
 
@@ -318,15 +322,19 @@ constexpr commands::command client_rows[] = {
     {.name = "client|getredir", .arity = 2, .flags = noscript | loading | stale, .run = get_redirect},
     {.name = "client|help", .arity = 2, .flags = loading | stale, .run = client_help},
     {.name = "client|id", .arity = 2, .flags = noscript | loading | stale | harmless, .run = client_id},
-    {.name = "client|info", .arity = 2, .flags = noscript | loading | stale | harmless, .run = client_info},
+    {.name = "client|info", .arity = 2, .flags = noscript | loading | stale | harmless, .run = client_info,
+     .tips = varying},
     {.name = "client|kill", .arity = -3, .flags = admin | noscript | loading | stale, .run = client_kill},
-    {.name = "client|list", .arity = -2, .flags = admin | noscript | loading | stale | harmless, .run = client_list},
+    {.name = "client|list", .arity = -2, .flags = admin | noscript | loading | stale | harmless, .run = client_list,
+     .tips = varying},
     {.name = "client|no-evict", .arity = 3, .flags = admin | noscript | loading | stale, .run = no_evict},
     {.name = "client|no-touch", .arity = 3, .flags = noscript | loading | stale, .run = no_touch},
     {.name = "client|pause", .arity = -3, .flags = admin | noscript | loading | stale, .run = begin_pause},
     {.name = "client|reply", .arity = 3, .flags = noscript | loading | stale, .run = set_reply},
-    {.name = "client|setinfo", .arity = 4, .flags = noscript | loading | stale | harmless, .run = set_info},
-    {.name = "client|setname", .arity = 3, .flags = noscript | loading | stale | harmless, .run = set_name},
+    {.name = "client|setinfo", .arity = 4, .flags = noscript | loading | stale | harmless, .run = set_info,
+     .tips = to_all_nodes | all_succeeded},
+    {.name = "client|setname", .arity = 3, .flags = noscript | loading | stale | harmless, .run = set_name,
+     .tips = to_all_nodes | all_succeeded},
     {.name = "client|tracking", .arity = -3, .flags = noscript | loading | stale, .run = client_track},
     {.name = "client|trackinginfo", .arity = 2, .flags = noscript | loading | stale, .run = tracking_info},
     {.name = "client|unblock", .arity = -3, .flags = admin | noscript | loading | stale, .run = client_unblock},

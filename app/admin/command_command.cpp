@@ -106,7 +106,10 @@ void write_command(commands::reply_writer& reply, const commands::command& row) 
   for (const auto each : {positions.first, positions.last, positions.step})
     reply.integer(each);
   write_flags(reply, row.categories, commands::category_names, "@");
-  reply.set(0);
+  reply.set(static_cast<std::uint64_t>(std::popcount(row.tips)));
+  for (std::size_t i = 0; i < commands::tip_names.size(); ++i)
+    if ((row.tips >> i & 1) != 0)
+      reply.bulk(commands::tip_names[i]);
   reply.set(specs.size());
   for (const auto& each : specs)
     write_key_spec(reply, each);
@@ -214,14 +217,14 @@ void command_help(node_call& c) {
 // clang-format off
 constexpr commands::command command_rows[] = {
     {.name = "command", .arity = -1, .flags = loading | stale | harmless, .run = command_info,
-     .acl_add = category("connection"), .summary = "Describe the commands"},
+     .acl_add = category("connection"), .summary = "Describe the commands", .tips = unordered},
     {.name = "command|count", .arity = 2, .flags = loading | stale | harmless, .run = count_commands},
-    {.name = "command|docs", .arity = -2, .flags = loading | stale | harmless, .run = command_docs},
+    {.name = "command|docs", .arity = -2, .flags = loading | stale | harmless, .run = command_docs, .tips = unordered},
     {.name = "command|getkeys", .arity = -4, .flags = loading | stale | harmless, .run = get_keys},
     {.name = "command|getkeysandflags", .arity = -4, .flags = loading | stale | harmless, .run = get_keys},
     {.name = "command|help", .arity = 2, .flags = loading | stale, .run = command_help},
-    {.name = "command|info", .arity = -2, .flags = loading | stale | harmless, .run = command_info},
-    {.name = "command|list", .arity = -2, .flags = loading | stale | harmless, .run = list_commands},
+    {.name = "command|info", .arity = -2, .flags = loading | stale | harmless, .run = command_info, .tips = unordered},
+    {.name = "command|list", .arity = -2, .flags = loading | stale | harmless, .run = list_commands, .tips = unordered},
 };
 // clang-format on
 

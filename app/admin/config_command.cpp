@@ -1,5 +1,6 @@
 // CONFIG: shows and changes the settings of app/node/server_settings.hpp.
 #include "app/admin/node_call.hpp"
+#include "app/store/change_reports.hpp"
 
 namespace troupe::resp {
 
@@ -75,10 +76,11 @@ void config_set(node_call& c) {
         "ERR CONFIG SET failed (possibly related to argument 'requirepass') - the user default has its "
         "passwords from ACL SETUSER; replace them at all nodes with ACL SETUSER default resetpass "
         ">PASSWORD");
-  if (c.node.shards
-      && (turns_events_on(c.arguments) || has_word(c.arguments, kv::cluster_settings::block_entries_name)))
-    return c.reply.error("ERR CONFIG SET failed - a sharded cluster has no keyspace events, and its streams keep the "
-                         "default stream-node-max-entries");
+  if (c.node.shards && has_word(c.arguments, kv::cluster_settings::block_entries_name))
+    return c.reply.error("ERR CONFIG SET failed - a sharded cluster keeps the default stream-node-max-entries");
+  if (c.node.shards && c.node.level < commands::shard_reports_level && turns_events_on(c.arguments))
+    return c.reply.error("ERR CONFIG SET failed - a sharded cluster has keyspace events from feature level 3 on; "
+                         "upgrade every member, and run troupe upgrade finish");
   if (c.node.level < kv::eviction_level && turns_eviction_on(c))
     return c.reply.error("ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - eviction needs "
                          "feature level 3; upgrade every member, and run troupe upgrade finish");
@@ -113,9 +115,11 @@ constexpr commands::command config_rows[] = {
     {.name = "config|get", .arity = -3, .flags = admin | noscript | loading | stale | harmless, .run = config_get},
     {.name = "config|help", .arity = 2, .flags = loading | stale, .run = config_help},
     {.name = "config|resetstat", .arity = 2, .flags = admin | noscript | loading | stale | needs_status,
-     .run = reset_statistics},
-    {.name = "config|rewrite", .arity = 2, .flags = admin | noscript | loading | stale, .run = rewrite},
-    {.name = "config|set", .arity = -4, .flags = admin | noscript | loading | stale | audited, .run = config_set},
+     .run = reset_statistics, .tips = to_all_nodes | all_succeeded},
+    {.name = "config|rewrite", .arity = 2, .flags = admin | noscript | loading | stale, .run = rewrite,
+     .tips = to_all_nodes | all_succeeded},
+    {.name = "config|set", .arity = -4, .flags = admin | noscript | loading | stale | audited, .run = config_set,
+     .tips = to_all_nodes | all_succeeded},
 };
 // clang-format on
 

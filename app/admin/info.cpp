@@ -20,7 +20,7 @@ struct info_writer {
   const node_state& node;
   const metric_source& metrics;
   std::int64_t now; ///< Milliseconds since 1970.
-  bool is_for_cluster_client;
+  const client_origin& asker;
 
   void line(std::string_view key, std::string_view value) const {
     out.append(key).append(":").append(value).append("\r\n");
@@ -62,10 +62,10 @@ double fraction(std::uint64_t part, std::uint64_t whole) {
 void server(const info_writer& to) {
   utsname system{};
   (void)::uname(&system);
-  to.line("redis_version", "7.0.15");
+  to.line("redis_version", redis_version_at(to.node.level).text);
   to.line("redis_git_sha1", "00000000");
   to.line("redis_git_dirty", 0);
-  to.line("redis_mode", to.is_for_cluster_client ? "cluster" : "standalone");
+  to.line("redis_mode", to.asker.mode());
   to.line("server_name", "troupe");
   to.line("troupe_version", release_version);
   to.line("os", std::string{system.sysname} + " " + system.release + " " + system.machine);
@@ -150,13 +150,35 @@ void stats(const info_writer& to) {
   to.line("total_error_replies", to.node.statistics.total_errors());
 }
 
-/// Every node accepts every command, so each node reports itself as a master.
+void role_in_cluster(const info_writer& to) {
+  const auto* master = to.node.slots.own_master();
+  to.line("role", master != nullptr ? "slave" : "master");
+  if (master != nullptr) {
+    to.line("master_host", master->host);
+    to.line("master_port", master->port);
+    to.line("master_link_status", to.status.peer.leader != nobody ? "up" : "down");
+    to.none({"master_last_io_seconds_ago", "master_sync_in_progress"});
+    to.line("slave_repl_offset", to.status.peer.commit.value());
+    to.line("slave_read_only", 1);
+  }
+  const auto replicas = listed_replicas(to.status, to.node);
+  to.line("connected_slaves", replicas.size());
+  for (std::size_t n = 0; const auto& [address, offset] : replicas)
+    to.line("slave" + std::to_string(n++),
+            "ip=" + address.host + ",port=" + std::to_string(address.port)
+                + ",state=online,offset=" + std::to_string(offset) + ",lag=0");
+}
+
+/// At `--client` every node accepts every command, so each is a master. Some clients WAIT for all `connected_slaves`.
 void replication(const info_writer& to) {
-  std::size_t connected = 0;
-  for (const auto& follower : to.status.peer.followers)
-    connected += follower.connected ? 1 : 0;
-  to.line("role", "master");
-  to.line("connected_slaves", connected);
+  if (to.asker.is_cluster_client) {
+    role_in_cluster(to);
+  } else {
+    const auto connected = static_cast<std::size_t>(
+        std::ranges::count_if(to.status.peer.followers, [](const auto& each) { return each.connected; }));
+    to.line("role", "master");
+    to.line("connected_slaves", to.node.shards ? std::min(connected, to.node.certain_followers()) : connected);
+  }
   to.line("master_failover_state", "no-failover");
   to.line("master_replid", to.node.run_id);
   to.line("master_replid2", std::string(40, '0'));
@@ -241,7 +263,7 @@ void latency_counts(const info_writer& to) {
 }
 
 void cluster(const info_writer& to) {
-  to.line("cluster_enabled", to.is_for_cluster_client ? 1 : 0);
+  to.line("cluster_enabled", to.asker.is_cluster_client ? 1 : 0);
 }
 
 /// Returns the mean time to live of a database's keys with a deadline, in milliseconds.
@@ -261,6 +283,16 @@ void keyspace(const info_writer& to) {
       to.line("db" + std::to_string(i),
               "keys=" + std::to_string(keys) + ",expires=" + std::to_string(stores.expiring.at(i))
                   + ",avg_ttl=" + std::to_string(average_ttl(to.node, i)));
+}
+
+void watched_master(const info_writer& to) {
+  const auto& known = to.node.sentinel;
+  to.line("sentinel_masters", 1);
+  to.none({"sentinel_tilt", "sentinel_running_scripts", "sentinel_scripts_queue_length"});
+  to.line("master0",
+          "name=" + known.name() + ",status=" + (known.has_master() ? "ok" : "sdown")
+              + ",address=" + to_string(known.last_master(to.node.members).address)
+              + ",slaves=0,sentinels=" + std::to_string(known.others(to.node.members, true).size() + 1));
 }
 
 enum class shown : std::uint8_t { by_default, if_asked };
@@ -289,6 +321,7 @@ constexpr section all_sections[] = {
     {"Latencystats", "latencystats", shown::if_asked, latency_counts},
     {"Cluster", "cluster", shown::by_default, cluster},
     {"Keyspace", "keyspace", shown::by_default, keyspace},
+    {"Sentinel", "sentinel", shown::by_default, watched_master},
 };
 
 /// Returns whether `name` is among `names`, each of which is followed by a blank.
@@ -304,8 +337,17 @@ bool is_named(std::string_view names, std::string_view name) {
 
 } // namespace
 
+std::vector<listed_replica> listed_replicas(const node_status& status, const node_state& node) {
+  const auto replicas = node.slots.replicas_of(peer_id{node.home.node});
+  std::vector<listed_replica> all;
+  for (const auto& each : status.peer.followers)
+    if (each.connected && replicas.contains(each.id))
+      all.push_back({replicas.at(each.id).address, each.match.value()});
+  return all;
+}
+
 std::string info_text(const node_status& status, const node_state& node, std::string_view sections, std::int64_t now,
-                      bool is_for_cluster_client) {
+                      const client_origin& asker) {
   const auto all = is_named(sections, "all") || is_named(sections, "everything");
   const auto usual = sections.empty() || is_named(sections, "default");
   const metric_source metrics{status, node};
@@ -313,11 +355,13 @@ std::string info_text(const node_status& status, const node_state& node, std::st
   for (const auto& one : all_sections) {
     if (!all && !(usual && one.when == shown::by_default) && !is_named(sections, one.name))
       continue;
+    if (asker.is_sentinel_client ? !is_named("server clients cpu stats sentinel ", one.name) : one.name == "sentinel")
+      continue;
     if (!text.empty())
       text += "\r\n";
     text.append("# ").append(one.title).append("\r\n");
     append_info_metrics(text, one.name, metrics);
-    one.write({text, status, node, metrics, now, is_for_cluster_client});
+    one.write({text, status, node, metrics, now, asker});
   }
   return text;
 }

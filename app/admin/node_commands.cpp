@@ -1,6 +1,7 @@
 // Commands about the node and its cluster: INFO, ROLE, TIME, MONITOR, TROUPE, and those that ask for a save.
 #include "app/admin/info.hpp"
 #include "app/admin/node_call.hpp"
+#include "app/node/missing_commands.hpp"
 #include "app/protocol/integer.hpp"
 
 #include <string>
@@ -13,15 +14,41 @@ void info(node_call& c) {
   std::string sections;
   for (const auto each : c.arguments.subspan(1))
     sections += lower_case(each) + " ";
-  c.reply.verbatim(info_text(*c.status, c.node, sections, c.node.unix_time(), c.client.who.origin.is_cluster_client));
+  c.reply.verbatim(info_text(*c.status, c.node, sections, c.node.unix_time(), c.client.who.origin));
 }
 
-/// Every node takes writes, so each is a master without replicas.
+/// At `--client` every node takes writes, so each is a master without replicas.
 void role(node_call& c) {
+  const auto& origin = c.client.who.origin;
+  const auto offset = c.status->peer.commit.value();
+  if (origin.is_sentinel_client) {
+    c.reply.array(2);
+    c.reply.bulk("sentinel");
+    c.reply.array(1);
+    return c.reply.bulk(c.node.sentinel.name());
+  }
+  if (const auto* master = origin.is_cluster_client ? c.node.slots.own_master() : nullptr) {
+    c.reply.array(5);
+    c.reply.bulk("slave");
+    c.reply.bulk(master->host);
+    c.reply.integer(master->port);
+    c.reply.bulk(c.status->peer.leader != nobody ? "connected" : "connect");
+    return c.reply.integer(offset);
+  }
+  const auto replicas = origin.is_cluster_client ? listed_replicas(*c.status, c.node) : std::vector<listed_replica>{};
   c.reply.array(3);
   c.reply.bulk("master");
-  c.reply.integer(c.status->peer.commit.value());
-  c.reply.array(0);
+  c.reply.integer(offset);
+  c.reply.array(replicas.size());
+  for (const auto& each : replicas) {
+    c.reply.array(3);
+    for (const auto& word : {each.address.host, std::to_string(each.address.port), std::to_string(each.offset)})
+      c.reply.bulk(word);
+  }
+}
+
+void list_modules(node_call& c) {
+  c.size() == 2 && c.is(1, "list") ? c.reply.array(0) : c.reply.error(unknown_command(c.arguments));
 }
 
 void server_time(node_call& c) {
@@ -103,17 +130,20 @@ constexpr commands::command node_rows[] = {
     {.name = "bgsave", .arity = -1, .flags = admin | noscript | no_async_loading | needs_status,
      .run = save_in_background, .summary = "Return that saving has begun"},
     {.name = "info", .arity = -1, .flags = loading | stale | harmless | needs_status, .run = info,
-     .acl_add = category("dangerous"), .summary = "Describe this node and its part in the cluster"},
+     .acl_add = category("dangerous"), .summary = "Describe this node and its part in the cluster",
+     .tips = varying | to_all_shards | special_response},
     {.name = "lastsave", .arity = 1, .flags = loading | stale | fast, .run = last_save,
-     .acl_add = category("admin") | category("dangerous"), .summary = "Return the time: all is saved at once"},
+     .acl_add = category("admin") | category("dangerous"), .summary = "Return the time: all is saved at once",
+     .tips = varying},
+    {.name = "module", .arity = -2, .run = list_modules, .summary = "Return that there are no modules"},
     {.name = "monitor", .arity = 1, .flags = admin | noscript | loading | stale, .run = monitor,
      .summary = "Stream the commands that this node receives"},
     {.name = "role", .arity = 1, .flags = noscript | loading | stale | fast | harmless | needs_status, .run = role,
-     .acl_add = category("admin") | category("dangerous"), .summary = "Return that this node takes writes"},
+     .acl_add = category("admin") | category("dangerous"), .summary = "Return the role of this node"},
     {.name = "save", .arity = 1, .flags = admin | noscript | no_async_loading | no_multi | needs_status, .run = save,
      .summary = "Return OK: all is saved"},
     {.name = "time", .arity = 1, .flags = loading | stale | fast | harmless, .run = server_time,
-     .summary = "Return the time of this node"},
+     .summary = "Return the time of this node", .tips = varying},
     {.name = "troupe", .arity = -2, .flags = loading | stale,
      .summary = "Status, members, leadership, backups and stale reads"},
     {.name = "troupe|help", .arity = 2, .flags = loading | stale, .run = troupe_help},

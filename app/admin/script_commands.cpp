@@ -62,11 +62,13 @@ void script_help(node_call& c) {
 constexpr commands::command script_rows[] = {
     {.name = "function", .arity = -2, .summary = "Load, list and remove libraries of functions"},
     {.name = "function|help", .arity = 2, .flags = loading | stale, .run = function_help},
-    {.name = "function|kill", .arity = 2, .flags = noscript | allow_busy | harmless, .run = kill_script},
+    {.name = "function|kill", .arity = 2, .flags = noscript | allow_busy | harmless, .run = kill_script,
+     .tips = to_all_shards | one_succeeded},
     {.name = "script", .arity = -2, .summary = "Cache scripts, and end one that runs"},
     {.name = "script|debug", .arity = 3, .flags = noscript, .run = debug_scripts},
     {.name = "script|help", .arity = 2, .flags = loading | stale, .run = script_help},
-    {.name = "script|kill", .arity = 2, .flags = noscript | allow_busy | harmless, .run = kill_script},
+    {.name = "script|kill", .arity = 2, .flags = noscript | allow_busy | harmless, .run = kill_script,
+     .tips = to_all_shards | one_succeeded},
 };
 // clang-format on
 

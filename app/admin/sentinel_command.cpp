@@ -23,7 +23,7 @@ void reply_master(node_call& c) {
   c.reply.bulk("num-slaves");
   c.reply.bulk("0");
   c.reply.bulk("num-other-sentinels");
-  c.reply.bulk(std::to_string(known.others(c.node.members).size()));
+  c.reply.bulk(std::to_string(known.others(c.node.members, c.client.who.origin.is_sentinel_client).size()));
   c.reply.bulk("quorum");
   c.reply.bulk(std::to_string(c.node.voters() / 2 + 1));
 }
@@ -65,10 +65,14 @@ void sentinel_replicas(node_call& c) {
 void sentinel_sentinels(node_call& c) {
   if (!names_own_master(c))
     return;
-  const auto others = c.node.sentinel.others(c.node.members);
+  const auto others = c.node.sentinel.others(c.node.members, c.client.who.origin.is_sentinel_client);
   c.reply.array(others.size());
   for (const auto& [node, is_connected] : others)
     begin_record(c, node.run_id, node, is_connected ? "sentinel" : "s_down,sentinel,disconnected");
+}
+
+void sentinel_id(node_call& c) {
+  c.reply.bulk(c.node.run_id);
 }
 
 void sentinel_help(node_call& c) {
@@ -79,6 +83,8 @@ void sentinel_help(node_call& c) {
       "    Describe the leader. To choose another one, use TROUPE TRANSFER.",
       "MASTERS",
       "    The same, as a list of one.",
+      "MYID",
+      "    Return this node's run id.",
       "REPLICAS <name>",
       "    Return an empty list: every node takes writes.",
       "SENTINELS <name>",
@@ -97,6 +103,7 @@ constexpr commands::command sentinel_rows[] = {
     {.name = "sentinel|help", .arity = 2, .flags = loading | stale, .run = sentinel_help},
     {.name = "sentinel|master", .arity = 3, .flags = needs_no_leader, .run = sentinel_master},
     {.name = "sentinel|masters", .arity = 2, .flags = needs_no_leader, .run = sentinel_masters},
+    {.name = "sentinel|myid", .arity = 2, .flags = needs_no_leader, .run = sentinel_id},
     {.name = "sentinel|replicas", .arity = 3, .flags = needs_no_leader, .run = sentinel_replicas},
     {.name = "sentinel|sentinels", .arity = 3, .flags = needs_no_leader, .run = sentinel_sentinels},
     {.name = "sentinel|slaves", .arity = 3, .flags = needs_no_leader, .run = sentinel_replicas},

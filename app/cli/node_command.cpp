@@ -235,6 +235,8 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.make_room = [others](std::size_t clients) { raise_descriptor_limit(clients, others); };
   options.cluster = full_cluster_name(settings);
   options.cluster_listen = settings.cluster_client;
+  options.cluster_announced = settings.announced_cluster_client;
+  options.sentinel_listen = settings.sentinel_client;
   options.sentinel_name = settings.sentinel_name;
   options.announced = settings.announced_client;
   if (!settings.ticket)
@@ -334,7 +336,8 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
       settings.logs_as,
       "id=" + std::to_string(settings.id.value()) + " client=" + to_string(listening.bound)
           + " peer=" + to_string(node.bound()) + (web ? " http=" + to_string(web->bound()) : "")
-          + (settings.cluster_client.host.empty() ? "" : " cluster_client=" + to_string(listening.cluster_bound)));
+          + (settings.cluster_client.host.empty() ? "" : " cluster_client=" + to_string(listening.cluster_bound))
+          + (settings.sentinel_client.host.empty() ? "" : " sentinel_client=" + to_string(listening.sentinel_bound)));
   const auto signal = await_stop(settings, stop, changes, [&] {
     auto loaded = credentials_of(settings);
     if (loaded) {

@@ -57,6 +57,10 @@ std::string_view type_of(const kv::record* found) {
   return "none";
 }
 
+bool call::knows_newer() const {
+  return all.context().level >= newer_commands_level;
+}
+
 std::int64_t call::integer(std::size_t i, std::string_view error) const {
   const auto number = strict_integer(arguments[i]);
   if (!number)

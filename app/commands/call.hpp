@@ -69,6 +69,9 @@ public:
     return deadline <= (all.shared().notes.is_importing() ? 0 : now());
   }
 
+  /// Returns whether the entry has `newer_commands_level`. A query goes by the last entry.
+  [[nodiscard]] bool knows_newer() const;
+
   /// Throws `refused` with Redis's words, or with `error`.
   [[nodiscard]] std::int64_t integer(std::size_t i, std::string_view error = not_an_integer) const;
   [[nodiscard]] std::int64_t integer_within(std::size_t i, std::int64_t least, std::int64_t most,

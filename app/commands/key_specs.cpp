@@ -30,9 +30,9 @@ std::optional<std::vector<found_key>> find_keys(std::span<const key_spec> specs,
     auto last = spec.last >= 0 ? first + spec.last : size + spec.last;
     if (spec.is_counted) {
       const auto count = first < size ? strict_integer(arguments[static_cast<std::size_t>(first)]) : std::nullopt;
-      if (!count || *count < 0 || *count > size - first - 1)
+      if (!count || *count < 0 || *count > (size - first - 1) / spec.step)
         return std::nullopt;
-      last = first + *count;
+      last = first + *count * spec.step;
       ++first;
     }
     if (spec.limit > 1)

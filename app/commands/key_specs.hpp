@@ -58,8 +58,8 @@ constexpr key_spec key_range(int first, int last, key_flags flags, int step = 1)
   return {.flags = flags, .first = first, .last = last < 0 ? last : last - first, .step = step};
 }
 /// The number of keys at `position`, and then the keys.
-constexpr key_spec counted_keys(int position, key_flags flags) {
-  return {.flags = flags, .first = position, .is_counted = true};
+constexpr key_spec counted_keys(int position, key_flags flags, int step = 1) {
+  return {.flags = flags, .first = position, .step = step, .is_counted = true};
 }
 /// One key behind `keyword`, which is searched from position `from` on.
 constexpr key_spec key_after(std::string_view keyword, int from, key_flags flags) {

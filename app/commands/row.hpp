@@ -45,7 +45,35 @@ inline constexpr std::array<std::string_view, 21> category_names{
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
 
+/// The tips that COMMAND shows. Bit `i` is `tip_names[i]`.
+using tip_set = std::uint32_t;
+// clang-format off
+inline constexpr std::array<std::string_view, 12> tip_names{
+    "nondeterministic_output", "request_policy:all_nodes", "request_policy:all_shards", "request_policy:multi_shard",
+    "request_policy:special", "response_policy:all_succeeded", "response_policy:one_succeeded",
+    "response_policy:agg_logical_and", "response_policy:agg_min", "response_policy:agg_sum", "response_policy:special",
+    "nondeterministic_output_order"};
+// clang-format on
+
+/// What is newer than Redis 7.0 needs this feature level.
+inline constexpr feature_level newer_commands_level = 3;
+
 inline namespace row_words {
+
+enum : tip_set {
+  varying = 1U << 0,
+  to_all_nodes = 1U << 1,
+  to_all_shards = 1U << 2,
+  multi_shard = 1U << 3,
+  special_request = 1U << 4,
+  all_succeeded = 1U << 5,
+  one_succeeded = 1U << 6,
+  agg_and = 1U << 7,
+  agg_min = 1U << 8,
+  agg_sum = 1U << 9,
+  special_response = 1U << 10,
+  unordered = 1U << 11,
+};
 
 enum : command_flags {
   // Redis's flags.
@@ -118,9 +146,12 @@ struct command {
   std::string_view read_form = {};   ///< The read that runs in its place if it has no STORE option.
   /// The feature level that it needs. The table raises it to 1 for a store handler without a short form.
   feature_level since = 0;
+  /// Returns whether the arguments have an option that needs `newer_commands_level`. Null: there is no such option.
+  bool (*has_newer_option)(command_words) = nullptr;
   category_set acl_add = 0; ///< Categories beyond those that its flags and group imply.
   category_set acl_remove = 0;
   std::string_view summary = {};
+  tip_set tips = 0; ///< Where clients of Redis Cluster send the command, and how they join its replies.
 
   // The table fills in the rest.
   std::string_view group = {};
@@ -135,6 +166,10 @@ struct command {
   [[nodiscard]] bool has(command_flags wanted) const { return (flags & wanted) != 0; }
   [[nodiscard]] bool takes(std::size_t arguments) const {
     return arity >= 0 ? arguments == static_cast<std::size_t>(arity) : arguments >= static_cast<std::size_t>(-arity);
+  }
+  /// Returns the feature level that the command needs with these arguments, which it must take.
+  [[nodiscard]] feature_level level_for(command_words arguments) const {
+    return has_newer_option != nullptr && has_newer_option(arguments) ? newer_commands_level : since;
   }
   /// Returns the name by which ACL and statistics know the command.
   [[nodiscard]] std::string_view listed_name() const { return has(unlisted) ? container->name : name; }

@@ -1,5 +1,7 @@
 #include "app/commands/scan.hpp"
 
+#include "app/commands/options.hpp"
+
 #include <cctype>
 #include <cerrno>
 #include <cstdlib>
@@ -33,18 +35,18 @@ scan_options scan_options_of(const call& c, std::size_t at, bool takes_type) {
       context.level < 3 && (context.is_reply_replicated || !kv::is_prefix(options.cursor)))
     options.form = kv::cursor_form::whole_hash;
   std::size_t pattern_at = 0;
-  for (auto i = at + 1; i < c.size(); i += 2) {
-    if (i + 1 == c.size())
-      call::refuse(syntax_error);
-    if (c.is(i, "count")) {
-      const auto count = c.integer(i + 1);
-      if (count < 1)
+  const bool takes_no_values = c.is(0, "hscan") && (c.knows_newer() || !c.all.context().is_reply_replicated);
+  for (option_reader rest{c.arguments, at + 1}; rest.left() > 0;) {
+    if (const auto count = rest.take({"count"}, 1)) {
+      if (c.integer(count.at) < 1)
         call::refuse(syntax_error);
-      options.count = static_cast<std::uint64_t>(count);
-    } else if (c.is(i, "match")) {
-      pattern_at = i + 1;
-    } else if (takes_type && c.is(i, "type")) {
-      options.type = c[i + 1];
+      options.count = static_cast<std::uint64_t>(c.integer(count.at));
+    } else if (const auto pattern = rest.take({"match"}, 1)) {
+      pattern_at = pattern.at;
+    } else if (const auto type = takes_type ? rest.take({"type"}, 1) : given_option{}) {
+      options.type = c[type.at];
+    } else if (takes_no_values && rest.take({"novalues"})) {
+      options.has_values = false;
     } else {
       call::refuse(syntax_error);
     }
@@ -52,6 +54,13 @@ scan_options scan_options_of(const call& c, std::size_t at, bool takes_type) {
   if (pattern_at != 0)
     options.pattern = pattern_of(c, pattern_at);
   return options;
+}
+
+bool scans_without_values(command_words arguments) {
+  option_reader rest{arguments, 3};
+  while (rest.take({"count", "match"}, 1)) {
+  }
+  return static_cast<bool>(rest.take({"novalues"}));
 }
 
 void say_scanned(call& c, std::uint64_t next, std::uint64_t items, std::string_view found) {

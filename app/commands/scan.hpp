@@ -19,6 +19,7 @@ struct scan_options {
   std::uint64_t count = 10;
   std::optional<glob> pattern;
   std::optional<std::string_view> type; ///< Of SCAN only.
+  bool has_values = true;               ///< Of HSCAN only.
 };
 
 /// Reads the pattern at argument `at`. Throws `refused` if it is too long.
@@ -29,6 +30,9 @@ struct scan_options {
 
 /// Reads the cursor at argument `at`, and the options behind it.
 [[nodiscard]] scan_options scan_options_of(const call& c, std::size_t at, bool takes_type = false);
+
+/// Returns whether an HSCAN has the option NOVALUES.
+[[nodiscard]] bool scans_without_values(command_words arguments);
 
 /// The reply: the next cursor, and `items` replies that were written to `found`.
 void say_scanned(call& c, std::uint64_t next, std::uint64_t items, std::string_view found);

@@ -1,5 +1,7 @@
 #include "app/commands/slot_rules.hpp"
 
+#include "app/protocol/integer.hpp"
+
 #include <algorithm>
 
 namespace troupe::commands {
@@ -35,12 +37,19 @@ command_place place_without_keys(const command& row, command_words arguments) {
   if (name == "dbsize" || name == "keys" || name == "scan" || name == "randomkey" || name == "flushdb"
       || name == "flushall")
     return {command_place::all_shards};
-  if (name == "swapdb" || name == "debug|digest" || name == "debug|reload" || name == "debug|loadaof")
+  if (name == "swapdb" || name == "troupe|flush-slots" || name == "debug|digest" || name == "debug|reload"
+      || name == "debug|loadaof")
     return refused_when_sharded(
         "ERR a sharded cluster cannot run this command on all shards at once; nothing was done");
-  if (name == "troupe|import")
-    return refused_when_sharded("ERR a sharded cluster cannot follow a Redis; stop its writes, save it, and run "
-                                "troupe restore with its dump.rdb");
+  if (name == "troupe|import" && is_word(arguments[2], "shard") && arguments.size() > 4) {
+    const auto shard = strict_integer(arguments[3]).value_or(-1);
+    if (shard < 0 || shard >= shard_count)
+      return refused_when_sharded("ERR there is no such shard; nothing was done");
+    return {command_place::one_slot, static_cast<slot_number>(shard * slots_per_shard)};
+  }
+  if (name == "troupe|import" && !is_word(arguments[2], "root"))
+    return refused_when_sharded(
+        "ERR a sharded cluster is imported shard by shard; use troupe import of the nodes' release");
   const bool publishes = row.has(pubsub) && row.is_write();
   return {row.runs_in_store() && !publishes ? command_place::root : command_place::anywhere};
 }

@@ -163,7 +163,7 @@ std::span<const command_group* const> store_groups() {
       &string_commands,      &key_commands,       &list_commands,         &set_commands,         &sorted_set_commands,
       &hash_commands,        &stream_commands,    &stream_group_commands, &stream_info_commands, &bitmap_commands,
       &hyperloglog_commands, &geo_commands,       &sorting_commands,      &object_commands,      &dump_commands,
-      &inspection_commands,  &scripting_commands, &publishing_commands,   &import_commands};
+      &inspection_commands,  &scripting_commands, &publishing_commands,   &import_commands,      &hash_expiry_commands};
   return groups;
 }
 

@@ -60,6 +60,7 @@ extern const command_group list_commands;
 extern const command_group set_commands;
 extern const command_group sorted_set_commands;
 extern const command_group hash_commands;
+extern const command_group hash_expiry_commands;
 extern const command_group stream_commands;
 extern const command_group stream_group_commands;
 extern const command_group stream_info_commands;

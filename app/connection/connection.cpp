@@ -27,6 +27,29 @@ bool is_http(std::string_view word) {
   return is_word(word, "post") || is_word(word, "host:");
 }
 
+std::string with_shared_parts(const operation_outcome& ended) {
+  std::string whole;
+  std::size_t copied = 0;
+  for (const auto& each : ended.shared) {
+    whole.append(ended.answer, copied, each.at - copied).append(each.bytes.view());
+    copied = each.at;
+  }
+  whole.append(ended.answer, copied);
+  return whole;
+}
+
+/// `body` has a message's channel and payload.
+bool is_sentinel_event(std::string_view body) {
+  return body.starts_with("$14\r\n+switch-master\r\n") || body.starts_with("$6\r\n+sdown\r\n");
+}
+
+bool is_served_by_sentinel(std::string_view name) {
+  constexpr std::string_view names[] = {"auth",  "client", "command",    "echo",         "hello",
+                                        "info",  "ping",   "psubscribe", "punsubscribe", "quit",
+                                        "reset", "role",   "sentinel",   "subscribe",    "unsubscribe"};
+  return std::ranges::count(names, name) > 0;
+}
+
 } // namespace
 
 connection::connection(client_identity who, node_state& node, const client_limits& limits, submissions& to)
@@ -144,6 +167,11 @@ bool connection::run_command(command_words arguments) {
                                     : unknown_command(arguments));
     return true;
   }
+  if (state_.client.who.origin.is_sentinel_client && !is_served_by_sentinel(named->name)) [[unlikely]] {
+    state_.requests.reply_error("ERR unknown command '" + std::string{named->name}
+                                + "' at a sentinel's port; send it to a node's --client");
+    return true;
+  }
   const auto& row = commands::resolve(*named, arguments);
   state_.client.last_command = &row;
   state_.requests.aim_at(root_store);
@@ -222,6 +250,8 @@ void connection::use_outcome(const operation_outcome& ended) {
   if (const auto query = commands::query_for_log(answer); query && sequence != pipeline::preparation_sequence
       && state_.requests.replies().at(sequence).what == reply_queue::awaits::query)
     state_.requests.resubmit(sequence, *query);
+  else if (is_for_pending(sequence) && !ended.shared.empty())
+    step_pending(pending_command::answered{with_shared_parts(ended), {}, ended.store, ended.is_relayed});
   else if (is_for_pending(sequence))
     step_pending(pending_command::answered{answer, {}, ended.store, ended.is_relayed});
   else if (state_.client.subscribed.empty() || !hold_behind_own_message(state_, sequence, answer))
@@ -250,6 +280,8 @@ void connection::receive_refusal(const operation_outcome& ended) {
 // The replica sends its own answer to a query in order with its events. So the answer's arrival places the query.
 void connection::receive_in_order(const operation_outcome& ended) {
   auto& caching = *state_.client.caching;
+  if (ended.refused)
+    caching.note_refusal();
   auto* its = caching.order().awaiting(ended.tag.sequence);
   if (its == nullptr)
     return use_outcome(ended);
@@ -395,6 +427,8 @@ void connection::deliver(std::string_view head, const shared_bytes& body) {
   if (state_.client.as.generation != state_.node.access.generation()) [[unlikely]]
     update_login(); // The client's user may have lost the channel in this very step.
   if (state_.client.is_closing)
+    return;
+  if (state_.client.who.origin.is_sentinel_client && !is_sentinel_event(body.view())) [[unlikely]]
     return;
   if (const auto& caching = state_.client.caching) [[unlikely]] // The message may show a change.
     for (auto& each : caching->order().take_early())

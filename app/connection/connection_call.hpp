@@ -141,6 +141,7 @@ extern const command_group member_commands;
 extern const command_group once_commands;
 extern const command_group reset_commands;
 extern const command_group shard_commands;
+extern const command_group sync_commands;
 extern const command_group transaction_commands;
 extern const command_group user_commands;
 extern const command_group wait_commands;

@@ -67,25 +67,25 @@ bool sets_for_cluster_below_level(const connection_call& c) {
   return node.promised >= 2 ? names_any : turns_events_on(c.arguments);
 }
 
-bool sets_policy_while_level_lags(const connection_call& c) {
+bool sets_while_level_lags(const connection_call& c) {
   const auto& node = c.connection.node;
   return node.level < kv::eviction_level && node.promised >= kv::eviction_level && c.row.name == "config|set"
-      && has_word(c.arguments, kv::cluster_settings::policy_name);
+      && (has_word(c.arguments, kv::cluster_settings::policy_name) || (node.shards && turns_events_on(c.arguments)));
 }
 
 dispatch_result run(connection_call& c) {
-  if (c.connection.node.shards)
+  if (c.connection.node.shards || c.connection.client.who.origin.is_cluster_client)
     if (auto routed = route(c))
       return std::move(*routed);
   if (c.wrapper != nullptr) [[unlikely]]
     return submit_once(c);
   if (c.row.has(audited) && sets_for_cluster_below_level(c))
     return require_level(c, 2);
-  if (c.row.has(audited) && sets_policy_while_level_lags(c))
+  if (c.row.has(audited) && sets_while_level_lags(c))
     return require_level(c, kv::eviction_level);
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
-  if (c.connection.node.level < c.row.since)
+  if (const auto level = c.connection.node.level; level < highest_feature_level && level < c.row.level_for(c.arguments))
     return require_level_or_answer(c);
   if (c.row.runs_in_store()) {
     if (c.row.has(pubsub)) [[unlikely]]
@@ -113,13 +113,14 @@ void report(const connection_call& c) {
 }
 
 std::vector<const command_group*> groups_of_server(bool is_sharded) {
-  std::vector groups{&acl_commands,        &basic_commands,       &client_commands,      &command_commands,
-                     &config_commands,     &debug_commands,       &node_commands,        &script_commands,
-                     &statistics_commands, &level_commands,       &maintenance_commands, &member_commands,
-                     &reset_commands,      &transaction_commands, &user_commands,        &wait_commands,
-                     &once_commands,       &sentinel_commands,    &subscription_commands};
+  std::vector groups{&acl_commands,        &basic_commands,       &client_commands,       &command_commands,
+                     &config_commands,     &debug_commands,       &node_commands,         &script_commands,
+                     &statistics_commands, &level_commands,       &maintenance_commands,  &member_commands,
+                     &reset_commands,      &transaction_commands, &user_commands,         &wait_commands,
+                     &once_commands,       &sentinel_commands,    &subscription_commands, &cluster_commands,
+                     &sync_commands};
   if (is_sharded)
-    groups.insert(groups.end(), {&cluster_commands, &shard_commands});
+    groups.push_back(&shard_commands);
   groups.insert(groups.end(), commands::store_groups().begin(), commands::store_groups().end());
   return groups;
 }

@@ -25,7 +25,9 @@ void entry_encoder::append_short(std::string& out, const commands::short_entry& 
 void entry_encoder::append_request(std::string& out) const {
   commands::script_wishes wishes;
   if (node_.level >= commands::script_report_level)
-    wishes = {.reads = client_.caching && !client_.caching->mode().is_broadcast, .commands = !node_.monitors.empty()};
+    wishes = {.reads = client_.caching && !client_.caching->mode().is_broadcast,
+              .commands = !node_.monitors.empty(),
+              .accepts_repeats = client_.who.origin.is_cluster_client};
   commands::append_request(out.append(attachment_), client_.as.user, wishes);
 }
 

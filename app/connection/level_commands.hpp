@@ -11,7 +11,7 @@ namespace troupe::resp {
 /// Otherwise the client gets an error that names the remedy. That aborts an open transaction.
 [[nodiscard]] dispatch_result require_level(const connection_call& c, feature_level level);
 [[nodiscard]] inline dispatch_result require_level(const connection_call& c) {
-  return require_level(c, c.row.since);
+  return require_level(c, c.row.level_for(c.arguments));
 }
 
 } // namespace troupe::resp

@@ -1,7 +1,9 @@
 #include "app/connection/node_execution.hpp"
 
+#include "app/connection/level_commands.hpp"
 #include "app/connection/subscription_commands.hpp"
 #include "app/node/reply_order.hpp"
+#include "app/store/change_reports.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -19,6 +21,14 @@ public:
     if (received != nullptr)
       connection.status = received->status;
     return {.is_done = received != nullptr};
+  }
+};
+
+/// Waits until the shards report their changes to this node.
+class tracking_start final : public pending_command {
+public:
+  output step(const event& what, connection_state& /*connection*/) override {
+    return {.is_done = std::holds_alternative<reports_arrived>(what)};
   }
 };
 
@@ -47,11 +57,17 @@ public:
   explicit pending_ping(std::string reply) : reply_{std::move(reply)} {}
 
   output step(const event& what, connection_state& connection) override {
+    if (std::holds_alternative<reports_arrived>(what))
+      return {.is_done = true, .reply = std::move(reply_)};
     const auto* answer = std::get_if<answered>(&what);
     if (answer == nullptr)
       return {};
     if (answer->refused)
       return {.is_done = true, .reply = std::string{answer->reply}};
+    if (connection.node.shards) {
+      connection.actions.emplace_back(client_action::await_reports{});
+      return {};
+    }
     // The target of a REDIRECT has no `reply_order` that would wait for the replica.
     if (answer->is_relayed && !connection.client.caching)
       reply_.insert(0, all_invalidated_message);
@@ -69,6 +85,12 @@ bool awaits_invalidations(const connection_call& c) {
       && c.connection.node.tracked->concerns(client.who.id);
 }
 
+bool starts_tracking_shards(const connection_call& c) {
+  const auto& shards = c.connection.node.shards;
+  return shards && !shards->is_tracking && c.row.name == "client|tracking" && c.is(2, "on")
+      && !c.connection.client.who.origin.is_sentinel_client;
+}
+
 dispatch_result ping_behind_read(const connection_call& c) {
   return c.submit(
       {.is_read = true, .bytes = 1}, [](std::string& out) { kv::append_opcode(out, kv::opcode::dbsize); },
@@ -82,6 +104,12 @@ dispatch_result execute_at_node(connection_call& c) {
     return ping_behind_read(c);
   if (!c.connection.requests.is_idle() && c.row.name == "client|tracking")
     return dispatch_result::postponed(); // Earlier commands keep the mode that they were sent in.
+  if (starts_tracking_shards(c)) [[unlikely]] {
+    if (c.connection.node.level < commands::shard_reports_level)
+      return require_level(c, commands::shard_reports_level);
+    c.connection.actions.emplace_back(client_action::await_reports{});
+    return dispatch_result::preparing(std::make_unique<tracking_start>());
+  }
   if (c.row.has(needs_status) && !c.connection.status)
     return fetch_status(c.connection);
   auto reply = run_node_handler(c.connection, c.row, c.arguments, false);

@@ -105,7 +105,8 @@ dispatch_result submit_once(const connection_call& c) {
   if (!writes && connection.client.as.may->check(wrapper.row, wrapper.arguments))
     return wrapper.reject("NOPERM TROUPE.ONCE needs the permission +troupe.once to wrap only reads; nothing was done, "
                           "send them unwrapped");
-  if (const auto& needs = c.row.since > wrapper.row.since ? c : wrapper; connection.node.level < needs.row.since)
+  if (const auto& needs = c.row.level_for(c.arguments) > wrapper.row.since ? c : wrapper;
+      connection.node.level < needs.row.level_for(needs.arguments))
     return require_level(needs);
   std::string head;
   commands::append_once(head, {connection.client.as.user, *id, *end, static_cast<std::uint64_t>(*number)});

@@ -50,10 +50,11 @@ public:
   struct unblocked {
     bool with_error;
   };
+  struct reports_arrived {}; ///< Follows `client_action::await_reports`.
   struct woken {};     ///< `wakes_at` has come.
   struct dismissed {}; ///< The connection ends behind its open replies.
   using event = std::variant<answered, status_received, members_changed, level_decided, waiter_changed, unblocked,
-                             woken, dismissed>;
+                             woken, dismissed, reports_arrived>;
 
   struct output {
     bool is_done = false;

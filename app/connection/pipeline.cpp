@@ -2,6 +2,7 @@
 
 #include "app/protocol/reply.hpp"
 #include "app/protocol/resp3.hpp"
+#include "app/store/shard_scripts.hpp"
 #include "messages/mutant.hpp"
 
 namespace troupe::resp {
@@ -41,11 +42,23 @@ reply_queue::slot& pipeline::reserve(const client_request& request, reply_queue:
 }
 
 /// An entry names its author, so that the node's replica reports when it executes that entry.
-void pipeline::track(const client_request& request, bool is_query, std::string& content) {
+void pipeline::track(const client_request& request, bool is_query, std::string& content, std::size_t from) {
   const auto number =
       client_.caching->submit(replies_.next_sequence(), request.row, request.arguments, is_query, node_.level);
   if (!is_query)
-    commands::append_author(content, {node_.home, client_.who.id, number});
+    sign(content, from, number);
+}
+
+/// Inserts the author into the entry that begins at `from`, behind what a shard takes off first.
+void pipeline::sign(std::string& content, std::size_t from, std::uint64_t number) const {
+  if (number == 0)
+    return;
+  auto rest = std::string_view{content}.substr(from);
+  static_cast<void>(commands::take_attachment(rest, false));
+  rest.remove_prefix(rest.starts_with(kv::code_of_repeatable) ? 1 : 0);
+  std::string author;
+  commands::append_author(author, {node_.home, client_.who.id, number});
+  content.insert(content.size() - rest.size(), author);
 }
 
 void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
@@ -57,10 +70,13 @@ void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
     head += kv::code_of_repeatable;
     repeatable_.set(slot.store);
   }
-  if (client_.caching)
-    commands::append_author(head, {node_.home, client_.who.id, client_.caching->resubmit(sequence)});
-  submissions_.add(slot.store, operation::command, {client_.who.id, sequence}, head.size() + entry.size(),
-                   slot.values * flow_.value_bytes(), {}, [&](std::string& out) { out.append(head).append(entry); });
+  const auto number = client_.caching ? client_.caching->resubmit(sequence) : 0;
+  const auto bytes = head.size() + entry.size() + (number != 0 ? commands::author_bytes : 0);
+  submissions_.add(slot.store, operation::command, {client_.who.id, sequence}, bytes, slot.values * flow_.value_bytes(),
+                   {}, [&](std::string& out) {
+                     const auto from = out.size();
+                     sign(out.append(head).append(entry), from, number);
+                   });
   if (slot.what != reply_queue::awaits::query)
     return;
   slot.what = reply_queue::awaits::logged_read;

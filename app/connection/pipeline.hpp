@@ -85,8 +85,13 @@ public:
     submissions_.add(store_, way, {client_.who.id, preparation_sequence}, bytes, 0, reads, encode);
   }
   /// Submits one of several operations of a pending command that has reserved the slot `sequence`.
-  void submit_part(std::uint64_t sequence, store_id store, operation way, std::string_view content) {
-    submissions_.add(store, way, {client_.who.id, sequence}, content);
+  void submit_part(std::uint64_t sequence, store_id store, operation way, std::string_view content,
+                   const read_policy& policy = {}) {
+    submissions_.add(store, way, {client_.who.id, sequence}, content, policy);
+  }
+  /// Returns who may answer the client's reads. A shard's follower may be behind the invalidations of its leader.
+  [[nodiscard]] read_policy reads() const {
+    return client_.caching && node_.shards ? read_policy{read_policy::kind::local} : client_.reads;
   }
   /// Submits an entry whose answer nobody needs.
   void submit_unanswered(std::string_view entry) { submissions_.add(store_, operation::command, {}, entry); }
@@ -126,7 +131,8 @@ private:
     return store != root_store && repeatable_[store] && !TROUPE_MUTANT(N21);
   }
   void close_if_cut_off(std::string_view error);
-  void track(const client_request& request, bool is_query, std::string& content);
+  void track(const client_request& request, bool is_query, std::string& content, std::size_t from);
+  void sign(std::string& content, std::size_t from, std::uint64_t number) const;
 
   node_state& node_;
   client_state& client_;
@@ -157,12 +163,13 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
   const bool may_be_local = way == operation::query && !plan.needs_leader && node_.level >= 1;
   const bool is_repeatable = plan.is_slow_read && way == operation::command && takes_repeatable(store_);
   submissions_.add(store_, way, {client_.who.id, replies_.next_sequence()}, bytes, plan.values * flow_.value_bytes(),
-                   may_be_local ? client_.reads : read_policy{}, [&](std::string& content) {
-                     if (client_.caching) [[unlikely]]
-                       track(request, way == operation::query, content);
+                   may_be_local ? reads() : read_policy{}, [&](std::string& content) {
+                     const auto from = content.size();
                      if (is_repeatable) [[unlikely]]
                        content += kv::code_of_repeatable;
                      encode(content);
+                     if (client_.caching) [[unlikely]]
+                       track(request, way == operation::query, content, from);
                    });
   auto& slot = reserve(request,
                        way == operation::query ? awaits::query

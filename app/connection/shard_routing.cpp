@@ -79,13 +79,17 @@ private:
 };
 
 /// Holds the reply to a change of functions until no node uses their old code.
+/// A cluster client sends FUNCTION DELETE to every master, and only the first finds the library.
 class function_change final : public pending_command {
 public:
   output step(const event& what, connection_state& connection) override {
     if (const auto* answer = std::get_if<answered>(&what)) {
-      reply_ = answer->reply;
+      const bool is_repeat =
+          connection.client.who.origin.is_cluster_client && answer->reply == "-ERR Library not found\r\n";
+      reply_ = is_repeat ? reply::ok : answer->reply;
       leases_end_ = connection.node.now
-          + (reply_.starts_with('-') || TROUPE_MUTANT(H11) ? duration{} : script_cache::function_lease);
+          + (reply_.starts_with('-') || !connection.node.shards || TROUPE_MUTANT(H11) ? duration{}
+                                                                                      : script_cache::function_lease);
     }
     return leases_end_ && *leases_end_ <= connection.node.now
         ? output{.is_done = true, .reply = reply_, .was_waiting = true}
@@ -149,12 +153,44 @@ std::optional<dispatch_result> redirect(const connection_call& c, slot_number sl
   if (!connection.client.who.origin.is_cluster_client || c.wrapper != nullptr || connection.prepared.large_value)
     return std::nullopt;
   const auto shard = shard_of(slot);
-  const auto* leader = connection.node.shards->slots.redirect_of(shard);
+  const auto* leader = connection.node.slots.redirect_of(shard);
   if (leader == nullptr || connection.served_shards.test(shard)) {
     connection.served_shards.set(shard);
     return std::nullopt;
   }
   return c.reject("MOVED " + std::to_string(slot) + ' ' + leader->host + ':' + std::to_string(leader->port));
+}
+
+/// The leader has all slots, so only the first key counts. After READONLY, a follower serves reads as at `--client`.
+std::optional<dispatch_result> route_unsharded(const connection_call& c) {
+  const auto& connection = c.connection;
+  if (connection.multi.is_open() && !connection.multi.queued().empty()) // The transaction stays at this node.
+    return std::nullopt;
+  if (c.row.name == "function|delete" && c.wrapper == nullptr && !connection.multi.is_open()
+      && connection.node.level >= c.row.since)
+    return change_functions(c);
+  if (connection.node.slots.redirect_of(0) == nullptr) {
+    c.connection.served_shards.set();
+    return std::nullopt;
+  }
+  const auto keys = commands::find_keys(c.row.key_specs(), c.arguments);
+  if (!keys || keys->empty() || (connection.client.reads_replicas && !c.row.has(write)))
+    return std::nullopt;
+  return redirect(c, slot_of(keys->front().key));
+}
+
+/// Returns whether a command is split by the shards of its keys. Cluster clients split such commands themselves.
+bool may_be_split(const connection_call& c) {
+  const auto name = c.row.name;
+  return (name == "mget" || name == "del" || name == "unlink" || name == "exists" || name == "touch")
+      && !c.connection.client.who.origin.is_cluster_client && !c.connection.multi.is_open() && c.wrapper == nullptr;
+}
+
+/// A cluster client gets exactly the words of Redis.
+dispatch_result reject_place(const connection_call& c, std::string_view error) {
+  if (error != commands::cross_slot || c.connection.client.who.origin.is_cluster_client)
+    return c.reject(error);
+  return c.reject(std::string{error} + "; give them one hash tag, as in {user1}:name and {user1}:cart");
 }
 
 std::optional<dispatch_result> route_transaction(const connection_call& c) {
@@ -189,17 +225,21 @@ std::string_view join_transaction(transaction& multi, const command_place& place
 std::optional<dispatch_result> route(const connection_call& c) {
   auto& connection = c.connection;
   auto& multi = connection.multi;
+  if (!connection.node.shards)
+    return route_unsharded(c);
   auto place = commands::place_of(c.row, c.arguments);
   if (place.what != command_place::one_slot) {
     if (c.row.name == "exec" && (c.wrapper == nullptr || multi.slot() || !multi.is_open() || multi.is_aborted()))
       return route_transaction(c);
+    if (place.what == command_place::refused && may_be_split(c))
+      return split_by_shard(c);
     if (place.what == command_place::refused) {
       c.note_refusal();
-      return c.reject(place.error);
+      return reject_place(c, place.error);
     }
     if (c.wrapper != nullptr)
       return c.reject("ERR in a sharded cluster TROUPE.ONCE needs a command with a key; nothing was done");
-    if (changes_functions(c) && connection.node.level >= c.row.since)
+    if (changes_functions(c) && connection.node.level >= c.row.since && !connection.multi.is_import())
       return change_functions(c);
     if (c.row.has(evaluated) && place.what == command_place::anywhere) // A script without keys.
       place = multi.is_open() && multi.slot() ? command_place{command_place::one_slot, *multi.slot()}
@@ -211,10 +251,12 @@ std::optional<dispatch_result> route(const connection_call& c) {
   }
   if (multi.is_open() && !c.row.has(not_queued)) {
     if (const auto error = join_transaction(multi, place); !error.empty())
-      return c.reject(error);
+      return reject_place(c, error);
+    if (c.row.name == "troupe|import")
+      multi.mark_import();
   } else if (multi.slot() && multi.slot() != place.slot && c.row.name == "watch" && !multi.is_open()) {
     c.note_refusal();
-    return c.reject(commands::cross_slot);
+    return reject_place(c, commands::cross_slot);
   }
   if (place.what == command_place::all_shards)
     return sweep_shards(c);

@@ -1,7 +1,9 @@
 #include "app/connection/shard_sweep.hpp"
 
+#include "app/connection/level_commands.hpp"
 #include "app/kv/cursor.hpp"
 #include "app/protocol/reply.hpp"
+#include "app/protocol/reply_parts.hpp"
 
 #include <charconv>
 #include <deque>
@@ -28,15 +30,16 @@ class shard_sweep : public pending_command {
 public:
   shard_sweep(const connection_call& c, std::deque<std::uint16_t> shards, std::size_t at_once)
       : row_{c.row}, arguments_{c.arguments.begin(), c.arguments.end()}, left_{std::move(shards)}, at_once_{at_once},
-        sequence_{c.connection.requests.replies().next_sequence()} {}
+        sequence_{c.connection.requests.replies().next_sequence()}, reads_{c.connection.multi.watched().empty()
+                                                                               ? c.connection.requests.reads()
+                                                                               : read_policy{}} {}
 
   void submit_next(connection_state& connection) {
     for (; !left_.empty() && under_way_ < at_once_; left_.pop_front(), ++under_way_) {
       std::string content;
-      connection.encoder.append_call(content, row_,
-                                     std::vector<std::string_view>{arguments_.begin(), arguments_.end()});
+      connection.encoder.append_call(content, row_, words_for(left_.front()));
       connection.requests.submit_part(sequence_, left_.front(), row_.is_write() ? operation::command : operation::query,
-                                      content);
+                                      content, row_.is_write() ? read_policy{} : reads_);
     }
   }
 
@@ -49,14 +52,20 @@ public:
       return {};
     }
     --under_way_;
-    if (answer->refused && row_.is_write())
+    may_have_written_ = may_have_written_
+        || (row_.is_write() && (!answer->reply.starts_with('-') || answer->refused == refusal::uncertain));
+    if (answer->refused && row_.name.starts_with("flush"))
       fail(error_reply("UNCERTAIN some shards may be flushed, and others not; send the command again"));
     else if (answer->reply.starts_with('-'))
       fail(std::string{answer->reply});
     else if (error_.empty())
       add(answer->store, answer->reply);
     submit_next(connection);
-    return under_way_ > 0 ? output{} : output{.is_done = true, .reply = error_.empty() ? whole() : error_};
+    if (under_way_ > 0)
+      return {};
+    if (!error_.empty() && may_have_written_ && !error_.starts_with("-UNCERTAIN some"))
+      error_ = error_reply("UNCERTAIN some of the keys may be deleted, and others not; send the command again");
+    return {.is_done = true, .reply = error_.empty() ? whole() : error_};
   }
 
   [[nodiscard]] bool is_empty() const { return left_.empty(); }
@@ -65,6 +74,9 @@ public:
 
 protected:
   virtual void add(std::uint16_t shard, std::string_view answer) = 0;
+  [[nodiscard]] virtual std::vector<std::string_view> words_for(std::uint16_t /*shard*/) const {
+    return {arguments_.begin(), arguments_.end()};
+  }
 
   void fail(std::string error) {
     left_.clear();
@@ -94,7 +106,9 @@ protected:
 private:
   std::size_t at_once_;
   std::uint64_t sequence_;
+  read_policy reads_;
   std::size_t under_way_ = 0;
+  bool may_have_written_ = false;
   std::string items_;
   std::string error_;
 };
@@ -104,6 +118,46 @@ public:
   using shard_sweep::shard_sweep;
   void add(std::uint16_t /*shard*/, std::string_view answer) override { count_ += take_number_line(answer); }
   [[nodiscard]] std::string whole() const override { return ':' + std::to_string(count_) + "\r\n"; }
+};
+
+/// Gives each shard its own keys. MGET's values return to their places, and other replies are added up.
+class key_sweep final : public shard_sweep {
+public:
+  key_sweep(const connection_call& c, std::size_t at_once)
+      : shard_sweep{c, {}, at_once}, values_(c.row.name == "mget" ? c.size() - 1 : 0) {
+    for (std::size_t i = 1; i < c.size(); ++i)
+      places_[shard_of(slot_of(c[i]))].push_back(i);
+    for (const auto& [shard, places] : places_)
+      left_.push_back(shard);
+  }
+
+  [[nodiscard]] std::vector<std::string_view> words_for(std::uint16_t shard) const override {
+    std::vector<std::string_view> words{arguments_.front()};
+    for (const auto place : places_.at(shard))
+      words.emplace_back(arguments_[place]);
+    return words;
+  }
+
+  void add(std::uint16_t shard, std::string_view answer) override {
+    count_ += take_number_line(answer);
+    if ((bytes_ += answer.size()) > kv::max_answer_bytes)
+      return fail(error_reply(commands::read_too_large));
+    if (!values_.empty())
+      for (const auto place : places_.at(shard))
+        answer.remove_prefix(values_[place - 1].assign(answer, 0, first_reply_bytes(answer)).size());
+  }
+
+  [[nodiscard]] std::string whole() const override {
+    auto text = (values_.empty() ? ':' : '*') + std::to_string(count_) + "\r\n";
+    for (const auto& each : values_)
+      text += each;
+    return text;
+  }
+
+private:
+  std::map<std::uint16_t, std::vector<std::size_t>> places_; ///< Of each shard's keys among the arguments.
+  std::vector<std::string> values_;
+  std::size_t bytes_ = 0;
 };
 
 class flush_sweep final : public shard_sweep {
@@ -200,7 +254,7 @@ std::deque<std::uint16_t> shards_for(const connection_call& c) {
   const bool wants_own = c.connection.client.who.origin.is_cluster_client && !c.row.is_write();
   std::deque<std::uint16_t> shards;
   for (std::uint16_t shard = 0; shard < shard_count; ++shard)
-    if (!wants_own || node.shards->slots.master_of(shard).value() == node.home.node)
+    if (!wants_own || node.slots.master_of(shard).value() == node.home.node)
       shards.push_back(shard);
   return shards;
 }
@@ -243,6 +297,25 @@ dispatch_result sweep_shards(const connection_call& c) {
     return dispatch_result::done();
   requests.reserve(c);
   sweep->submit_next(c.connection);
+  return dispatch_result::awaiting(std::move(sweep));
+}
+
+dispatch_result split_by_shard(const connection_call& c) {
+  auto& connection = c.connection;
+  auto& requests = connection.requests;
+  if (!requests.is_idle())
+    return dispatch_result::postponed();
+  if (connection.node.level == 0) // The node has only just started.
+    return require_level(c, 2);
+  requests.aim_at(shard_of(slot_of(c[1])));
+  if (!requests.admit(entry_encoder::encoded_bytes(c.arguments)))
+    return dispatch_result::done();
+  constexpr std::size_t values_at_once = 16; // Each answer may be large.
+  auto sweep = std::make_unique<key_sweep>(c, c.row.name == "mget" ? values_at_once : shard_count);
+  if (const auto& caching = connection.client.caching)
+    caching->submit(requests.replies().next_sequence(), c.row, c.arguments, true, connection.node.level);
+  requests.reserve(c);
+  sweep->submit_next(connection);
   return dispatch_result::awaiting(std::move(sweep));
 }
 

@@ -22,11 +22,12 @@ std::string& submissions::begin_listed(operation way, std::size_t bytes, std::si
   return waiting.back().batch.contents;
 }
 
-void submissions::end_listed(store_id shard, operation way, operation_tag tag, std::size_t answer_bytes) {
+void submissions::end_listed(store_id shard, operation way, operation_tag tag, std::size_t answer_bytes,
+                             const read_policy& reads) {
   auto& open = of(way).waiting.back();
   const auto bytes = open.batch.contents.size() - began_at_;
   const auto expected = static_cast<std::uint32_t>(std::min<std::size_t>(answer_bytes, ~std::uint32_t{}));
-  open.batch.items.push_back({tag, shard, way, static_cast<std::uint32_t>(bytes), expected});
+  open.batch.items.push_back({tag, shard, way, static_cast<std::uint32_t>(bytes), expected, reads});
   open.answer_bytes += expected;
   waiting_bytes_ += bytes;
   unanswered_.add(shard, bytes + operation_cost_bytes, now_);

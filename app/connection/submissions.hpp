@@ -24,12 +24,13 @@ using sharding::operation_tag;
 /// The clients under which the node submits operations by itself.
 enum own_client : std::uint64_t {
   own_unanswered = 0, ///< Nobody needs the outcome.
-  own_users = std::numeric_limits<std::uint64_t>::max() - 6,
+  own_users = std::numeric_limits<std::uint64_t>::max() - 7,
   own_probe,
   own_tick,
   own_memory_mark,
   own_departure,
   own_eviction,
+  own_reports,
   own_follow_up, ///< See `held_replies`.
 };
 
@@ -81,11 +82,11 @@ public:
   }
 
   /// Adds an operation of at most `bytes`, whose answer is expected to bring values of `answer_bytes`.
-  /// `encode(std::string&)` appends its content. Only group 0 goes by `reads`.
+  /// `encode(std::string&)` appends its content. A shard's leader answers all but stale `reads`.
   void add(store_id store, operation way, operation_tag tag, std::size_t bytes, std::size_t answer_bytes,
            const read_policy& reads, const auto& encode) {
     encode(store == root_store ? root_.begin(way, bytes, answer_bytes, reads) : begin_listed(way, bytes, answer_bytes));
-    store == root_store ? root_.end(tag.client, tag.sequence) : end_listed(store, way, tag, answer_bytes);
+    store == root_store ? root_.end(tag.client, tag.sequence) : end_listed(store, way, tag, answer_bytes, reads);
   }
   void add(store_id store, operation way, operation_tag tag, std::string_view content, const read_policy& reads = {}) {
     add(store, way, tag, content.size(), 0, reads, [content](std::string& out) { out += content; });
@@ -201,7 +202,7 @@ private:
 
   [[nodiscard]] gathering& of(operation way) { return gatherings_[way == operation::command ? 0 : 1]; }
   [[nodiscard]] std::string& begin_listed(operation way, std::size_t bytes, std::size_t answer_bytes);
-  void end_listed(store_id shard, operation way, operation_tag tag, std::size_t answer_bytes);
+  void end_listed(store_id shard, operation way, operation_tag tag, std::size_t answer_bytes, const read_policy& reads);
   [[nodiscard]] static bool has_few_behind_unanswered(const gathering& listed);
   [[nodiscard]] bool has_room_for_answers(const list& next) const;
   [[nodiscard]] sharding::shard_batch take_first(gathering& listed);

@@ -55,7 +55,7 @@ void subscribe(node_call& c) {
     return c.reply.error(error);
   c.client.subscribed.fence();
   for (const auto name : c.arguments.subspan(1)) {
-    c.client.subscribed.add(kind, name);
+    c.client.subscribed.add(kind, name, c.client.who.origin.is_sentinel_client);
     write_confirmation(c, command, name);
   }
 }
@@ -115,7 +115,7 @@ const command_group subscription_commands{"pubsub", subscription_rows};
 
 bool is_local_subscription(const connection_call& c) {
   const auto is_local = [&](auto name) { return commands::is_for_sentinel(channel_kind_of(c.row.name), name); };
-  return c.row.name.ends_with("unsubscribe")
+  return c.row.name.ends_with("unsubscribe") || c.connection.client.who.origin.is_sentinel_client
       || (c.row.name.ends_with("subscribe") && std::ranges::all_of(c.arguments.subspan(1), is_local));
 }
 

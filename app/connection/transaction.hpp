@@ -101,6 +101,9 @@ public:
   /// Returns whether a queued command needs what only group 0 has.
   [[nodiscard]] bool needs_root() const { return needs_root_; }
   void require_root() { needs_root_ = true; }
+  /// Returns whether TROUPE IMPORT is queued. No client can call a function that writes meanwhile.
+  [[nodiscard]] bool is_import() const { return is_import_; }
+  void mark_import() { is_import_ = true; }
   /// The code of its scripts, as arguments: see app/store/shard_scripts.hpp.
   [[nodiscard]] const std::string& codes() const { return codes_; }
   void add_code(std::string_view name, std::string_view code) {
@@ -130,6 +133,7 @@ private:
   std::size_t watched_bytes_ = 0;
   std::uint8_t database_ = 0;
   bool needs_root_ = false;
+  bool is_import_ = false;
   bool is_open_ = false;
   bool is_aborted_ = false;
   bool has_writes_ = false;

@@ -296,7 +296,8 @@ dispatch_result queue_command(const connection_call& c) {
   auto& queued = connection.multi;
   if (const auto error = why_not_queued(c); !error.empty())
     return c.abort(error);
-  if (c.row.since > std::max(connection.node.level, 1U)) // At level 0, MULTI itself has aborted the transaction.
+  // At level 0, MULTI itself has aborted the transaction.
+  if (c.row.level_for(c.arguments) > std::max(connection.node.level, 1U))
     return require_level(c);
   // Group 0 of a sharded cluster has no keys, so its mark says nothing of eviction.
   const bool shards_evict =

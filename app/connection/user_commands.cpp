@@ -101,9 +101,9 @@ dispatch_result delete_users(connection_call& c) {
 // clang-format off
 constexpr commands::command user_rows[] = {
     {.name = "acl|deluser", .arity = -3, .flags = admin | noscript | loading | stale | audited | alone,
-     .run = delete_users, .since = 1},
+     .run = delete_users, .since = 1, .tips = to_all_nodes | all_succeeded},
     {.name = "acl|setuser", .arity = -3, .flags = admin | noscript | loading | stale | audited | alone,
-     .run = set_user, .since = 1},
+     .run = set_user, .since = 1, .tips = to_all_nodes | all_succeeded},
 };
 // clang-format on
 

@@ -1,4 +1,4 @@
-// WAIT and DEBUG SLEEP: commands that end when their time is over.
+// WAIT, WAITAOF and DEBUG SLEEP: commands that end when their time is over.
 #include "app/connection/connection_call.hpp"
 #include "app/protocol/integer.hpp"
 
@@ -10,15 +10,16 @@ namespace troupe::resp {
 
 namespace {
 
-std::string integer_reply(std::size_t number) {
-  return ':' + std::to_string(number) + "\r\n";
+/// Every copy that counts is synced, so WAITAOF adds only its local one.
+std::string wait_reply(std::size_t number, bool is_aof) {
+  return (is_aof ? "*2\r\n:1\r\n:" : ":") + std::to_string(number) + "\r\n";
 }
 
 /// Polls the node's status until enough followers have the client's writes.
 class pending_wait final : public pending_command {
 public:
-  pending_wait(std::size_t wanted, std::size_t found, std::optional<instant> ends_at)
-      : wanted_{wanted}, found_{found}, ends_at_{ends_at}, wakes_at_{ends_at} {}
+  pending_wait(std::size_t wanted, std::size_t found, std::optional<instant> ends_at, bool is_aof)
+      : wanted_{wanted}, found_{found}, is_aof_{is_aof}, ends_at_{ends_at}, wakes_at_{ends_at} {}
 
   output step(const event& what, connection_state& connection) override {
     const auto now = connection.node.now;
@@ -28,10 +29,10 @@ public:
     if (received != nullptr && !has_failed) {
       if (!connection.node.shards) // Those of group 0 hold no keys.
         count_followers(received->status->peer);
-      wakes_at_ = std::min(now + between_polls, ends_at_.value_or(instant::max()));
+      wakes_at_ = std::min(now + std::min(first_pause * ++polls_, between_polls), ends_at_.value_or(instant::max()));
     }
     if (has_failed || found_ >= wanted_ || (ends_at_ && *ends_at_ <= now))
-      return {.is_done = true, .reply = integer_reply(found_), .was_waiting = true};
+      return {.is_done = true, .reply = wait_reply(found_, is_aof_), .was_waiting = true};
     if (std::holds_alternative<woken>(what)) {
       wakes_at_ = ends_at_;
       connection.actions.emplace_back(client_action::fetch_status{});
@@ -44,6 +45,7 @@ public:
   [[nodiscard]] bool ends_with_input(bool) const override { return true; }
 
 private:
+  static constexpr auto first_pause = std::chrono::milliseconds{1};
   static constexpr auto between_polls = std::chrono::milliseconds{10};
 
   /// Only a leader knows its followers. Its commit index at the first poll includes the client's writes.
@@ -56,6 +58,8 @@ private:
 
   std::size_t wanted_;
   std::size_t found_;
+  bool is_aof_;
+  std::int64_t polls_ = 0;
   std::optional<log_index> needed_;
   std::optional<instant> ends_at_;
   std::optional<instant> wakes_at_;
@@ -85,8 +89,15 @@ struct wait_words {
 };
 
 wait_words read_wait(command_words arguments) {
-  const auto followers = strict_integer(arguments[1]);
-  const auto timeout = strict_integer(arguments[2]);
+  const auto followers = strict_integer(arguments[arguments.size() - 2]);
+  const auto timeout = strict_integer(arguments.back());
+  if (arguments.size() == 4) {
+    const auto local = strict_integer(arguments[1]);
+    if (local != 0 && local != 1)
+      return {local ? "ERR value is out of range, value must between 0 and 1" : not_an_integer};
+    if (followers.value_or(-1) < 0)
+      return {"ERR value is out of range, must be positive"};
+  }
   if (!followers)
     return {not_an_integer};
   if (!timeout || *timeout < 0)
@@ -96,13 +107,6 @@ wait_words read_wait(command_words arguments) {
           std::min<std::chrono::milliseconds>(std::chrono::milliseconds{*timeout}, std::chrono::hours{24 * 365})};
 }
 
-/// Returns how many followers certainly have an acknowledged write: a majority, without the leader.
-std::size_t certain_followers(const node_state& node) {
-  if (!node.shards)
-    return node.voters() / 2;
-  return node.shards->view ? node.shards->view->map->replicas / 2 : 0;
-}
-
 dispatch_result wait_for_followers(connection_call& c) {
   auto& connection = c.connection;
   if (!connection.requests.is_idle())
@@ -110,21 +114,22 @@ dispatch_result wait_for_followers(connection_call& c) {
   const auto wanted = read_wait(c.arguments);
   if (!wanted.error.empty())
     return c.reject(wanted.error);
-  const auto found = certain_followers(connection.node);
+  const bool is_aof = c.size() == 4;
+  const auto found = connection.node.certain_followers();
   if (found >= wanted.followers) {
-    connection.requests.reply_to(c, integer_reply(found));
+    connection.requests.reply_to(c, wait_reply(found, is_aof));
     return dispatch_result::done();
   }
   connection.requests.reserve(c);
   connection.actions.emplace_back(client_action::fetch_status{});
   const auto ends_at = wanted.timeout.count() == 0 ? std::nullopt : std::optional{connection.node.now + wanted.timeout};
-  return dispatch_result::awaiting(std::make_unique<pending_wait>(wanted.followers, found, ends_at));
+  return dispatch_result::awaiting(std::make_unique<pending_wait>(wanted.followers, found, ends_at, is_aof));
 }
 
 /// Nothing waits in a transaction.
 void queued_wait(node_call& c) {
   const auto error = read_wait(c.arguments).error;
-  error.empty() ? c.reply.integer(static_cast<std::uint64_t>(certain_followers(c.node))) : c.reply.error(error);
+  error.empty() ? c.reply.raw(wait_reply(c.node.certain_followers(), c.size() == 4)) : c.reply.error(error);
 }
 
 /// Pauses all clients of the node, as a sleeping Redis does.
@@ -143,7 +148,10 @@ constexpr commands::command wait_rows[] = {
     {.name = "debug|sleep", .arity = 3, .flags = unlisted | alone, .run = debug_sleep},
     {.name = "wait", .arity = 3, .flags = noscript, .run = wait_for_followers, .run_queued = queued_wait,
      .acl_add = category("connection"), .acl_remove = category("keyspace"),
-     .summary = "Wait until other members have the client's writes"},
+     .summary = "Wait until other members have the client's writes", .tips = to_all_shards | agg_min},
+    {.name = "waitaof", .arity = 4, .flags = noscript, .run = wait_for_followers, .run_queued = queued_wait,
+     .acl_add = category("connection"), .acl_remove = category("keyspace"),
+     .summary = "Wait until other members have synced the client's writes", .tips = to_all_shards | agg_min},
 };
 // clang-format on
 

@@ -27,7 +27,24 @@ void cluster_notes::set_last_backup(std::int64_t time) {
   last_backup_ = time;
 }
 
+void cluster_notes::set_reports(shard_reports wanted) {
+  std::string row;
+  append_ordered(row, wanted.events);
+  append_ordered(row, wanted.events_version);
+  for (const auto node : wanted.nodes)
+    append_ordered(row, node);
+  rows_.put("reports", row);
+  reports_ = std::move(wanted);
+}
+
 bool cluster_notes::read_row(std::string_view key, std::string_view row) {
+  if (key == "reports" && row.size() >= 16) {
+    shard_reports found{static_cast<std::uint32_t>(ordered_at(row)), ordered_at(row.substr(8))};
+    for (std::size_t at = 16; at < row.size(); at += 8)
+      found.nodes.insert(ordered_at(row.substr(at)));
+    set_reports(std::move(found));
+    return rows_.find(key) == row;
+  }
   if (key == "backup" && row.size() == 8) {
     set_last_backup(static_cast<std::int64_t>(ordered_at(row)));
     return true;

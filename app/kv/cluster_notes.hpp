@@ -1,10 +1,11 @@
 /// \file
-/// What `troupe import` and `troupe backup` record in the replicated state.
+/// What `troupe import`, `troupe backup` and the nodes of a sharded cluster record in the replicated state.
 #pragma once
 
 #include "app/kv/trie.hpp"
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,16 @@ struct import_state {
   bool is_following = false; ///< No key expires, and clients cannot write.
   std::string position = {}; ///< The importer's own text for its place in the source.
   std::string failure = {};  ///< The error that has ended the last step halfway; else empty.
+};
+
+/// What a shard reports of its changes. See docs/decisions/0042-reports-of-shards.md.
+struct shard_reports {
+  /// An entry with more bytes of keys, or of events, reports a gap instead.
+  static constexpr std::size_t most_bytes = std::size_t{4} << 20;
+
+  std::uint32_t events = 0;           ///< The flags of `notify-keyspace-events`,
+  std::uint64_t events_version = 0;   ///< as of this `settings_changed::version`.
+  std::set<std::uint64_t> nodes = {}; ///< Those that have caching clients.
 };
 
 inline constexpr std::string_view import_refuses_writes =
@@ -32,6 +43,9 @@ public:
   [[nodiscard]] std::int64_t last_backup() const { return last_backup_; }
   void set_last_backup(std::int64_t time);
 
+  [[nodiscard]] const shard_reports& reports() const { return reports_; }
+  void set_reports(shard_reports wanted);
+
   /// Returns 0 if nothing was ever recorded.
   [[nodiscard]] std::uint64_t state_hash() const { return 11 * rows_.state_hash(); }
   [[nodiscard]] trie_view view() { return rows_.view(); }
@@ -42,9 +56,11 @@ public:
 
 private:
   /// `backup`: u64 time. `import`: the arguments { u64 run, u64 step, u8 is following } | position | failure.
+  /// `reports`: u64 events, u64 their version, u64 for each node.
   trie rows_;
   // These follow from the rows.
   import_state import_;
+  shard_reports reports_;
   std::int64_t last_backup_ = 0;
 };
 

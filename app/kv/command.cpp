@@ -92,6 +92,7 @@ std::optional<opcode> command_reader::code() {
   case opcode::backup_done:
   case opcode::evict:
   case opcode::want_room:
+  case opcode::reports:
   case opcode::eviction:
   case opcode::subscriptions:
   case opcode::users:

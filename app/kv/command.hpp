@@ -40,6 +40,7 @@ enum class opcode : std::uint8_t {
   backup_done = 21,   ///< nothing. Records the time at which a backup was completed.
   evict = 22,         ///< keys that the leader has chosen to evict: see app/store/eviction.hpp.
   want_room = 23,     ///< asks for eviction before a large write: see app/store/room_request.hpp.
+  reports = 24,       ///< what a shard is to report of its changes: see app/store/change_reports.hpp.
   subscriptions = 25, ///< a node's changes of subscriptions and settings: see app/kv/channel_table.hpp.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.

@@ -68,7 +68,7 @@ void databases::expire(std::uint64_t most) {
   if (shared_->expiring == 0 || shared_->notes.is_importing())
     return;
   for (auto& each : all_)
-    if (most > 0 && each.expiring() > 0)
+    if (most > 0 && each.has_deadlines())
       most -= each.expire(most);
 }
 
@@ -101,6 +101,9 @@ void databases::forget_changes() {
 bool databases::has_changed(unsigned number, std::string_view key, std::uint64_t since) {
   all_[number].remove_if_due(key);
   const auto hash = key_hash(key);
+  if (const auto* found = all_[number].keys().find_record(key, hash);
+      found != nullptr && all_[number].is_due(found->field_deadline()))
+    return true; // Only the removal of those fields would mark the change.
   return shared_->changed_at[shared_state::bucket_of(number, hash)] > since + (TROUPE_MUTANT(D4) ? 1 : 0)
       && !shared_->watches.is_unchanged({number, hash}, since);
 }

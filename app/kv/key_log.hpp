@@ -21,6 +21,7 @@ struct key_user {
   std::uint64_t number = 0; ///< Of its operation, or of its blocking command.
   std::uint64_t start = 0;  ///< The start of the node, as the entry names it.
   bool is_served = false;   ///< The client is blocked, and another's entry serves it.
+  std::uint64_t node = 0;   ///< Only a shard sets it.
   friend bool operator==(const key_user&, const key_user&) = default;
 };
 
@@ -40,16 +41,19 @@ struct key_event {
 
 class key_log {
 public:
-  /// `node` is this replica's. Only its clients count as users.
+  static constexpr std::uint64_t any_node = ~std::uint64_t{};
+  /// `node` is this replica's. Only its clients count as users. A shard takes `any_node`.
   void set_node(std::uint64_t node) { node_ = node; }
 
   /// All events until `end` belong to this client, if it is one of this node.
   void begin(std::uint64_t node, const key_user& by) {
     end();
-    if (node != node_)
+    if (node != node_ && node_ != any_node)
       return;
     by_ = by;
-    if (!by.is_served)
+    if (node_ == any_node)
+      by_.node = node;
+    else if (!by.is_served)
       events_.push_back({key_event::begun, by_});
   }
   void end() {

@@ -1,5 +1,6 @@
 #include "app/kv/keyspace.hpp"
 
+#include "app/kv/command.hpp"
 #include "app/kv/fork_budget.hpp"
 #include "app/kv/stream.hpp"
 #include "messages/mutant.hpp"
@@ -22,10 +23,20 @@ std::uint64_t place_of(const sequence& deadlines, std::int64_t deadline, std::st
                                     [&](std::string_view item) { return item.substr(time_bytes) < key; });
 }
 
+std::int64_t first_time_in(const sequence& deadlines) {
+  return deadlines.is_empty() ? 0 : static_cast<std::int64_t>(ordered_at(deadlines.at(0)));
+}
+
 } // namespace
 
 std::int64_t keyspace::next_deadline() const {
-  return deadlines_.is_empty() ? 0 : static_cast<std::int64_t>(ordered_at(deadlines_.at(0)));
+  const auto of_keys = first_time_in(deadlines_);
+  const auto of_fields = first_time_in(field_deadlines_);
+  return of_keys == 0 || (of_fields != 0 && of_fields < of_keys) ? of_fields : of_keys;
+}
+
+std::optional<std::string_view> keyspace::find_field(const hash_value* hash, std::string_view field) const {
+  return hash == nullptr || is_due(hash->deadline(field)) ? std::nullopt : hash->fields.find(field);
 }
 
 std::string_view keyspace::expiring_key(std::uint64_t place) const {
@@ -78,12 +89,17 @@ void keyspace::note_use(std::uint64_t hash) const {
 
 std::uint64_t keyspace::prepare(std::string_view key) {
   const auto hash = key_hash(key);
-  if (deadlines_.is_empty())
+  if (!has_deadlines())
     return hash;
   const auto* found = keys_.find_record(key, hash);
   if (found != nullptr && is_due(*found)) {
-    ++shared_->expired_keys;
-    notify(event_class::expired, "expired", key);
+    if (is_due(found->deadline())) {
+      ++shared_->expired_keys;
+      notify(event_class::expired, "expired", key);
+    } else {
+      notify(event_class::hash, "hexpired", key);
+      notify(event_class::generic, "del", key);
+    }
     remove(key, hash);
     if (auto* log = shared_->context.keys)
       log->note_expiry();
@@ -110,19 +126,26 @@ bool keyspace::prepare_hash(std::uint64_t hash) {
 
 // A key that has expired already must not count as changed when it is removed.
 void keyspace::watch(std::uint64_t hash, std::uint64_t most_rows) {
-  if (!deadlines_.is_empty())
+  if (has_deadlines())
     prepare_hash(hash);
   shared_->watches.add({number_, hash}, shared_->clock.index, shared_->clock.steady_now(), most_rows);
 }
 
 void keyspace::publish_event(std::string_view event, std::string_view key) const {
   auto* feed = shared_->context.feed;
-  if (feed == nullptr || shared_->channels.next_due() == 0) // No node has subscribers.
+  auto* events = shared_->context.events;
+  if (events != nullptr && events->size() > shard_reports::most_bytes)
+    return;
+  if (events == nullptr && (feed == nullptr || shared_->channels.next_due() == 0)) // No node has subscribers.
     return;
   const auto publish = [&](std::string_view prefix, std::string_view name, std::string_view payload) {
     auto channel = std::string{prefix}.append(std::to_string(number_)).append("__:");
-    if (channel.size() + name.size() <= most_channel_bytes)
-      feed->publish(channel_kind::plain, channel.append(name), payload);
+    if (channel.size() + name.size() > most_channel_bytes)
+      return;
+    if (events == nullptr)
+      return feed->publish(channel_kind::plain, channel.append(name), payload);
+    append_argument(*events, channel.append(name));
+    append_argument(*events, payload);
   };
   if (notifies(event_class::by_key))
     publish("__keyspace@", key, event);
@@ -158,10 +181,12 @@ void keyspace::signal_awaited(bool only_streams) {
 
 /// What a key stands for is about to be removed, or written over as a whole.
 void keyspace::end_value(std::string_view key, std::uint64_t hash) {
-  if (deadlines_.is_empty() && shared_->waiting[static_cast<std::size_t>(kind::stream)] == 0)
+  if (!has_deadlines() && shared_->waiting[static_cast<std::size_t>(kind::stream)] == 0)
     return;
   const auto* old = keys_.find_record(key, hash);
   drop_deadline(old);
+  if (old != nullptr)
+    move_field_deadline(key, old->field_deadline(), 0);
   if (old != nullptr && old->what() == kind::stream)
     signal(key, hash, kind::stream);
 }
@@ -180,6 +205,19 @@ void keyspace::drop_deadline(const record* of) {
   deadlines_.erase(now(), place_of(deadlines_, of->deadline(), of->key()));
   --shared_->expiring;
   deadline_sum_ -= static_cast<std::uint64_t>(of->deadline());
+}
+
+void keyspace::move_field_deadline(std::string_view key, std::int64_t from, std::int64_t to) {
+  if (from == to)
+    return;
+  if (from != 0) {
+    field_deadlines_.erase(now(), place_of(field_deadlines_, from, key));
+    --shared_->expiring;
+  }
+  if (to != 0) {
+    field_deadlines_.insert(now(), place_of(field_deadlines_, to, key), deadline_item(to, key));
+    ++shared_->expiring;
+  }
 }
 
 bool keyspace::remove(std::string_view key, std::uint64_t hash) {
@@ -208,8 +246,9 @@ void keyspace::put(std::string_view key, std::string_view value) {
 
 void keyspace::put_in_place(std::string_view key, std::string_view value) {
   const auto hash = prepare_value(key);
-  const auto* old = deadlines_.is_empty() ? nullptr : keys_.find_record(key, hash);
+  const auto* old = has_deadlines() ? keys_.find_record(key, hash) : nullptr;
   const auto deadline = old ? old->deadline() : 0;
+  move_field_deadline(key, old ? old->field_deadline() : 0, 0);
   put_string(key, hash, value);
   if (deadline != 0)
     keys_.set_deadline(key, hash, deadline);
@@ -248,6 +287,7 @@ void keyspace::overwrite(record made) {
 void keyspace::place(record made, std::uint64_t hash) {
   end_value(made.key(), hash);
   add_deadline(made.deadline(), made.key());
+  move_field_deadline(made.key(), 0, made.field_deadline());
   note_change(made.key(), hash);
   keys_.put_record(std::move(made), hash, shared_->context.dropped);
 }
@@ -277,9 +317,11 @@ record keyspace::copy_of(const record& from, std::string_view key) const {
   return from.copied(now(), key);
 }
 
-void keyspace::close(record& changed, std::uint64_t hash, bool is_new, for_watchers change) {
+void keyspace::close(record& changed, std::uint64_t hash, bool is_new, std::int64_t field_deadline,
+                     for_watchers change) {
   const fork_budget::enforcement in_destructor{false};
   keys_.close(changed, hash);
+  move_field_deadline(changed.key(), field_deadline, changed.field_deadline());
   changed.note_limits(shared_->context.limits);
   if (changed.what() != kind::stream && changed.size() == 0) {
     notify(event_class::generic, "del", changed.key());
@@ -323,23 +365,38 @@ void keyspace::note_whole_change(keyspace& keys) {
 void keyspace::clear() {
   note_whole_change(*this);
   shared_->changes += size();
-  shared_->expiring -= expiring();
+  shared_->expiring -= expiring() + field_deadlines_.size();
   signal_awaited(true);
   if (auto* log = shared_->context.keys)
     log->note_whole_change();
   keys_.clear();
   deadlines_.clear();
+  field_deadlines_.clear();
   deadline_sum_ = 0;
 }
 
 std::uint64_t keyspace::expire(std::uint64_t most) {
   std::uint64_t expired = 0;
-  for (; expired < most && !deadlines_.is_empty() && shared_->clock.now > next_deadline(); ++expired) {
+  for (; expired < most && !deadlines_.is_empty() && shared_->clock.now > first_time_in(deadlines_); ++expired) {
     const std::string key{deadlines_.at(0).substr(time_bytes)};
     ++shared_->expired_keys;
     notify(event_class::expired, "expired", key);
     remove(key, key_hash(key));
   }
+  while (expired < most && is_due(first_time_in(field_deadlines_)))
+    expired += expire_fields(std::string{field_deadlines_.at(0).substr(time_bytes)}, most - expired);
+  return expired;
+}
+
+/// A hash without other fields goes at once, and counts as one.
+std::uint64_t keyspace::expire_fields(const std::string& key, std::uint64_t most) {
+  if (keys_.find_record(key, prepare(key)) == nullptr)
+    return 1;
+  auto hash = open<hash_value>(key);
+  std::uint64_t expired = 0;
+  for (; expired < most && is_due(hash->first_deadline()); ++expired)
+    hash->erase(now(), std::string{hash->first_expiring()});
+  notify(event_class::hash, "hexpired", key);
   return expired;
 }
 
@@ -354,6 +411,7 @@ void keyspace::swap_with(keyspace& other) {
     log->note_whole_change();
   std::swap(keys_, other.keys_);
   std::swap(deadlines_, other.deadlines_);
+  std::swap(field_deadlines_, other.field_deadlines_);
   std::swap(deadline_sum_, other.deadline_sum_);
   for (auto* each : {this, &other})
     each->signal_awaited(false);

@@ -72,6 +72,8 @@ struct apply_context {
   bool is_in_script = false; ///< Only at the leader, so nothing but a reply may depend on it.
   /// Takes the messages of the entry. Null if this replica has no node to deliver them.
   message_feed* feed = nullptr;
+  /// Takes a shard's keyspace events in place of `feed`: channel and payload of each, as arguments.
+  std::string* events = nullptr;
   /// Takes the keys that the entry reads and changes. Null unless the node has caching clients.
   key_log* keys = nullptr;
   bool is_shard = false; ///< A shard knows no subscribers, so its feed takes every message.
@@ -102,7 +104,7 @@ struct shared_state {
   channel_table channels;
   cluster_notes notes;
   bool is_full = false;       ///< Commands that may take memory are refused. It holds for a whole entry.
-  std::uint64_t expiring = 0; ///< Keys with a deadline, in all databases.
+  std::uint64_t expiring = 0; ///< Keys with a deadline, and hashes whose fields have one, in all databases.
   std::uint64_t expired_keys = 0;
   std::uint64_t evicted_keys = 0; ///< Since the node last asked.
   std::uint64_t changes = 0;      ///< Keys written to, as `rdb_changes_since_last_save` counts them.
@@ -153,7 +155,9 @@ public:
   [[nodiscard]] std::uint64_t live_bytes() const { return keys_.live_bytes(); }
   /// How many have a deadline.
   [[nodiscard]] std::uint64_t expiring() const { return deadlines_.size(); }
-  /// The next deadline; 0 if there is none.
+  /// Returns whether any key or field has a deadline.
+  [[nodiscard]] bool has_deadlines() const { return !deadlines_.is_empty() || !field_deadlines_.is_empty(); }
+  /// The next deadline of a key or field; 0 if there is none.
   [[nodiscard]] std::int64_t next_deadline() const;
   /// Returns the key at `place` in the order of deadlines. `place` must be below `expiring()`.
   [[nodiscard]] std::string_view expiring_key(std::uint64_t place) const;
@@ -161,6 +165,16 @@ public:
   [[nodiscard]] std::int64_t mean_deadline() const {
     return expiring() == 0 ? 0 : static_cast<std::int64_t>(deadline_sum_ / expiring());
   }
+
+  /// Returns whether a key or field with this deadline is gone. A query may be in doubt afterwards.
+  [[nodiscard]] bool is_due(std::int64_t deadline) const {
+    if (deadline == 0 || shared_->notes.is_importing())
+      return false;
+    shared_->context.is_in_doubt = shared_->context.is_in_doubt || shared_->context.asked_at > deadline;
+    return shared_->clock.now > deadline;
+  }
+  /// Returns the value of a field; nothing if it is missing or due.
+  [[nodiscard]] std::optional<std::string_view> find_field(const hash_value* hash, std::string_view field) const;
 
   /// What the key stands for; null if it stands for nothing. Valid until the next change.
   [[nodiscard]] const record* find(std::string_view key) const;
@@ -205,7 +219,7 @@ public:
   void remove_if_due(std::string_view key) { static_cast<void>(prepare(key)); }
   /// Registers a watcher of the key with this hash. See `watch_table::add`.
   void watch(std::uint64_t hash, std::uint64_t most_rows);
-  /// Removes up to `most` keys that are past their deadline, the earliest first. Returns how many.
+  /// Removes up to `most` keys and fields that are past their deadline, the earliest first. Returns how many.
   std::uint64_t expire(std::uint64_t most);
   void swap_with(keyspace& other);
 
@@ -237,6 +251,7 @@ public:
     keys_ = other.keys_.fork(of_kind);
     keys_.stamp_with(shared_->meter);
     deadlines_ = other.deadlines_;
+    field_deadlines_ = other.field_deadlines_;
     deadline_sum_ = other.deadline_sum_;
   }
   [[nodiscard]] const trie& keys() const { return keys_; }
@@ -246,13 +261,10 @@ private:
   friend class opened;
 
   [[nodiscard]] bool is_due(const record& of) const {
-    if (of.deadline() == 0 || shared_->notes.is_importing())
-      return false;
-    shared_->context.is_in_doubt = shared_->context.is_in_doubt || shared_->context.asked_at > of.deadline();
-    return shared_->clock.now > of.deadline();
+    return is_due(of.deadline()) || (of.what() == kind::hash && is_due(of.as<hash_value>().final_deadline()));
   }
   [[nodiscard]] bool notifies(event_flags of_class) const {
-    return (shared_->channels.settings().events & of_class) != 0;
+    return ((shared_->channels.settings().events | shared_->notes.reports().events) & of_class) != 0;
   }
   void count_read(std::string_view key, std::uint64_t hash, const record* found) const;
   void publish_event(std::string_view event, std::string_view key) const;
@@ -278,13 +290,17 @@ private:
   void end_watches_of(keyspace& keys);
   void add_deadline(std::int64_t deadline, std::string_view key);
   void drop_deadline(const record* of);
+  /// The first deadline of a hash's fields changes. 0: it has none.
+  void move_field_deadline(std::string_view key, std::int64_t from, std::int64_t to);
+  std::uint64_t expire_fields(const std::string& key, std::uint64_t most);
   bool remove(std::string_view key, std::uint64_t hash);
-  void close(record& changed, std::uint64_t hash, bool is_new, for_watchers change);
+  void close(record& changed, std::uint64_t hash, bool is_new, std::int64_t field_deadline, for_watchers change);
 
   shared_state* shared_;
   unsigned number_;
   trie keys_;
   sequence deadlines_; ///< Each the time and the key.
+  sequence field_deadlines_; ///< Likewise, for each hash with a `record::field_deadline`.
   unsigned __int128 deadline_sum_ = 0;
 };
 
@@ -294,10 +310,10 @@ class opened {
 public:
   opened(keyspace& space, std::string_view key, for_watchers change = for_watchers::counts)
       : space_{&space}, hash_{space.prepare_value(key)}, record_{space.keys_.open(key, hash_, T::of)},
-        is_new_{record_.template as<T>().size() == 0}, change_{change} {}
+        field_deadline_{record_.field_deadline()}, is_new_{record_.template as<T>().size() == 0}, change_{change} {}
   opened(const opened&) = delete;
   opened& operator=(const opened&) = delete;
-  ~opened() { space_->close(record_, hash_, is_new_, change_); }
+  ~opened() { space_->close(record_, hash_, is_new_, field_deadline_, change_); }
 
   T* operator->() { return &record_.template change<T>(); }
   T& operator*() { return record_.template change<T>(); }
@@ -308,6 +324,7 @@ private:
   keyspace* space_;
   std::uint64_t hash_;
   record record_;
+  std::int64_t field_deadline_; ///< As the keyspace has listed it.
   bool is_new_;
   for_watchers change_;
 };

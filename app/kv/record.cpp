@@ -137,7 +137,8 @@ std::uint64_t record::size() const {
 
 std::uint64_t record::live_bytes_of_elements() const {
   const std::uint64_t head_bytes = what() == kind::stream ? 88 : 16;
-  return head_bytes + with_type(what(), [&]<class T>(T*) { return as<T>().live_bytes(); });
+  const bool is_listed = what() == kind::hash && as<hash_value>().has_deadlines();
+  return head_bytes + (is_listed ? bytes_of_deadline + key().size() : 0) + with_type(what(), [&]<class T>(T*) { return as<T>().live_bytes(); });
 }
 
 shared_bytes record::shared_value() const {

@@ -57,6 +57,10 @@ public:
   [[nodiscard]] std::string_view key() const { return {bytes(), block_->key_bytes}; }
   /// In milliseconds of log time; 0: it stays.
   [[nodiscard]] std::int64_t deadline() const { return block_->has_deadline ? deadline_place() : 0; }
+  /// Returns the first deadline of a hash's fields; 0 if it has none, or is no hash.
+  [[nodiscard]] std::int64_t field_deadline() const {
+    return what() == kind::hash ? as<hash_value>().first_deadline() : 0;
+  }
   /// What it adds to the hash of the whole state, for its key's `key_hash`. See `entry_hash`.
   [[nodiscard]] std::uint64_t state_hash(std::uint64_t key_hash) const;
   /// Estimates its memory in constant time, with its place in a database. It follows from the content alone.

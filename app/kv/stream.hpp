@@ -52,6 +52,8 @@ public:
     std::string_view name;
     std::int64_t seen = 0;    ///< When it was last heard of.
     std::uint64_t number = 0; ///< 0: a new one.
+    /// When it last received or claimed an entry; -1: never. Nothing: at `seen`, as always below feature level 3.
+    std::optional<std::int64_t> active = {};
   };
   /// An entry that a consumer was given and has not acknowledged. The entry itself may be gone.
   struct delivery {

@@ -40,6 +40,7 @@ void stream_value::erase_group(generation now, std::uint64_t number) {
   for (const auto each : gone) {
     erase_at(now, held_ids, first_of(held_ids, each), held_count(each));
     erase_key(now, members, key_of(each));
+    erase_key(now, members, key_of_activity(each));
   }
   erase_at(now, deliveries, first_of(deliveries, number), delivery_count(number));
   erase_at(now, names, first_of(names, number), consumer_count(number));
@@ -50,7 +51,9 @@ void stream_value::erase_group(generation now, std::uint64_t number) {
 stream_value::consumer stream_value::consumer_at(std::uint64_t number) const {
   item_reader parts{rest_of(members, key_of(number)).value_or("")};
   const auto seen = static_cast<std::int64_t>(parts.number());
-  return {parts.rest(), seen, number};
+  const auto active = rest_of(members, key_of_activity(number));
+  return {parts.rest(), seen, number,
+          active ? std::optional{static_cast<std::int64_t>(ordered_at(*active))} : std::nullopt};
 }
 
 std::optional<stream_value::consumer> stream_value::find_consumer(std::uint64_t group, std::string_view name) const {
@@ -65,6 +68,10 @@ void stream_value::put_consumer(generation now, std::uint64_t group, consumer& c
   if (changed.number == 0)
     changed.number = put_name(now, group, changed.name);
   put(now, members, key_of(changed.number), rest);
+  if (changed.active)
+    put(now, members, key_of_activity(changed.number), key_of(static_cast<std::uint64_t>(*changed.active)));
+  else
+    erase_key(now, members, key_of_activity(changed.number));
 }
 
 void stream_value::erase_consumer(generation now, std::uint64_t group, std::uint64_t number) {
@@ -74,6 +81,7 @@ void stream_value::erase_consumer(generation now, std::uint64_t group, std::uint
     erase_key(now, deliveries, key_of(group, id));
   erase_at(now, held_ids, first_of(held_ids, number), held_count(number));
   erase_key(now, names, key_of(group, consumer_at(number).name));
+  erase_key(now, members, key_of_activity(number));
   erase_key(now, members, key_of(number));
 }
 

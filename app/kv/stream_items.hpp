@@ -74,6 +74,11 @@ inline std::string key_of(std::uint64_t owner, std::string_view name = {}) {
   return key;
 }
 
+/// Returns the key of a consumer's `active` time among the members. No member has such a number.
+inline std::string key_of_activity(std::uint64_t consumer) {
+  return key_of(consumer | std::uint64_t{1} << 63);
+}
+
 inline std::string key_of(stream_id id) {
   std::string key;
   append_ordered(key, id.ms);

@@ -118,9 +118,54 @@ list_value list_value::from_rows(std::string_view about, std::vector<sequence> r
   return made;
 }
 
-hash_value hash_value::from_rows(std::string_view about, std::vector<sequence> rows, generation) {
+// -- hashes ----------------------------------------------------------------------------------------------------------
+
+void release(field_deadlines* part) {
+  delete part;
+}
+
+void hash_value::set_deadline(generation now, std::string_view field, std::int64_t time) {
+  if (time == deadline(field))
+    return;
+  if (!deadlines_ || deadlines_->made != now) // A view may show the old part.
+    deadlines_ = held{new field_deadlines{now, deadlines_ ? deadlines_->all : sorted_set_value{}}};
+  auto part = std::exchange(deadlines_, {}); // A `fork_budget` that throws must not leave it empty.
+  if (time != 0)
+    part->all.put(now, field, static_cast<double>(std::min(time, latest_deadline)));
+  else
+    part->all.erase(now, field);
+  if (part->all.size() > 0)
+    deadlines_ = std::move(part);
+}
+
+bool hash_value::erase(generation now, std::string_view field) {
+  set_deadline(now, field, 0);
+  return fields.erase(now, field);
+}
+
+std::vector<sequence> hash_value::rows() const {
+  if (!deadlines_)
+    return {fields.row()};
+  return {fields.row(), deadlines_->all.rows().front()};
+}
+
+hash_value hash_value::from_rows(std::string_view about, std::vector<sequence> rows, generation now) {
+  hash_value made;
+  if (rows.size() == 2 && about.size() == 2 && !rows.back().is_empty()) {
+    made.deadlines_ = held{new field_deadlines{now, sorted_set_value::from_rows(about.substr(1), {rows.back()}, now)}};
+    rows.pop_back();
+    about.remove_suffix(1);
+  }
   require_one_row(rows);
-  return {field_map::from_row(std::move(rows.front()), says_small(about), small_fields)};
+  made.fields = field_map::from_row(std::move(rows.front()), says_small(about), small_fields);
+  if (made.deadlines_)
+    made.deadlines_->all.walk([&](const sorted_set_value::entry& each) {
+      const bool is_time = each.score >= 1 && each.score <= static_cast<double>(latest_deadline);
+      if (!is_time || !made.fields.find(each.member))
+        refuse("a deadline of a field makes no sense");
+      return true;
+    });
+  return made;
 }
 
 // -- sets

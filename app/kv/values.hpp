@@ -49,21 +49,6 @@ private:
   std::uint64_t sum_ = 0;
 };
 
-class hash_value {
-public:
-  static constexpr auto of = kind::hash;
-  static constexpr std::uint16_t small_fields = 512;
-  field_map fields{small_fields};
-
-  [[nodiscard]] std::uint64_t size() const { return fields.size(); }
-  [[nodiscard]] std::uint64_t sum() const { return fields.sum(); }
-  [[nodiscard]] std::uint64_t live_bytes() const { return fields.row().live_bytes(); }
-  [[nodiscard]] std::string about() const { return fields.is_small() ? "s" : "l"; }
-  [[nodiscard]] static std::size_t rows_for(std::string_view) { return 1; }
-  [[nodiscard]] std::vector<sequence> rows() const { return {fields.row()}; }
-  static hash_value from_rows(std::string_view about, std::vector<sequence> rows, generation now);
-};
-
 /// Integers in their order as long as there is nothing else, and up to 512 of them; then a `field_map` without values.
 class set_value {
 public:
@@ -194,6 +179,65 @@ private:
   sequence in_order_;
   held<score_map> scores_; ///< Of a large one only.
   std::uint64_t sum_ = 0;
+};
+
+/// The fields of a hash that expire, with their deadlines as scores. Never empty.
+struct field_deadlines : counted {
+  field_deadlines(generation now, sorted_set_value all) : counted{now}, all{std::move(all)} {}
+  sorted_set_value all;
+};
+void release(field_deadlines* part);
+
+/// Deadlines are in milliseconds of log time, and 0 means none. A field stays past its deadline until it is removed.
+class hash_value {
+public:
+  static constexpr auto of = kind::hash;
+  static constexpr std::uint16_t small_fields = 512;
+  /// As in Redis. That is in the year 4199, and a score holds it exactly.
+  static constexpr std::int64_t latest_deadline = (std::int64_t{1} << 46) - 1;
+
+  field_map fields{small_fields}; ///< A field that may have a deadline is removed with `erase` below.
+
+  [[nodiscard]] std::uint64_t size() const { return fields.size(); }
+  [[nodiscard]] std::uint64_t sum() const { return fields.sum() + (deadlines_ ? 3 * deadlines_->all.sum() : 0); }
+  [[nodiscard]] std::uint64_t live_bytes() const {
+    return fields.row().live_bytes() + (deadlines_ ? 64 + deadlines_->all.live_bytes() : 0);
+  }
+
+  [[nodiscard]] bool has_deadlines() const { return static_cast<bool>(deadlines_); }
+  [[nodiscard]] std::int64_t deadline(std::string_view field) const {
+    return deadlines_ ? static_cast<std::int64_t>(deadlines_->all.score(field).value_or(0)) : 0;
+  }
+  [[nodiscard]] std::int64_t first_deadline() const { return deadlines_ ? deadline_at(0) : 0; }
+  /// Returns the field with `first_deadline`, which must exist.
+  [[nodiscard]] std::string_view first_expiring() const { return deadlines_->all.at(0).member; }
+  /// Returns the deadline that leaves no field; 0 if some field has none.
+  [[nodiscard]] std::int64_t final_deadline() const {
+    return deadlines_ && deadlines_->all.size() == size() ? deadline_at(size() - 1) : 0;
+  }
+  /// Returns how many fields have a deadline before `time`.
+  [[nodiscard]] std::uint64_t count_due(std::int64_t time) const {
+    return deadlines_ ? deadlines_->all.first_from(static_cast<double>(time), false) : 0;
+  }
+
+  /// The field must exist. A deadline beyond `latest_deadline` becomes that.
+  void set_deadline(generation now, std::string_view field, std::int64_t time);
+  /// Removes a field with its deadline. Returns whether it was there.
+  bool erase(generation now, std::string_view field);
+
+  [[nodiscard]] std::string about() const {
+    return (fields.is_small() ? "s" : "l") + (deadlines_ ? deadlines_->all.about() : "");
+  }
+  [[nodiscard]] static std::size_t rows_for(std::string_view about) { return about.size() == 2 ? 2 : 1; }
+  [[nodiscard]] std::vector<sequence> rows() const;
+  static hash_value from_rows(std::string_view about, std::vector<sequence> rows, generation now);
+
+private:
+  [[nodiscard]] std::int64_t deadline_at(std::uint64_t place) const {
+    return static_cast<std::int64_t>(deadlines_->all.at(place).score);
+  }
+
+  held<field_deadlines> deadlines_;
 };
 
 } // namespace troupe::kv

@@ -21,6 +21,12 @@ struct client_origin {
   bool has_certificate = false; ///< TLS has verified a client certificate.
   bool is_unix_socket = false;
   bool is_cluster_client = false; ///< It came to `--cluster-client`.
+  bool is_sentinel_client = false; ///< It came to `--sentinel-client`.
+
+  /// Returns the mode that INFO and HELLO report.
+  [[nodiscard]] std::string_view mode() const {
+    return is_cluster_client ? "cluster" : is_sentinel_client ? "sentinel" : "standalone";
+  }
 };
 
 /// The user that a connection is logged in as.

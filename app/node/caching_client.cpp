@@ -4,6 +4,7 @@
 #include "app/protocol/integer.hpp"
 #include "app/protocol/reply_writer.hpp"
 #include "app/protocol/words.hpp"
+#include "app/store/awaited.hpp"
 #include "app/store/script_report.hpp"
 
 #include <algorithm>
@@ -198,11 +199,35 @@ std::uint64_t caching_client::submit(std::uint64_t sequence, const commands::com
     for (const auto& each : std::span{*keys}.first(next.reads_others ? 0 : keys->size()))
       next.keys.emplace_back(each.key);
   }
+  if (table_->is_sharded())
+    return submit_to_shards(next,
+                            row.name != "ping" && !(row.has(commands::blocking) && commands::may_wait(arguments)));
   order_.submit(std::move(next));
   return number;
 }
 
+// A query's keys are tracked before it runs, and what invalidates them waits for its reply. A shard reports the reads
+// of an entry, in order with its changes.
+std::uint64_t caching_client::submit_to_shards(const reply_order::operation& next, bool holds_invalidations) {
+  if (holds_invalidations)
+    order_.hold_behind(next.sequence);
+  for (const auto& each : next.keys)
+    table_->remember(each, id_);
+  if (next.reads_others)
+    invalidate({}, change_cause::own);
+  return !next.tracked.empty() || mode_.skips_own ? next.number : 0;
+}
+
+tracked_positions caching_client::tracked_by(std::uint64_t number) const {
+  if (table_->is_sharded()) // The operation may have ended.
+    return {0, mode_.is_broadcast ? 0 : no_position};
+  const auto* reading = order_.placed(number);
+  return reading != nullptr ? reading->tracked : tracked_positions{};
+}
+
 std::uint64_t caching_client::resubmit(std::uint64_t sequence) {
+  if (table_->is_sharded())
+    return mode_.skips_own ? table_->next_number() : 0;
   const auto number = table_->next_number();
   order_.reopen(sequence);
   order_.submit({.number = number, .sequence = sequence, .tracked = order_.tracked_by(sequence)});
@@ -219,6 +244,8 @@ void caching_client::place_query(const reply_order::operation& query) {
 change_cause caching_client::cause_of(const kv::key_user& by) const {
   if (by.client != id_)
     return change_cause::others;
+  if (table_->is_sharded())
+    return !by.is_served && by.number > refused_at_ ? change_cause::own : change_cause::others;
   if (!by.is_served)
     return order_.placed(by.number) != nullptr ? change_cause::own : change_cause::others;
   return waiter && waiter->home.start == by.start && waiter->number == by.number ? change_cause::served

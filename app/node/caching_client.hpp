@@ -66,6 +66,7 @@ public:
   void queue(const commands::command& row, command_words arguments);
 
   /// Call when the first operation of a request is submitted at feature level `level`. Returns the operation's number.
+  /// That is 0 if its entry need not name its author.
   std::uint64_t submit(std::uint64_t sequence, const commands::command& row, command_words arguments, bool is_query,
                        feature_level level);
   /// Call when a further entry of a request is submitted. Returns its number.
@@ -74,6 +75,10 @@ public:
   void place_query(const reply_order::operation& query);
   [[nodiscard]] reply_order& order() { return order_; }
 
+  /// Returns what the operation tracks whose entry the store has just executed.
+  [[nodiscard]] tracked_positions tracked_by(std::uint64_t number) const;
+  /// An operation was refused, so the client cannot know which of its writes so far have run.
+  void note_refusal() { refused_at_ = table_->next_number(); }
   /// Returns whose change it is, if the store has made it for `by`.
   [[nodiscard]] change_cause cause_of(const kv::key_user& by) const;
   /// No keys means all keys.
@@ -91,11 +96,14 @@ private:
   /// Returns the positions that the mode tracks, if CLIENT CACHING holds from `marked_from` on.
   [[nodiscard]] tracked_positions positions(std::size_t marked_from) const;
 
+  std::uint64_t submit_to_shards(const reply_order::operation& next, bool holds_invalidations);
+
   std::shared_ptr<tracking_table> table_;
   std::uint64_t id_;
   tracking_mode mode_;
   reply_order order_;
   bool is_next_marked_ = false;
+  std::uint64_t refused_at_ = 0;
   std::size_t prefix_bytes_ = 0;
   // Of the open transaction:
   std::size_t queued_ = 0;

@@ -100,6 +100,18 @@ std::size_t channel_hub::names(channel_kind kind) const {
   return (kind == channel_kind::plain ? channels_ : kind == channel_kind::pattern ? patterns_ : sharded_).size();
 }
 
+std::set<std::uint64_t> channel_hub::event_subscribers() const {
+  std::set<std::uint64_t> all;
+  for (const std::string_view prefix : {"__keyspace@", "__keyevent@"}) {
+    for (auto at = channels_.lower_bound(prefix); at != channels_.end() && at->first.starts_with(prefix); ++at)
+      all.insert(at->second.clients.begin(), at->second.clients.end());
+    for (const auto& [name, these] : patterns_)
+      if (prefix.starts_with(std::string_view{name}.substr(0, std::min(name.find_first_of("*?[\\"), prefix.size()))))
+        all.insert(these.clients.begin(), these.clients.end());
+  }
+  return all;
+}
+
 // -- work ------------------------------------------------------------------------------------------------------------
 
 void channel_hub::work(clients& to, const time_slice& slice) {

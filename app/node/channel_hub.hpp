@@ -56,6 +56,8 @@ public:
   [[nodiscard]] bool has_room(std::size_t bytes) const { return bytes_ + reserved_bytes_ + bytes <= most_bytes; }
   /// Returns whether so many messages wait that this node's publishers should pause.
   [[nodiscard]] bool is_congested() const { return waiting_bytes_ > congested_bytes; }
+  /// Returns the clients whose channels or patterns could receive keyspace events.
+  [[nodiscard]] std::set<std::uint64_t> event_subscribers() const;
   /// Returns how many different names of a kind have subscribers at this node.
   [[nodiscard]] std::size_t names(channel_kind kind) const;
 

@@ -73,6 +73,11 @@ struct audit {
   bool is_allowed;
 };
 
+/// Has the shards report their changed keys. If the client waits, `reports_arrived` follows those so far.
+struct await_reports {
+  bool is_waiting = true;
+};
+
 } // namespace client_action
 
 /// The server executes them in order, before the connection's next command.
@@ -82,6 +87,6 @@ using client_actions =
                              client_action::kill, client_action::unblock, client_action::push,
                              client_action::feed_monitors, client_action::log_message, client_action::log_failed_login,
                              client_action::audit, client_action::log_own_password, client_action::log_failed_guard,
-                             client_action::change_shards, client_action::kill_script>>;
+                             client_action::change_shards, client_action::kill_script, client_action::await_reports>>;
 
 } // namespace troupe::resp

@@ -37,10 +37,10 @@ client_type type_of(std::string_view word) {
 bool client_filter::fits(const client_traits& one) const {
   return (ids.empty() || ids.contains(one.id)) && (address.empty() || address == one.address)
       && (local_address.empty() || local_address == one.local_address) && (type == client_type::any || type == one.type)
-      && (!user || *user == one.user) && one.id != spared;
+      && (!user || *user == one.user) && one.id != spared && one.since <= connected_by;
 }
 
-filter_words read_kill_filter(words given, std::uint64_t asker) {
+filter_words read_kill_filter(words given, std::uint64_t asker, instant now) {
   auto found = filter_words{};
   auto& filter = found.filter;
   if (given.size() == 1) {
@@ -62,6 +62,12 @@ filter_words read_kill_filter(words given, std::uint64_t asker) {
       filter.type = type_of(value);
       if (filter.type == client_type::any)
         return bad_filter(quoted("ERR Unknown client type ", value));
+    } else if (is_word(name, "maxage")) {
+      constexpr std::int64_t longest_age = std::int64_t{1} << 32;
+      const auto age = strict_integer(value);
+      if (!age || *age < 1)
+        return bad_filter(age ? "ERR maxage should be greater than 0" : "ERR maxage is not an integer or out of range");
+      filter.connected_by = now - std::chrono::seconds{std::min(*age, longest_age)};
     } else if (is_word(name, "addr")) {
       filter.address = value;
     } else if (is_word(name, "laddr")) {

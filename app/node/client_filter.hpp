@@ -2,6 +2,8 @@
 /// The filters by which CLIENT KILL and CLIENT LIST select clients.
 #pragma once
 
+#include "troupe/types.hpp"
+
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -21,6 +23,7 @@ struct client_traits {
   std::string_view local_address;
   client_type type = client_type::normal;
   std::string_view user = "default";
+  instant since = {};
 };
 
 struct client_filter {
@@ -30,6 +33,7 @@ struct client_filter {
   client_type type = client_type::any;
   std::optional<std::string> user;
   std::uint64_t spared = 0; ///< The id of a client that never matches; 0: none.
+  instant connected_by = instant::max();
 
   [[nodiscard]] bool fits(const client_traits& one) const;
 };
@@ -41,7 +45,8 @@ struct filter_words {
 };
 
 /// Parses the arguments of CLIENT KILL from client `asker`: a single address, or pairs of names and values.
-[[nodiscard]] filter_words read_kill_filter(std::span<const std::string_view> words, std::uint64_t asker);
+[[nodiscard]] filter_words read_kill_filter(std::span<const std::string_view> words, std::uint64_t asker,
+                                            instant now = {});
 
 /// Parses the arguments of CLIENT LIST.
 [[nodiscard]] filter_words read_list_filter(std::span<const std::string_view> words);

@@ -107,6 +107,7 @@ void log_denial(node_state& node, const client_state& client, const denial& deni
 
 void log_denial(node_state& node, denial_log::entry denied) {
   const auto most = strict_integer(node.settings.value_of("acllog-max-len")).value_or(0);
+  denied.updated = node.unix_time();
   node.denials.add(std::move(denied), static_cast<std::size_t>(most));
 }
 

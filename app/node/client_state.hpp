@@ -48,6 +48,8 @@ struct client_options {
   bool is_muted = false;       ///< CLIENT REPLY OFF.
   unsigned skip_countdown = 0; ///< CLIENT REPLY SKIP: 2 during that command, 1 during the next, which gets no reply.
   bool no_evict = false;
+  bool reads_replicas = false; ///< READONLY.
+  bool wants_only_rdb = false; ///< REPLCONF RDB-ONLY.
   login as;
   std::unique_ptr<caching_client> caching;        ///< CLIENT TRACKING; null if it is off.
   read_policy reads = {read_policy::kind::local}; ///< TROUPE READS.
@@ -74,7 +76,7 @@ struct client_state : client_options {
   }
   [[nodiscard]] bool fits(const client_filter& filter) const {
     const auto type = subscribed.empty() ? client_type::normal : client_type::pubsub;
-    return !is_killed && filter.fits({who.id, who.address, who.local_address, type, as.user});
+    return !is_killed && filter.fits({who.id, who.address, who.local_address, type, as.user, who.since});
   }
 
   client_identity who;

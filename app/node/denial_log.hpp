@@ -23,6 +23,9 @@ public:
     std::string client; ///< The client's line in CLIENT LIST.
     instant at;
     std::uint64_t count = 1;
+    std::uint64_t id = 0;
+    std::int64_t created = 0; ///< In milliseconds since 1970.
+    std::int64_t updated = 0; ///< Likewise.
   };
 
   /// Adds an entry and keeps the `most` newest. Merges it with an equal entry among the last ten, if that is at most a
@@ -36,6 +39,8 @@ public:
       return each.reason == one.reason && each.context == one.context && each.object == one.object
           && each.user == one.user && one.at - each.at <= std::chrono::minutes{1};
     });
+    one.id = alike != end ? alike->id : next_id_++;
+    one.created = alike != end ? alike->created : one.updated;
     if (alike != end) {
       one.count += alike->count;
       entries_.erase(alike);
@@ -50,6 +55,7 @@ public:
 
 private:
   std::deque<entry> entries_;
+  std::uint64_t next_id_ = 0;
 };
 
 } // namespace troupe::resp

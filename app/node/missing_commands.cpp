@@ -4,7 +4,7 @@ namespace troupe::resp {
 
 namespace {
 
-/// Commands that Redis 7.0 has and Troupe does not serve, and why.
+/// Commands that Redis 7.0 has and Troupe serves in part at most, and why.
 struct missing_command {
   std::string_view name;
   std::string_view why;
@@ -39,7 +39,7 @@ std::string why_not_served(std::string_view name) {
 } // namespace
 
 bool is_missing_and_never_queued(std::string_view name) {
-  return is_word(name, "shutdown") || is_word(name, "sync") || is_word(name, "psync");
+  return is_word(name, "shutdown") || is_word(name, "psync");
 }
 
 bool is_only_of_redis(std::string_view name) {

@@ -77,6 +77,11 @@ struct node_state {
   [[nodiscard]] bool allows_uploads() const {
     return level >= 1 && !is_input_scarce && (members.cluster_id != 0 || members.version > 0 || has_new_forms);
   }
+  /// Returns how many followers certainly have an acknowledged write: a majority, without the leader.
+  [[nodiscard]] std::size_t certain_followers() const {
+    return !shards ? voters() / 2 : shards->view ? shards->view->map->replicas / 2 : 0;
+  }
+
   /// Returns the client with this id; null if it is gone.
   [[nodiscard]] client_state* find_client(std::uint64_t id) const {
     const auto found = clients.find(id);
@@ -98,8 +103,8 @@ struct node_state {
   }
   /// Returns what the node's stores are to go by.
   [[nodiscard]] commands::replica_options replica_options() const {
-    return {settings.now().encodings, tracked->wants_changes(), tracked->wants_changes() ? home.node : 0,
-            kv::is_lfu(settings.now().policy)};
+    const bool wants_changes = tracked->wants_changes() && !shards; // Shards go by their `kv::shard_reports`.
+    return {settings.now().encodings, wants_changes, wants_changes ? home.node : 0, kv::is_lfu(settings.now().policy)};
   }
 
   const commands::command_table& table;
@@ -124,6 +129,7 @@ struct node_state {
   std::string waits_for;    ///< Why the cluster is not founded yet; empty once it is.
   membership members;       ///< As committed.
   resp::sentinel sentinel;
+  slot_map slots;
   bool may_have_remote_members = false;
   std::vector<peer_id> listed_peers;   ///< The ids in its `--peers`; none if it has a ticket.
   std::unique_ptr<shard_state> shards; ///< Null unless the node is sharded.

@@ -100,6 +100,8 @@ public:
 
   /// Adds an invalidation at the present place.
   void add(std::string text, change_cause cause);
+  /// From now on, invalidations go behind the reply to this request. A sharded node places no operations.
+  void hold_behind(std::uint64_t sequence) { open_ = sequence + 1; }
   /// Invalidates all keys behind the reply to the last request.
   void invalidate_all_behind(std::uint64_t sequence);
   /// The client's blocking command has ended.

@@ -54,24 +54,26 @@ announcement sentinel::last_master(const membership& members) const {
   return master_ ? *master_ : with_reachable_host(own_, self_, members);
 }
 
-std::vector<announced_member> sentinel::others(const membership& members) const {
+std::vector<announced_member> sentinel::others(const membership& members, bool as_sentinels) const {
   std::vector<announced_member> all;
-  for (const auto& [id, other] : others_.members)
-    if (members.find(id) != nullptr)
-      all.push_back({with_reachable_host(other.announced, id, members), other.is_connected});
+  for (const auto& [id, other] : others_.members) {
+    const auto& address = as_sentinels ? other.announced.sentinel_address : other.announced.address;
+    if (members.find(id) != nullptr && !address.host.empty())
+      all.push_back({with_reachable_host({address, other.announced.run_id}, id, members), other.is_connected});
+  }
   return all;
 }
 
-std::map<peer_id, endpoint> sentinel::cluster_addresses(const membership& members) const {
-  std::map<peer_id, endpoint> all;
-  const auto add = [&](peer_id id, const announcement& node) {
+slot_map::node_list sentinel::cluster_nodes(const membership& members) const {
+  slot_map::node_list all;
+  const auto add = [&](peer_id id, const announcement& node, bool is_up) {
     if (!node.cluster_address.host.empty())
-      all[id] = with_reachable_host({node.cluster_address, {}}, id, members).address;
+      all[id] = {with_reachable_host({node.cluster_address, {}}, id, members).address, is_up};
   };
-  add(self_, own_);
+  add(self_, own_, true);
   for (const auto& [id, other] : others_.members)
     if (members.find(id) != nullptr)
-      add(id, other.announced);
+      add(id, other.announced, other.is_connected);
   return all;
 }
 

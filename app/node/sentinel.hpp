@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link/announcement.hpp"
+#include "app/node/slot_map.hpp"
 #include "messages/membership.hpp"
 
 #include <chrono>
@@ -40,9 +41,10 @@ public:
   /// Returns the present master, or else the last one. Before the first one, returns this node.
   [[nodiscard]] announcement last_master(const membership& members) const;
   /// Returns the other members that have announced an address, in order of id.
-  [[nodiscard]] std::vector<announced_member> others(const membership& members) const;
+  /// With `as_sentinels`, that is the address of their `--sentinel-client`.
+  [[nodiscard]] std::vector<announced_member> others(const membership& members, bool as_sentinels = false) const;
   /// Returns where the members serve clients of Redis Cluster, this node included.
-  [[nodiscard]] std::map<peer_id, endpoint> cluster_addresses(const membership& members) const;
+  [[nodiscard]] slot_map::node_list cluster_nodes(const membership& members) const;
   /// Returns whether the node lost its master at least `patience` ago, and has found no other.
   [[nodiscard]] bool is_cut_off(instant now) const { return lost_at_ && now - *lost_at_ >= patience; }
 

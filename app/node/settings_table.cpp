@@ -1,4 +1,5 @@
-// The parameters of Redis 7.0.15, with its defaults and bounds; `fallback` differs where a node of Troupe does.
+// The parameters of Redis 7.0.15 and those of 7.2 for data, with their defaults and bounds.
+// `fallback` differs where a node of Troupe does.
 #include "app/node/server_settings.hpp"
 
 #include <limits>
@@ -112,6 +113,7 @@ constexpr parameter parameter_table[] = {
     {"lfu-log-factor", "", "10", number, kept, 0, most_int},
     {"list-compress-depth", "", "0", number, kept, 0, most_int},
     {"list-max-listpack-size", "list-max-ziplist-size", "-2", number, kept, -most_int - 1, most_int},
+    {"locale-collate", "", "", text, fixed},
     {"logfile", "", "", text, fixed},
     {"loglevel", "", "notice", choice, obeyed, 0, 0, "debug verbose notice warning"},
     {"masterauth", "", "", text, unable, 0, 0, "", no_replicas},
@@ -163,6 +165,8 @@ constexpr parameter parameter_table[] = {
     {"save", "", "", save_points, kept},
     {"server_cpulist", "", "", text, fixed},
     {"set-max-intset-entries", "", "512", number, obeyed, 0, most},
+    {"set-max-listpack-entries", "", "128", number, kept, 0, most},
+    {"set-max-listpack-value", "", "64", number, kept, 0, most},
     {"set-proc-title", "", "yes", text, fixed},
     {"shutdown-on-sigint", "", "default", choice, kept, 0, 0, "default save nosave now force"},
     {"shutdown-on-sigterm", "", "default", choice, kept, 0, 0, "default save nosave now force"},

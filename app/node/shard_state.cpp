@@ -28,27 +28,4 @@ void script_cache::clear() {
   ++generation_;
 }
 
-void slot_map::update(peer_id self, const sharding::shard_view& view, std::map<peer_id, endpoint> addresses) {
-  std::erase_if(addresses,
-                [&](const auto& each) { return each.first != self && !view.connected.contains(each.first); });
-  addresses_ = std::move(addresses);
-  for (shard_id shard = 0; shard < shard_count; ++shard) {
-    const auto leader = view.leader_of(view.groups[shard]);
-    const bool has_leader = addresses_.contains(leader);
-    masters_[shard] = has_leader ? leader : addresses_.empty() ? self : addresses_.begin()->first;
-    is_redirected_[shard] = has_leader && leader != self;
-  }
-}
-
-std::vector<slot_map::range> slot_map::ranges() const {
-  std::vector<range> all;
-  for (shard_id shard = 0; shard < shard_count; ++shard) {
-    const auto first = static_cast<slot_number>(shard * slots_per_shard);
-    if (all.empty() || all.back().master != masters_[shard])
-      all.push_back({first, 0, masters_[shard]});
-    all.back().last = first + slots_per_shard - 1;
-  }
-  return all;
-}
-
 } // namespace troupe::resp

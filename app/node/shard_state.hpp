@@ -37,38 +37,11 @@ private:
   std::uint64_t generation_ = 0;
 };
 
-/// The masters that clients of Redis Cluster see: each node has the slots of the groups that it leads.
-class slot_map {
-public:
-  struct range {
-    slot_number first = 0;
-    slot_number last = 0;
-    peer_id master;
-  };
-
-  /// `addresses` has the nodes that serve such clients. A group without such a leader gets a stand-in, which forwards.
-  void update(peer_id self, const sharding::shard_view& view, std::map<peer_id, endpoint> addresses);
-
-  [[nodiscard]] peer_id master_of(shard_id shard) const { return masters_[shard]; }
-  /// Returns the address of another node that leads the shard; null if this node is to forward.
-  [[nodiscard]] const endpoint* redirect_of(shard_id shard) const {
-    return is_redirected_[shard] ? &addresses_.at(masters_[shard]) : nullptr;
-  }
-  [[nodiscard]] std::vector<range> ranges() const;
-  /// Of the connected nodes.
-  [[nodiscard]] const std::map<peer_id, endpoint>& addresses() const { return addresses_; }
-
-private:
-  std::array<peer_id, shard_count> masters_{};
-  std::array<bool, shard_count> is_redirected_{};
-  std::map<peer_id, endpoint> addresses_;
-};
-
 struct shard_state {
   script_cache scripts;
-  slot_map slots;
   std::shared_ptr<const sharding::shard_view> view; ///< Null at first.
   bool is_memory_full = false;                      ///< This node is over its limit.
+  bool is_tracking = false; ///< The shards report their changed keys to this node, as far as they are up.
 };
 
 } // namespace troupe::resp

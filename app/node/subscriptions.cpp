@@ -28,13 +28,13 @@ std::size_t subscription_bytes(channel_kind kind, std::string_view name) {
   return bytes + 1024;
 }
 
-void subscriptions::add(channel_kind kind, std::string_view name) {
+void subscriptions::add(channel_kind kind, std::string_view name, bool is_local) {
   const auto [at, is_new] = order_.try_emplace(kv::subscription_key(kind, name), ++added_);
   if (!is_new)
     return;
   ++counts_[position_of(kind)];
   name_bytes_ += name.size();
-  needs_log_ = needs_log_ || !commands::is_for_sentinel(kind, name);
+  needs_log_ = needs_log_ || !(is_local || commands::is_for_sentinel(kind, name));
   changes_.push_back('+' + at->first);
   fence();
 }

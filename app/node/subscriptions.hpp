@@ -38,7 +38,8 @@ public:
   static constexpr std::size_t most_name_bytes = std::size_t{8} << 20;
 
   /// Does nothing if the subscription exists. The caller checks the limits.
-  void add(channel_kind kind, std::string_view name);
+  /// `is_local`: it is only for Sentinel's events, whatever its name.
+  void add(channel_kind kind, std::string_view name, bool is_local = false);
   void remove(channel_kind kind, std::string_view name);
   void remove_all();
   /// Makes the reply wait for the messages that were published before the command.

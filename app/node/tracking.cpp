@@ -115,13 +115,13 @@ void tracking_table::follow(const kv::key_event& event, const kv::key_user& by, 
     return invalidate_all(by);
   }
   auto* client = touch(by.client);
-  const auto* reading = client != nullptr ? client->order().placed(by.number) : nullptr;
-  if (reading == nullptr || reading->tracked.empty())
+  const auto tracked = client != nullptr ? client->tracked_by(by.number) : tracked_positions{};
+  if (tracked.empty())
     return;
   work_ += item_work + event.key.size();
   if (event.what == kv::key_event::read_others)
     client->invalidate({}, change_cause::own);
-  else if (reading->tracked.contains(event.position))
+  else if (tracked.contains(event.position))
     remember(event.key, by.client);
 }
 
@@ -143,6 +143,8 @@ void tracking_table::invalidate_key(const std::string& key, const kv::key_user& 
       continue;
     if (const auto cause = client->cause_of(by); cause == change_cause::others || !client->mode().skips_own)
       client->invalidate(std::array{std::string_view{key}}, cause);
+    else if (is_sharded_) // It may have read the key again since its own change.
+      remember(key, id);
   }
 }
 

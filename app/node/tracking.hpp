@@ -32,6 +32,10 @@ public:
   /// Beyond this size, keys are invalidated and forgotten as beyond `limit_keys`.
   static constexpr std::size_t most_bytes = std::size_t{256} << 20;
 
+  /// `is_sharded`: the changes come from the leaders of shards, in no order with the replies.
+  explicit tracking_table(bool is_sharded = false) : is_sharded_{is_sharded} {}
+  [[nodiscard]] bool is_sharded() const { return is_sharded_; }
+
   /// Registers a client, which must stay in place until `end`.
   void begin(std::uint64_t id, caching_client& client);
   /// Returns whether the replica has to report changes.
@@ -98,6 +102,7 @@ private:
   void gather(std::string_view key, const kv::key_user& by, changes_by_prefix& changed);
   void broadcast(const changes_by_prefix& changed);
 
+  bool is_sharded_;
   bool wants_changes_ = false;
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, subscriber> clients_;

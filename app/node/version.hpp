@@ -8,4 +8,15 @@ namespace troupe {
 
 inline constexpr std::string_view release_version = "0.4.0";
 
+/// The version of Redis that a node reports to its clients.
+struct redis_version {
+  std::string_view text = "7.0.15";
+  int number = 0x07000f;
+};
+
+/// Never 8, which would promise JSON and search.
+constexpr redis_version redis_version_at(unsigned level) {
+  return level >= 3 ? redis_version{"7.2.4", 0x070204} : redis_version{};
+}
+
 } // namespace troupe

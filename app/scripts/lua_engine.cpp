@@ -29,7 +29,7 @@ std::string bulk_reply(std::string_view text) {
 /// Returns the code of each library in what FUNCTION DUMP gave.
 std::vector<std::string> libraries_in(std::string_view payload) {
   std::vector<std::string> all;
-  for (commands::dump::reader from{commands::dump::body_of(payload), commands::dump::origin::merge};
+  for (commands::dump::reader from{commands::dump::body_of(payload, true), commands::dump::origin::merge};
        !from.rest().empty();) {
     if (from.byte() != static_cast<std::uint8_t>(commands::rdb_mark::functions))
       commands::call::refuse("ERR given type is not a function");
@@ -226,6 +226,8 @@ private:
     for (const auto& code : codes) {
       const auto name = name_of_library(code);
       const bool is_in_catalog = policy == conflicts::refuse && catalog_.library(name);
+      if (is_in_catalog && request_.accepts_repeats && catalog_.library(name)->code == code)
+        continue;
       if (is_in_catalog && c_.is(1, "restore"))
         commands::call::refuse("ERR Library " + name + " already exists");
       if (is_in_catalog || rows.contains(name))
@@ -281,8 +283,10 @@ public:
     std::string reply;
     auto stopped = host.why_to_stop(); // Earlier scripts may have used the time.
     try {
-      if (!user.lua)
-        user.lua = std::make_unique<interpreter>();
+      if (const auto version = redis_version_at(c.all.context().level); !user.lua || user.version < version.number) {
+        user.lua = std::make_unique<interpreter>(version);
+        user.version = version.number;
+      }
       if (stopped.empty())
         reply = lua_command{c, request, *user.lua, host, options_.cache_bytes}.run();
     } catch (const commands::refused& why) {
@@ -332,6 +336,7 @@ private:
     std::string rules;         ///< Likewise, of an attachment.
     std::optional<resp::permissions> may;
     std::unique_ptr<interpreter> lua;
+    int version = 0; ///< The one that `lua` reports.
   };
 
   user_state& user_of(const commands::script_request& request) {

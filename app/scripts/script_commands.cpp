@@ -20,6 +20,33 @@ std::string_view denial_words(std::string_view reason) {
                              : "can't publish to the channel mentioned in the command";
 }
 
+/// Returns the fields of INFO that follow from the script's store.
+std::string info_of_store(kv::databases& all, command_words sections) {
+  const bool wants_all = sections.empty() || has_word(sections, "all") || has_word(sections, "default")
+      || has_word(sections, "everything");
+  std::string text;
+  const auto add = [&](std::string_view title, const std::string& lines) {
+    if (wants_all || has_word(sections, lower_case(title)))
+      text.append(text.empty() ? "# " : "\r\n# ").append(title).append("\r\n").append(lines);
+  };
+  add("Server",
+      std::string{"redis_version:"}
+          .append(redis_version_at(all.context().level).text)
+          .append("\r\nserver_name:troupe\r\ntroupe_version:")
+          .append(release_version)
+          .append("\r\n"));
+  add("Memory", "used_memory:" + std::to_string(all.live_bytes()) + "\r\n");
+  add("Replication", "role:master\r\n");
+  std::string keyspace;
+  for (unsigned number = 0; number < kv::databases::count; ++number)
+    if (const auto& keys = all.at(number); keys.size() > 0)
+      keyspace += "db" + std::to_string(number) + ":keys=" + std::to_string(keys.size())
+          + ",expires=" + std::to_string(keys.expiring())
+          + ",avg_ttl=" + std::to_string(std::max<std::int64_t>(keys.mean_deadline() - all.clock().now, 0)) + "\r\n";
+  add("Keyspace", keyspace);
+  return text;
+}
+
 } // namespace
 
 std::uint64_t draw_seed(const commands::call& c, commands::script_request& request) {
@@ -49,8 +76,12 @@ std::string script_commands::why_refused(const commands::command& row, command_w
   using namespace commands::row_words;
   if (!row.takes(arguments.size()))
     return "ERR Wrong number of args calling Redis command from script";
-  if (row.has(noscript | audited | alone))
+  // As in Redis 7.2, commands that would block return at once.
+  const bool returns_at_once = outer_.knows_newer() && (row.has(blocking) || row.name.starts_with("wait"));
+  if (row.has(noscript | audited | alone) && !returns_at_once)
     return std::string{not_from_script};
+  if (row.level_for(arguments) >= commands::newer_commands_level && !outer_.knows_newer())
+    return "ERR this command needs feature level 3; upgrade every member, and run troupe upgrade finish";
   if (const auto denied = user_.check(row, arguments)) {
     request_.effects.note_denial({denied->reason, denied->object});
     return std::string{"ERR The user executing the script "}.append(denial_words(denied->reason));
@@ -59,7 +90,7 @@ std::string script_commands::why_refused(const commands::command& row, command_w
     return "ERR Write commands are not allowed from read-only scripts.";
   if (outer_.all.shared().is_full && row.has(denyoom) && !ignores_full_memory_)
     return std::string{commands::out_of_memory};
-  if (row.name.starts_with("xread") && commands::may_wait(arguments)) // Other blocking commands just do not wait.
+  if (row.name.starts_with("xread") && commands::may_wait(arguments) && !returns_at_once)
     return std::string{"ERR "}.append(arguments.front()) + " command is not allowed with BLOCK option from scripts";
   return options_.is_sharded ? std::string{why_not_in_shard(row, arguments)} : std::string{};
 }
@@ -140,6 +171,10 @@ void script_commands::answer_without_store(const commands::command& row, command
     arguments.size() == 1 ? reply.status("PONG") : reply.error(commands::wrong_arity(row.name));
   } else if (row.name == "ping" || row.name == "echo") {
     reply.bulk(arguments[1]);
+  } else if (row.name == "info") {
+    reply.verbatim(info_of_store(outer_.all, arguments.subspan(1)));
+  } else if (row.name.starts_with("wait")) { // No replica has the script's writes yet.
+    reply.raw(row.name == "wait" ? ":0\r\n" : "*2\r\n:0\r\n:0\r\n");
   } else if (row.name != "select") {
     reply.error(not_from_script);
   } else if (const auto number = strict_integer(arguments[1]); !number) {

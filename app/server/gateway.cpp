@@ -125,15 +125,19 @@ gateway::gateway(caf::actor_config& config, peer_actor peer, gateway_options opt
   node.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
   node.listed_peers = options_.listed_peers;
   node.run_id = options_.run_id;
-  if (!options_.announced.host.empty() && !cluster_address_.host.empty())
-    cluster_address_.host = options_.announced.host;
-  if (options_.announced.host.empty())
-    options_.announced = options_.listen;
   node.sentinel = {options_.sentinel_name, peer_id{options_.home.node}, own_announcement()};
 }
 
+// Release 0.3 would take a sentinel's address for a malformed announcement.
 announcement gateway::own_announcement() const {
-  return {options_.announced, options_.run_id, cluster_address_};
+  const auto outer = [this](endpoint bound, const endpoint& given = {}) {
+    if (!bound.host.empty() && !options_.announced.host.empty())
+      bound.host = options_.announced.host;
+    return given.host.empty() ? bound : given;
+  };
+  return {outer(options_.listen, options_.announced), options_.run_id,
+          outer(options_.cluster_listen, options_.cluster_announced),
+          server_.node().level >= 3 ? outer(options_.sentinel_listen) : endpoint{}};
 }
 
 gateway::behavior_type gateway::make_behavior() {
@@ -141,8 +145,8 @@ gateway::behavior_type gateway::make_behavior() {
   monitor(peer_);
   send(peer_, keep_operations{});
   send(whole_node_, watch_peer{peer_subscriber{this}});
-  if (const auto links = std::exchange(options_.links, nullptr)) {
-    send(links, announce{own_announcement(), announcements_listener{this}});
+  if (const auto& links = options_.links) {
+    send(links, announce{announced_ = own_announcement(), announcements_listener{this}});
     health_actor_ = spawn_health_actor(system(), whole_node_, links,
                                        std::string{server_.node().settings.value_of("dir")}, health_subscriber{this});
   }
@@ -160,7 +164,11 @@ gateway::behavior_type gateway::make_behavior() {
       [this](const sharding::shard_news& m) { run(m); },
       [this](const submission_refused& m) { run(m); },
       [this](const founding_news& m) { server_.node().waits_for = m.waits_for; },
-      [this](const replica_report& m) { run(m.events); },
+      frequent([this](const replica_report& m) {
+        if (!relay_ && current_sender())
+          relay_ = current_sender()->address();
+        run(m.events);
+      }),
       [this](connection_due m) { attend(m); },
       [this](const credentials_reloaded& m) { renew(m.credentials); },
       [this](const peer_news& m) { note_news(m); },
@@ -183,6 +191,7 @@ void gateway::on_exit() {
   whole_node_ = nullptr;
   visits_.clear();
   options_.shards = nullptr;
+  options_.links = nullptr;
   health_actor_ = nullptr;
 }
 
@@ -319,6 +328,11 @@ void gateway::execute(sharding::shard_batch& batch) {
 void gateway::execute(sharding::shard_notice& notice) {
   send(options_.shards, std::move(notice));
 }
+void gateway::execute(action::report_behind_stores& order) {
+  if (const auto relay = caf::actor_cast<replica_listener>(relay_))
+    send(relay, replica_report{{std::move(order.report)}});
+}
+
 void gateway::execute(sharding::room_changed change) {
   send(options_.shards, std::move(change));
 }
@@ -377,7 +391,9 @@ void gateway::note_news(const peer_news& news) {
   node.level = std::max(node.level, news.levels.in_force);
   note_members(news.members);
   run(news.evaluation);
-  run(event::leader_changed{news.leadership.leader});
+  run(event::leader_changed{news.leadership.leader, news.leadership.term});
+  if (options_.links && announced_ != own_announcement())
+    send(options_.links, announce{announced_ = own_announcement(), announcements_listener{this}});
   accept_clients();
 }
 

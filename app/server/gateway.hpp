@@ -66,6 +66,8 @@ struct gateway_options {
   commands::node_start home;
   sharding::shard_handle shards; ///< Null unless the node is sharded.
   endpoint cluster_listen;       ///< Where it accepts clients of Redis Cluster. Without a host: nowhere.
+  endpoint cluster_announced;    ///< Where those reach it. Without a host: at that port, and the host of `announced`.
+  endpoint sentinel_listen;      ///< Where it is only a sentinel. Without a host: nowhere.
 };
 
 /// The connections need attention. Only a subclass of `gateway` sends and reads it.
@@ -145,6 +147,7 @@ private:
   void execute(action::set_timer timer);
   void execute(request_batcher::submission& batch);
   void execute(action::ask_state);
+  void execute(action::report_behind_stores& order);
   void execute(action::configure_stores) { visit_stores([] {}); }
   void execute(action::hand_over order);
   void execute(const kill_evaluation& order);
@@ -170,7 +173,8 @@ private:
 
   peer_actor peer_; ///< Of group 0. Null once it has ended.
   node_actor whole_node_ = options_.shards ? node_actor{options_.shards} : node_actor{peer_};
-  endpoint cluster_address_ = options_.cluster_listen; ///< As announced.
+  announcement announced_;                             ///< As last sent.
+  caf::actor_addr relay_;                              ///< The sender of the stores' events.
   std::shared_ptr<const health_records> health_;       ///< Null until the first report.
   health_reporter health_actor_;
   bool is_at_limit_ = false; ///< The last `client_limit` that was sent.

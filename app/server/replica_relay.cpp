@@ -13,9 +13,9 @@ public:
 private:
   behavior_type make_behavior() override {
     return {
-        [this](const replica_report& m) {
+        [this](replica_report& m) {
           if (to_)
-            return send(to_, m);
+            return send(to_, std::move(m));
           if (const auto* uploads = commands::find_event<commands::uploads_changed>(m.events))
             uploads_.bytes += uploads->bytes;
           if (m.events.store != root_store) // A shard's leader finds out by itself.

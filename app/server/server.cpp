@@ -295,6 +295,7 @@ void server::fire(const timers::timer& due) {
     timers_.set(timer_kind::no_master, node_.now + sentinel::patience);
     return end_subscribers();
   case timer_kind::subscriptions: return renew_subscriptions();
+  case timer_kind::reports: return deliver_reports();
   case timer_kind::pause: return resume_paused();
   case timer_kind::batch: return; // The step ends by submitting.
   case timer_kind::release:
@@ -349,6 +350,8 @@ void server::handle(const submission_refused& m) {
 
 void server::handle(const sharding::shard_outcomes& m) {
   receive_outcomes(m);
+  if (std::exchange(has_report_outcomes_, false)) [[unlikely]]
+    deliver_reports();
   submit();
 }
 
@@ -365,6 +368,10 @@ inline void server::receive(const operation_outcome& ended) {
       return receive_follow_up(ended);
     if (client == own_eviction)
       return eviction_.receive(ended);
+    if (client == own_reports) {
+      has_report_outcomes_ = true;
+      return reports_.receive(ended);
+    }
     if (client >= own_users)
       return client <= own_probe ? group_.receive(ended) : upkeep_.receive(ended);
     receiver_ = clients_.touch(client);
@@ -489,6 +496,20 @@ void server::handle(store_id /*store*/, const commands::keys_changed& change) {
       clients_.touch(id)->core.resume();
 }
 
+void server::deliver_reports() {
+  auto next = reports_.advance();
+  if (!next.changes.empty())
+    handle(root_store, commands::keys_changed{std::make_shared<const commands::key_changes>(std::move(next.changes))});
+  if (next.has_lost_events)
+    for (const auto id : node_.channels.event_subscribers())
+      if (auto* one = clients_.find(id); one != nullptr && !one->core.client().who.origin.is_sentinel_client)
+        clients_.close(*one, "it may have missed keyspace events, since a shard has changed its leader or place");
+  if (!next.events.items.empty())
+    handle(root_store, commands::messages_published{std::make_shared<const kv::message_feed>(std::move(next.events))});
+  for (const auto id : next.released)
+    notify(id, pending_command::reports_arrived{});
+}
+
 void server::send_invalidations(const tracking_table::client_list& clients) {
   for (const auto id : clients)
     if (auto* one = clients_.touch(id)) {
@@ -548,6 +569,8 @@ void server::handle(const sharding::shard_news& news) {
   }
   if (news.evaluation)
     handle(*news.evaluation);
+  reports_.receive(news);
+  deliver_reports();
   for (const auto& notice : news.notices)
     if (const auto waiter = shard_watch::waiter_in(notice))
       notify(waiter->client, pending_command::waiter_changed{&*waiter});
@@ -595,6 +618,14 @@ void server::execute(client_action::apply_settings, const client_identity&) {
   node_.tracked->limit_keys(
       static_cast<std::uint64_t>(strict_integer(settings.value_of("tracking-table-max-keys")).value_or(0)));
   sweeps_.schedule_idle_check();
+}
+
+// A connection is being flushed, so nothing may be delivered now.
+void server::execute(client_action::await_reports order, const client_identity& by) {
+  reports_.want_keys();
+  if (order.is_waiting)
+    reports_.await(by.id);
+  timers_.set(timer_kind::reports, node_.now);
 }
 
 void server::execute(client_action::apply_pause, const client_identity&) {

@@ -11,6 +11,7 @@
 #include "app/server/group_client.hpp"
 #include "app/server/held_replies.hpp"
 #include "app/server/memory_watch.hpp"
+#include "app/server/report_watch.hpp"
 #include "app/server/server_events.hpp"
 #include "app/server/shard_watch.hpp"
 #include "app/server/store_upkeep.hpp"
@@ -37,6 +38,7 @@ public:
   /// `measures` must outlive the server.
   server(const server_limits& limits, const gauges& measures) : limits_{limits}, gauges_{measures} {
     node_.slice = time_slice{[&measures] { return measures.turn_time(); }};
+    node_.tracked = std::make_shared<tracking_table>(limits.is_sharded);
     if (limits.is_sharded)
       node_.shards = std::make_unique<shard_state>();
   }
@@ -130,15 +132,18 @@ private:
   void handle(store_id, const commands::account_changed& change);
   void handle(store_id /*store*/, commands::scripts_changed) { shards_.forget_scripts(); }
   void handle(store_id, const commands::script_limit_hit& hit);
+  void handle(store_id store, const commands::shard_reported& report) { reports_.send(store, report); }
+  void deliver_reports();
 
   // Publish and subscribe, and Sentinel: see server_channels.cpp.
   void handle(store_id, const commands::messages_published& published);
   void handle(store_id, const commands::settings_changed& change);
   void handle(event::leader_changed change);
   void handle(const announcements& others);
-  [[nodiscard]] bool have_channels_work() {
-    return (node_.channels.has_work() && !are_channels_sliced_) || node_.channels.log().has_next_entry();
+  [[nodiscard]] bool may_deliver() const {
+    return node_.channels.has_work() && !are_channels_sliced_ && !reports_.is_changing_events();
   }
+  [[nodiscard]] bool have_channels_work() { return may_deliver() || node_.channels.log().has_next_entry(); }
   void serve_channels();
   void submit_next_changes();
   void submit_changes(std::string_view entry);
@@ -153,6 +158,7 @@ private:
   void execute(client_action::raise_level order, const client_identity& by);
   void execute(client_action::hand_over order, const client_identity& by);
   void execute(client_action::apply_settings, const client_identity& by);
+  void execute(client_action::await_reports order, const client_identity& by);
   void execute(client_action::apply_pause, const client_identity& by);
   void execute(client_action::kill order, const client_identity& by);
   void execute(const client_action::kill_script& order, const client_identity&) { out_.add(kill_evaluation{order.of}); }
@@ -197,6 +203,7 @@ private:
   eviction_watch eviction_{node_, upkeep_, submissions_};
   memory_watch memory_{gauges_, node_, timers_, upkeep_, eviction_, out_};
   shard_watch shards_{node_, upkeep_, out_};
+  report_watch reports_{node_, timers_, submissions_, out_};
   client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
   client_sweeps sweeps_{node_, clients_, timers_};
   client_connection* receiver_ = nullptr;    ///< Of the last outcome, until it is resumed.
@@ -206,6 +213,7 @@ private:
   std::deque<waiting_turn> turns_;
   kv::cluster_settings cluster_settings_; ///< As the replica has reported them.
   bool are_channels_sliced_ = false;      ///< The hub has work left for the next turn.
+  bool has_report_outcomes_ = false;
   bool is_turn_due_ = false;              ///< `server_due::next_turn` is on its way.
   bool is_submit_due_ = false;            ///< `server_due::submit` is on its way.
 };

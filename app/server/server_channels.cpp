@@ -49,11 +49,15 @@ void server::handle(store_id /*store*/, const commands::settings_changed& change
   cluster_settings_ = change.settings;
   node_.settings.show(cluster_settings_);
   memory_.renew();
+  if (node_.shards) {
+    reports_.set_events(change);
+    deliver_reports();
+  }
 }
 
 void server::serve_channels() {
   auto& hub = node_.channels;
-  if (hub.has_work() && !are_channels_sliced_) {
+  if (may_deliver()) {
     hub_clients to{clients_};
     hub.work(to, node_.slice);
     are_channels_sliced_ = hub.has_work();
@@ -103,6 +107,7 @@ void server::handle(event::leader_changed change) {
   if (node_.shards && node_.paused.awaits_room && node_.memory_limit() != node_.settings.now().max_memory)
     check_memory(); // With only the backstop, the next one may be a second away.
   node_.sentinel.set_leader(change.leader);
+  shards_.set_leader(change.leader, change.term);
   update_master();
 }
 

@@ -9,6 +9,7 @@
 #include "app/node/client_state.hpp"
 #include "app/node/memory_report.hpp"
 #include "app/protocol/limits.hpp"
+#include "app/store/replica_events.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/timer_slack.hpp"
 
@@ -95,6 +96,7 @@ struct memory_reported {
 };
 struct leader_changed {
   peer_id leader; ///< `nobody` if none is known.
+  term_number term = {};
 };
 /// Another client is about to connect. The oldest that have not logged in are closed, if that makes room for it.
 struct make_room {
@@ -139,6 +141,10 @@ struct set_timer {
 /// A `node_status` is to follow, or `event::no_status` after `status_deadline`.
 /// The node's `store_statistics` come before that, unless an applier is too busy.
 struct ask_state {};
+/// The report is to come back as an event of group 0, behind the events that the stores have sent so far.
+struct report_behind_stores {
+  commands::shard_reported report;
+};
 struct configure_stores {}; ///< `node_state::replica_options` has changed.
 struct hand_over {
   peer_id to;
@@ -175,11 +181,12 @@ struct log {
 
 struct server_output {
   /// To be executed in this order. A submission goes to the peer, and all of `sharding` to the shard actor.
-  std::vector<std::variant<action::write, request_batcher::submission, action::set_timer, action::read,
-                           action::last_reply, action::end_output, action::close, action::ask_state, action::hand_over,
-                           action::change_members, action::raise_level, action::apply_settings,
-                           action::configure_stores, action::log, action::change_shards, sharding::shard_batch,
-                           sharding::shard_notice, sharding::room_changed, action::report_memory, kill_evaluation>>
+  std::vector<
+      std::variant<action::write, request_batcher::submission, action::set_timer, action::read, action::last_reply,
+                   action::end_output, action::close, action::ask_state, action::hand_over, action::change_members,
+                   action::raise_level, action::apply_settings, action::configure_stores, action::log,
+                   action::change_shards, sharding::shard_batch, sharding::shard_notice, sharding::room_changed,
+                   action::report_memory, kill_evaluation, action::report_behind_stores>>
       actions;
   std::vector<char> bytes;
 

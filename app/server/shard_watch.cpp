@@ -44,13 +44,13 @@ void shard_watch::receive(const sharding::shard_news& news) {
 }
 
 void shard_watch::update_slots() {
+  const peer_id self{node_.home.node};
+  auto nodes = node_.sentinel.cluster_nodes(node_.members);
   if (!node_.shards)
-    return;
-  auto& shards = *node_.shards;
+    return node_.slots.update(self, root_.leader, root_.term, std::move(nodes));
   sharding::shard_view none;
   none.groups.resize(shard_count);
-  shards.slots.update(peer_id{node_.home.node}, shards.view ? *shards.view : none,
-                      node_.sentinel.cluster_addresses(node_.members));
+  node_.slots.update(self, node_.shards->view ? *node_.shards->view : none, std::move(nodes));
 }
 
 bool shard_watch::pass_on(store_id store, const commands::waiters_changed& change) {
@@ -68,7 +68,7 @@ std::optional<commands::waiter_id> shard_watch::waiter_in(std::string_view notic
   number_reader in{notice};
   commands::waiter_id waiter;
   in.take(waiter.home.node, waiter.home.start, waiter.client, waiter.number);
-  return in.complete() ? std::optional{waiter} : std::nullopt;
+  return in.complete() && waiter.home.node != 0 ? std::optional{waiter} : std::nullopt;
 }
 
 } // namespace troupe::resp

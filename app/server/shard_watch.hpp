@@ -19,6 +19,8 @@ public:
   shard_watch(node_state& node, store_upkeep& upkeep, server_output& out) : node_{node}, upkeep_{upkeep}, out_{out} {}
 
   void receive(const sharding::shard_news& news);
+  /// Group 0 has this leader. `update_slots` is to follow.
+  void set_leader(peer_id leader, term_number term) { root_ = {leader, term}; }
   /// Call when members or their addresses have changed.
   void update_slots();
   /// Call when group 0's scripts or functions have changed.
@@ -34,6 +36,7 @@ private:
   node_state& node_;
   store_upkeep& upkeep_;
   server_output& out_;
+  sharding::shard_view::leadership root_;
 };
 
 } // namespace troupe::resp

@@ -50,7 +50,8 @@ private:
   void handle_event(const socket_event& event, std::string_view bytes) override {
     events_.add(event, bytes);
     unreported_bytes_ += event.written_bytes;
-    is_report_due_ = is_report_due_ || event.what != socket_event::written || unreported_bytes_ >= most_unreported_bytes;
+    is_report_due_ =
+        is_report_due_ || event.what != socket_event::written || unreported_bytes_ >= most_unreported_bytes;
     request_end_of_turn();
   }
 

@@ -161,14 +161,16 @@ private:
       delayed_send(this, handshake_deadline, connection_due{connection_due::handshake, last_client_});
     }
     const auto address = other_end_of(added.descriptor);
-    const auto& cluster = options_.cluster_listen;
-    const bool is_cluster_client = !cluster.host.empty() && own_port_of(added.descriptor) == cluster.port;
-    run(event::connected{{last_client_,
-                          to_string(address),
-                          is_cluster_client ? to_string(cluster) : local_address_,
-                          now(),
-                          {.is_loopback = is_loopback(address), .is_cluster_client = is_cluster_client}},
-                         last_client_});
+    const auto came_to = [&](const endpoint& at) {
+      return !at.host.empty() && own_port_of(added.descriptor) == at.port;
+    };
+    const client_origin origin{.is_loopback = is_loopback(address),
+                               .is_cluster_client = came_to(options_.cluster_listen),
+                               .is_sentinel_client = came_to(options_.sentinel_listen)};
+    const auto& local = origin.is_cluster_client ? options_.cluster_listen
+        : origin.is_sentinel_client              ? options_.sentinel_listen
+                                                 : options_.listen;
+    run(event::connected{{last_client_, to_string(address), to_string(local), now(), origin}, last_client_});
   }
 
   /// As in Redis, such a client counts as loopback, uses no TLS, and has the address `PATH:0`.
@@ -331,7 +333,6 @@ private:
 
   std::vector<int> sockets_; ///< Bound, until the actor listens at them.
   std::vector<io_thread> threads_;
-  std::string local_address_ = to_string(options_.listen);
   std::optional<caf::typed_response_promise<bool>> parting_; ///< Once the node ends.
   instant parts_until_;
   std::unordered_map<std::uint64_t, line> lines_;
@@ -356,14 +357,16 @@ std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system,
     return std::move(*words);
   auto& opened = std::get<listening_sockets>(listening);
   auto complete = options;
-  if (!options.cluster_listen.host.empty()) {
-    auto cluster = listen_on(options.cluster_listen);
-    if (auto* words = std::get_if<std::string>(&cluster)) {
+  for (auto* address : {&complete.cluster_listen, &complete.sentinel_listen}) {
+    if (address->host.empty())
+      continue;
+    auto other = listen_on(*address);
+    if (auto* words = std::get_if<std::string>(&other)) {
       std::ranges::for_each(opened.sockets, ::close);
       return std::move(*words);
     }
-    complete.cluster_listen.port = std::get<listening_sockets>(cluster).port;
-    std::ranges::copy(std::get<listening_sockets>(cluster).sockets, std::back_inserter(opened.sockets));
+    address->port = std::get<listening_sockets>(other).port;
+    std::ranges::copy(std::get<listening_sockets>(other).sockets, std::back_inserter(opened.sockets));
   }
   if (!options.unix_socket.empty()) {
     auto local = listen_on_unix_socket(options.unix_socket, options.unix_socket_mode);
@@ -375,7 +378,7 @@ std::variant<open_gateway, std::string> spawn_gateway(caf::actor_system& system,
   }
   complete.listen.port = opened.port;
   return open_gateway{spawn_on_loop<socket_gateway>(system, peer, complete, opened.sockets, threads), complete.listen,
-                      complete.cluster_listen};
+                      complete.cluster_listen, complete.sentinel_listen};
 }
 
 } // namespace troupe::resp

@@ -14,6 +14,7 @@ struct open_gateway {
   gateway_actor gateway;
   endpoint bound;              ///< As asked for, with the port that was bound.
   endpoint cluster_bound = {}; ///< Likewise.
+  endpoint sentinel_bound = {};
 };
 
 /// Listens for Redis clients and submits what they ask to `peer`. Says in words why it cannot listen. When `peer` dies,

@@ -364,6 +364,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   const auto guard = guard_of(fork);
   script_request request{*asked.user, fork.users,           microseconds,
                          limits,      effect_log{fork.all}, {asked.wishes, limits.bytes}};
+  request.accepts_repeats = asked.wishes.accepts_repeats;
   request.most_bytes = is_long_level ? std::max(limits.bytes, limits.split_bytes) : limits.bytes;
   if (is_long_level && limits.mark != request_mark::impossible)
     request.limits.is_resent = limits.mark == request_mark::earlier;

@@ -39,7 +39,7 @@ namespace troupe::commands {
 /// Appends the opcode, the user and the wishes. The entry of the command follows.
 void append_request(std::string& out, std::string_view user, script_wishes wishes = {});
 [[nodiscard]] inline std::size_t request_bytes(std::string_view user) {
-  return 3 + kv::encoded_argument_bytes(user.size());
+  return 4 + kv::encoded_argument_bytes(user.size());
 }
 
 /// From this level on there are pieces, marks, and sources that are evicted.
@@ -127,6 +127,7 @@ struct script_request {
   std::string last_script = {};                ///< Its digest, or the function's name.
   std::optional<script_times> times = {};      ///< The engine sets them at the first script.
   const script_attachment* attached = nullptr; ///< In a shard, this stands for the store's scripts and users.
+  bool accepts_repeats = false;                ///< See `script_wishes`.
 
   /// Returns the error for more than `most_bytes`.
   [[nodiscard]] std::string too_large() const;

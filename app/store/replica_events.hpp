@@ -6,6 +6,7 @@
 #include "app/kv/dropped_strings.hpp"
 #include "app/kv/message_feed.hpp"
 #include "app/protocol/slots.hpp"
+#include "app/store/change_reports.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/waiting_calls.hpp"
 #include "app/users/user_table.hpp"
@@ -66,6 +67,14 @@ struct account_changed {
 
 struct settings_changed {
   kv::cluster_settings settings;
+  std::uint64_t version = 0; ///< Rises with the log's time and index.
+};
+
+/// A record of a shard for the node `to`, or for all nodes if that is 0. Only the shard's leader sends it.
+struct shard_reported {
+  std::uint64_t to = 0;
+  record_kind kind = record_kind::keys;
+  std::string content = {};
 };
 
 /// The node delivers these messages to its subscribers.
@@ -85,10 +94,11 @@ struct script_limit_hit {
 
 using replica_event = std::variant<marks_changed, uploads_changed, users_changed, state_replaced, keys_changed,
                                    waiters_changed, strings_dropped, entry_due, settings_changed, messages_published,
-                                   scripts_changed, script_limit_hit, account_changed>;
+                                   scripts_changed, script_limit_hit, account_changed, shard_reported>;
 
 /// The events of the entries that one store has applied together, in the order of `replica_event`.
-/// A shard reports only `uploads_changed`, `waiters_changed`, `strings_dropped`, `entry_due` and `account_changed`.
+/// A shard reports only `uploads_changed`, `waiters_changed`, `strings_dropped`, `entry_due`, `account_changed`
+/// and `shard_reported`.
 struct replica_events : std::vector<replica_event> {
   using vector::vector;
   store_id store = root_store;

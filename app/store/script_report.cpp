@@ -19,7 +19,7 @@ std::string more_of(std::size_t count, std::string_view what) {
 } // namespace
 
 void append_wishes(std::string& out, script_wishes wishes) {
-  out.append(wishes.reads ? "k" : "").append(wishes.commands ? "o" : "");
+  out.append(wishes.reads ? "k" : "").append(wishes.commands ? "o" : "").append(wishes.accepts_repeats ? "r" : "");
 }
 
 script_wishes take_wishes(std::string_view& content) {
@@ -28,7 +28,7 @@ script_wishes take_wishes(std::string_view& content) {
     content.remove_prefix(is_there ? 1 : 0);
     return is_there;
   };
-  return {take('k'), take('o')};
+  return {take('k'), take('o'), take('r')};
 }
 
 script_report::script_report(script_wishes wishes, std::size_t entry_bytes)

@@ -21,10 +21,11 @@ class effect_log;
 struct script_wishes {
   bool reads = false;
   bool commands = false;
+  bool accepts_repeats = false; ///< Loading a library again, with the same code, is no error.
 };
 inline constexpr feature_level script_report_level = 3;
 
-/// Appends the letter `k` for reads, and `o` for commands. No opcode has these values.
+/// Appends the letter `k` for reads, `o` for commands, and `r` for repeats. No opcode has these values.
 void append_wishes(std::string& out, script_wishes wishes);
 /// Removes those letters from the front of `content`.
 [[nodiscard]] script_wishes take_wishes(std::string_view& content);

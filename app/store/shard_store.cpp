@@ -84,6 +84,7 @@ public:
     if (next.content.starts_with(commands::code_of_attached)) [[unlikely]]
       static_cast<void>(commands::take_attachment(next.content, false));
     is_replaying_ = !next.is_awaited;
+    is_inherited_ = next.is_kept_for_retry;
     if (next.content.starts_with(code_of_repeatable)) [[unlikely]] {
       next.content.remove_prefix(1);
       is_replaying_ = false; // A replica that skips the read still reports what the entry's time has ended.
@@ -108,7 +109,11 @@ public:
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return store_->state_hash(); }
   [[nodiscard]] state_size measure_state() const override { return store_->measure_state(); }
   [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return store_->time_offset(); }
-  void set_time_back(const command& at, std::int64_t offset) override { store_->set_time_back(at, offset); }
+  void set_time_back(const command& at, std::int64_t offset) override {
+    is_replaying_ = false;
+    is_inherited_ = true;
+    store_->set_time_back(at, offset);
+  }
   std::unique_ptr<state_machine> fork() override { return std::make_unique<shard_store>(store_->fork(), engine_); }
 
   evaluation evaluate(const command& request, const evaluation_limits& limits) override {
@@ -141,6 +146,10 @@ private:
           || std::holds_alternative<commands::entry_due>(each) || changed != nullptr;
       if (is_for_all || (is_news && !is_replaying_))
         own.push_back(each);
+      if (const auto* news = std::get_if<commands::shard_reported>(&each); news != nullptr && !is_replaying_) {
+        const bool may_repeat = is_inherited_ && news->kind == commands::record_kind::events;
+        own.emplace_back(may_repeat ? commands::shard_reported{0, commands::record_kind::lost_events} : *news);
+      }
       if (const auto* published = std::get_if<commands::messages_published>(&each))
         for (const auto& item : published->feed->items)
           if (const auto* message = std::get_if<message_feed::message>(&item))
@@ -156,6 +165,7 @@ private:
   std::unique_ptr<store> store_;
   std::string messages_;          ///< Of the present command.
   std::int64_t upload_bytes_ = 0; ///< As reported.
+  bool is_inherited_ = false;     ///< Another leader may have reported the present command, even before a restart.
   bool is_replaying_ = false;
 };
 

@@ -51,6 +51,11 @@ void store::begin_entries() {
   all_.context().is_shard = listeners_.role == store_listeners::shard;
   all_.context().reads = reads_.get();
   all_.context().is_tip = is_fork_;
+  if (const auto& wanted = all_.shared().notes.reports(); all_.context().is_shard && listeners_.notify) {
+    keys_.set_node(key_log::any_node);
+    all_.context().keys = wanted.nodes.empty() ? nullptr : &keys_;
+    all_.context().events = &events_;
+  }
 }
 
 inline bool store::lacks_room() const {
@@ -153,10 +158,10 @@ std::size_t store::apply(std::span<const command> commands, answer_list& answers
     const auto by = commands::take_author(content);
     if (by)
       forget_old_changes();
-    if (by && notify_keys_)
+    if (by && all_.context().keys != nullptr)
       keys_.begin(by->home.node, {by->client, by->command, by->home.start});
     execute(content, true, answers.bytes);
-    if (notify_keys_)
+    if (all_.context().keys != nullptr)
       keys_.end();
     if (by)
       all_.use_new_forms();
@@ -259,6 +264,7 @@ void store::end_entries() {
   all_.context().most_live_bytes = apply_context::no_bound;
   all_.context().dropped = nullptr;
   all_.context().feed = nullptr;
+  all_.context().events = nullptr;
   all_.context().keys = nullptr;
   if (!reads_->of_tip.empty() && !is_fork_) [[unlikely]]
     for (const auto each : std::exchange(reads_->of_tip, {}))
@@ -338,8 +344,20 @@ void store::report_new_state() {
   report_events(true);
 }
 
+void store::add_shard_reports(commands::replica_events& to) {
+  using commands::record_kind;
+  const auto changes = keys_.take();
+  for (const auto node : all_.shared().notes.reports().nodes)
+    if (auto content = commands::encode_changes(changes, node); !content.empty())
+      to.emplace_back(commands::shard_reported{node, record_kind::keys, std::move(content)});
+  if (auto content = std::exchange(events_, {}); content.size() > shard_reports::most_bytes)
+    to.emplace_back(commands::shard_reported{0, record_kind::lost_events});
+  else if (!content.empty())
+    to.emplace_back(commands::shard_reported{0, record_kind::events, std::move(content)});
+}
+
 void store::report_events(bool is_new_state) {
-  if (!keys_.empty()) [[unlikely]]
+  if (!keys_.empty() && notify_keys_) [[unlikely]]
     notify_keys_({commands::keys_changed{std::make_shared<const commands::key_changes>(keys_.take())}});
   if (!listeners_.notify)
     return;
@@ -360,7 +378,8 @@ void store::report_events(bool is_new_state) {
   if (due != reported_due_ && (reported_due_ <= all_.clock().now || (due != 0 && due < reported_due_)))
     events.emplace_back(commands::entry_due{reported_due_ = due});
   if (auto& channels = all_.shared().channels; channels.take_settings_changed() || (is_new_state && !is_reloading_))
-    events.emplace_back(commands::settings_changed{channels.settings()});
+    events.emplace_back(commands::settings_changed{channels.settings(),
+                                                   all_.clock().steady_now() << 16 | (all_.clock().index & 0xffff)});
   if (!feed_.items.empty())
     events.emplace_back(commands::messages_published{std::make_shared<const message_feed>(std::exchange(feed_, {}))});
   if (listeners_.role == store_listeners::root
@@ -368,6 +387,8 @@ void store::report_events(bool is_new_state) {
     events.emplace_back(commands::scripts_changed{});
   if (changed_account_)
     events.emplace_back(commands::account_changed{*std::exchange(changed_account_, std::nullopt)});
+  if (!keys_.empty() || !events_.empty()) [[unlikely]]
+    add_shard_reports(events);
   if (!events.empty())
     listeners_.notify(events);
 }
@@ -478,6 +499,10 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::want_room: {
     const auto argument = arguments.next();
     return argument && arguments.ended() && commands::apply_want_room(all_, *argument, room_request_, out);
+  }
+  case opcode::reports: {
+    const auto argument = arguments.next();
+    return argument && arguments.ended() && commands::apply_reports_entry(all_.shared().notes, *argument, out);
   }
   case opcode::backup_done:
     if (!arguments.ended())

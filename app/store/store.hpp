@@ -154,6 +154,7 @@ private:
   void forget_old_changes();
 
   void report_events(bool is_new_state);
+  void add_shard_reports(commands::replica_events& to);
   /// A snapshot has taken the state's place.
   void report_new_state();
 
@@ -175,6 +176,7 @@ private:
   std::uint64_t reported_scripts_ = 0;                             ///< Their hash.
   key_log keys_;                                                   ///< Not reported yet.
   dropped_strings dropped_;                                        ///< Not reported yet.
+  std::string events_;                                             ///< A shard's keyspace events. Not reported yet.
   message_feed feed_;                                              ///< Not reported yet.
   std::shared_ptr<read_log> reads_ = std::make_shared<read_log>(); ///< A fork shares it.
   commands::eviction_sampler sampler_;

@@ -17,6 +17,7 @@ class machine {
 public:
   std::string ask(const std::vector<std::string_view>& arguments) {
     all_.begin_entry(++index_, 1'700'000'000'000);
+    all_.context().level = commands::newer_commands_level;
     std::string reply;
     commands::execute(all_, {}, arguments, true, reply);
     std::string_view rest{reply};
@@ -58,17 +59,15 @@ void work_on(machine& ours, const std::vector<std::string>& groups) {
   TROUPE_ASSERT(ours.ask({"xrange", "r", "-", "+"}) == "*0\r\n", "and so can all entries");
 }
 
-} // namespace
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
-  std::string payload{reinterpret_cast<const char*>(bytes), size};
-  commands::dump::append_number(payload, 10, 2);
+void restore_as(std::uint64_t version, std::string payload) {
+  const auto size = payload.size();
+  commands::dump::append_number(payload, version, 2);
   commands::dump::append_number(payload, commands::dump::checksum(payload), 8);
   machine ours;
   const auto empty = ours.state_hash();
-  if (ours.ask({"restore", "r", "0", payload}) != "+OK\r\n") {
-    TROUPE_ASSERT(ours.state_hash() == empty, "what is refused changes nothing");
-    return 0;
+  if (ours.ask({"restore", "r", "0", payload}) != "+OK\r\n" || ours.ask({"exists", "r"}) == ":0\r\n") {
+    TROUPE_ASSERT(ours.state_hash() == empty, "what is refused, or has only expired fields, changes nothing");
+    return;
   }
   const auto dumped = ours.dumped("r");
   TROUPE_ASSERT(dumped.size() <= (std::size_t{2} << 20) + 200 * size, "a value is as large as its payload warrants");
@@ -78,5 +77,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
     work_on(ours, groups);
   static_cast<void>(ours.ask({"del", "r", "s"}));
   TROUPE_ASSERT(ours.state_hash() == empty, "and leaves nothing behind");
+}
+
+} // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
+  const std::string payload{reinterpret_cast<const char*>(bytes), size};
+  restore_as(12, payload);         // Redis 7.4 and later.
+  if (payload.starts_with('\x16')) // Valkey gives this type another form.
+    restore_as(80, payload);
   return 0;
 }

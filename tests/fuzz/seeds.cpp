@@ -362,6 +362,13 @@ void write_store(const std::filesystem::path& where) {
   restore("old-sorted-set", "\x0c\x10" + two, call({"zadd", "r", "3", "a"}));
   restore("old-scores", "\3\2\1a\0033.5\1b\xff", call({"zadd", "r", "3", "a"}));
   restore("zipmap", "\x09\x08" + map, call({"hset", "r", "a", "b"}));
+
+  // Hashes whose field `x` has a deadline, and whose field `y` has none.
+  using namespace std::string_literals;
+  const auto deadline = "\0\0\0\0\0\2\0\0"s;
+  payloads.add("expiring-hash", '\x18' + deadline + "\2\1\1x\1v\0\1y\1w"s);
+  payloads.add("expiring-hash-of-valkey", "\x16\2\1x\1v" + deadline + "\1y\1w" + std::string(8, '\xff'));
+  payloads.add("small-expiring-hash", '\x19' + deadline + "\x1f\x1f\0\0\0\6\0\x81x\2\x81v\2\xf4"s + deadline + "\x09\x81y\2\x81w\2\0\1\xff"s);
 }
 
 void write_snapshot_files(const std::filesystem::path& where) {

@@ -7,10 +7,27 @@ import subprocess
 import time
 import unittest
 
-from servers import PROGRAM, Case, wait_for
+from servers import PROGRAM, Case, Process, wait_for
 from writes import LIBRARY
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
+
+
+class RedisCli(Case):
+    def test_rdb_fetches_a_file_with_all_keys_and_the_deadlines_of_fields(self):
+        for flags in [], ["--sharded"]:
+            nodes, [other] = self.cluster(3, *flags, level=3), self.cluster(1, level=3)
+            nodes[0].ask_all(0, [("SET", number, "v" * 9000) for number in range(400)])
+            nodes[0]("FUNCTION", "LOAD", LIBRARY.format(1, 1))
+            fetch = ["redis-cli", "-p", nodes[1].port, "--rdb", "got.rdb"]
+            Process(self, fetch).require_end(0, "success")
+            Process(self, ["redis-check-rdb", "got.rdb"]).require_end(0, "400 keys read")
+            nodes[0]("HSET", "h", "stays", 1)
+            nodes[0]("HSETEX", "h", "PXAT", 1 << 42, "FIELDS", 1, "goes", 2)
+            Process(self, fetch).require_end(0, "success")
+            self.troupe("restore", "got.rdb", "--at", other.address).require_end(0)
+            self.assertEqual(other("HPEXPIRETIME", "h", "FIELDS", 2, "stays", "goes"), [-1, 1 << 42])
+            self.assertEqual(other("DBSIZE"), 401)
 
 
 class Keeping(Case):

@@ -6,6 +6,7 @@ import threading
 import unittest
 
 import redis
+import redis.crc
 
 from servers import Case, Relay, addresses, free_port, wait_for
 from writes import LIBRARY, Writer
@@ -354,6 +355,100 @@ class RedisCluster(Case):
         source("CLUSTER", "SETSLOT", 7, "STABLE")
         start_import(self, source, [node], "--finish").require_end(0, "resumed at offset")
         self.assertEqual(node("MGET", "k", "moved"), [b"v", b"v"])
+
+
+def redis_cluster(case):
+    """Returns three masters, and a function that sends a command to the master of its first key."""
+    buses = [free_port() for _ in range(3)]
+    masters = [case.source("--cluster-enabled", "yes", "--cluster-port", port, "--cluster-config-file", f"{port}.conf")
+               for port in buses]
+    for number, each in enumerate(masters):
+        each("CLUSTER", "ADDSLOTSRANGE", 5500 * number, min(5500 * number + 5499, 16383))
+        each("CLUSTER", "MEET", "127.0.0.1", masters[0].port, buses[0])
+    wait_for(lambda: all(b"cluster_state:ok" in each("CLUSTER", "INFO") for each in masters), "the Redis Cluster")
+    return masters, lambda *words: masters[redis.crc.key_slot(words[1].encode()) // 5500](*words)
+
+
+class WholeCluster(Case):
+    def play(self, *flags):
+        (masters, write), nodes = redis_cluster(self), self.cluster(3, *flags, level=3)
+
+        def count():
+            for number in range(300):
+                write("INCR", f"counter:{number}")
+                write("RPUSH", f"list:{number % 7}", number)
+
+        for each in masters:
+            each("FUNCTION", "LOAD", LIBRARY.format(1, 1))
+        write("RPUSH", "long", *(f"{number:0200}" for number in range(9000)))
+        count()
+        importer = follow(self, masters[1], nodes)
+        for victim in importer, nodes[0], importer:
+            count()
+            victim.kill()
+            count()
+            victim.start()
+            rounds = write("GET", "counter:299")
+            wait_for(lambda: importer.child.poll() is not None or nodes[1]("GET", "counter:299") == rounds, "writes")
+            self.assertIsNone(importer.child.poll(), importer.output())
+        masters[1]("FLUSHALL")
+        count()
+        start_import(self, masters[2], nodes, "--finish").require_end(0, "3 masters", "finished")
+        keys = [key.decode() for each in masters for key in each("KEYS", "*")]
+        self.assertEqual(sorted(keys), sorted(key.decode() for key in nodes[1]("KEYS", "*")))
+        for key in keys:
+            read = ("GET", key) if key.startswith("counter") else ("LRANGE", key, 0, -1)
+            self.assertEqual(write(*read), nodes[1](*read), key)
+        self.assertEqual(len(nodes[1]("FUNCTION", "LIST")), 1)
+        self.assertEqual(nodes[1]("INCR", "new"), 1)
+
+    def test_each_write_arrives_once(self):
+        self.play()
+
+    def test_each_write_arrives_once_in_shards(self):
+        self.play("--sharded")
+
+
+class IntoShards(Case):
+    def test_one_redis_is_followed_until_a_command_crosses_slots(self):
+        source, nodes = self.source(), self.cluster(3, "--sharded", level=3)
+        source("MSET", "a", 1, "b", 2)
+        importer = follow(self, source, nodes)
+        source("MSET", "{u}a", 3, "{u}b", 4)
+        wait_for(lambda: nodes[0]("MGET", "a", "b", "{u}b") == [b"1", b"2", b"4"], "the keys")
+        self.assertRaises(redis.ResponseError, nodes[0], "SET", "c", 1)
+        source("RENAME", "a", "b")
+        importer.require_end(1, "RENAME", "slots")
+        start_import(self, source, nodes, "--abort").require_end(0)
+        self.assertEqual(nodes[0]("INCR", "b"), 3)
+
+
+class ExpiringFields(Case):
+    def test_deadlines_arrive_by_file_stream_and_restore(self):
+        source = self.source()
+        if source("COMMAND", "INFO", "hexpire") == [None]:
+            self.skipTest("the source has no deadlines of fields; see script/soak newer")
+        [node], [old] = self.cluster(1, level=3), self.cluster(1)
+
+        def fill(key, size):
+            source("HSET", key, *(word for number in range(size) for word in (number, "v" * 40)))
+            source("HEXPIRE", key, 5000, "FIELDS", size // 2, *range(0, size, 2))
+            source("HSETEX", key, "EX", 7000, "FIELDS", 1, 1, "5")
+            source("HINCRBYFLOAT", key, 1, 0.5)
+            source("HGETEX", key, "PERSIST", "FIELDS", 1, 2)
+            source("HPEXPIRE", key, 1, "FIELDS", 1, 3)
+            return key, size
+
+        hashes = [fill("small", 6), fill("large", 60_000)]
+        start_import(self, source, [old]).require_end(1, "troupe upgrade finish", "Nothing was written")
+        follow(self, source, [node]).kill()
+        hashes += [fill("later", 6), fill("larger", 2000)]
+        start_import(self, source, [node], "--finish").require_end(0)
+        for key, size in hashes:
+            node("RESTORE", "copy", 0, source("DUMP", key), "REPLACE")
+            for ours in key, "copy":
+                for read, *words in ("HPEXPIRETIME", "FIELDS", size, *range(size)), ("HMGET", *range(size)):
+                    self.assertTrue(source(read, key, *words) == node(read, ours, *words), (read, key, ours))
 
 
 class Limits(Case):

@@ -193,15 +193,20 @@ class Case(unittest.TestCase):
         wait_for(lambda: server("PING"), "the source")
         return server
 
-    def cluster(self, size, *settings, level=2, **access):
+    def cluster(self, size, *settings, level=2, more_ports=(), **access):
+        """Each node gets a port of its own for each flag of `more_ports`, and has it in `ports`."""
         peers = ",".join(f"{number + 1}=127.0.0.1:{free_port()}" for number in range(size))
+        deadline = () if "--client-deadline" in settings else ("--client-deadline", "60s")
         nodes = []
         for number in range(size):
             port = free_port()
+            ports = {flag: free_port() for flag in more_ports}
             nodes.append(Server(self, port, [
                 PROGRAM, "node", "--id", number + 1, "--peers", peers, "--client", f"127.0.0.1:{port}", "--data",
-                f"data-{port}", "--election-timeout", "1500ms..3000ms", "--client-deadline", "60s", "--segment-size",
-                "1MiB", "--enable-debug-command", "yes", "--max-feature-level", level, *settings], access))
+                f"data-{port}", "--election-timeout", "1500ms..3000ms", *deadline, "--segment-size",
+                "1MiB", "--enable-debug-command", "yes", "--max-feature-level", level, *settings,
+                *(f"{flag}=127.0.0.1:{its}" for flag, its in ports.items())], access))
+            nodes[-1].ports = ports
         for each in nodes:
             wait_for(lambda: each("DBSIZE") == 0 and each.info("raft_feature_level") == str(level), "the cluster")
         return nodes

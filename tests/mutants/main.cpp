@@ -66,7 +66,7 @@ std::optional<served::client_kind> clients_for(mutant awake) {
     return kind::queues;
   if (awake == mutant::D8 || awake == mutant::D9)
     return kind::data;
-  if (awake == mutant::D11 || awake == mutant::D12)
+  if (awake == mutant::D11 || awake == mutant::D12 || awake == mutant::H18)
     return kind::caches;
   if (awake == mutant::D7 || awake == mutant::H12 || awake == mutant::H17 || awake == mutant::N21
       || awake == mutant::N22)
@@ -87,7 +87,7 @@ bool needs_healing(mutant awake) {
 
 /// Returns whether a mutant needs a sharded server.
 bool needs_shards(mutant awake) {
-  return (awake >= mutant::H11 && awake <= mutant::H17) || awake == mutant::N21 || awake == mutant::N22;
+  return (awake >= mutant::H11 && awake <= mutant::H18) || awake == mutant::N21 || awake == mutant::N22;
 }
 
 /// Replaces the run's faults. `path` begins at the top of the repository, where script/mutants runs.
@@ -118,14 +118,14 @@ run_options with_clocks_ahead(run_options run) {
 
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
 /// would need hundreds of seeds. For a mutant that needs Redis clients, every run has just those.
-/// For T2, every run has wall clocks and is not served.
+/// For T2, D13 and D14, every run has wall clocks and is not served.
 run_options run_for(mutant awake, std::uint64_t seed) {
   simulation_options options;
   options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
   options.sharded = needs_shards(awake);
   options.served_percent = clients_for(awake) ? 100 : served_percent;
   options.wall_clock_percent = data_percent;
-  if (awake == mutant::T2) { // Only the data workload's oracle knows the log's time.
+  if (awake == mutant::T2 || awake == mutant::D13 || awake == mutant::D14) { // Only that oracle knows the log's time.
     options.served_percent = 0;
     options.wall_clock_percent = 100;
   }

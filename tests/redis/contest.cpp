@@ -68,6 +68,14 @@ contest::contest(contestant_maker make) : make_{std::move(make)} {
   static_cast<void>(redis_.ask({"CONFIG", "SET", "rdbcompression", "no"})); // DUMP does not compress here.
 }
 
+contest::contest(const char* newer_program)
+    : redis_{newer_program}, make_{[](bool resp3) {
+        auto made = std::make_unique<state_machine>(resp3);
+        made->all().context().level = 3;
+        return made;
+      }},
+      is_newer_{true} {}
+
 std::optional<difference> contest::play(const std::vector<step>& steps, bool resp3) {
   static_cast<void>(redis_.ask({"HELLO", resp3 ? "3" : "2"}));
   static_cast<void>(redis_.ask({"FLUSHALL"}));
@@ -192,7 +200,8 @@ void contest::play_scan(const words& command) {
       const auto parts = elements_of(reply);
       next[cursor_at] = text_of(parts.at(0));
       const auto items = elements_of(parts.at(1));
-      const bool has_pairs = name_of(command) == "hscan" || name_of(command) == "zscan";
+      const bool has_pairs =
+          (name_of(command) == "hscan" || name_of(command) == "zscan") && !has_word(command, "NOVALUES");
       for (std::size_t i = 0; i < items.size(); i += has_pairs ? 2 : 1)
         all.insert(has_pairs ? items[i] + items.at(i + 1) : items[i]);
     } while (next[cursor_at] != "0");
@@ -215,6 +224,15 @@ void contest::compare_restored(const std::string& key, words reader) {
   static_cast<void>(redis_.ask({"DEL", copy}));
 }
 
+void contest::compare_field_deadlines(const std::string& key) {
+  const auto fields = elements_of(redis_.ask({"HKEYS", key}));
+  words reader{"HPEXPIRETIME", key, "FIELDS", std::to_string(fields.size())};
+  for (const auto& each : fields)
+    reader.push_back(text_of(each));
+  check(reader, redis_.ask(reader), ours_->ask(reader));
+  compare_restored(key, reader);
+}
+
 void contest::compare_all() {
   const auto before = database_;
   for (int number = 0; number < databases_used && !found_; ++number) {
@@ -227,9 +245,11 @@ void contest::compare_all() {
       check({"TYPE", key}, type, ours_->ask({"TYPE", key}));
       const auto readers = readers_of(text_of(type), key);
       for (const auto& reader : readers)
-        if (!found_)
+        if (!found_ && !(is_newer_ && (reader[0] == "OBJECT" || reader[0] == "DUMP"))) // Those are Redis 7.0's here.
           check(reader, redis_.ask(reader), ours_->ask(reader));
       compare_restored(key, readers.at(2));
+      if (is_newer_ && text_of(type) == "hash")
+        compare_field_deadlines(key);
     }
   }
   select(before);

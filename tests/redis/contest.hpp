@@ -29,6 +29,8 @@ public:
   /// With the state machine alone.
   contest();
   explicit contest(contestant_maker make);
+  /// With the state machine at the highest feature level, against a server that has the newer commands.
+  explicit contest(const char* newer_program);
 
   /// Plays from empty databases on. Nothing if all replies agree.
   [[nodiscard]] std::optional<difference> play(const std::vector<step>& steps, bool resp3);
@@ -43,6 +45,7 @@ private:
   void play_transaction(const step& commands);
   void play_scan(const words& command);
   void compare_all();
+  void compare_field_deadlines(const std::string& key);
   /// Whether redis-server restores what DUMP says here of a key; `reader` reads it.
   void compare_restored(const std::string& key, words reader);
   void select(const std::string& database);
@@ -57,6 +60,7 @@ private:
   std::string database_;
   std::optional<difference> found_;
   std::size_t compared_ = 0;
+  bool is_newer_ = false;
 };
 
 /// What is left of a sequence that shows a difference, when all is left out that it does not need.

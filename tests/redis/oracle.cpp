@@ -32,7 +32,7 @@ int connected_to(const std::string& path) {
 
 } // namespace
 
-oracle::oracle() {
+oracle::oracle(const char* program) {
   auto pattern = (std::filesystem::temp_directory_path() / "troupe-oracle-XXXXXX").string();
   if (::mkdtemp(pattern.data()) == nullptr)
     throw std::runtime_error{"no directory for redis-server"};
@@ -42,8 +42,8 @@ oracle::oracle() {
   process_ = ::fork();
   if (process_ == 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL); // It ends with a test that is killed, too.
-    ::execlp("redis-server", "redis-server", "--port", "0", "--unixsocket", path.c_str(), "--save", "", "--appendonly",
-             "no", "--dir", directory_.c_str(), "--logfile", log.c_str(), "--enable-debug-command", "yes", nullptr);
+    ::execlp(program, program, "--port", "0", "--unixsocket", path.c_str(), "--save", "", "--appendonly", "no", "--dir",
+             directory_.c_str(), "--logfile", log.c_str(), "--enable-debug-command", "yes", nullptr);
     ::_exit(127);
   }
   const auto begun = std::chrono::steady_clock::now();

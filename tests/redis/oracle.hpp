@@ -11,10 +11,10 @@
 
 namespace troupe::testing {
 
-/// Debian's redis-server 7.0, on a socket in a directory of its own; it ends with this.
+/// Debian's redis-server 7.0 or a newer server, on a socket in a directory of its own; it ends with this.
 class oracle : public server_connection {
 public:
-  oracle();
+  explicit oracle(const char* program = "redis-server");
   oracle(const oracle&) = delete;
   oracle& operator=(const oracle&) = delete;
   ~oracle();

@@ -44,12 +44,12 @@ bool is_too_much(const std::vector<std::string>& command) {
 
 /// A key that was gone while the sequence is played would be so for one of both first.
 bool expires_soon(const std::vector<std::string>& command) {
-  static const std::set<std::string> by_place{"expire", "pexpire", "setex", "psetex", "restore"};
+  static const std::set<std::string> by_place{"expire", "pexpire", "setex", "psetex", "restore", "hexpire", "hpexpire"};
   const auto name = name_of(command);
   for (std::size_t i = 2; i < command.size(); ++i) {
     const auto option = name_of({command[i - 1]});
     const bool has_place = i == 2 && by_place.contains(name);
-    const bool in_seconds = has_place ? name == "expire" || name == "setex" : option == "ex";
+    const bool in_seconds = has_place ? name == "expire" || name == "hexpire" || name == "setex" : option == "ex";
     const auto time = std::atoll(command[i].c_str());
     if ((has_place || option == "ex" || option == "px") && time > 0 && time < (in_seconds ? 600 : 600'000))
       return true;
@@ -88,9 +88,9 @@ std::vector<step> sequence_of(const forms& all, std::uint64_t seed, bool has_sam
   return steps;
 }
 
-void play_sequences(contest& both, bool has_same_clock) {
+void play_sequences(contest& both, bool has_same_clock, const std::string& file = "random.forms") {
   using clock = std::chrono::steady_clock;
-  const forms all{TROUPE_REDIS_COMMANDS "/random.forms"};
+  const forms all{TROUPE_REDIS_COMMANDS "/" + file};
   const auto only = number_from("TROUPE_SEED", 0);
   const std::chrono::minutes time{number_from("TROUPE_MINUTES", 0)};
   const auto end = clock::now() + time;
@@ -123,4 +123,17 @@ TEST_CASE("random commands of every data type get redis-server's replies") {
 TEST_CASE("random commands get redis-server's replies from three nodes, asked in turn") {
   contest both{three_nodes()};
   play_sequences(both, false);
+}
+
+TEST_CASE("newer commands get the replies of Redis 8 and Valkey 9") {
+  for (const auto& [variable, file] :
+       {std::pair{"TROUPE_REDIS_8", "redis_8.forms"}, {"TROUPE_VALKEY_9", "valkey_9.forms"}}) {
+    const auto* program = std::getenv(variable);
+    if (program == nullptr) {
+      std::puts("skipped: this test needs newer servers than Debian's; script/soak newer runs it");
+      return;
+    }
+    contest both{program};
+    play_sequences(both, true, file);
+  }
 }

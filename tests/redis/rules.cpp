@@ -20,7 +20,7 @@ using names = std::set<std::string_view>;
 constexpr long most_milliseconds = 2000;
 
 bool is_near(const std::string& wanted, const std::string& got, long most) {
-  return wanted.front() == ':' && got.front() == ':'
+  return wanted.front() == ':' && got.front() == ':' && !(wanted == ":-2\r\n" || got == ":-2\r\n")
       && std::labs(std::stol(text_of(wanted)) - std::stol(text_of(got))) <= most;
 }
 
@@ -111,11 +111,13 @@ bool agree(const words& command, const std::string& wanted, const std::string& g
     return true;
   const auto name = name_of(command);
   static const names seconds{"ttl", "expiretime"};
-  static const names milliseconds{"pttl", "pexpiretime", "xpending"};
+  static const names milliseconds{"pttl", "pexpiretime", "xpending", "hpttl", "hpexpiretime"};
   static const names without_order{"keys", "sinter", "sunion", "sdiff"};
   static const names of_a_key{"smembers", "hkeys", "hvals"};
   if (seconds.contains(name))
     return is_near(wanted, got, most_milliseconds / 1000);
+  if (name == "httl" || name == "hexpiretime")
+    return is_nearly(wanted, got, most_milliseconds / 1000);
   if (milliseconds.contains(name))
     return is_nearly(wanted, got, most_milliseconds);
   if (without_order.contains(name))

@@ -200,6 +200,7 @@ const std::map<std::string_view, kind>& kinds() {
       {"geo", key<'g'>},
       {"text", text},
       {"member", member},
+      {"field", [](dice& random) { return "f" + number(random, 1, 5); }},
       {"whole", whole},
       {"wide", [](dice& random) { return number(random, 0, random.below(3) == 0 ? 9'999 : 999'999'999); }},
       {"integer", integer},

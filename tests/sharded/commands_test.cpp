@@ -71,7 +71,6 @@ TEST_CASE("shards: a command, a transaction or a script with keys of several slo
   CHECK(has(redis({"EVAL", "return redis.call('set', 'b', 1)", "0"}), "slot"));
   CHECK(redis({"SORT", "{u}list", "BY", "weight_*"}).starts_with("ERR BY and GET patterns"));
   CHECK(redis({"SWAPDB", "0", "1"}).starts_with("ERR a sharded cluster"));
-  CHECK(redis({"CLIENT", "TRACKING", "ON"}).starts_with("ERR a sharded cluster"));
   CHECK(redis({"CLUSTER", "SLOTS"}) == "ERR This instance has cluster support disabled");
   CHECK(redis({"CLUSTER", "KEYSLOT", "a"}) == "15495");
   CHECK(redis({"CLUSTER", "KEYSLOT", "123456789"}) == "12739");

@@ -51,6 +51,7 @@ void walk_strings(const kv::record& value, F see) {
 
 /// Adds a part to the totals. Throws `unreadable` if one of its strings is too long.
 void count_part(const rdb_key& key, const kv::record& part, key_commands::outcome& totals, key_bound& whole) {
+  totals.has_field_deadlines = totals.has_field_deadlines || part.field_deadline() != 0;
   totals.list_length += part.what() == kv::kind::list ? part.size() : 0;
   totals.string_length += part.what() == kv::kind::string ? part.value().size() : 0;
   walk_strings(part, [&](std::string_view text) {
@@ -136,6 +137,12 @@ std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, co
   outcome totals;
   key_bound whole{key.name.size()};
   bool has_begun = false;
+  const auto count = [&](const kv::record& part) {
+    count_part(key, part, totals, whole);
+    if (totals.has_field_deadlines && !node_.has_level_3)
+      throw unreadable{key.in_words()
+                       + " has fields that expire, which needs feature level 3; first run troupe upgrade finish"};
+  };
   const auto take = [&](const kv::record& part) {
     if (needs_whole_stream && part.what() == kv::kind::stream)
       throw stream_is_split{};
@@ -145,10 +152,9 @@ std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, co
   };
   const auto bytes = std::min(part_bytes, node_.argument_bytes / 4);
   // A payload names a stream's fields once for many entries, so it may be far smaller than the value.
-  const auto last =
-      from.read_value({bytes, needs_whole_stream ? 8 * node_.argument_bytes : bytes,
-                       [&](const kv::record& part) { count_part(key, part, totals, whole), take(part); }});
-  count_part(key, last, totals, whole);
+  const auto last = from.read_value({bytes, needs_whole_stream ? 8 * node_.argument_bytes : bytes,
+                                     [&](const kv::record& part) { count(part), take(part); }});
+  count(last);
   totals.is_empty = last.what() != kv::kind::string && last.what() != kv::kind::stream && last.size() == 0;
   if (!has_begun && !totals.is_empty)
     totals.single = single_command(key, last);
@@ -179,7 +185,7 @@ std::optional<words> key_commands::single_command(const rdb_key& key, const kv::
 }
 
 void key_commands::send_part(const rdb_key& key, const kv::record& part, const sender& send) {
-  auto adding = adding_commands(key.name, part);
+  auto adding = part.field_deadline() != 0 ? std::vector<words>{} : adding_commands(key.name, part);
   if (adding.empty() || !std::ranges::all_of(adding, [this](const words& each) { return fits(each); }))
     return send_merge(key, part, send);
   for (auto& each : adding)

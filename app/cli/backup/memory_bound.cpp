@@ -63,7 +63,7 @@ std::uint64_t row_bound::bytes(bool is_appended) const {
 /// Counts each element in the form of a large collection: a small part may belong to one.
 void key_bound::add(const kv::record& part) {
   kind_ = part.what();
-  rows_.resize(kind_ == kv::kind::stream ? kv::stream_value::rows_for({}) : 2);
+  rows_.resize(kind_ == kv::kind::stream ? kv::stream_value::rows_for({}) : 3);
   const auto add_to = [this](std::size_t row, std::size_t bytes) { return rows_[row].add(bytes), true; };
   switch (kind_) {
   case kv::kind::string: head_bytes_ = 2 * number_bytes + part.value().size(); break;
@@ -76,9 +76,17 @@ void key_bound::add(const kv::record& part) {
     part.as<kv::set_value>().walk([&](std::string_view member) { return add_to(0, field_item_bytes(member, 0)); });
     break;
   case kv::kind::hash:
-    head_bytes_ = sizeof(kv::hash_value);
-    part.as<kv::hash_value>().fields.walk(
-        [&](const kv::field_map::entry& each) { return add_to(0, field_item_bytes(each.field, each.value.size())); });
+    head_bytes_ = std::max<std::uint64_t>(head_bytes_, sizeof(kv::hash_value));
+    if (part.field_deadline() != 0) // The database lists its name once more.
+      head_bytes_ = sizeof(kv::hash_value) + sizeof(kv::field_deadlines) + sizeof(kv::score_map) + 4 * block_overhead
+          + 2 * name_bytes_;
+    part.as<kv::hash_value>().fields.walk([&](const kv::field_map::entry& each) {
+      if (part.as<kv::hash_value>().deadline(each.field) != 0) {
+        add_to(1, 1 + number_bytes + each.field.size());
+        add_to(2, field_item_bytes(each.field, number_bytes));
+      }
+      return add_to(0, field_item_bytes(each.field, each.value.size()));
+    });
     break;
   case kv::kind::sorted_set:
     head_bytes_ = sizeof(kv::sorted_set_value);

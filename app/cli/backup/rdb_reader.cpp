@@ -81,14 +81,9 @@ std::int64_t deadline_of(std::int64_t milliseconds) {
 
 /// Returns what a value of this form is, if Troupe cannot hold it. Redis and Valkey number their newer forms apart.
 std::string why_unknown(std::uint8_t how, bool is_valkey) {
-  const auto is = [how](form wanted) { return how == static_cast<std::uint8_t>(wanted); };
   if (how == 6 || how == 7)
     return "is of a module's type, which Troupe does not have; delete it";
-  if (how <= static_cast<std::uint8_t>(form::stream_of_7_2))
-    return "";
-  if (how <= (is_valkey ? 22 : 25))
-    return "is a hash whose fields expire, which Troupe does not have; run HPERSIST on its fields";
-  if (!is_valkey && (is(form::stream_of_8_6) || is(form::stream_of_8_8)))
+  if (static_cast<form>(how) <= (is_valkey ? form::expiring_hash_of_valkey : form::stream_of_8_8))
     return "";
   if (!is_valkey && how == 28)
     return "is an array of Redis 8.8, which Troupe does not have; delete it";
@@ -149,6 +144,7 @@ std::optional<rdb_key> rdb_reader::next() {
 kv::record rdb_reader::read_value(const commands::dump::splitting& split) {
   try {
     reader from{value_, origin::file};
+    from.is_of_valkey = file_.starts_with(valkey_magic);
     auto last = commands::dump::value_from(from, static_cast<form>(form_), 0, {}, split);
     rest_ = from.rest();
     is_value_unread_ = false;

@@ -20,7 +20,7 @@ class store_loader {
 public:
   void load(std::string_view file, bool keys_only) {
     std::random_device dice;
-    key_commands commands{{kv::max_answer_bytes, true}, std::uint64_t{dice()} << 32 | dice()};
+    key_commands commands{{kv::max_answer_bytes, true, true}, std::uint64_t{dice()} << 32 | dice()};
     rdb_reader from{file};
     call(0, {"FLUSHALL"}); // A snapshot stands for at least one entry.
     while (const auto key = from.next()) {
@@ -43,7 +43,7 @@ public:
       }
   }
 
-  [[nodiscard]] feature_level level() const { return library_count > 0 ? 2 : 1; }
+  [[nodiscard]] feature_level level() const { return has_field_deadlines_ ? 3 : library_count > 0 ? 2 : 1; }
 
   kv::store store{{{}, false, scripts::make_lua_engine(resp::all_commands())}};
   snapshot_mark mark{
@@ -64,6 +64,7 @@ private:
     const auto made = commands.make(from, key, [&](const words& each) { call(key.database, each); });
     if (made.single)
       call(key.database, *made.single);
+    has_field_deadlines_ = has_field_deadlines_ || made.has_field_deadlines;
     keys += made.is_empty ? 0 : 1;
   }
 
@@ -73,7 +74,7 @@ private:
     std::string content;
     kv::append_opcode(content, kv::opcode::call);
     commands::append_call(content, header, std::vector<std::string_view>{arguments.begin(), arguments.end()});
-    apply(content, arguments[arguments.size() > 1 ? 1 : 0]);
+    apply(content, arguments[arguments.size() > 1 ? 1 : 0], commands::newer_commands_level);
   }
 
   void load_library(std::string_view code) {
@@ -87,14 +88,16 @@ private:
     ++library_count;
   }
 
-  void apply(std::string_view content, std::string_view about) {
+  void apply(std::string_view content, std::string_view about, feature_level level = 1) {
     mark.at.index = mark.at.index.next();
-    const command entry{mark.at.index, mark.at.term, mark.time, 0, content};
+    const command entry{mark.at.index, mark.at.term, mark.time, 0, content, level};
     answer_list answers;
     static_cast<void>(store.apply({&entry, 1}, answers));
     if (const auto reply = users::read_answer(answers.at(0)).reply; reply.starts_with('-'))
       throw unreadable{in_plain(about) + ": " + in_plain(reply.substr(1), 400)};
   }
+
+  bool has_field_deadlines_ = false;
 };
 
 } // namespace troupe::backup

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <deque>
 #include <iostream>
 #include <random>
 
@@ -51,21 +52,49 @@ std::string advice_for_live_source(const std::string& words) {
   return "the source's RDB file: " + words.substr(0, end) + (end == words.npos ? "" : " at the source");
 }
 
+/// One master of the source, and how far its stream is read.
+struct followed_source {
+  followed_source(std::size_t number, const import_settings& settings, const source_master& master,
+                  replication_link::listener notify)
+      : number{number}, link{settings, master, std::move(notify)} {}
+
+  /// Returns the stream's next bytes, without those that an earlier run has applied.
+  std::string take_stream() {
+    auto bytes = link.stream().take();
+    const auto applied = std::min(applied_bytes, bytes.size());
+    applied_bytes -= applied;
+    return bytes.erase(0, applied);
+  }
+
+  std::size_t number;
+  replication_link link;
+  source_position position;      ///< Behind the last step.
+  std::size_t applied_bytes = 0; ///< Of the stream's front: an earlier run applied them while this one took over.
+  bool is_streaming = false;
+  instant stored_at{}; ///< When all its stores last got its position.
+};
+
 class import_run {
 public:
   explicit import_run(const import_settings& settings) : settings_{settings} {}
 
   exit_code play() try {
     target_.emplace(settings_);
+    if (target_->state().is_ending) {
+      target_->end();
+      print("an earlier run has ended the import only in part; now " + to_string(settings_.at) + " takes all writes");
+      return exit_code::ok;
+    }
     if (settings_.aborts)
       return abort_import();
     if (const auto& state = target_->state(); !state.is_following && state.keys > 0 && !settings_.flushes)
       refuse_keys();
-    link_.emplace(settings_, [this](const std::string& line) { print(line); });
-    const auto source = link_->require_status();
+    find_sources();
     const auto& state = target_->state();
-    const bool resumes = state.is_following && !settings_.flushes && (state.position || state.keys > 0);
-    follow(resumes ? resume(source) : copy_keys());
+    const bool resumes = state.is_following && !settings_.flushes && (!state.positions.empty() || state.keys > 0);
+    resumes ? resume() : copy_keys();
+    follow();
+    remedy_ = target_->limits().is_sharded ? how_to_find_out : remedy_;
     target_->end();
     print("finished: " + to_string(settings_.at) + " takes writes, and keys expire. Move the clients now");
     return exit_code::ok;
@@ -137,60 +166,93 @@ private:
       throw given_up{exit_code::failed, to_string(settings_.at) + ": no import is under way"};
     remedy_ = "Run it again";
     target_->end();
+    std::int64_t offset = 0;
+    for (const auto& [name, each] : state.positions)
+      offset += each.offset;
     print("aborted: " + to_string(settings_.at) + " takes writes, and keys expire. "
-          + (state.position && state.failure.empty()
-                 ? "It has the source's writes up to offset " + std::to_string(state.position->offset) + " or later"
+          + (!state.positions.empty() && state.failure.empty()
+                 ? "It has the source's writes up to offset " + std::to_string(offset) + " or later"
                  : "Its copy of the source is incomplete"));
     return exit_code::ok;
   }
 
-  /// Returns the position of an earlier run. Throws unless `source` may be able to continue there.
-  [[nodiscard]] source_position resumable_position(const source_status& source) const {
+  void find_sources() {
+    const auto notify = [this](const std::string& line) { print(line); };
+    const auto masters = replication_link{settings_, {settings_.from}, notify}.find_masters();
+    target_->follow(masters);
+    if (masters.size() > 1)
+      print("the source is a Redis Cluster of " + std::to_string(masters.size()) + " masters; offsets are their sums");
+    for (const auto& each : masters)
+      static_cast<void>(sources_.emplace_back(sources_.size(), settings_, each, notify).link.require_status());
+  }
+
+  [[nodiscard]] std::int64_t sum_of_offsets() const {
+    std::int64_t sum = 0;
+    for (const auto& each : sources_)
+      sum += each.position.offset;
+    return sum;
+  }
+
+  /// A master drops a replica that is silent, or falls far behind.
+  void receive_streams() {
+    for (auto& each : sources_)
+      if (each.is_streaming)
+        each.link.receive({});
+  }
+
+  /// Returns the position of an earlier run. Throws unless the source may be able to continue there.
+  [[nodiscard]] source_position resumable_position(followed_source& from) const {
     const auto& state = target_->state();
+    const auto source = from.link.require_status();
+    const auto positions = target_->positions_of(from.number);
+    const auto address = to_string(from.link.master().address);
     if (!state.failure.empty())
       throw must_begin_again{state.failure};
-    if (!state.position)
+    if (!state.positions.empty() && !state.positions.contains(from.link.master().name()))
+      throw must_begin_again{"the cluster has followed no master with the slots of " + address
+                             + ": slots have moved, or it is another source"};
+    if (positions.empty())
       throw must_begin_again{"an earlier run has not finished loading the RDB file, and a source sends it only once"};
-    if (state.position->history != source.history && state.position->history != source.former_history)
-      throw must_begin_again{to_string(settings_.from)
-                             + " is another source than the cluster has followed, or it has restarted; check --from"};
-    if (state.position->history != source.history && state.position->offset >= source.former_end)
-      throw must_begin_again{to_string(settings_.from)
-                             + " was promoted or restarted, and lacks writes that the cluster has imported"};
-    return *state.position;
+    for (const auto& each : positions) {
+      if (each.history != source.history && each.history != source.former_history)
+        throw must_begin_again{address
+                               + " is another source than the cluster has followed, or it has restarted; check --from"};
+      if (each.history != source.history && each.offset >= source.former_end)
+        throw must_begin_again{address + " was promoted or restarted, and lacks writes that the cluster has imported"};
+    }
+    return std::ranges::min(positions, {}, &source_position::offset);
   }
 
   /// Takes over only once the source has agreed to continue. An earlier run may hold writes that the source has
   /// dropped.
-  source_position resume(const source_status& source) {
+  void resume() {
     remedy_ = "Nothing was changed";
-    const auto before = resumable_position(source);
-    link_->resume(before);
+    for (auto& each : sources_) {
+      each.link.resume(each.position = resumable_position(each));
+      each.is_streaming = true;
+    }
     note_begun(how_to_resume);
     target_->resume();
-    auto position = resumable_position(link_->require_status());
-    if (position.offset < before.offset)
-      throw must_begin_again{"another run has begun anew meanwhile"};
-    applied_bytes_ = static_cast<std::size_t>(position.offset - before.offset);
-    return position;
+    for (auto& each : sources_) {
+      const auto before = std::exchange(each.position, resumable_position(each));
+      if (each.position.offset < before.offset)
+        throw must_begin_again{"another run has begun anew meanwhile"};
+      each.applied_bytes = static_cast<std::size_t>(each.position.offset - before.offset);
+    }
   }
 
-  /// Returns the stream's next bytes, without those that an earlier run has applied.
-  std::string take_stream() {
-    auto bytes = link_->stream().take();
-    const auto applied = std::min(applied_bytes_, bytes.size());
-    applied_bytes_ -= applied;
-    return bytes.erase(0, applied);
-  }
-
-  /// Fetches, checks and loads the RDB file. Returns where the stream follows it.
-  source_position copy_keys() {
-    spool received;
-    const auto offset = link_->fetch_rdb(received, [this](const std::string& line) { show(line); });
-    const backup::mapped_file file{received.path()};
-    if (!file.trouble().empty())
-      throw backup::unreadable{file.trouble()};
-    check_file(file.bytes());
+  /// Fetches, checks and loads the RDB files.
+  void copy_keys() {
+    std::deque<spool> files(sources_.size());
+    std::uint64_t memory_bytes = 0;
+    for (auto& each : sources_) {
+      each.position.offset = each.link.fetch_rdb(files[each.number], [this](const std::string& line) {
+        receive_streams();
+        show(line);
+      });
+      each.is_streaming = true;
+      memory_bytes = check_file(each, files[each.number], memory_bytes);
+    }
     if (settings_.flushes)
       remedy_ = "The cluster may be empty and read-only. Run troupe import again, without --flush: it goes on, or "
                 "explains why it cannot";
@@ -198,23 +260,33 @@ private:
       remedy_ = "The cluster may be read-only. Run troupe import again, or with --abort";
     target_->begin();
     note_begun(how_to_begin_again);
+    std::uint64_t keys = 0;
+    for (auto& each : sources_)
+      keys += load_file(each, files[each.number]);
+    for (auto& each : sources_) {
+      each.position.history = each.link.history();
+      target_->apply(each.number, {}, each.position, true);
+    }
+    remedy_ = how_to_resume;
+    print("loaded " + std::to_string(keys) + (keys == 1 ? " key" : " keys") + " as of offset "
+          + std::to_string(sum_of_offsets()) + "; following the source's writes");
+  }
 
+  /// Returns the number of keys.
+  std::uint64_t load_file(followed_source& from, const spool& file) {
     import_step step;
-    const auto loaded = walk_file(file.bytes(), "loading", [&](unsigned database, backup::words command) {
+    const auto loaded = walk_file(from, file, "loading", [&](imported_command command) {
       import_step next;
-      next.add(database, std::move(command));
+      next.add(std::move(command));
       if (step.writes > 0 && !step.has_room_for(next, target_->limits()))
-        target_->apply(std::exchange(step, {}), "");
+        target_->load(std::exchange(step, {}));
       step.append(std::move(next));
     });
     for (const auto& each : loaded.libraries)
       step.add_function({"FUNCTION", "LOAD", "REPLACE", each});
-    source_position position{link_->history(), offset, loaded.stream_database};
-    target_->apply(std::move(step), position.text());
-    remedy_ = how_to_resume;
-    print("loaded " + std::to_string(loaded.keys) + (loaded.keys == 1 ? " key" : " keys") + " as of offset "
-          + std::to_string(offset) + "; following the source's writes");
-    return position;
+    target_->load(std::move(step));
+    from.position.database = loaded.stream_database;
+    return loaded.keys;
   }
 
   struct file_contents {
@@ -225,34 +297,46 @@ private:
     unsigned stream_database = 0;
   };
 
-  void check_file(std::string_view file) {
-    const auto found = walk_file(file, "checking", [](unsigned, const backup::words&) {});
+  /// Returns the memory for its keys, together with `bytes_before` for those of the earlier files.
+  std::uint64_t check_file(const followed_source& from, const spool& file, std::uint64_t bytes_before) {
+    const auto found = walk_file(from, file, "checking", [](const imported_command&) {});
     if (found.long_string && !target_->limits().has_level_3)
       throw given_up{exit_code::failed,
                      *found.long_string + " is a string of over 16 MiB, which SETBIT, APPEND and the like change only "
                          + "from feature level 3 on; first run troupe upgrade finish --at " + to_string(settings_.at)};
-    const auto needed = found.memory_bytes;
+    const auto needed = bytes_before + found.memory_bytes;
     if (const auto room = target_->memory_room(); room && needed > *room)
       throw given_up{exit_code::failed,
                      to_string(settings_.at) + ": the keys need up to " + size_in_words(needed)
                          + ", and maxmemory leaves " + size_in_words(*room) + "; raise it on every node"};
+    return needed;
   }
 
-  /// Calls `take(database, command)` for all commands that make the file's keys, and receives the stream meanwhile.
+  /// Calls `take(command)` for all commands that make the file's keys, and receives the stream meanwhile.
   /// Keys past their deadline are included: the stream may yet prolong them.
   template <class F>
-  file_contents walk_file(std::string_view file, const std::string& doing, F take) {
+  file_contents walk_file(const followed_source& source, const spool& received, const std::string& doing, F take) {
+    const backup::mapped_file mapped{received.path()};
+    if (!mapped.trouble().empty())
+      throw backup::unreadable{mapped.trouble()};
+    const auto file = mapped.bytes();
     std::random_device dice;
     backup::key_commands commands{target_->limits(), std::uint64_t{dice()} << 32 | dice()};
     backup::rdb_reader from{file};
     file_contents found;
     instant received_at{};
     while (const auto key = from.next()) {
+      const auto slot = slot_of(key->name);
+      if (!source.link.master().slots[slot])
+        throw given_up{
+            exit_code::failed,
+            "the source " + to_string(source.link.master().address) + " has " + key->in_words()
+                + " in a slot of another master; import while no slot moves, and see redis-cli --cluster fix"};
       const auto send = [&](backup::words command) {
-        take(key->database, std::move(command));
+        take(imported_command{key->database, std::move(command), slot});
         if (now() - received_at < 20ms)
           return;
-        link_->receive({});
+        receive_streams();
         received_at = now();
         show(doing + ": " + std::to_string(found.keys) + " keys, " + size_in_words(from.read_bytes()) + " of "
              + size_in_words(file.size()));
@@ -272,43 +356,62 @@ private:
   }
 
   /// Applies the stream. Returns once switching is safe, and only with `--finish`.
-  void follow(const source_position& from) {
-    stream_decoder decoder{from.offset, from.database, target_->limits()};
-    auto written_at = now();
-    auto applied_at = now();
+  void follow() {
+    std::deque<stream_decoder> decoders;
+    for (const auto& each : sources_)
+      decoders.emplace_back(each.position.offset, each.position.database, target_->limits(), each.link.master());
+    written_at_ = now();
     instant compared_at{};
-    const auto apply = [&](import_step step) {
-      const auto writes = step.writes;
-      target_->apply(std::move(step), source_position{link_->history(), decoder.offset(), decoder.database()}.text());
-      link_->acknowledge(decoder.offset());
-      applied_at = now();
-      writes_ += writes;
-      if (writes > 0)
-        written_at = applied_at;
-    };
-    for (;;) {
-      auto step = decoder.take();
-      link_->receive(step || link_->stream().size() > 0 ? duration{} : 100ms);
-      if (step)
-        apply(std::move(*step));
-      else if (link_->stream().size() > 0)
-        decoder.feed(take_stream());
-      else if (now() - applied_at >= 1s)
-        apply({}); // An idle run notices so that another has taken over.
+    for (bool is_busy = true;;) {
+      const auto wait = std::exchange(is_busy, false) ? duration{} : sources_.size() == 1 ? 100ms : 2ms;
+      for (auto& each : sources_)
+        is_busy = advance(each, decoders[each.number], wait) || is_busy;
       if (now() - compared_at < 250ms)
         continue;
-      if (compare_offsets(decoder.offset(), now() - written_at >= quiet_span) && settings_.finishes)
+      if (compare_offsets(sum_of_offsets(), now() - written_at_ >= quiet_span) && settings_.finishes)
         return;
       compared_at = now();
     }
   }
 
-  /// Shows the lag. Returns whether switching is safe.
+  /// Applies a master's next step, or reads on. Returns false if nothing has arrived within `wait`.
+  bool advance(followed_source& from, stream_decoder& decoder, duration wait) {
+    auto step = decoder.take();
+    from.link.receive(step || from.link.stream().size() > 0 ? duration{} : wait);
+    if (!step && from.link.stream().size() > 0) {
+      decoder.feed(from.take_stream());
+      return true;
+    }
+    // That keeps the positions of idle stores within the backlog. An idle run also notices that another has taken over.
+    const bool is_for_all = now() - from.stored_at >= 1s;
+    if (!step && !is_for_all)
+      return false;
+    const auto writes = step ? step->writes : 0;
+    from.position = {from.link.history(), decoder.offset(), decoder.database()};
+    target_->apply(from.number, std::move(step).value_or(import_step{}), from.position, is_for_all);
+    from.link.acknowledge(decoder.offset());
+    writes_ += writes;
+    if (is_for_all)
+      from.stored_at = now();
+    if (writes > 0)
+      written_at_ = now();
+    return true;
+  }
+
+  /// Shows the lag. Returns whether switching is safe. No master is behind its position, so equal sums mean that each
+  /// is at its own.
   bool compare_offsets(std::int64_t offset, bool is_quiet) {
-    auto source = link_->is_connected() ? link_->status() : std::nullopt;
-    const bool has_lost_master = source && source->has_lost_master;
-    if (has_lost_master || (source && source->history != link_->history()))
-      source.reset();
+    std::optional<source_status> source{std::in_place};
+    bool has_lost_master = false;
+    for (auto& each : sources_) {
+      const auto its = each.link.is_connected() ? each.link.status() : std::nullopt;
+      has_lost_master = its && its->has_lost_master;
+      if (!its || has_lost_master || its->history != each.link.history()) {
+        source.reset();
+        break;
+      }
+      source->offset += its->offset;
+    }
     const bool is_safe = source && source->offset == offset && is_quiet;
     if (is_safe && !is_reported_safe_)
       print("switching is safe while the source's clients stay stopped: no write for 2 s, and both offsets are "
@@ -335,7 +438,7 @@ private:
 
   const import_settings& settings_;
   std::optional<import_target> target_;
-  std::optional<replication_link> link_;
+  std::deque<followed_source> sources_;
   progress_line progress_;
   bool is_terminal_ = ::isatty(STDERR_FILENO) != 0;
   instant logged_at_{};
@@ -344,7 +447,7 @@ private:
   bool is_reported_safe_ = false;
   std::int64_t source_offset_ = 0; ///< At the last comparison.
   std::uint64_t writes_ = 0;
-  std::size_t applied_bytes_ = 0; ///< Of the stream's front: an earlier run applied them while this one took over.
+  instant written_at_{};
 };
 
 } // namespace

@@ -4,10 +4,12 @@
 
 #include "app/cli/backup/key_commands.hpp"
 #include "app/commands/rdb/import.hpp"
+#include "app/protocol/slots.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -26,47 +28,74 @@ struct source_position {
   std::int64_t offset = 0; ///< Of the last byte before this place.
   unsigned database = 0;   ///< The source does not repeat SELECT when a replica resumes.
 
-  [[nodiscard]] std::string text() const {
-    return history + ' ' + std::to_string(offset) + ' ' + std::to_string(database);
-  }
-  /// Reads what `text` wrote. Returns nothing for any other text.
-  [[nodiscard]] static std::optional<source_position> parse(const std::string& text) {
-    source_position found;
-    std::istringstream in{text};
-    return in >> found.history >> found.offset >> found.database ? std::optional{found} : std::nullopt;
-  }
+  friend bool operator==(const source_position&, const source_position&) = default;
 };
+
+/// A store's positions, by `source_master::name`. It keeps them as text, with a line for each.
+using position_list = std::map<std::string, source_position>;
+
+[[nodiscard]] inline std::string text_of(const position_list& positions) {
+  std::ostringstream out;
+  for (const auto& [name, each] : positions)
+    out << each.history << ' ' << each.offset << ' ' << each.database << (name.empty() ? "" : ' ' + name + '\n');
+  return out.str();
+}
+
+[[nodiscard]] inline position_list positions_in(const std::string& text) {
+  position_list all;
+  std::istringstream in{text};
+  for (source_position found; in >> found.history >> found.offset >> found.database;) {
+    std::string name;
+    in >> name;
+    all[name] = found;
+  }
+  return all;
+}
 
 /// What the cluster accepts.
 struct import_limits : backup::key_commands::target {
-  bool has_level_3 = false; ///< It executes staged commands, and changes strings past 16 MiB.
+  bool is_sharded = false;
+  std::size_t masters = 1; ///< Of the source.
 
   /// Returns how many bytes the commands of one step may have. The step's own words take the rest.
-  [[nodiscard]] std::size_t step_bytes() const { return std::max<std::size_t>(command_bytes(), 1024) - 512; }
+  [[nodiscard]] std::size_t step_bytes() const {
+    return std::max(command_bytes(), 2 * (384 + 128 * masters)) - (384 + 128 * masters);
+  }
+};
+
+struct imported_command {
+  unsigned database = 0;
+  backup::words words;
+  std::optional<slot_number> slot = {}; ///< Nothing: it concerns all keys.
+  std::int64_t offset = 0;              ///< The place before it. A store whose position is behind that has it already.
 };
 
 struct import_step {
-  /// For each command on keys: its database, the number of its words, and the words.
-  std::vector<std::string> words = {};
+  std::vector<imported_command> on_keys = {};
   /// FUNCTION commands. They are sent by themselves, and may run twice.
-  std::vector<std::vector<std::string>> functions = {};
+  std::vector<imported_command> functions = {};
+  std::size_t words = 0; ///< Of the commands on keys. Each goes behind its database and its number of words.
   std::size_t bytes = 0;
   std::uint64_t writes = 0;
   std::uint64_t work = 0; ///< An estimate of what its commands spend: see `call::spend`.
 
-  void add(unsigned database, std::vector<std::string> command) {
-    bytes += words.emplace_back(std::to_string(database)).size();
-    bytes += words.emplace_back(std::to_string(command.size())).size();
-    for (auto& each : command)
-      bytes += words.emplace_back(std::move(each)).size();
+  void add(imported_command command) {
+    words += 2 + command.words.size();
+    bytes += std::to_string(command.database).size() + std::to_string(command.words.size()).size();
+    for (const auto& each : command.words)
+      bytes += each.size();
+    on_keys.push_back(std::move(command));
     ++writes;
   }
-  void add_function(std::vector<std::string> command) {
-    functions.push_back(std::move(command));
+
+  void add_function(backup::words command, std::int64_t offset = 0) {
+    functions.push_back({0, std::move(command), {}, offset});
     ++writes;
   }
+
   void append(import_step other) {
-    words.insert(words.end(), std::move_iterator{other.words.begin()}, std::move_iterator{other.words.end()});
+    on_keys.insert(on_keys.end(), std::move_iterator{other.on_keys.begin()}, std::move_iterator{other.on_keys.end()});
+    words += other.words;
     functions.insert(functions.end(), other.functions.begin(), other.functions.end());
     bytes += other.bytes;
     writes += other.writes;
@@ -75,15 +104,15 @@ struct import_step {
 
   /// Returns whether the cluster accepts this step and `other` as one entry.
   [[nodiscard]] bool may_join(const import_step& other, const import_limits& limits) const {
-    return bytes + other.bytes <= limits.step_bytes() && words.size() + other.words.size() <= most_words
+    return bytes + other.bytes <= limits.step_bytes() && words + other.words <= most_words
         && work + other.work <= commands::most_import_work;
   }
 
   /// Returns whether that entry would also be small.
   /// Two FUNCTION commands are too many: a late copy of the first could undo the second.
   [[nodiscard]] bool has_room_for(const import_step& other, const import_limits& limits) const {
-    return may_join(other, limits) && bytes + other.bytes <= std::size_t{256} << 10
-        && words.size() + other.words.size() <= 8000 && functions.size() + other.functions.size() <= 1;
+    return may_join(other, limits) && bytes + other.bytes <= std::size_t{256} << 10 && words + other.words <= 8000
+        && functions.size() + other.functions.size() <= 1;
   }
 
   /// A little below the default of `--max-args`.

@@ -4,6 +4,7 @@
 
 #include "app/cli/backup/patient_client.hpp"
 #include "app/cli/import/import_step.hpp"
+#include "app/cli/import/source_master.hpp"
 #include "app/cli/options/program_options.hpp"
 
 namespace troupe::importing {
@@ -11,11 +12,12 @@ namespace troupe::importing {
 /// Thrown when another run has resumed, restarted or ended the import.
 struct superseded {};
 
-/// The reply to TROUPE IMPORT STATE.
+/// The replies of all stores to TROUPE IMPORT STATE. An import begins and ends with group 0's.
 struct target_state {
   bool has_begun = false; ///< Some import has, at any time.
   bool is_following = false;
-  std::optional<source_position> position; ///< Nothing until the RDB file is loaded.
+  bool is_ending = false;                  ///< Some shards have not learnt of the end.
+  position_list positions;                 ///< Group 0's. None until all RDB files are loaded.
   std::string failure;                     ///< In words, with a remedy. Empty if no command has failed.
   std::int64_t keys = 0;                   ///< Libraries of functions included.
 };
@@ -32,6 +34,10 @@ public:
   /// Returns how many bytes `maxmemory` leaves at most, once the cluster has no keys; nothing without a limit.
   [[nodiscard]] std::optional<std::uint64_t> memory_room() const { return memory_room_; }
 
+  /// Sets the masters, which are named by their place in this list from now on.
+  void follow(const std::vector<source_master>& masters);
+  /// Returns the master's position at each of its stores; none if some store has none.
+  [[nodiscard]] std::vector<source_position> positions_of(std::size_t master) const;
   /// Asks briefly whether an import is under way. Returns nothing if no node replies, and never throws `given_up`.
   [[nodiscard]] std::optional<bool> is_still_following();
 
@@ -40,15 +46,40 @@ public:
   void begin();
   /// Takes over from earlier runs, and updates `state`.
   void resume();
-  /// Executes the step exactly once, and stores `position` with it. Throws `must_begin_again` if a command fails.
-  void apply(import_step step, const std::string& position);
+  /// Executes a step of an RDB file. Throws `must_begin_again` if a command fails.
+  void load(import_step step);
+  /// Executes each command of the master's step exactly once. The stores that get any keep `position` with them.
+  /// With `is_for_all`, so do the master's other stores.
+  void apply(std::size_t master, import_step step, const source_position& position, bool is_for_all);
   /// Lets clients write, and keys expire.
   void end();
 
 private:
-  resp_reply ask(std::vector<std::string> command);
+  /// Group 0's store, or a shard.
+  struct target_store {
+    backup::words head; ///< Begins its commands.
+    position_list positions = {};
+    std::uint64_t steps = 0;
+    backup::words next = {}; ///< The commands of its next step.
+    bool is_due = false;     ///< It gets a next step, even without commands.
+
+    [[nodiscard]] backup::words command(std::initializer_list<std::string> words) const;
+    void add(unsigned database, backup::words words);
+  };
+  struct followed_master {
+    std::string name;
+    std::vector<std::size_t> stores; ///< Group 0's, and the shards with its slots.
+  };
+
+  std::vector<resp_reply> ask(const cluster_connection::command_list& commands);
+  /// Asks group 0, and then all shards.
+  std::vector<resp_reply> ask_stores(std::initializer_list<std::string> words);
+  [[nodiscard]] target_store& store_for(slot_number slot) {
+    return stores_[limits_.is_sharded ? 1 + shard_of(slot) : 0];
+  }
+  void send_steps();
   [[nodiscard]] std::string failure_in_words(const std::string& failure) const;
-  void read_state(const resp_reply& reply);
+  void read_state(const std::vector<resp_reply>& replies);
   void run_function_command(const std::vector<std::string>& command);
 
   const import_settings& settings_;
@@ -57,7 +88,8 @@ private:
   std::optional<std::uint64_t> memory_room_;
   target_state state_;
   std::int64_t run_ = 0;
-  std::uint64_t steps_ = 0;
+  std::vector<target_store> stores_;
+  std::vector<followed_master> masters_;
 };
 
 } // namespace troupe::importing

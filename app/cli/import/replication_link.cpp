@@ -37,34 +37,12 @@ std::optional<source_status> status_in_info(const std::string& info) {
                        field_of_info(info, "master_link_status") == "down"};
 }
 
-/// Returns the words behind the eighth in the source's line of CLUSTER NODES, or in its master's line.
-/// Each is a slot, a range such as `0-5460`, or a migration in brackets.
-std::vector<std::string> slot_words_in(const std::string& nodes) {
-  constexpr std::size_t flags = 2;
-  constexpr std::size_t master = 3;
-  constexpr std::size_t first_slot = 8;
-  std::vector<std::vector<std::string>> lines;
-  std::string owner;
-  std::istringstream in{nodes};
-  for (std::string line; std::getline(in, line);) {
-    std::istringstream words{line};
-    const auto& node =
-        lines.emplace_back(std::istream_iterator<std::string>{words}, std::istream_iterator<std::string>{});
-    if (node.size() >= first_slot && node[flags].find("myself") != std::string::npos)
-      owner = node[master] == "-" ? node.front() : node[master];
-  }
-  for (const auto& node : lines)
-    if (node.size() >= first_slot && node.front() == owner)
-      return {node.begin() + first_slot, node.end()};
-  return {};
-}
-
 } // namespace
 
-replication_link::replication_link(const import_settings& settings, listener notify)
-    : settings_{settings}, notify_{std::move(notify)}, replica_{connection_to({settings.from}, settings.source_access,
-                                                                              settings.timeout)},
-      observer_{connection_to({settings.from}, settings.source_access, settings.timeout)} {}
+replication_link::replication_link(const import_settings& settings, source_master master, listener notify)
+    : settings_{settings}, master_{std::move(master)}, notify_{std::move(notify)},
+      replica_{connection_to({master_.address}, settings.source_access, settings.timeout)},
+      observer_{connection_to({master_.address}, settings.source_access, settings.timeout)} {}
 
 void replication_link::fail(const resp_reply& why) const {
   auto words = in_plain(why.text, 400);
@@ -79,33 +57,53 @@ void replication_link::fail(const resp_reply& why) const {
   else if (why.is_lost() && observer_.has_connected() && history_.empty() && !settings_.source_access.credentials)
     words += "; if it needs TLS, give --from-tls-ca";
   throw backup::given_up{why.is_lost() ? exit_code::unreachable : exit_code::failed,
-                         "the source " + to_string(settings_.from) + ": " + words};
+                         "the source " + to_string(master_.address) + ": " + words};
 }
 
-void replication_link::require_all_slots(const resp_reply& nodes) const {
-  constexpr std::int64_t all_slots = 16384;
+source_cluster replication_link::cluster_in(const resp_reply& nodes) const {
   if (nodes.what != resp_reply::kind::bulk)
     fail(nodes);
-  std::int64_t slots = 0;
-  for (const std::string_view each : slot_words_in(nodes.text)) {
-    if (each.find("->-") != std::string_view::npos)
-      fail({resp_reply::kind::error,
-            "it is a node of a Redis Cluster, and is migrating slots away, so a copy would lack keys; move all slots "
-            "to one master, and import from that"});
-    const auto first = strict_integer(each.substr(0, each.find('-')));
-    const auto last = strict_integer(each.substr(each.find('-') + 1));
-    slots += first && last && *last < all_slots ? *last - *first + 1 : 0;
-  }
-  if (slots != all_slots)
+  source_cluster found{nodes.text, master_.address, settings_.source_access.credentials != nullptr};
+  if (found.is_migrating)
     fail({resp_reply::kind::error,
-          "it is a node of a Redis Cluster, and has only " + std::to_string(slots)
-              + " of 16384 slots, so a copy would lack keys; move all slots to one master, and import from that"});
+          "it is a node of a Redis Cluster, and is migrating slots away, so a copy could lack keys; import while no "
+          "slot moves"});
+  return found;
+}
+
+void replication_link::require_own_slots(const resp_reply& nodes) const {
+  if (cluster_in(nodes).own_slots != master_.slots)
+    fail({resp_reply::kind::error,
+          "slots have moved to or from it, so a copy could lack keys; import while no slot moves"});
+}
+
+resp_reply replication_link::ask(const std::vector<std::string>& command) {
+  return observer_.call({command}, {.repeats = false, .waits_for_nodes = false}, settings_.timeout).replies.front();
+}
+
+std::vector<source_master> replication_link::find_masters() {
+  static_cast<void>(read_info());
+  if (!is_in_redis_cluster_)
+    return {master_};
+  auto found = cluster_in(ask({"CLUSTER", "NODES"}));
+  std::size_t slots = 0;
+  for (const auto& each : found.masters)
+    slots += each.slots.count();
+  if (slots != slot_count)
+    fail({resp_reply::kind::error,
+          "its Redis Cluster has only " + std::to_string(slots)
+              + " of 16384 slots, so a copy could lack keys; see redis-cli --cluster check"});
+  return found.own_slots.all() ? std::vector{master_} : std::move(found.masters);
 }
 
 source_status replication_link::require_status() {
-  const auto ask = [this](const std::vector<std::string>& command) {
-    return observer_.call({command}, {.repeats = false, .waits_for_nodes = false}, settings_.timeout).replies.front();
-  };
+  auto found = read_info();
+  if (is_in_redis_cluster_)
+    require_own_slots(ask({"CLUSTER", "NODES"}));
+  return found;
+}
+
+source_status replication_link::read_info() {
   const auto reply = ask({"INFO"});
   if (reply.what != resp_reply::kind::bulk)
     fail(reply);
@@ -113,8 +111,6 @@ source_status replication_link::require_status() {
   if (!found || field_of_info(reply.text, "server_name") == "troupe")
     fail({resp_reply::kind::error, "it is no Redis or Valkey that takes replicas; use troupe backup and restore"});
   is_in_redis_cluster_ = field_of_info(reply.text, "cluster_enabled") == "1";
-  if (is_in_redis_cluster_)
-    require_all_slots(ask({"CLUSTER", "NODES"}));
   return *found;
 }
 
@@ -127,16 +123,19 @@ std::optional<source_status> replication_link::status() {
   if (replies.back().what != resp_reply::kind::bulk)
     return std::nullopt;
   if (is_in_redis_cluster_)
-    require_all_slots(replies.back());
+    require_own_slots(replies.back());
   return status_in_info(replies.front().text);
 }
 
 bool replication_link::read_more() {
-  for (const auto deadline = now() + settings_.timeout; socket().is_open() && now() < deadline;)
+  for (const auto deadline = now() + settings_.timeout; socket().is_open() && now() < deadline;) {
+    if (while_waiting_)
+      while_waiting_();
     if (const auto bytes = socket().receive_bytes(1s); !bytes.empty()) {
       unread_ += bytes;
       return true;
     }
+  }
   return false;
 }
 
@@ -160,7 +159,9 @@ resp_reply replication_link::ask_for_stream(const std::string& history, std::int
   socket().close();
   unread_.clear();
   const auto deadline = now() + settings_.timeout;
-  auto greeted = replica_.try_once({{"REPLCONF", "capa", "eof", "capa", "psync2"}}, {deadline, deadline});
+  // Without a version, Valkey 9 sends its old RDB format, which has no deadlines of fields. Redis refuses that option.
+  auto greeted = replica_.try_once({{"REPLCONF", "capa", "eof", "capa", "psync2"}, {"REPLCONF", "version", "9.0.0"}},
+                                   {deadline, deadline});
   if (!greeted.replies.front().is_ok())
     return std::move(greeted.replies.front());
   socket().send({"PSYNC", history, std::to_string(first)}, settings_.timeout);
@@ -168,7 +169,7 @@ resp_reply replication_link::ask_for_stream(const std::string& history, std::int
 }
 
 std::int64_t replication_link::fetch_rdb(spool& file, const listener& progress) {
-  progress("waiting for the source's RDB file");
+  while_waiting_ = [progress] { progress("waiting for the source's RDB file"); };
   const auto accepted = ask_for_stream("?", -1);
   std::istringstream words{accepted.text};
   std::string kind;
@@ -187,13 +188,15 @@ std::int64_t replication_link::fetch_rdb(spool& file, const listener& progress) 
     tail += part;
     tail.erase(0, tail.size() - std::min(tail.size(), mark.size()));
     unread_.erase(0, part.size());
-    progress("receiving the RDB file: " + size_in_words(file.size())
-             + (mark.empty() ? " of " + size_in_words(total) : ""));
+    while_waiting_ = [progress,
+                      line = "receiving the RDB file: " + size_in_words(file.size())
+                          + (mark.empty() ? " of " + size_in_words(total) : "")] { progress(line); };
     if (mark.empty() ? file.size() == total : tail == mark)
       break;
     if (!read_more())
       fail({resp_reply::kind::lost, "the transfer of its RDB file broke off; its log may name the cause"});
   }
+  while_waiting_ = nullptr;
   const auto offset = received_;
   keep(std::exchange(unread_, {}));
   return offset;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/cli/import/import_step.hpp"
+#include "app/cli/import/source_master.hpp"
 #include "app/cli/import/spool.hpp"
 #include "app/cli/options/program_options.hpp"
 
@@ -26,14 +27,18 @@ public:
   using listener = std::function<void(const std::string&)>;
 
   /// `settings` must outlive this object. `notify` is called when the connection breaks or returns.
-  replication_link(const import_settings& settings, listener notify);
+  replication_link(const import_settings& settings, source_master master, listener notify);
 
-  /// Waits up to `--timeout` for the status. Refuses a node of a Redis Cluster that lacks a slot.
+  /// Returns all masters of the Redis Cluster that the source belongs to; else only the source.
+  [[nodiscard]] std::vector<source_master> find_masters();
+
+  /// Waits up to `--timeout` for the status. Refuses a node of a Redis Cluster whose slots move.
   [[nodiscard]] source_status require_status();
   /// Returns nothing if the source does not reply soon. Refuses the same sources.
   [[nodiscard]] std::optional<source_status> status();
 
   /// Writes the source's RDB file to `file`. Returns the offset at which its stream follows.
+  /// Calls `progress` at least once a second.
   [[nodiscard]] std::int64_t fetch_rdb(spool& file, const listener& progress);
   /// Continues the stream behind `from`. Returns once the source has agreed.
   void resume(const source_position& from);
@@ -44,6 +49,7 @@ public:
   /// Reports to the source that the cluster has committed all up to `offset`.
   void acknowledge(std::int64_t offset);
 
+  [[nodiscard]] const source_master& master() const { return master_; }
   [[nodiscard]] spool& stream() { return stream_; }
   [[nodiscard]] const std::string& history() const { return history_; }
   [[nodiscard]] bool is_connected() { return socket().is_open(); }
@@ -52,7 +58,10 @@ private:
   [[nodiscard]] resp_client& socket() { return replica_.present_connection(); }
   [[noreturn]] void fail(const resp_reply& why) const;
   /// `nodes` is the source's reply to CLUSTER NODES.
-  void require_all_slots(const resp_reply& nodes) const;
+  void require_own_slots(const resp_reply& nodes) const;
+  [[nodiscard]] source_cluster cluster_in(const resp_reply& nodes) const;
+  [[nodiscard]] resp_reply ask(const std::vector<std::string>& command);
+  [[nodiscard]] source_status read_info();
   /// Connects, and returns the first line of the reply to PSYNC as a status or error.
   [[nodiscard]] resp_reply ask_for_stream(const std::string& history, std::int64_t first);
   /// Appends to `unread_`. Returns false if the connection has ended, or was silent for `--timeout`.
@@ -63,7 +72,9 @@ private:
   void keep(std::string_view bytes);
 
   const import_settings& settings_;
+  source_master master_;
   listener notify_;
+  std::function<void()> while_waiting_; ///< Only while the RDB file is fetched.
   cluster_connection replica_;
   cluster_connection observer_;
   spool stream_;

@@ -37,6 +37,15 @@ void drop_trim_limit(source_command& command) {
   }
 }
 
+/// A source sends a SET only if its IFEQ, IFNE, IFDEQ or IFDNE has held.
+void drop_comparison(source_command& command) {
+  for (std::ptrdiff_t i = 3; i + 1 < std::ssize(command);)
+    if (const auto at = command.begin() + i; lower_case(at->substr(0, 2)) == "if")
+      command.erase(at, at + 2);
+    else
+      ++i;
+}
+
 /// Makes a FUNCTION command harmless to repeat.
 void make_repeatable(source_command& command) {
   if (is_word(command[1], "load") && command.size() == 3)
@@ -67,12 +76,11 @@ std::uint64_t farthest_byte(std::string_view name, const source_command& command
 std::string file_of_restore(const source_command& restore) {
   namespace dump = commands::dump;
   constexpr std::size_t tail_bytes = 10; // The version, and a checksum that the source has verified.
-  constexpr std::uint64_t first_version_of_valkey = 80;
   const std::string_view payload = restore[3];
   if (payload.size() <= tail_bytes)
     throw backup::unreadable{"its payload is cut short"};
   const auto body = payload.substr(0, payload.size() - tail_bytes);
-  std::string file = dump::number_at(payload, body.size(), 2) < first_version_of_valkey ? "REDIS0010" : "VALKEY080";
+  std::string file = dump::number_at(payload, body.size(), 2) < dump::valkey_version ? "REDIS0010" : "VALKEY080";
   if (auto deadline = static_cast<std::uint64_t>(strict_integer(restore[2]).value_or(0)); deadline != 0) {
     if (std::none_of(restore.begin() + 4, restore.end(), [](const auto& each) { return is_word(each, "absttl"); }))
       deadline += std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
@@ -89,7 +97,7 @@ std::string file_of_restore(const source_command& restore) {
 
 } // namespace
 
-void adapt_to_troupe(source_command& command) {
+void adapt_to_troupe(source_command& command, const import_limits& limits) {
   const auto name = lower_case(command[0]);
   if (name == "xadd" || name == "xtrim") {
     drop_trim_limit(command);
@@ -98,7 +106,9 @@ void adapt_to_troupe(source_command& command) {
     command.emplace_back("REPLACE");
   } else if (name == "function" && command.size() > 2) {
     make_repeatable(command);
-  } else if (name == "hsetex" && command.size() > 5 && is_word(command[2], "keepttl")
+  } else if (name == "set") {
+    drop_comparison(command);
+  } else if (name == "hsetex" && !limits.has_level_3 && command.size() > 5 && is_word(command[2], "keepttl")
              && is_word(command[3], "fields")) { // HINCRBYFLOAT of Redis 8.
     command[0] = "HSET";
     command.erase(command.begin() + 2, command.begin() + 5);

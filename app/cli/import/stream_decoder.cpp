@@ -3,6 +3,7 @@
 #include "app/cli/import/source_commands.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
+#include "app/commands/slot_rules.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/databases.hpp"
@@ -98,8 +99,7 @@ bool stream_decoder::read_command() {
   if (!refusal_.empty())
     return false;
   read_ = {fed_ - static_cast<std::int64_t>(reader_.held_bytes()), database_};
-  if (!is_in_transaction_ || open_.bytes >= std::size_t{8} << 20 || open_.words.size() >= 500'000
-      || !open_.functions.empty())
+  if (!is_in_transaction_ || open_.bytes >= std::size_t{8} << 20 || open_.words >= 500'000 || !open_.functions.empty())
     close();
   return true;
 }
@@ -109,14 +109,14 @@ void stream_decoder::close() {
 }
 
 void stream_decoder::add(backup::words command) {
-  adapt_to_troupe(command);
+  adapt_to_troupe(command, limits_);
   const auto name = lower_case(command[0]);
   if (name == "multi" || name == "exec")
     is_in_transaction_ = name == "multi";
   else if (name == "select" && command.size() == 2)
     database_ = static_cast<unsigned>(strict_integer(command[1]).value_or(kv::databases::count));
   else if (name == "function" && command.size() > 1)
-    open_.add_function(std::move(command));
+    open_.add_function(std::move(command), read_.offset);
   else if (!is_without_data(name))
     add_write(name, std::move(command));
 }
@@ -135,6 +135,12 @@ void stream_decoder::add_write(const std::string& name, backup::words command) {
     refusal_ = what + " with arguments that Troupe lacks; have its clients do without them";
   else if (database_ >= kv::databases::count)
     refusal_ = what + " in database " + std::to_string(database_) + ", and a cluster has 0 to 15; move those keys";
+  else if (const auto why = find_slot(*row, views); !why.empty())
+    refusal_ = what + std::string{why};
+  else if (name != "restore" && row->level_for(views) >= commands::newer_commands_level && !limits_.has_level_3)
+    refusal_ = what + ", which needs feature level 3; first run troupe upgrade finish";
+  else if (name.starts_with("flush") && !master_.slots.all())
+    add_flush_of_slots(name == "flushall");
   else if (name == "restore" && !(size.fits(limits_) && backup::is_restorable(command[3])))
     add_restore_in_parts(command, what);
   else if (const auto excess = size.excess(limits_); !excess.empty())
@@ -146,10 +152,30 @@ void stream_decoder::add_write(const std::string& name, backup::words command) {
     add_whole(name, std::move(command));
 }
 
+std::string_view stream_decoder::find_slot(const commands::command& row, command_words arguments) {
+  const auto found = commands::place_of(row, arguments);
+  const auto keys = commands::find_keys(row.key_specs(), arguments);
+  slot_ = keys && !keys->empty() ? std::optional{slot_of(keys->front().key)} : std::nullopt;
+  if (slot_ && !master_.slots[*slot_])
+    return " in a slot that has moved to it; import while no slot moves";
+  if (slot_ && limits_.is_sharded && found.what != commands::command_place::one_slot)
+    return " with keys of several slots, which a sharded cluster refuses; give them one hash tag, or import into an "
+           "unsharded cluster";
+  return {};
+}
+
+void stream_decoder::add_flush_of_slots(bool is_for_all_databases) {
+  auto command = master_.range_words();
+  command.insert(command.begin(), {"TROUPE", "FLUSH-SLOTS"});
+  for (unsigned database = 0; database < kv::databases::count; ++database)
+    if (is_for_all_databases || database == database_)
+      open_.add({database, command, {}, read_.offset});
+}
+
 void stream_decoder::add_whole(const std::string& name, backup::words command) {
   import_step next;
   next.work = estimated_work(name, command);
-  next.add(database_, std::move(command));
+  next.add(in_place(std::move(command)));
   if (open_.writes > 0 && !open_.may_join(next, limits_))
     close();
   open_.append(std::move(next));
@@ -158,7 +184,7 @@ void stream_decoder::add_whole(const std::string& name, backup::words command) {
 void stream_decoder::add_repeatable(std::vector<backup::words> parts) {
   close();
   for (auto& each : parts) {
-    open_.add(database_, std::move(each));
+    open_.add(in_place(std::move(each)));
     close();
   }
 }
@@ -173,10 +199,12 @@ void stream_decoder::add_restore_in_parts(const backup::words& command, const st
 
 // The cluster reads the pieces before a step's first command. So the step must follow the last piece's step.
 void stream_decoder::add_staged(const backup::words& command) {
-  const auto scratch = "troupe-import:" + std::to_string(read_.offset);
+  auto scratch = "troupe-import:" + std::to_string(read_.offset);
+  for (std::uint64_t n = 0; slot_ && slot_of(scratch) != *slot_; ++n) // Another master may flush other slots meanwhile.
+    scratch = "troupe-import:" + std::to_string(read_.offset) + ':' + std::to_string(n);
   add_repeatable(staging_commands(command, scratch, limits_));
-  open_.add(database_, {std::string{commands::staged_mark}, scratch});
-  open_.add(database_, {"DEL", scratch});
+  open_.add(in_place({std::string{commands::staged_mark}, scratch}));
+  open_.add(in_place({"DEL", scratch}));
   open_.work = commands::most_import_work + 1; // No other command joins it.
 }
 

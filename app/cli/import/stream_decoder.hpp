@@ -4,6 +4,8 @@
 
 #include "actors/client/resp_reply_reader.hpp"
 #include "app/cli/import/import_step.hpp"
+#include "app/cli/import/source_master.hpp"
+#include "app/commands/row.hpp"
 
 #include <deque>
 #include <utility>
@@ -15,8 +17,9 @@ namespace troupe::importing {
 class stream_decoder {
 public:
   /// The first byte that is fed follows `offset`.
-  stream_decoder(std::int64_t offset, unsigned database, import_limits limits)
-      : limits_{limits}, fed_{offset}, database_{database}, read_{offset, database}, taken_{read_} {}
+  stream_decoder(std::int64_t offset, unsigned database, import_limits limits, source_master master = {})
+      : limits_{limits}, master_{std::move(master)}, fed_{offset}, database_{database}, read_{offset, database},
+        taken_{read_} {}
 
   void feed(std::string_view bytes);
 
@@ -40,6 +43,12 @@ private:
   void close();
   void add(backup::words command);
   void add_write(const std::string& name, backup::words command);
+  /// Sets `slot_`. Returns why the command cannot be imported, or an empty text.
+  [[nodiscard]] std::string_view find_slot(const commands::command& row, command_words arguments);
+  [[nodiscard]] imported_command in_place(backup::words command) const {
+    return {database_, std::move(command), slot_, read_.offset};
+  }
+  void add_flush_of_slots(bool is_for_all_databases);
   void add_whole(const std::string& name, backup::words command);
   /// Adds commands that leave the position before the present command. So a run that resumes repeats them.
   void add_repeatable(std::vector<backup::words> parts);
@@ -48,6 +57,8 @@ private:
 
   resp_reply_reader reader_;
   import_limits limits_;
+  source_master master_;
+  std::optional<slot_number> slot_; ///< Of the command that is being added.
   std::int64_t fed_;
   unsigned database_;
   place read_; ///< Behind `open_`.

@@ -39,8 +39,9 @@ void check_addresses(const node_settings& node, const std::vector<resolved_value
                            : "anybody there could be a member; accepted: --tls require (see troupe cert --help)")
                     + ", a loopback address, or --insecure on a network that only friends can reach");
   };
-  for (const auto& [name, address] :
-       {std::pair{"client", &node.client}, std::pair{"cluster-client", &node.cluster_client}})
+  for (const auto& [name, address] : {std::pair{"client", &node.client},
+                                      {"cluster-client", &node.cluster_client},
+                                      {"sentinel-client", &node.sentinel_client}})
     if (is_given(values, name) && !is_loopback(*address) && !is_given(values, "requirepass")
         && !is_given(values, "password-file") && !node.wants_client_certificates)
       refuse(name, *address);
@@ -74,14 +75,31 @@ void check_ports(const node_settings& node, const std::vector<resolved_value>& v
     refuse("peers");
 }
 
+void check_client_ports(const node_settings& node, const std::vector<resolved_value>& values,
+                        std::vector<std::string>& wrong) {
+  const std::pair<const char*, const endpoint*> ports[] = {{"sentinel-client", &node.sentinel_client},
+                                                           {"cluster-client", &node.cluster_client},
+                                                           {"client", &node.client},
+                                                           {"listen", &node.listen},
+                                                           {"http", &node.http}};
+  for (std::size_t own = 0; own < 2; ++own) // A client's mode goes by its port alone.
+    for (auto other = own + 1; other < std::size(ports); ++other)
+      if (ports[own].second->port != 0 && ports[own].second->port == ports[other].second->port)
+        wrong.push_back(said(values, ports[own].first) + " must have another port than "
+                        + said(values, ports[other].first));
+  if (!node.announced_cluster_client.host.empty() && node.cluster_client.host.empty() && is_given(values, "data"))
+    wrong.push_back(said(values, "announce-cluster-client") + " needs --cluster-client");
+}
+
 void check_shards(const node_settings& node, const std::vector<resolved_value>& values,
                   std::vector<std::string>& wrong) {
   constexpr std::uint64_t least_proposal_bytes = std::uint64_t{2} << 20;
   if (!node.is_sharded) {
     // --print-config may show a part of the settings. Without --data, no node starts.
     for (const auto& [name, is_set] :
-         {std::pair{"cluster-client", !node.cluster_client.host.empty()}, {"replicas", node.replicas != 3},
-          {"zone", !node.zone.empty()}, {"repair-after", node.repair_after && node.repair_after != std::chrono::minutes{10}}})
+         {std::pair{"replicas", node.replicas != 3},
+          {"zone", !node.zone.empty()},
+          {"repair-after", node.repair_after && node.repair_after != std::chrono::minutes{10}}})
       if (is_set && is_given(values, "data"))
         wrong.push_back(said(values, name) + " needs --sharded, which is chosen when a cluster is founded");
     return;
@@ -94,9 +112,6 @@ void check_shards(const node_settings& node, const std::vector<resolved_value>& 
   if (node.peer.limits.proposal_bytes < least_proposal_bytes)
     wrong.push_back(said(values, "max-proposal")
                     + " must be at least 2MiB for --sharded: shards move in pieces of 1MiB");
-  for (const auto& [name, other] : {std::pair{"client", &node.client}, {"listen", &node.listen}, {"http", &node.http}})
-    if (node.cluster_client.port != 0 && node.cluster_client.port == other->port)
-      wrong.push_back(said(values, "cluster-client") + " must have another port than " + said(values, name));
 }
 
 /// Whoever sets one bound need not set all that must stay below it.
@@ -216,6 +231,7 @@ std::vector<std::string> validate(const node_settings& node, const std::vector<r
   check_addresses(node, values, wrong);
   check_ports(node, values, wrong);
   check_shards(node, values, wrong);
+  check_client_ports(node, values, wrong);
   for (const auto& [name, other] : {std::pair{"client", &node.client}, std::pair{"listen", &node.listen}})
     if (node.http.port != 0 && to_string(node.http) == to_string(*other))
       complain("http", "another address than", name, "HTTP needs a port of its own");

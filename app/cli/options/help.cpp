@@ -273,7 +273,7 @@ It connects to the source as a replica, loads its RDB file, and then executes ea
 Meanwhile the cluster serves reads, refuses writes, and lets no key expire. The cluster must be empty at first.
 To switch, stop the source's clients, run it with --finish, and then point the clients at the cluster.
 After a failure, run it again without --flush. It resumes, or explains why it must begin again with --flush.
-A node of a Redis Cluster is refused, unless it has all slots.
+For a node of a Redis Cluster, all its masters are followed. No slot may move meanwhile.
 
 Exit code 1 if the import cannot go on, 3 if there is no leader, 4 if the source or the cluster does not answer.
 

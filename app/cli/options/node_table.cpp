@@ -32,11 +32,14 @@ constexpr std::uint64_t operator""_GiB(unsigned long long n) {
 constexpr std::uint64_t largest_message = 48_MiB;
 
 /// What `troupe node --help` shows. All other settings need `--help-all`.
+// clang-format off
 const std::set<std::string_view> everyday_settings{
     "id", "peers", "ticket", "join", "listen", "client", "http", "data", "cluster", "announce-client",
     "insecure", "password-file", "tls", "tls-cert", "tls-key", "tls-ca",
     "heartbeat", "election-timeout", "max-memory", "max-memory-policy", "max-clients",
-    "sharded", "replicas", "zone", "repair-after", "cluster-client", "log-level", "log-format"};
+    "sharded", "replicas", "zone", "repair-after", "cluster-client", "announce-cluster-client", "sentinel-client",
+    "log-level", "log-format"};
+// clang-format on
 
 /// A value of `resp::client_limits::argument_bytes` passes, encoded; and several clients may write such values at once.
 bounds usual_bounds() {
@@ -244,10 +247,6 @@ void add_shards(std::vector<setting>& table) {
   repair.fallback = "10m";
   repair.take = take_repair_after;
   table.push_back(std::move(repair));
-  table.push_back(an_endpoint(named("cluster-client", section,
-                                    "Where to accept clients in their mode for Redis Cluster. By default nowhere. Port 0 "
-                                    "picks a free one."),
-                              0, [](program_options& options) -> endpoint& { return node_of(options).cluster_client; }));
 }
 
 void add_unix_socket(std::vector<setting>& table) {
@@ -280,7 +279,7 @@ void add_unix_socket(std::vector<setting>& table) {
 }
 
 void add_sentinel(std::vector<setting>& table) {
-  const std::string section = "Clients in Sentinel mode";
+  const std::string section = "Clients that fail over";
   auto name = a_plain_name(named("sentinel-name", section,
                                  "The master name that clients ask SENTINEL for. Give all nodes the same one."),
                            [](program_options& options) -> std::string& { return node_of(options).sentinel_name; });
@@ -291,6 +290,20 @@ void add_sentinel(std::vector<setting>& table) {
             "The address at which clients reach this node, such as behind NAT or a container's port. SENTINEL names it. "
             "Unless you set it: --client, with this node's host in --peers in place of 0.0.0.0 or [::]."),
       1, [](program_options& options) -> endpoint& { return node_of(options).announced_client; }));
+  table.push_back(
+      an_endpoint(named("sentinel-client", section,
+                        "Where to be only a sentinel, as StackExchange.Redis and Lettuce expect. By default "
+                        "nowhere. Port 0 picks a free one."),
+                  0, [](program_options& options) -> endpoint& { return node_of(options).sentinel_client; }));
+  table.push_back(
+      an_endpoint(named("cluster-client", section,
+                        "Where to accept clients in their mode for Redis Cluster, with or without shards. By "
+                        "default nowhere. Port 0 picks a free one."),
+                  0, [](program_options& options) -> endpoint& { return node_of(options).cluster_client; }));
+  table.push_back(an_endpoint(
+      named("announce-cluster-client", section,
+            "The address at which those clients reach this node, such as behind NAT. CLUSTER SLOTS and MOVED name it."),
+      1, [](program_options& options) -> endpoint& { return node_of(options).announced_cluster_client; }));
 }
 
 /// The default is no bound, which no size could say.

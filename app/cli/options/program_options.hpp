@@ -32,6 +32,8 @@ struct node_settings {
   endpoint listen;                 ///< Where the peers' links are accepted.
   endpoint client;                 ///< Where Redis clients are accepted.
   endpoint cluster_client;         ///< Where clients of Redis Cluster are accepted. Without a host: nowhere.
+  endpoint announced_cluster_client; ///< Where those reach the node. Without a host: see `announced_client`.
+  endpoint sentinel_client;          ///< Where the node is only a sentinel. Without a host: nowhere.
   bool is_sharded = false;
   std::uint64_t replicas = 0;           ///< Of each shard.
   std::string zone;                     ///< May be empty.

@@ -72,14 +72,18 @@ std::string lrange(model_step& c) {
 
 template <type what>
 std::string size(model_step& c) {
-  const auto items = c.value(c[1], what).items.size();
+  const auto value = c.value(c[1], what);
+  c.read_fields(value);
+  const auto items = value.items.size();
   return integer(static_cast<std::int64_t>(what == type::hash || what == type::sorted_set ? items / 2 : items));
 }
 
 /// All of it, in order.
 template <type what>
 std::string tell_all(model_step& c) {
-  return all_of(c.value(c[1], what).items);
+  const auto value = c.value(c[1], what);
+  c.read_fields(value);
+  return all_of(value.items);
 }
 
 std::string sadd(model_step& c) {
@@ -101,6 +105,7 @@ std::string remove(model_step& c) {
   for (const auto& each : c.from(2))
     if (const auto at = member(value, each); at != value.items.end()) {
       value.items.erase(at, at + (what == type::set ? 1 : 2));
+      value.field_deadlines.erase(each);
       ++removed;
     }
   c.put(c[1], std::move(value));
@@ -173,6 +178,7 @@ std::string zpopmin(model_step& c) {
 template <type what>
 std::string behind_member(model_step& c) {
   auto value = c.value(c[1], what);
+  c.read_fields(value, c[2]);
   const auto at = member(value, c[2]);
   return at == value.items.end() ? nil : bulk(at[1]);
 }
@@ -185,6 +191,7 @@ std::string hset(model_step& c) {
     hash.items.insert(hash.items.end(), {c[2], c[3]});
   else
     at[1] = c[3];
+  hash.field_deadlines.erase(c[2]);
   c.put(c[1], std::move(hash));
   return integer(is_new ? 1 : 0);
 }
@@ -201,6 +208,32 @@ std::string hincrby(model_step& c) {
   auto reply = line(':', at[1]);
   c.put(c[1], std::move(hash));
   return reply;
+}
+
+/// HPEXPIRE and HPERSIST, of one field.
+std::string change_field_deadline(model_step& c) {
+  auto hash = c.value(c[1], type::hash);
+  const auto& field = c[c.size() - 1];
+  if (member(hash, field) == hash.items.end())
+    return array(1) + integer(-2);
+  if (c[0] == "HPEXPIRE")
+    hash.field_deadlines[field] = c.deadline_in(c.number(2));
+  else if (hash.field_deadlines.erase(field) == 0)
+    return array(1) + integer(-1);
+  c.put(c[1], std::move(hash));
+  return array(1) + integer(1);
+}
+
+/// HSETEX key PX milliseconds FIELDS 1 field value
+std::string hsetex(model_step& c) {
+  auto hash = c.value(c[1], type::hash);
+  if (const auto at = member(hash, c[6]); at != hash.items.end())
+    at[1] = c[7];
+  else
+    hash.items.insert(at, {c[6], c[7]});
+  hash.field_deadlines[c[6]] = c.deadline_in(c.number(3));
+  c.put(c[1], std::move(hash));
+  return integer(1);
 }
 
 constexpr std::array collection_rows{
@@ -225,6 +258,9 @@ constexpr std::array collection_rows{
     row{"ZSCORE", true, 1, behind_member<type::sorted_set>},
     row{"ZCARD", true, 1, size<type::sorted_set>},
     row{"HSET", false, 1, hset},
+    row{"HSETEX", false, 1, hsetex},
+    row{"HPEXPIRE", false, 1, change_field_deadline},
+    row{"HPERSIST", false, 1, change_field_deadline},
     row{"HINCRBY", false, 1, hincrby},
     row{"HDEL", false, 1, remove<type::hash>},
     row{"HGET", true, 1, behind_member<type::hash>},

@@ -40,15 +40,22 @@ void data_oracle::note_changes(const data_state& before, const data_state& after
   note(after, before);
 }
 
-/// Keys go at the first entry that is behind their deadline, whether or not anybody looks.
+/// Keys and fields go at the first entry that is behind their deadline, whether or not anybody looks.
 void data_oracle::let_expire(std::vector<version>& versions) {
-  for (const auto& [key, value] : versions.back().keys.all())
-    if (value->deadline != 0 && places_.back().time > value->deadline) {
-      const auto since =
-          std::upper_bound(places_.begin() + static_cast<std::ptrdiff_t>(rises_from_), places_.end(), value->deadline,
-                           [](std::int64_t deadline, const place& at) { return deadline < at.time; });
-      changed_at_[key] = since->index;
-    }
+  for (const auto& [key, value] : versions.back().keys.all()) {
+    const auto is_due = [this](std::int64_t deadline) { return deadline != 0 && places_.back().time > deadline; };
+    auto last = is_due(value->deadline) ? value->deadline : 0;
+    std::int64_t of_fields = 0;
+    for (const auto& [field, deadline] : value->field_deadlines)
+      of_fields = std::max(of_fields, is_due(deadline) ? deadline : 0);
+    if (of_fields != 0) // The key may have gone with them.
+      last = last == 0 ? of_fields : std::min(last, of_fields);
+    if (last != 0)
+      changed_at_[key] =
+          std::upper_bound(places_.begin() + static_cast<std::ptrdiff_t>(rises_from_), places_.end(), last,
+                           [](std::int64_t deadline, const place& at) { return deadline < at.time; })
+              ->index;
+  }
 }
 
 std::string data_oracle::right_answer(const data_request& request, data_state& keys, std::uint64_t index) {

@@ -18,8 +18,8 @@ namespace troupe {
 /// data_model.hpp. Reports the first promise that is broken.
 ///
 /// Checked:
-///  * What is committed is answered as the model answers it there. A key is gone once the log's time is past its
-///    deadline, and not before.
+///  * What is committed is answered as the model answers it there. A key or field is gone once the log's time is
+///    past its deadline, and not before.
 ///  * A transaction is carried out as a whole, and not if a key has changed that its client watches.
 ///  * A query is answered as the model answers it behind some entry, no earlier than any that an answer had come from
 ///    before the query was asked; and one that only the log can answer is not answered without it.

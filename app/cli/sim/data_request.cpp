@@ -189,6 +189,8 @@ data_command data_draw::change_of(type what, const std::string& key, const std::
       return {"ZPOPMIN", key};
     return {"ZREM", key, member(chance)};
   case type::hash:
+    if (expires_fields_ && chance.chance(35))
+      return change_of_field_deadline(key, chance);
     if (kind < 45)
       return {"HSET", key, member(chance), value(chance, false)}; // With a long one it would not tell in this order.
     if (kind < 75)
@@ -196,6 +198,16 @@ data_command data_draw::change_of(type what, const std::string& key, const std::
     return {"HDEL", key, member(chance)};
   }
   return {};
+}
+
+// Only two fields get deadlines, since each doubles what `data_search` has to try.
+data_command data_draw::change_of_field_deadline(const std::string& key, dice& chance) {
+  const auto field = 'm' + std::to_string(chance.below(2));
+  if (chance.chance(50))
+    return {"HSETEX", key, "PX", some_milliseconds(chance), "FIELDS", "1", field, value(chance, false)};
+  if (chance.chance(70))
+    return {"HPEXPIRE", key, some_milliseconds(chance), "FIELDS", "1", field};
+  return {"HPERSIST", key, "FIELDS", "1", field};
 }
 
 data_command data_draw::change(unsigned group, dice& chance) {

@@ -43,8 +43,8 @@ inline constexpr std::string_view not_carried_out = "*-1\r\n";
 /// something with the keys of a group some hundred times they turn to other ones: what they saw of it can be searched.
 class data_draw {
 public:
-  data_draw(unsigned groups, unsigned read_percent, std::size_t value_bytes)
-      : groups_(groups), read_percent_{read_percent}, value_bytes_{value_bytes} {}
+  data_draw(unsigned groups, unsigned read_percent, std::size_t value_bytes, bool expires_fields = true)
+      : groups_(groups), read_percent_{read_percent}, value_bytes_{value_bytes}, expires_fields_{expires_fields} {}
 
   /// A command, a transaction or a query about any group.
   [[nodiscard]] data_request any(dice& chance);
@@ -58,6 +58,7 @@ private:
   [[nodiscard]] data_command change(unsigned group, dice& chance);
   [[nodiscard]] data_command change_of(data_value::type what, const std::string& key, const std::string& other,
                                        dice& chance);
+  [[nodiscard]] data_command change_of_field_deadline(const std::string& key, dice& chance);
   [[nodiscard]] std::string value(dice& chance, bool may_be_long = true);
 
   [[nodiscard]] unsigned group(dice& chance);
@@ -71,6 +72,7 @@ private:
   unsigned last_group_ = 0;
   unsigned read_percent_;
   std::size_t value_bytes_;
+  bool expires_fields_;
   std::uint64_t values_ = 0;
 };
 

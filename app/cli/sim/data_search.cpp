@@ -22,8 +22,9 @@ std::vector<std::string> touched_by(const data_request& request) {
   return {keys.begin(), keys.end()};
 }
 
-void lose(data_possibility& at, const std::string& key) {
-  at.keys.erase(key);
+/// Removes a field, or with an empty name the key.
+void lose(data_possibility& at, const std::string& key, const std::string& field) {
+  field.empty() ? at.keys.erase(key) : drop_field(at.keys, key, field);
   std::erase_if(at.watches, [&](const auto& each) { return each.second == key; });
 }
 
@@ -96,15 +97,19 @@ void add(data_possibilities& all, data_possibility next) {
 std::optional<data_possibilities> data_search_model::step(const state& before, const operation& what) const {
   data_possibilities after;
   for (const auto& each : before) {
-    std::vector<std::string> mortal;
+    std::vector<std::pair<std::string, std::string>> mortal;
     for (const auto& key : what.keys)
-      if (const auto* found = each.keys.find(key); found != nullptr && found->deadline != 0)
-        mortal.push_back(key);
+      if (const auto* found = each.keys.find(key)) {
+        for (const auto& [field, deadline] : found->field_deadlines)
+          mortal.emplace_back(key, field);
+        if (found->deadline != 0)
+          mortal.emplace_back(key, "");
+      }
     for (unsigned gone = 0; gone < 1u << mortal.size(); ++gone) {
       auto at = each;
       for (std::size_t i = 0; i < mortal.size(); ++i)
         if (gone & 1u << i)
-          lose(at, mortal[i]);
+          lose(at, mortal[i].first, mortal[i].second);
       if (auto next = behind(std::move(at), what))
         add(after, *std::move(next));
     }

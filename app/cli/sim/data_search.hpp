@@ -17,7 +17,7 @@
 
 namespace troupe {
 
-/// What may be there, as far as clients know. A key with a deadline goes at any time, once, and nobody tells.
+/// What may be there, as far as clients know. A key or field with a deadline goes at any time, unannounced.
 struct data_possibility {
   data_state keys;
   /// Who watches which key, and has not seen it change: by the operation that began it.

@@ -40,12 +40,24 @@ bool operator==(const data_state& one, const data_state& other) {
                     });
 }
 
+void drop_field(data_state& state, const std::string& key, const std::string& field) {
+  auto hash = *state.find(key);
+  auto at = hash.items.begin();
+  while (*at != field)
+    at += 2;
+  hash.items.erase(at, at + 2);
+  hash.field_deadlines.erase(field);
+  hash.items.empty() ? state.erase(key) : state.put(key, std::move(hash));
+}
+
 void drop_expired(data_state& state, std::int64_t now) {
-  for (std::size_t i = 0; i < state.all().size();)
-    if (const auto& [key, value] = state.all()[i]; value->deadline != 0 && now > value->deadline)
-      state.erase(std::string{key});
-    else
-      ++i;
+  for (const auto& [key, value] : std::vector{state.all()}) {
+    for (const auto& [field, deadline] : value->field_deadlines)
+      if (now > deadline)
+        drop_field(state, key, field);
+    if (value->deadline != 0 && now > value->deadline)
+      state.erase(key);
+  }
 }
 
 std::string shortened(const std::string& word) {
@@ -60,6 +72,8 @@ std::string words_of(const data_state& state) {
     words += (words.empty() ? "" : ", ") + key + ": " + names.at(static_cast<std::size_t>(value->what));
     for (const auto& each : value->items)
       words += ' ' + shortened(each);
+    for (const auto& [field, deadline] : value->field_deadlines)
+      words += " (" + field + " until " + std::to_string(deadline) + ')';
     if (value->deadline != 0)
       words += " (until " + std::to_string(value->deadline) + ')';
   }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -21,6 +22,7 @@ struct data_value {
   /// fields with their values, in turns. In the order in which they are told.
   std::vector<std::string> items;
   std::int64_t deadline = 0; ///< 0: it stays.
+  std::map<std::string, std::int64_t> field_deadlines = {};
 
   friend bool operator==(const data_value&, const data_value&) = default;
 };
@@ -41,7 +43,10 @@ private:
   std::vector<entry> all_;
 };
 
-/// Keys past their deadline go.
+/// Removes a field of a hash, which both must exist. The last field takes the key with it.
+void drop_field(data_state& state, const std::string& key, const std::string& field);
+
+/// Keys and fields past their deadline go.
 void drop_expired(data_state& state, std::int64_t now);
 
 /// For people. Long values are cut off.

@@ -58,6 +58,9 @@ public:
 
   const data_value* find(const std::string& key) {
     const auto* found = state_.find(key);
+    if (found != nullptr && 2 * found->field_deadlines.size() == found->items.size()) // The key goes with its fields.
+      is_in_doubt = is_in_doubt
+          || std::ranges::all_of(found->field_deadlines, [this](const auto& each) { return may_be_due(each.second); });
     if (found == nullptr || found->deadline == 0 || !time_.now)
       return found;
     is_in_doubt = is_in_doubt || time_.asked_at > found->deadline;
@@ -70,6 +73,12 @@ public:
       throw data_error{wrong_type};
     return found != nullptr ? *found : data_value{what, {}, 0};
   }
+  /// The reply depends on one field of a hash, or with an empty name on all.
+  void read_fields(const data_value& hash, const std::string& name = {}) {
+    for (const auto& [field, deadline] : hash.field_deadlines)
+      is_in_doubt = is_in_doubt || ((name.empty() || name == field) && may_be_due(deadline));
+  }
+
   /// What is empty is gone.
   void put(const std::string& key, data_value value) {
     if (value.items.empty())
@@ -87,6 +96,8 @@ public:
   bool is_in_doubt = false;
 
 private:
+  bool may_be_due(std::int64_t deadline) const { return time_.now && time_.asked_at > deadline; }
+
   data_state& state_;
   const data_command& words_;
   const data_time& time_;

@@ -4,6 +4,7 @@
 #include "app/commands/collections/sorted_set_pops.hpp"
 #include "app/commands/collections/sorted_set_ranges.hpp"
 #include "app/commands/draws.hpp"
+#include "app/commands/options.hpp"
 #include "app/commands/scan.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/values.hpp"
@@ -158,13 +159,24 @@ void zmscore(call& c) {
     say(c, value != nullptr ? value->score(member) : std::nullopt);
 }
 
+bool ranks_with_score(command_words arguments) {
+  return arguments.size() > 3;
+}
+
 void tell_rank(call& c, bool is_reversed) {
+  if (c.size() > 4)
+    call::refuse(wrong_arity(is_reversed ? "zrevrank" : "zrank"));
+  given_option with_score;
+  read_options(c, 3, {{with_score, {"withscore"}}});
   const auto* value = c.find<sorted_set_value>(c[1]);
   const auto rank = value != nullptr ? value->rank(c[2]) : std::nullopt;
-  if (rank)
-    c.reply.integer(is_reversed ? value->size() - 1 - *rank : *rank);
-  else
-    c.reply.null();
+  if (!rank)
+    return with_score ? c.reply.null_array() : c.reply.null();
+  if (with_score)
+    c.reply.array(2);
+  c.reply.integer(is_reversed ? value->size() - 1 - *rank : *rank);
+  if (with_score)
+    c.reply.real(value->at(*rank).score);
 }
 
 void zrank(call& c) {
@@ -247,7 +259,7 @@ constexpr command sorted_sets_table[] = {
     {.name = "zpopmin", .arity = -2, .flags = write | fast, .keys = {key_at(1, pops)}, .run = zpopmin,
      .summary = "Take the members with the lowest scores"},
     {.name = "zrandmember", .arity = -2, .flags = readonly | seeded, .keys = {key_at(1, reads)}, .run = zrandmember,
-     .summary = "Get any members of a sorted set"},
+     .summary = "Get any members of a sorted set", .tips = varying},
     {.name = "zrange", .arity = -4, .flags = readonly, .keys = {key_at(1, reads)}, .run = zrange,
      .summary = "Get a part of a sorted set"},
     {.name = "zrangebylex", .arity = -4, .flags = readonly, .keys = {key_at(1, reads)}, .run = zrangebylex,
@@ -256,8 +268,8 @@ constexpr command sorted_sets_table[] = {
      .summary = "Get the members with scores in a range"},
     {.name = "zrangestore", .arity = -5, .flags = write | denyoom, .keys = {key_at(1, overwrites), key_at(2, reads)},
      .run = zrangestore, .summary = "Store a part of a sorted set"},
-    {.name = "zrank", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = zrank,
-     .summary = "Get how many members come before one"},
+    {.name = "zrank", .arity = -3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = zrank,
+     .has_newer_option = ranks_with_score, .summary = "Get how many members come before one"},
     {.name = "zrem", .arity = -3, .flags = write | fast, .keys = {key_at(1, deletes)}, .run = zrem,
      .summary = "Remove members from a sorted set"},
     {.name = "zremrangebylex", .arity = 4, .flags = write, .keys = {key_at(1, deletes)}, .run = zremrangebylex,
@@ -272,10 +284,10 @@ constexpr command sorted_sets_table[] = {
      .summary = "Get the members in a range of members, from the last"},
     {.name = "zrevrangebyscore", .arity = -4, .flags = readonly, .keys = {key_at(1, reads)}, .run = zrevrangebyscore,
      .summary = "Get the members with scores in a range, from the highest down"},
-    {.name = "zrevrank", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = zrevrank,
-     .summary = "Get how many members come behind one"},
+    {.name = "zrevrank", .arity = -3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = zrevrank,
+     .has_newer_option = ranks_with_score, .summary = "Get how many members come behind one"},
     {.name = "zscan", .arity = -3, .flags = readonly, .keys = {key_at(1, reads)}, .run = zscan,
-     .summary = "Go through the members of a sorted set"},
+     .summary = "Go through the members of a sorted set", .tips = varying},
     {.name = "zscore", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = zscore,
      .summary = "Get the score of a member"},
     {.name = "zunion", .arity = -3, .flags = readonly, .keys = {counted_keys(1, reads)}, .run = zunion,

@@ -21,7 +21,8 @@ std::string_view encoding_of(const kv::record& value) {
   case kv::kind::list: return "quicklist";
   case kv::kind::set: return value.has_outgrown() ? "hashtable" : "intset";
   case kv::kind::sorted_set: return value.has_outgrown() ? "skiplist" : "listpack";
-  case kv::kind::hash: return value.has_outgrown() ? "hashtable" : "listpack";
+  case kv::kind::hash:
+    return value.has_outgrown() ? "hashtable" : value.field_deadline() != 0 ? "listpackex" : "listpack";
   case kv::kind::stream: return "stream";
   }
   return "unknown";
@@ -95,13 +96,14 @@ void object_help(call& c) {
 constexpr command object_table[] = {
     {.name = "object", .arity = -2, .summary = "Show how Redis would keep a value"},
     {.name = "object|encoding", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)},
-     .run = encoding},
-    {.name = "object|freq", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)}, .run = freq},
+     .run = encoding, .tips = varying},
+    {.name = "object|freq", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)}, .run = freq,
+     .tips = varying},
     {.name = "object|help", .arity = 2, .flags = loading | stale, .run = object_help},
     {.name = "object|idletime", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)},
-     .run = idletime},
+     .run = idletime, .tips = varying},
     {.name = "object|refcount", .arity = 3, .flags = readonly | local_reply, .keys = {key_at(2, inspects)},
-     .run = refcount},
+     .run = refcount, .tips = varying},
 };
 // clang-format on
 

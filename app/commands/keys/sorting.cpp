@@ -70,7 +70,7 @@ std::optional<std::string_view> looked_up(const call& c, std::string_view patter
   const auto* found = c.db.find(key);
   if (found == nullptr || found->what() != (has_field ? kv::kind::hash : kv::kind::string))
     return std::nullopt;
-  return has_field ? found->as<kv::hash_value>().fields.find(pattern.substr(arrow + 2)) : found->value();
+  return has_field ? c.db.find_field(&found->as<kv::hash_value>(), pattern.substr(arrow + 2)) : found->value();
 }
 
 /// As SORT reads numbers: blanks before them and nothing at all are fine, not-a-number and what is out of range are

@@ -1,5 +1,6 @@
 // DUMP and RESTORE: a value as bytes that Redis takes and gives, too.
 #include "app/commands/call.hpp"
+#include "app/commands/options.hpp"
 #include "app/commands/rdb/dump_values.hpp"
 #include "app/commands/rdb/merge.hpp"
 #include "app/commands/table.hpp"
@@ -26,29 +27,26 @@ void restore(call& c) {
   bool is_absolute = false;
   std::optional<std::int64_t> idle_seconds;
   std::optional<std::int64_t> frequency;
-  for (std::size_t i = 4; i < c.size(); ++i) {
-    const bool has_more = i + 1 < c.size();
-    if (c.is(i, "replace"))
-      replaces = true;
-    else if (c.is(i, "absttl"))
-      is_absolute = true;
-    else if (c.is(i, "idletime") && has_more && !frequency) {
-      idle_seconds = c.integer(++i);
-      if (*idle_seconds < 0)
-        call::refuse("ERR Invalid IDLETIME value, must be >= 0");
-    } else if (c.is(i, "freq") && has_more && !idle_seconds) {
-      frequency = c.integer(++i);
-      if (*frequency < 0 || *frequency > 255)
-        call::refuse("ERR Invalid FREQ value, must be >= 0 and <= 255");
-    } else
+  for (option_reader rest{c.arguments, 4}; rest.left() > 0;) {
+    if (const auto flag = rest.take({"replace", "absttl"})) {
+      (flag.is("replace") ? replaces : is_absolute) = true;
+      continue;
+    }
+    const auto use = rest.take({"idletime", "freq"}, 1);
+    if (!use || (use.is("freq") ? idle_seconds : frequency))
       call::refuse(syntax_error);
+    (use.is("freq") ? frequency : idle_seconds) = c.integer(use.at);
+    if (idle_seconds.value_or(0) < 0)
+      call::refuse("ERR Invalid IDLETIME value, must be >= 0");
+    if (frequency.value_or(0) < 0 || frequency > 255)
+      call::refuse("ERR Invalid FREQ value, must be >= 0 and <= 255");
   }
   if (!replaces && c.db.find(c[1]) != nullptr)
     call::refuse("BUSYKEY Target key name already exists.");
   auto deadline = c.integer(2);
   if (deadline < 0)
     call::refuse("ERR Invalid TTL value, must be >= 0");
-  dump::reader from{dump::body_of(c[3])};
+  auto from = dump::reader_of(c[3], dump::origin::restore, c.knows_newer());
   from.small_hash_bytes = c.small_hash_bytes;
   auto made = dump::value_from(from, c.db.now(), c[1]);
 
@@ -73,14 +71,19 @@ void restore(call& c) {
   c.reply.ok();
 }
 
+bool has_newer_payload(command_words arguments) {
+  return dump::is_newer(arguments[3]);
+}
+
 // clang-format off
 constexpr command dump_table[] = {
     {.name = "dump", .arity = 2, .flags = readonly | local_reply, .keys = {key_at(1, reads)}, .run = dump_key,
-     .summary = "Get a value as bytes for RESTORE"},
+     .summary = "Get a value as bytes for RESTORE", .tips = varying},
     {.name = "restore", .arity = -4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = restore,
-     .acl_add = category("dangerous"), .summary = "Make a key of what DUMP gave"},
+     .has_newer_option = has_newer_payload, .acl_add = category("dangerous"),
+     .summary = "Make a key of what DUMP gave"},
     {.name = "troupe|merge", .arity = 4, .flags = write | denyoom, .keys = {key_at(2, updates)}, .run = merge_payload,
-     .since = 2, .acl_add = category("keyspace") | category("dangerous")},
+     .since = 2, .has_newer_option = has_newer_payload, .acl_add = category("keyspace") | category("dangerous")},
     {.name = "troupe|merge-from", .arity = 4, .flags = write | denyoom, .keys = {key_at(2, updates), key_at(3, pops)},
      .run = merge_pieces, .since = 2, .acl_add = category("keyspace") | category("dangerous")},
 };

@@ -51,6 +51,8 @@ public:
   void grow(std::uint64_t bytes);
 
   std::size_t small_hash_bytes = 64; ///< See `call::small_hash_bytes`.
+  bool has_newer_forms = false;      ///< The payload is of a later version than Redis 7.0's.
+  bool is_of_valkey = false;         ///< From version 9 on, Valkey numbers its forms apart from Redis.
 
 private:
   std::string_view rest_;

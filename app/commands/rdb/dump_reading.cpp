@@ -4,6 +4,7 @@
 #include "app/commands/rdb/dump_values.hpp"
 #include "app/kv/stream.hpp"
 #include "app/kv/values.hpp"
+#include "app/protocol/integer.hpp"
 #include "app/protocol/numbers.hpp"
 
 #include <bit>
@@ -182,20 +183,72 @@ kv::record hash_from(reader& from, form how, filled<kv::hash_value> hash) {
   return hash.done(from);
 }
 
+kv::record expiring_hash_from(reader& from, form how, filled<kv::hash_value> hash) {
+  constexpr auto latest = static_cast<std::uint64_t>(kv::hash_value::latest_deadline);
+  const auto put = [&](std::string_view field, std::string_view value, std::uint64_t deadline) {
+    from.grow(deadline != 0 ? 2 * field.size() : 0);
+    auto& into = hash.with_room_for(field.size() + value.size());
+    require(into.fields.put(hash.now, field, value, from.small_hash_bytes));
+    into.set_deadline(hash.now, field, static_cast<std::int64_t>(std::min(deadline, latest)));
+  };
+  const auto take_time = [&from] { return number_at(from.bytes(8), 0, 8); };
+  const auto first = how >= form::expiring_hash ? take_time() : 1;
+  if (how == form::small_expiring_hash || how == form::small_expiring_hash_early) {
+    const auto bytes = from.string();
+    listpack_reader items{bytes};
+    for (std::string field, value, time; items.next(field);) {
+      require(items.next(value) && items.next(time));
+      const auto deadline = strict_integer(time).value_or(-1);
+      require(deadline >= 0);
+      put(field, value, static_cast<std::uint64_t>(deadline));
+    }
+    return hash.done(from);
+  }
+  for (auto left = from.length(); left > 0; --left) {
+    const auto distance = from.is_of_valkey ? 0 : from.length(); // From `first`, plus one. 0: no deadline.
+    const auto field = from.string();
+    const auto value = from.string();
+    const auto deadline = from.is_of_valkey ? take_time() : first + distance - 1;
+    const bool has_none = from.is_of_valkey ? deadline == ~std::uint64_t{} : distance == 0;
+    require(has_none || (deadline | distance) >> 63 == 0);
+    put(field, value, has_none ? 0 : std::max<std::uint64_t>(deadline, 1));
+  }
+  return hash.done(from);
+}
+
+constexpr std::size_t footer_bytes = 10; // The version, and the checksum of all before that.
+
+std::uint64_t version_of(std::string_view payload) {
+  return payload.size() < footer_bytes ? 0 : number_at(payload, payload.size() - footer_bytes, 2);
+}
+
 } // namespace
 
-std::string_view body_of(std::string_view payload) {
-  constexpr std::size_t footer_bytes = 10; // The version, and the checksum of all before that.
+bool is_newer(std::string_view payload) {
+  const auto version = version_of(payload);
+  return (version > payload_version && version <= newest_version) || version == valkey_version;
+}
+
+std::string_view body_of(std::string_view payload, bool knows_newer) {
   const auto end = payload.size() - footer_bytes;
-  if (payload.size() < footer_bytes || number_at(payload, end, 2) > payload_version
+  const bool is_known = version_of(payload) <= payload_version || (knows_newer && is_newer(payload));
+  if (payload.size() < footer_bytes || !is_known
       || number_at(payload, end + 2, 8) != checksum(payload.substr(0, end + 2)))
     call::refuse("ERR DUMP payload version or checksum are wrong");
   return payload.substr(0, end);
 }
 
+reader reader_of(std::string_view payload, origin from, bool knows_newer) {
+  reader made{body_of(payload, knows_newer), from};
+  made.has_newer_forms = is_newer(payload);
+  made.is_of_valkey = version_of(payload) == valkey_version;
+  return made;
+}
+
 kv::record value_from(reader& from, kv::generation now, std::string_view key) {
   const auto how = static_cast<form>(from.byte());
-  require(how <= form::stream); // The last one that Redis 7.0 knows.
+  require(how <= form::stream || from.has_newer_forms); // That is the last one of Redis 7.0.
+  require(how <= form::expiring_hash_of_valkey || !from.is_of_valkey);
   return value_from(from, how, now, key);
 }
 
@@ -216,6 +269,10 @@ kv::record value_from(reader& from, form how, kv::generation now, std::string_vi
   case form::small_hash_old:
   case form::small_hash:
   case form::hash: return hash_from(from, how, {now, key, split});
+  case form::expiring_hash_of_valkey:
+  case form::small_expiring_hash_early:
+  case form::expiring_hash:
+  case form::small_expiring_hash: return expiring_hash_from(from, how, {now, key, split});
   case form::small_set: return small_set_from(from, {now, key, split});
   case form::stream_old:
   case form::stream:

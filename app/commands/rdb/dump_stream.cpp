@@ -490,7 +490,10 @@ private:
     pending_list pending{from_};
     for (auto left = from_.length(); left > 0; --left)
       read_consumer(group, pending);
-    if (how_ == form::stream_of_8_8 && from_.length() > 0)
+    const bool has_released = how_ == form::stream_of_8_8 && from_.length() > 0;
+    if (has_released && from_.has_newer_forms)
+      call::refuse("ERR the stream has entries that XNACK has released; claim or acknowledge them, and DUMP it again");
+    if (has_released)
       call::refuse("has pending entries that XNACK has released, which Troupe cannot hold; claim or acknowledge them "
                    "in Redis, save again, and restore that file");
     require(pending.are_all_taken());
@@ -506,7 +509,7 @@ private:
     require(!part_.find_consumer(group.number, name));
     stream_value::consumer consumer{name, time_from(from_)};
     if (how_ >= form::stream_of_7_2)
-      static_cast<void>(from_.bytes(8)); // When it last received an entry: Redis 7.0 does not keep that.
+      consumer.active = std::max<std::int64_t>(signed_of(number_at(from_.bytes(8), 0, 8), 8), -1);
     if (make_room(name.size()))
       repeat_group();
     part_.put_consumer(now_, group.number, consumer);

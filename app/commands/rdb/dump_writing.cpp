@@ -80,23 +80,28 @@ void append_sorted_set(std::string& out, const kv::sorted_set_value& set, bool h
 }
 
 void append_hash(std::string& out, const kv::hash_value& hash, bool has_outgrown) {
-  if (!has_outgrown) {
+  if (!has_outgrown && !hash.has_deadlines()) {
     listpack_writer all;
     hash.fields.walk(
         [&](const kv::field_map::entry& each) { return all.append(each.field), all.append(each.value), true; });
     out += static_cast<char>(form::small_hash);
     return append_string(out, all.take());
   }
-  out += static_cast<char>(form::hash);
+  out += static_cast<char>(hash.has_deadlines() ? form::expiring_hash : form::hash);
+  if (hash.has_deadlines())
+    append_number(out, static_cast<std::uint64_t>(hash.first_deadline()), 8);
   append_length(out, hash.size());
-  hash.fields.walk([&](const kv::field_map::entry& each) {
-    append_string(out, each.field);
-    append_string(out, each.value);
-    return true;
-  });
+  hash.fields.walk([&](const kv::field_map::entry& each) { return append_field(out, hash, each), true; });
 }
 
 } // namespace
+
+void append_field(std::string& out, const kv::hash_value& hash, const kv::field_map::entry& field) {
+  if (const auto deadline = hash.deadline(field.field); hash.has_deadlines())
+    append_length(out, static_cast<std::uint64_t>(deadline == 0 ? 0 : deadline - hash.first_deadline() + 1));
+  append_string(out, field.field);
+  append_string(out, field.value);
+}
 
 void append_value(std::string& out, const kv::record& of) {
   switch (of.what()) {
@@ -115,7 +120,7 @@ void append_value(std::string& out, const kv::record& of) {
 std::string payload_of(const kv::record& of) {
   std::string out;
   append_value(out, of);
-  append_number(out, payload_version, 2);
+  append_number(out, of.field_deadline() != 0 ? expiring_hash_version : payload_version, 2);
   append_number(out, checksum(out), 8);
   return out;
 }

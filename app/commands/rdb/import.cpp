@@ -7,8 +7,10 @@
 #include "app/commands/table.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/values.hpp"
+#include "app/protocol/slots.hpp"
 
 #include <algorithm>
+#include <bitset>
 #include <limits>
 #include <string>
 #include <vector>
@@ -19,6 +21,8 @@ namespace {
 
 constexpr std::string_view import_is_superseded = "SUPERSEDED another run of troupe import has taken over";
 constexpr std::size_t most_position_bytes = 256;
+/// From level 3 on, there is a position for each master of a Redis Cluster.
+constexpr std::size_t most_masters = 256;
 /// From level 3 on, a command counts at most so much. The importer cannot know how large the values of its scans are.
 constexpr std::uint64_t most_work_of_one = most_import_work / 32;
 
@@ -164,7 +168,8 @@ void apply_import_step(call& c) {
   const auto step = import_number_at(c, 4);
   if (import_run_of(c) != state.run || !state.is_following)
     call::refuse(import_is_superseded);
-  if (c[5].size() > most_position_bytes || (step != state.step && step != state.step + 1))
+  if (c[5].size() > most_position_bytes * (c.knows_newer() ? most_masters : 1)
+      || (step != state.step && step != state.step + 1))
     call::refuse("ERR the step is out of turn, or its position is too long; nothing was done");
   if (step != state.step && state.failure.empty()) {
     staged_command staged;
@@ -192,7 +197,7 @@ void admit_functions(call& c) {
   c.reply.ok();
 }
 
-void troupe_import(call& c) {
+void import_into_store(call& c) {
   if (c.is(2, "function") && c.size() == 5)
     admit_functions(c);
   else if (c.all.context().transaction_work != nullptr)
@@ -211,10 +216,49 @@ void troupe_import(call& c) {
     call::refuse("ERR TROUPE IMPORT does not take these words; see TROUPE HELP");
 }
 
+/// In a sharded cluster, `ROOT` or `SHARD n` names the store first.
+bool names_store(command_words arguments) {
+  return (is_word(arguments[2], "root") && arguments.size() > 3)
+      || (is_word(arguments[2], "shard") && arguments.size() > 4);
+}
+
+void troupe_import(call& c) {
+  if (!c.knows_newer() || !names_store(c.arguments))
+    return import_into_store(c);
+  call rest{c.arguments.subspan(c.is(2, "root") ? 1 : 2), c.all, c.number, c.reply, 0};
+  import_into_store(rest);
+}
+
+/// TROUPE FLUSH-SLOTS first last ...: what FLUSHDB does at one master of a Redis Cluster. It walks all keys once.
+void flush_slots(call& c) {
+  if (c.size() % 2 != 0)
+    call::refuse(syntax_error);
+  std::bitset<slot_count> slots;
+  std::int64_t next = 0;
+  for (std::size_t i = 2; i < c.size(); i += 2) {
+    next = c.integer_within(i, next, slot_count - 1);
+    for (const auto last = c.integer_within(i + 1, next, slot_count - 1); next <= last; ++next)
+      slots.set(static_cast<std::size_t>(next));
+  }
+  std::uint64_t cursor = 0;
+  do {
+    std::vector<std::string> keys;
+    cursor = c.db.scan(cursor, 1024, [&](const kv::record& each) {
+      if (slots[slot_of(each.key())])
+        keys.emplace_back(each.key());
+    });
+    for (const auto& each : keys)
+      c.db.erase(each);
+  } while (cursor != 0);
+  c.reply.ok();
+}
+
 // clang-format off
 constexpr command import_rows[] = {
     {.name = "troupe|import", .arity = -3, .flags = admin | audited | logged | noscript | local_reply,
-     .run = troupe_import, .since = 2},
+     .run = troupe_import, .since = 2, .has_newer_option = names_store},
+    {.name = "troupe|flush-slots", .arity = -4, .flags = write | admin | audited | noscript | alone, .run = flush_slots,
+     .since = 3},
 };
 // clang-format on
 

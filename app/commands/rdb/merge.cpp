@@ -23,8 +23,11 @@ void merge_elements(kv::generation now, kv::sorted_set_value& into, const kv::so
 }
 
 void merge_elements(kv::generation now, kv::hash_value& into, const kv::hash_value& part) {
-  part.fields.walk(
-      [&](const kv::field_map::entry& each) { return into.fields.put(now, each.field, each.value), true; });
+  part.fields.walk([&](const kv::field_map::entry& each) {
+    into.fields.put(now, each.field, each.value);
+    into.set_deadline(now, each.field, part.deadline(each.field));
+    return true;
+  });
 }
 
 void merge_elements(kv::generation now, kv::stream_value& into, const kv::stream_value& part) {
@@ -41,7 +44,7 @@ void merge_collection(call& c, const kv::record& part) {
 
 /// `pieces` is the key that the command removes afterwards, or null.
 void merge_into_key(call& c, std::string_view payload, const kv::record* pieces = nullptr) {
-  dump::reader from{dump::body_of(payload), dump::origin::merge};
+  auto from = dump::reader_of(payload, dump::origin::merge, c.knows_newer());
   const auto part = dump::value_from(from, c.db.now(), {});
   c.require_memory(part.live_bytes(), pieces);
   switch (part.what()) {

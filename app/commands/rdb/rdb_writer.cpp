@@ -42,7 +42,7 @@ form plain_form_of(const kv::record& value) {
   case kv::kind::list: return form::list_old;
   case kv::kind::set: return form::set;
   case kv::kind::sorted_set: return form::sorted_set;
-  default: return form::hash;
+  default: return value.field_deadline() != 0 ? form::expiring_hash : form::hash;
   }
 }
 
@@ -152,6 +152,8 @@ void rdb_writer::write_key(const kv::record& entry) {
   if (is_large(entry)) {
     out() += static_cast<char>(plain_form_of(entry));
     append_string(out(), entry.key());
+    if (entry.field_deadline() != 0)
+      append_number(out(), static_cast<std::uint64_t>(entry.field_deadline()), 8);
     append_length(out(), entry.size());
     large_ = &entry; // It stays as long as the view.
     written_ = 0;
@@ -190,8 +192,7 @@ void rdb_writer::write_items() {
   default:
     large_->as<kv::hash_value>().fields.walk(
         [&](const kv::field_map::entry& each) {
-          append_string(out(), each.field);
-          append_string(out(), each.value);
+          append_field(out(), large_->as<kv::hash_value>(), each);
           return goes_on();
         },
         written_);

@@ -19,7 +19,7 @@ namespace troupe::commands {
 [[nodiscard]] bool is_taken_during_import(std::string_view file);
 
 /// All databases as they were at one moment, written as an RDB file of version 10, a piece at a time. Redis 7.0 and all
-/// later ones load it.
+/// later ones load it. A hash whose fields expire needs Redis 7.4.
 ///
 /// However large a value is, a piece takes about as long as any other. Only a string or an element is written whole.
 class rdb_writer {

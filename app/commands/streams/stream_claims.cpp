@@ -159,6 +159,7 @@ std::uint64_t claiming_consumer(const call& c, stream_value& stream, kv::generat
   auto consumer = known.value_or(stream_value::consumer{});
   consumer.name = c[3];
   consumer.seen = c.now();
+  consumer.active.reset();
   stream.put_consumer(now, group, consumer);
   return consumer.number;
 }

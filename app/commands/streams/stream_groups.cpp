@@ -102,6 +102,8 @@ void create_consumer(call& c) {
   if (is_new) {
     auto stream = open_bookkeeping(c, c[2]);
     stream_value::consumer made{c[4], c.now()};
+    if (c.knows_newer())
+      made.active = -1;
     stream->put_consumer(stream.now(), group, made);
     c.db.notify(event_class::stream, "xgroup-createconsumer", c[2]);
   }

@@ -140,11 +140,15 @@ void tell_group(call& c, const stream_value& stream, const stream_value::group& 
   c.reply.bulk("consumers");
   c.reply.array(stream.consumer_count(group.number));
   stream.walk_consumers(group.number, [&](const stream_value::consumer& consumer) {
-    c.reply.map(4);
+    c.reply.map(c.knows_newer() ? 5 : 4);
     c.reply.bulk("name");
     c.reply.bulk(consumer.name);
     c.reply.bulk("seen-time");
     c.reply.integer(consumer.seen);
+    if (c.knows_newer()) {
+      c.reply.bulk("active-time");
+      c.reply.integer(consumer.active.value_or(consumer.seen));
+    }
     tell_deliveries(
         c, stream.held_count(consumer.number), count,
         [&](auto see) { stream.walk_held(group.number, consumer.number, {}, see); },
@@ -211,13 +215,17 @@ void tell_consumers(call& c) {
   const auto group = named_group(c, stream).number;
   c.reply.array(stream.consumer_count(group));
   stream.walk_consumers(group, [&](const stream_value::consumer& each) {
-    c.reply.map(3);
+    c.reply.map(c.knows_newer() ? 4 : 3);
     c.reply.bulk("name");
     c.reply.bulk(each.name);
     c.reply.bulk("pending");
     c.reply.integer(stream.held_count(each.number));
     c.reply.bulk("idle");
     c.reply.integer(std::max<std::int64_t>(c.now() - each.seen, 0));
+    if (c.knows_newer()) {
+      c.reply.bulk("inactive");
+      c.reply.integer(each.active == -1 ? -1 : std::max<std::int64_t>(c.now() - each.active.value_or(each.seen), 0));
+    }
   });
 }
 
@@ -236,7 +244,8 @@ void xinfo_help(call& c) {
 // clang-format off
 constexpr command stream_info_table[] = {
     {.name = "xinfo", .arity = -2, .summary = "Describe a stream, its groups or their consumers"},
-    {.name = "xinfo|consumers", .arity = 4, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_consumers},
+    {.name = "xinfo|consumers", .arity = 4, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_consumers,
+     .tips = varying},
     {.name = "xinfo|groups", .arity = 3, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_groups},
     {.name = "xinfo|help", .arity = 2, .flags = loading | stale, .run = xinfo_help},
     {.name = "xinfo|stream", .arity = -3, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_stream},

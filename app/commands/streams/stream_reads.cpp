@@ -172,6 +172,10 @@ void note(call& c, const stream_read& wanted, std::string_view key, given& to) {
     c.db.notify(event_class::stream, "xgroup-createconsumer", key);
   auto consumer = known.value_or(stream_value::consumer{});
   consumer.name = wanted.consumer;
+  if (c.knows_newer() && to.group.last == stream->find_group(wanted.group)->last) // It has got no new entry.
+    consumer.active = known ? known->active.value_or(known->seen) : -1;
+  else
+    consumer.active.reset();
   consumer.seen = c.now();
   stream->put_consumer(stream.now(), group, consumer);
   for (auto& [id, each] : to.deliveries) {

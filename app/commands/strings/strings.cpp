@@ -2,6 +2,7 @@
 #include "app/commands/call.hpp"
 #include "app/commands/decimal.hpp"
 #include "app/commands/expiry.hpp"
+#include "app/commands/options.hpp"
 #include "app/commands/strings/bits.hpp"
 #include "app/commands/strings/lcs.hpp"
 #include "app/commands/strings/shared_values.hpp"
@@ -40,51 +41,107 @@ void get(call& c) {
   reply_record(c, *found);
 }
 
-void set(call& c) {
-  bool if_absent = false;
-  bool if_present = false;
-  bool gets = false;
-  bool keeps_deadline = false;
-  std::optional<std::size_t> time_at;
-  time_unit unit{};
-  for (std::size_t i = 3; i < c.size(); ++i) {
-    if (c.is(i, "nx") && !if_present)
-      if_absent = true;
-    else if (c.is(i, "xx") && !if_absent)
-      if_present = true;
-    else if (c.is(i, "get"))
-      gets = true;
-    else if (c.is(i, "keepttl") && !time_at)
-      keeps_deadline = true;
-    else if (const auto found = time_option(c[i]);
-             found && !keeps_deadline && i + 1 < c.size() && (!time_at || *found == unit)) {
-      unit = *found;
-      time_at = ++i;
-    } else
-      call::refuse(syntax_error);
+struct set_words {
+  given_option condition;
+  given_option gets;
+  given_option expiry;
+
+  [[nodiscard]] bool read(command_words arguments, std::size_t from = 3) {
+    return arguments.size() <= from
+        || option_reader{arguments, from}.read_all({{condition, {"nx", "xx"}},
+                                                    {expiry, {"ex", "px", "exat", "pxat"}, 1},
+                                                    {expiry, {"keepttl"}},
+                                                    {condition, {"ifeq", "ifne"}, 1},
+                                                    {gets, {"get"}}});
   }
-  const auto deadline = time_at ? deadline_of(c, *time_at, unit, "set") : 0;
-  const auto* old = if_absent || if_present ? c.db.find(c[1]) : nullptr;
-  if (gets)
-    reply_string(c, c.string(c[1]));
-  if ((if_absent && old != nullptr) || (if_present && old == nullptr)) {
-    if (!gets)
-      c.reply.null();
-    return;
-  }
-  if (keeps_deadline)
-    c.db.put_in_place(c[1], c[2]);
+  [[nodiscard]] bool compares() const { return condition.name.starts_with("if"); }
+};
+
+/// Returns the deadline that EX, PX, EXAT or PXAT gives; 0 for any other option.
+std::int64_t deadline_by(const call& c, const given_option& expiry, std::string_view command) {
+  const auto unit = expiry ? time_option(expiry.name) : std::nullopt;
+  return unit ? deadline_of(c, expiry.at, *unit, command) : 0;
+}
+
+/// Returns whether NX, XX, IFEQ or IFNE holds for the key.
+bool meets_condition(const call& c, const given_option& condition, std::string_view key) {
+  if (condition.is("nx") || condition.is("xx"))
+    return (c.db.find(key) != nullptr) == condition.is("xx");
+  return !condition || (c.string(key) == c[condition.at]) == condition.is("ifeq");
+}
+
+/// Sets the key at position `at` to the value behind it.
+void set_with_expiry(call& c, std::size_t at, const given_option& expiry, std::int64_t deadline) {
+  if (expiry.is("keepttl"))
+    c.db.put_in_place(c[at], c[at + 1]);
   else
-    c.db.put(c[1], c[2]);
-  c.notify(event_class::string, "set");
-  if (time_at)
-    c.set_deadline(c[1], deadline);
-  if (!gets)
-    c.reply.ok();
+    c.db.put(c[at], c[at + 1]);
+  c.db.notify(event_class::string, "set", c[at]);
+  if (deadline != 0)
+    c.set_deadline(c[at], deadline);
+}
+
+void set(call& c) {
+  if (c.size() == 3) {
+    set_string(c, c[1], c[2]);
+    return c.reply.ok();
+  }
+  set_words given;
+  if (!given.read(c.arguments) || (given.compares() && !c.knows_newer()))
+    call::refuse(syntax_error);
+  const auto deadline = deadline_by(c, given.expiry, "set");
+  if (given.gets)
+    reply_string(c, c.string(c[1]));
+  const bool is_met = meets_condition(c, given.condition, c[1]);
+  if (is_met)
+    set_with_expiry(c, 1, given.expiry, deadline);
+  if (!given.gets)
+    is_met ? c.reply.ok() : c.reply.null();
+}
+
+bool set_compares(command_words arguments) {
+  set_words given;
+  return given.read(arguments) && given.compares();
 }
 
 key_flags set_key_flags(command_words arguments) {
-  return arguments.size() > 3 && has_word(arguments.subspan(3), "get") ? modifies : overwrites;
+  return arguments.size() > 3 && (has_word(arguments.subspan(3), "get") || set_compares(arguments)) ? modifies
+                                                                                                    : overwrites;
+}
+
+void msetex(call& c) {
+  const auto count = c.integer_within(1, 1, std::numeric_limits<std::int32_t>::max(), "ERR invalid numkeys value");
+  const auto end = 2 + 2 * static_cast<std::size_t>(count);
+  if (end > c.size())
+    call::refuse("ERR wrong number of key-value pairs");
+  set_words given;
+  if (!given.read(c.arguments, end) || given.compares() || given.gets)
+    call::refuse(syntax_error);
+  const auto deadline = deadline_by(c, given.expiry, "msetex");
+  bool is_met = true;
+  for (std::size_t i = 2; is_met && i < end; i += 2)
+    is_met = meets_condition(c, given.condition, c[i]);
+  for (std::size_t i = 2; is_met && i < end; i += 2)
+    set_with_expiry(c, i, given.expiry, deadline);
+  c.reply.integer(is_met ? 1 : 0);
+}
+
+void delifeq(call& c) {
+  c.reply.integer(c.string(c[1]) == c[2] && c.erase(c[1]) ? 1 : 0);
+}
+
+void delex(call& c) {
+  if (c.size() != 2 && c.size() != 4)
+    call::refuse(wrong_arity("delex"));
+  const auto* found = c.db.find(c[1]);
+  const auto condition = option_reader{c.arguments, 2}.take({"ifeq", "ifne", "ifdeq", "ifdne"}, 1);
+  if (found != nullptr && c.size() == 4 && found->what() != kv::kind::string)
+    call::refuse("ERR Key should be of string type if conditions are specified");
+  if (found != nullptr && c.size() == 4 && !condition)
+    call::refuse("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  if (condition.name.starts_with("ifd"))
+    call::refuse("ERR Troupe has no digests of values; compare with IFEQ or IFNE");
+  c.reply.integer(meets_condition(c, condition, c[1]) && c.erase(c[1]) ? 1 : 0);
 }
 
 void setnx(call& c) {
@@ -122,27 +179,14 @@ void getdel(call& c) {
 }
 
 void getex(call& c) {
-  std::optional<std::size_t> time_at;
-  time_unit unit{};
-  bool persists = false;
-  for (std::size_t i = 2; i < c.size(); ++i) {
-    if (c.is(i, "persist") && !time_at)
-      persists = true;
-    else if (const auto found = time_option(c[i]);
-             found && !persists && i + 1 < c.size() && (!time_at || *found == unit)) {
-      unit = *found;
-      time_at = ++i;
-    } else
-      call::refuse(syntax_error);
-  }
+  given_option expiry;
+  read_options(c, 2, {{expiry, {"ex", "px", "exat", "pxat"}, 1}, {expiry, {"persist"}}});
   const auto value = c.string(c[1]);
-  const auto deadline = time_at && value ? deadline_of(c, *time_at, unit, "getex") : 0;
+  const auto deadline = value ? deadline_by(c, expiry, "getex") : 0;
   reply_string(c, value);
-  if (!value)
-    return;
-  if (time_at && c.has_passed(deadline))
+  if (deadline != 0 && c.has_passed(deadline))
     c.erase(c[1]);
-  else if (time_at || (persists && c.db.find(c[1])->deadline() != 0))
+  else if (deadline != 0 || (value && expiry && c.db.find(c[1])->deadline() != 0))
     c.set_deadline(c[1], deadline);
 }
 
@@ -271,6 +315,10 @@ constexpr command strings_table[] = {
      .short_form = kv::opcode::add, .summary = "Subtract one from an integer"},
     {.name = "decrby", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)}, .run = decrby,
      .short_form = kv::opcode::add, .summary = "Subtract from an integer"},
+    {.name = "delex", .arity = -2, .flags = write | fast, .keys = {key_at(1, deletes)}, .run = delex, .since = 3,
+     .summary = "Delete a key, or only if it has or lacks a value"},
+    {.name = "delifeq", .arity = 3, .flags = write | fast, .keys = {key_at(1, removes)}, .run = delifeq, .since = 3,
+     .summary = "Delete a key if it has a value"},
     {.name = "get", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = get,
      .short_form = kv::opcode::get, .summary = "Get the value of a key"},
     {.name = "getdel", .arity = 2, .flags = write | fast, .keys = {key_at(1, pops)}, .run = getdel,
@@ -290,15 +338,17 @@ constexpr command strings_table[] = {
     {.name = "lcs", .arity = -3, .flags = readonly, .keys = {key_range(1, 2, reads)}, .run = lcs,
      .summary = "Find the longest common subsequence of two strings"},
     {.name = "mget", .arity = -2, .flags = readonly | fast, .keys = {key_range(1, -1, reads)}, .run = mget,
-     .short_form = kv::opcode::mget, .summary = "Get the values of several keys"},
+     .short_form = kv::opcode::mget, .summary = "Get the values of several keys", .tips = multi_shard},
     {.name = "mset", .arity = -3, .flags = write | denyoom, .keys = {key_range(1, -1, overwrites, 2)}, .run = mset,
-     .short_form = kv::opcode::mset, .summary = "Set several keys"},
+     .short_form = kv::opcode::mset, .summary = "Set several keys", .tips = multi_shard | all_succeeded},
+    {.name = "msetex", .arity = -4, .flags = write | denyoom, .keys = {counted_keys(1, overwrites, 2)}, .run = msetex,
+     .since = 3, .summary = "Set several keys with one time to live", .tips = multi_shard | all_succeeded},
     {.name = "msetnx", .arity = -3, .flags = write | denyoom, .keys = {key_range(1, -1, creates, 2)}, .run = msetnx,
      .summary = "Set several keys if none of them is there"},
     {.name = "psetex", .arity = 4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = psetex,
      .summary = "Set a string that lives some milliseconds"},
     {.name = "set", .arity = -3, .flags = write | denyoom, .keys = {key_at(1, modifies, set_key_flags)}, .run = set,
-     .short_form = kv::opcode::set, .summary = "Set a string"},
+     .short_form = kv::opcode::set, .has_newer_option = set_compares, .summary = "Set a string"},
     {.name = "setex", .arity = 4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = setex,
      .summary = "Set a string that lives some seconds"},
     {.name = "setnx", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, creates)}, .run = setnx,

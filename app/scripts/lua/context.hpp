@@ -57,6 +57,7 @@ struct lua_context {
   std::uint64_t random = 0;
   std::vector<registered_function>* registered = nullptr; ///< Null unless a library is being loaded.
   std::size_t registered_bytes = 0;
+  redis_version version;
 };
 
 /// Tables in replies and encoded values may be nested this deep.

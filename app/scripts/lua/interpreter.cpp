@@ -202,7 +202,8 @@ std::string load_library(lua_State* lua, const lua_code& library, std::vector<re
 
 } // namespace
 
-interpreter::interpreter() : context_{std::make_unique<lua_context>()} {
+interpreter::interpreter(redis_version reported) : context_{std::make_unique<lua_context>()} {
+  context_->version = reported;
   auto* made = lua_newstate(allocate_for_lua, context_.get());
   if (made == nullptr)
     throw script_stopped{"ERR Lua could not be started; nothing was done"};

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/kv/script_catalog.hpp"
+#include "app/node/version.hpp"
 #include "app/protocol/words.hpp"
 
 #include <cstdint>
@@ -69,7 +70,7 @@ public:
   /// A script ends when its state takes more memory, without garbage.
   static constexpr std::size_t most_bytes = std::size_t{128} << 20;
 
-  interpreter();
+  explicit interpreter(redis_version reported = {});
   ~interpreter();
 
   /// Returns the error, or an empty string.

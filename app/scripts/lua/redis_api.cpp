@@ -248,8 +248,9 @@ void set_common_fields(lua_State* lua) {
   int level = 0;
   for (const auto* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"})
     set_number(lua, name, level++);
-  set_number(lua, "REDIS_VERSION_NUM", 0x07000f);
-  lua_pushliteral(lua, "7.0.15");
+  const auto& version = lua_context::of(lua).version;
+  set_number(lua, "REDIS_VERSION_NUM", version.number);
+  lua_pushlstring(lua, version.text.data(), version.text.size());
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 

@@ -93,7 +93,7 @@ TEST_CASE("The simulator's model answers about keys of every type whatever the s
     answers[request.commands[0][0]].insert(answer);
     REQUIRE_MESSAGE(!played.oracle.broken(), *played.oracle.broken());
   }
-  CHECK(answers.size() == 41);
+  CHECK(answers.size() == 44);
   for (const auto& each : answers)
     CHECK_MESSAGE(each.second.size() > 1, each.first << " has been given one answer only");
   CHECK(failed > 100);

@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::size_t most_caches = 4;
 constexpr std::size_t most_calls_of_cache = 8;
-constexpr std::array cached_keys{"cached1", "cached2", "cached3"};
+constexpr std::array cached_keys{"{1}cached1", "{1}cached2", "{1}cached3"};
 
 class cache_clients final : public redis_clients {
 public:
@@ -41,7 +41,7 @@ public:
     case 0: return write(own, key);
     case 1: return read(own, key, {{"MULTI"}, {"GET", key}, {"EXEC"}});
     case 2: return ping(own);
-    case 6: return read(own, key, {{"EVAL", "return redis.call('get',ARGV[1])", "0", key}});
+    case 6: return read(own, key, {{"EVAL", "return redis.call('get',ARGV[1])", "1", "{1}other", key}});
     default: return read(own, key, {{"GET", key}});
     }
   }
@@ -98,7 +98,7 @@ private:
     if (one.skips_own)
       track.emplace_back("NOLOOP");
     if (chance_.chance(25))
-      track.insert(track.end(), {"BCAST", "PREFIX", "cached"});
+      track.insert(track.end(), {"BCAST", "PREFIX", "{1}cached"});
     set_up(line, {"HELLO", "3"});
     if (one.reads_stale)
       set_up(line, {"TROUPE", "READS", "STALE", "500"});
@@ -151,7 +151,8 @@ private:
       const auto& value = end.reply.elements.empty() ? end.reply : end.reply.elements.front();
       if (value.what == resp_reply::kind::bulk || value.what == resp_reply::kind::null) {
         const auto version = std::stoll('0' + value.text);
-        cluster_.fail(one.seen.shown(version));
+        if (!cluster_.is_sharded()) // There, only PING waits for the invalidations.
+          cluster_.fail(one.seen.shown(version));
         one.seen.keep(key, version);
         newest_ = std::max<std::int64_t>(newest_, version);
       }

@@ -9,8 +9,9 @@ namespace {
 class data_clients final : public redis_clients {
 public:
   data_clients(redis_cluster& cluster, dice& chance, unsigned read_percent, feature_level wanted_level)
-      : redis_clients{cluster, chance}, draw_{3, read_percent, 300}, watchers_{make_watch_clients(cluster, chance,
-                                                                                                  wanted_level)} {}
+      : redis_clients{cluster, chance}, draw_{3, read_percent, 300, wanted_level >= 3}, watchers_{make_watch_clients(
+                                                                                            cluster, chance,
+                                                                                            wanted_level)} {}
 
   void ask(line_id line, peer_id node) override {
     if (chance_.chance(3)) // Such a round has about six calls.
@@ -42,9 +43,10 @@ private:
     const operation_id id{++calls_};
     history_.asked(id, request, ++now_);
     return {commands_of(request), [this, id, then](const call_end& end) {
-              if (end.how == call_end::answered)
+              const bool is_too_new = end.reply.is_error("EXECABORT") || end.reply.text.starts_with("ERR not done");
+              if (end.how == call_end::answered && !is_too_new)
                 history_.answered(id, end.bytes, ++now_);
-              else if (end.how == call_end::refused)
+              else if (end.how != call_end::unknown)
                 history_.forget(id);
               if (then)
                 then(end);

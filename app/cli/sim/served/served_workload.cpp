@@ -51,7 +51,7 @@ public:
       kinds_.push_back(make_script_clients(*cluster_, chance_));
       has_twins_ = !cluster_->is_sharded();
     }
-    if (!cluster_->is_sharded() && has(client_kind::caches))
+    if ((!cluster_->is_sharded() || around.knobs.wanted_level >= 3) && has(client_kind::caches))
       kinds_.push_back(make_cache_clients(*cluster_, chance_, uses_level_2));
   }
 

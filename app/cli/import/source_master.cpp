@@ -1,0 +1,86 @@
+#include "app/cli/import/source_master.hpp"
+
+#include "app/kv/hash.hpp"
+#include "app/protocol/integer.hpp"
+
+#include <iterator>
+#include <map>
+#include <sstream>
+
+namespace troupe::importing {
+
+namespace {
+
+/// Reads `ip:port@bus[,hostname[,...]]`.
+endpoint address_in(const std::string& word, const endpoint& asked, bool prefers_names) {
+  const auto address = word.substr(0, word.find_first_of("@,"));
+  const auto colon = address.rfind(':');
+  auto host = address.substr(0, colon);
+  if (const auto comma = word.find(','); prefers_names && comma != std::string::npos)
+    if (const auto name = word.substr(comma + 1, word.find(',', comma + 1) - comma - 1); !name.empty())
+      host = name;
+  return {host.empty() ? asked.host : host,
+          static_cast<std::uint16_t>(strict_integer(address.substr(colon + 1)).value_or(0))};
+}
+
+/// Adds a slot, or a range such as `0-5460`. Ignores a migration, which stands in brackets.
+void add_slots(std::string_view word, std::bitset<slot_count>& to) {
+  const auto first = strict_integer(word.substr(0, word.find('-')));
+  const auto last = strict_integer(word.substr(word.find('-') + 1));
+  if (first && last && *last < slot_count)
+    for (auto slot = *first; slot <= *last; ++slot)
+      to.set(static_cast<std::size_t>(slot));
+}
+
+} // namespace
+
+std::string source_master::name() const {
+  return slots.all() ? "" : std::to_string(kv::key_hash(slots.to_string()));
+}
+
+std::vector<std::string> source_master::range_words() const {
+  std::vector<std::string> words;
+  for (std::size_t slot = 0; slot < slot_count; ++slot) {
+    if (slots[slot] && (slot == 0 || !slots[slot - 1]))
+      words.push_back(std::to_string(slot));
+    if (slots[slot] && (slot + 1 == slot_count || !slots[slot + 1]))
+      words.push_back(std::to_string(slot));
+  }
+  return words;
+}
+
+bool source_master::has_slots_in(unsigned shard) const {
+  for (std::size_t i = 0; i < slots_per_shard; ++i)
+    if (slots[std::size_t{shard} * slots_per_shard + i])
+      return true;
+  return false;
+}
+
+source_cluster::source_cluster(const std::string& nodes, const endpoint& asked, bool prefers_names) {
+  enum column : std::size_t { id, address, flags, master, first_slot = 8 };
+  std::map<std::string, source_master> all;
+  std::string owner;
+  std::istringstream in{nodes};
+  for (std::string line; std::getline(in, line);) {
+    std::istringstream text{line};
+    const std::vector<std::string> words{std::istream_iterator<std::string>{text}, {}};
+    if (words.size() < first_slot)
+      continue;
+    const bool is_asked = words[flags].find("myself") != std::string::npos;
+    if (is_asked)
+      owner = words[master] == "-" ? words[id] : words[master];
+    auto& node = all[words[id]] = {is_asked ? asked : address_in(words[address], asked, prefers_names), {}};
+    for (std::size_t i = first_slot; i < words.size(); ++i) {
+      is_migrating = is_migrating || words[i].find("->-") != std::string::npos;
+      add_slots(words[i], node.slots);
+    }
+  }
+  for (const auto& [name, node] : all) {
+    if (name == owner)
+      own_slots = node.slots;
+    if (node.slots.any())
+      masters.push_back(node);
+  }
+}
+
+} // namespace troupe::importing

@@ -1,0 +1,36 @@
+/// \file
+/// The masters that an import follows, and their slots. No sockets.
+#pragma once
+
+#include "actors/link/endpoint.hpp"
+#include "app/protocol/slots.hpp"
+
+#include <bitset>
+#include <string>
+#include <vector>
+
+namespace troupe::importing {
+
+/// A Redis outside a cluster has all slots.
+struct source_master {
+  endpoint address;
+  std::bitset<slot_count> slots = std::bitset<slot_count>{}.set();
+
+  /// Returns a name that follows from the slots, and so outlasts a failover. It is empty for all slots.
+  [[nodiscard]] std::string name() const;
+  /// Returns the first and the last slot of each range.
+  [[nodiscard]] std::vector<std::string> range_words() const;
+  [[nodiscard]] bool has_slots_in(unsigned shard) const;
+};
+
+/// What a node's CLUSTER NODES shows.
+struct source_cluster {
+  /// `asked` is that node's address. With `prefers_names`, announced host names count, as certificates need them.
+  source_cluster(const std::string& nodes, const endpoint& asked, bool prefers_names);
+
+  std::vector<source_master> masters; ///< Those that have slots.
+  std::bitset<slot_count> own_slots;  ///< Of the node, or of its master.
+  bool is_migrating = false;          ///< The node is giving a slot away.
+};
+
+} // namespace troupe::importing

@@ -1,0 +1,11 @@
+foreach(file ports_test.py shards_test.py)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(STRINGS ${file} classes REGEX "^class [A-Za-z]+\\(Case\\):")
+  list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")
+  foreach(class ${classes})
+    add_test(NAME "modes: ${class}" COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
+             PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${class})
+    set_tests_properties("modes: ${class}" PROPERTIES TIMEOUT 900 LABELS programs SKIP_REGULAR_EXPRESSION "OK .skipped")
+  endforeach()
+endforeach()
+set_tests_properties("modes: Libraries" PROPERTIES FIXTURES_REQUIRED npm_packages)

@@ -1,0 +1,109 @@
+"""The sentinel port, and the cluster port of a cluster without shards."""
+import pathlib
+import re
+import unittest
+
+import redis
+
+from servers import PATIENCE, PROGRAM, Case, Process, wait_for
+from writes import LIBRARY
+
+CLUSTER, SENTINEL = "--cluster-client", "--sentinel-client"
+
+
+def connect(node, flag):
+    """Returns a function that sends a command on one connection, and returns the reply or the error as text."""
+    line = redis.Connection("127.0.0.1", node.ports[flag], socket_timeout=PATIENCE, decode_responses=True)
+
+    def ask(*words):
+        line.send_command(*words)
+        try:
+            return line.read_response()
+        except redis.ResponseError as error:
+            return str(error)
+    return ask
+
+
+def leader_first(nodes):
+    leader = wait_for(lambda: next((each for each in nodes if each.info("raft_role") == "leader"), None), "a leader")
+    return [leader, *(each for each in nodes if each is not leader)]
+
+
+class SentinelPort(Case):
+    def test_it_names_the_leader_and_the_other_sentinels_and_has_no_data(self):
+        leader, node, other = leader_first(self.cluster(3, level=3, more_ports=[SENTINEL]))
+        ask = connect(node, SENTINEL)
+        self.assertIn("redis_mode:sentinel", ask("INFO", "server"))
+        self.assertEqual(ask("ROLE"), ["sentinel", ["mymaster"]])
+        self.assertIn("sentinel", ask("HELLO", 2))
+        self.assertIn("unknown command", ask("SET", "k", "v"))
+        wait_for(lambda: ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") == ["127.0.0.1", str(leader.port)], "it")
+        ports = {leader.ports[SENTINEL], other.ports[SENTINEL]}
+        wait_for(lambda: {int(each[5]) for each in ask("SENTINEL", "SENTINELS", "mymaster")} == ports, "the others")
+        self.assertEqual(node.info("redis_mode"), "standalone")
+
+
+class ClusterPort(Case):
+    def test_the_leader_has_all_slots_and_a_dead_one_stays_listed(self):
+        leader, node, other = leader_first(self.cluster(3, level=3, more_ports=[CLUSTER]))
+        master, replica = connect(leader, CLUSTER), connect(node, CLUSTER)
+
+        def epoch():
+            return int(re.search(r"cluster_current_epoch:(\d+)", replica("CLUSTER", "INFO"))[1])
+
+        wait_for(lambda: [len(each) for each in replica("CLUSTER", "SLOTS")] == [5], "a master and two replicas")
+        [[first, last, owner, *_]] = replica("CLUSTER", "SLOTS")
+        self.assertEqual((first, last, owner[1]), (0, 16383, leader.ports[CLUSTER]))
+        self.assertEqual(master("MSET", "a", 1, "b", 2), "OK")
+        self.assertEqual(master("WAIT", 2, 0), 2)
+        self.assertIn("connected_slaves:2", master("INFO", "replication"))
+        self.assertEqual((len(master("ROLE")[2]), replica("ROLE")[0]), (2, "slave"))
+        self.assertEqual(master("CLUSTER", "MYSHARDID"), replica("CLUSTER", "MYSHARDID"))
+        self.assertEqual(replica("GET", "a"), f"MOVED 15495 127.0.0.1:{owner[1]}")
+        self.assertEqual((replica("READONLY"), replica("MGET", "a", "b")), ("OK", ["1", "2"]))
+        self.assertIn("MOVED", replica("DEL", "a"))
+        self.assertIn("request_policy:all_shards", master("COMMAND", "INFO", "dbsize")[0][7])
+        Process(self, ["redis-cli", "--cluster", "check", f"127.0.0.1:{owner[1]}"]).require_end(0, "All 16384 slots")
+
+        name = master("FUNCTION", "LOAD", LIBRARY.format(1, 1))
+        self.assertEqual(master("FUNCTION", "LOAD", LIBRARY.format(1, 1)), name)
+        self.assertIn("already exists", master("FUNCTION", "LOAD", LIBRARY.format(1, 2)))
+        self.assertRaisesRegex(redis.ResponseError, "already exists", leader, "FUNCTION", "LOAD", LIBRARY.format(1, 1))
+        self.assertEqual([master("FUNCTION", "DELETE", name) for _ in range(2)], ["OK", "OK"])
+
+        before = epoch()
+        leader.kill()
+        heir = leader_first([node, other])[0]
+        wait_for(lambda: [each[2][1] for each in replica("CLUSTER", "SLOTS")] == [heir.ports[CLUSTER]], "the heir")
+        self.assertGreater(epoch(), before)
+        wait_for(lambda: re.search(f":{owner[1]}@.*fail", replica("CLUSTER", "NODES")), "the dead node's line")
+
+    def test_its_address_can_be_announced(self):
+        [node] = self.cluster(1, "--announce-cluster-client", "db.example:6379", level=3, more_ports=[CLUSTER])
+        self.assertEqual(connect(node, CLUSTER)("CLUSTER", "SLOTS")[0][2][:2], ["db.example", 6379])
+
+
+class Libraries(Case):
+    def test_they_find_the_next_leader(self):
+        packages = pathlib.Path(PROGRAM).parent / "programs/node_modules"
+        if not (packages / "installed.json").exists():
+            self.skipTest("it needs packages from npm")
+        nodes = leader_first(self.cluster(3, level=3, more_ports=[CLUSTER, SENTINEL]))
+        script = pathlib.Path(__file__).resolve().with_name("failover.js")
+        programs = {name: Process(self, ["env", f"NODE_PATH={packages}", "node", script, name,
+                                         *(each.ports[flag] for each in nodes)])
+                    for name, flag in {"glide": CLUSTER, "ioredis": CLUSTER, "ioredis-sentinel": SENTINEL}.items()}
+
+        def require_progress():
+            for name, each in programs.items():
+                goal = nodes[1]("INCRBY", name, 0) + 20
+                wait_for(lambda: each.child.poll() is not None or int(nodes[1]("GET", name)) > goal, name)
+                self.assertIsNone(each.child.poll(), each.output())
+
+        require_progress()
+        nodes[0].kill()
+        require_progress()
+
+
+if __name__ == "__main__":
+    unittest.main()
