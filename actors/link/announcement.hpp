@@ -14,9 +14,9 @@ namespace troupe {
 
 /// A node sends it on each of its links, once that link is up.
 struct announcement {
-  endpoint address;              ///< Where clients reach the node.
-  std::string run_id;            ///< New at each start; at most 64 bytes.
-  endpoint cluster_address = {}; ///< Where clients of Redis Cluster reach it. Without a host: nowhere.
+  endpoint address;               ///< Where clients reach the node.
+  std::string run_id;             ///< New at each start; at most 64 bytes.
+  endpoint cluster_address = {};  ///< Where clients of Redis Cluster reach it. Without a host: nowhere.
   endpoint sentinel_address = {}; ///< Where it is only a sentinel. Likewise.
   friend bool operator==(const announcement&, const announcement&) = default;
 };

@@ -484,6 +484,7 @@ void coordinator::handle(event::replica_ended end) {
   handle(event::role_changed{end.group, {}});
   leaders_.forget(end.group);
   moves_.forget(end.group);
+  router_.recall_stale();
   const auto ended = replicas_.extract(end.group);
   add_counts(ended_syncs_, ended.mapped().state.sync_times);
   add_counts(ended_commits_, ended.mapped().state.commit_times);

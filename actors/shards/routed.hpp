@@ -72,7 +72,7 @@ struct transmission {
   std::uint64_t number = 0;
   operation what = operation::command;
   entry_block block;
-  peer_id relay = {}; ///< Carries the batch around a cut link, unless it is `nobody`.
+  peer_id relay = {};     ///< Carries the batch around a cut link, unless it is `nobody`.
   read_policy reads = {}; ///< A stale batch is for this node's replica, whoever leads.
 };
 

@@ -59,6 +59,11 @@ void router::submit_stale(routed_operation query, duration max_age) {
   stale_.add(by.group, max_age, std::move(query));
 }
 
+void router::recall_stale() {
+  for (auto& each : stale_.take_overdue(instant::max()))
+    submit(std::move(each));
+}
+
 void router::submit(group_id group, routed_operation step) {
   auto& to = channel_of(group).of(step.what);
   to.add(std::move(step));

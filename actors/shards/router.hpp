@@ -39,6 +39,8 @@ public:
   void submit(routed_operation next);
   /// Takes such a query for the node's own replica of its group. If that cannot answer, the query goes to the leader.
   void submit_stale(routed_operation query, duration max_age);
+  /// Sends all unanswered stale queries to their leaders. Call it when a replica has ended.
+  void recall_stale();
   /// Takes a step of a move. Only a caller that awaits each step may use it: no bound applies.
   void submit(group_id group, routed_operation step);
 

@@ -40,6 +40,11 @@ bool adds_deliveries(std::string_view name) {
   return name.starts_with('x') && (name == "xreadgroup" || name == "xclaim" || name == "xautoclaim");
 }
 
+/// Returns whether such a command gives fields a deadline.
+bool adds_field_deadlines(std::string_view name) {
+  return name.starts_with("hexpire") || name.starts_with("hpexpire") || name == "hgetex";
+}
+
 bool copies_values(std::string_view name) {
   return (name.ends_with("store") && name != "restore") || name == "copy" || name == "bitop"
       || name.starts_with("georadius") || name == "troupe|merge-from" || adds_deliveries(name);
@@ -200,7 +205,8 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
     return true;
   // Deletions run whatever the room, and trying them would only cost memory.
   if (std::ranges::none_of(writes, [](const planned_write& each) {
-        return each.row->takes_memory() || room_to_begin(*each.row, each.arguments) != 0;
+        return each.row->takes_memory() || adds_field_deadlines(each.row->name)
+            || room_to_begin(*each.row, each.arguments) != 0;
       }))
     return true;
   auto trial = all.fork(kv::fork_kind::trial);

@@ -209,10 +209,12 @@ std::optional<dispatch_result> authorize(const connection_call& c) {
 
 void audit(connection_state& connection, const client_request& request) {
   // A backup is one use, however many pieces it has. So is an import.
-  const bool is_piece = request.row.name == "troupe|backup" ? !is_word(request.arguments[2], "begin")
-                                                            : request.row.name == "troupe|import"
-          && (is_word(request.arguments[2], "apply") || is_word(request.arguments[2], "shard")
-              || (request.arguments.size() > 3 && is_word(request.arguments[3], "apply")));
+  const auto is = [&words = request.arguments](std::size_t at, std::string_view word) {
+    return at < words.size() && is_word(words[at], word);
+  };
+  const bool is_step = is(2, "shard") ? is(4, "apply") || is(4, "state") : is(2, "apply") || is(3, "apply");
+  const bool is_piece =
+      request.row.name == "troupe|backup" ? !is(2, "begin") : request.row.name == "troupe|import" && is_step;
   if (!is_piece)
     connection.actions.emplace_back(audit_of(connection.node, connection.client, request.arguments, true));
 }

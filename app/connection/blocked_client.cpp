@@ -16,7 +16,8 @@ void note_waiter(connection_state& connection, const commands::waiter_id& who) {
 
 class blocked_client final : public pending_command {
 public:
-  explicit blocked_client(waiting_command command) : command_{std::move(command)} {}
+  blocked_client(waiting_command command, std::string invalidation)
+      : command_{std::move(command)}, invalidation_{std::move(invalidation)} {}
 
   output step(const event& what, connection_state& connection) override {
     const auto own = translate(what);
@@ -32,6 +33,10 @@ public:
     if (const auto& caching = connection.client.caching) {
       caching->waiter.reset();
       caching->order().end_wait();
+      if (!invalidation_.empty()) {
+        caching->order().hold_behind(connection.requests.replies().next_sequence() - 1);
+        caching->order().add(std::move(invalidation_), change_cause::own);
+      }
     }
     if (next.reply->size() >= commands::large_reply_bytes)
       connection.requests.submit_unanswered(receipt_of(command_.who()));
@@ -63,7 +68,19 @@ private:
   }
 
   waiting_command command_;
+  std::string invalidation_; ///< Follows the reply.
 };
+
+/// A shard's invalidations may overtake the reply to a blocking read. So its keys are invalidated again behind it.
+std::string invalidation_behind(const connection_call& c) {
+  if (!c.connection.client.caching || !c.connection.node.shards || !c.row.has(commands::readonly))
+    return {};
+  std::vector<std::string_view> keys;
+  if (const auto found = commands::find_keys(c.row.key_specs(), c.arguments))
+    for (const auto& each : *found)
+      keys.push_back(each.key);
+  return invalidation_message(keys);
+}
 
 } // namespace
 
@@ -78,7 +95,7 @@ dispatch_result submit_blocking(const connection_call& c) {
     note_waiter(c.connection, command.who());
     if (const auto store = c.connection.requests.store(); c.connection.waited_at.insert(store).second)
       c.connection.node.waiters[store].insert(c.connection.client.who.id);
-    return std::make_unique<blocked_client>(std::move(command));
+    return std::make_unique<blocked_client>(std::move(command), invalidation_behind(c));
   });
 }
 

@@ -511,6 +511,8 @@ void connection::close(std::string_view why, std::string_view last_reply) {
 }
 
 std::string connection::leave() {
+  if (pending_)
+    pending_->abandon(state_);
   abandon_upload(state_);
   state_.unwatch();
   const auto& waiter = state_.encoder.last_waiter();

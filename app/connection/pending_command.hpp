@@ -51,8 +51,8 @@ public:
     bool with_error;
   };
   struct reports_arrived {}; ///< Follows `client_action::await_reports`.
-  struct woken {};     ///< `wakes_at` has come.
-  struct dismissed {}; ///< The connection ends behind its open replies.
+  struct woken {};           ///< `wakes_at` has come.
+  struct dismissed {};       ///< The connection ends behind its open replies.
   using event = std::variant<answered, status_received, members_changed, level_decided, waiter_changed, unblocked,
                              woken, dismissed, reports_arrived>;
 
@@ -75,6 +75,8 @@ public:
 
   /// A command ignores the events that do not concern it.
   [[nodiscard]] virtual output step(const event& what, connection_state& connection) = 0;
+  /// The connection is gone, so no event follows.
+  virtual void abandon(connection_state& /*connection*/) {}
   [[nodiscard]] virtual std::optional<instant> wakes_at() const { return std::nullopt; }
   [[nodiscard]] virtual blocking blocks() const { return blocking::no; }
   /// Returns whether the end of the client's input ends the connection without this reply, as in Redis.

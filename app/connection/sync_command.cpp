@@ -37,16 +37,21 @@ public:
     return {};
   }
 
+  void abandon(connection_state& connection) override { request(backup_step::end, connection); }
   [[nodiscard]] std::optional<instant> wakes_at() const override { return wakes_at_; }
 
 private:
   output receive(std::string_view reply, connection_state& connection) {
-    if (connection.client.is_closing || (reply.starts_with('-') && step_ != backup_step::end)) {
-      connection.client.is_closing = connection.client.is_closing || has_begun_;
-      return {.is_done = true, .reply = std::string{!has_begun_ && reply.starts_with('-') ? reply : ""}};
-    }
+    auto& is_closing = connection.client.is_closing;
     if (step_ == backup_step::end)
-      return begin_next_store(connection);
+      return is_closing ? output{.is_done = true} : begin_next_store(connection);
+    if (reply.starts_with('-') && !has_begun_)
+      return {.is_done = true, .reply = std::string{reply}};
+    if (reply.starts_with('-') || is_closing) {
+      is_closing = true;
+      abandon(connection);
+      return {};
+    }
     if (!std::exchange(has_begun_, true))
       connection.requests.push("$EOF:" + mark_ + "\r\n");
     if (reply.starts_with("$0\r")) {
@@ -125,7 +130,7 @@ void configure_transfer(node_call& c) {
 constexpr commands::command sync_rows[] = {
     {.name = "replconf", .arity = -1, .flags = admin | noscript | loading | stale | allow_busy,
      .run = configure_transfer, .summary = "Prepare SYNC for redis-cli --rdb"},
-    {.name = "sync", .arity = 1, .flags = admin | noscript | no_async_loading | no_multi | audited, .run = send_rdb,
+    {.name = "sync", .arity = 1, .flags = admin | noscript | no_async_loading | no_multi | audited | alone, .run = send_rdb,
      .since = 1, .summary = "Send a backup to redis-cli --rdb"},
 };
 // clang-format on

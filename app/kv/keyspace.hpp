@@ -299,7 +299,7 @@ private:
   shared_state* shared_;
   unsigned number_;
   trie keys_;
-  sequence deadlines_; ///< Each the time and the key.
+  sequence deadlines_;       ///< Each the time and the key.
   sequence field_deadlines_; ///< Likewise, for each hash with a `record::field_deadline`.
   unsigned __int128 deadline_sum_ = 0;
 };

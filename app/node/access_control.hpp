@@ -20,7 +20,7 @@ struct client_origin {
   bool is_loopback = true;
   bool has_certificate = false; ///< TLS has verified a client certificate.
   bool is_unix_socket = false;
-  bool is_cluster_client = false; ///< It came to `--cluster-client`.
+  bool is_cluster_client = false;  ///< It came to `--cluster-client`.
   bool is_sentinel_client = false; ///< It came to `--sentinel-client`.
 
   /// Returns the mode that INFO and HELLO report.

@@ -214,8 +214,8 @@ private:
   kv::cluster_settings cluster_settings_; ///< As the replica has reported them.
   bool are_channels_sliced_ = false;      ///< The hub has work left for the next turn.
   bool has_report_outcomes_ = false;
-  bool is_turn_due_ = false;              ///< `server_due::next_turn` is on its way.
-  bool is_submit_due_ = false;            ///< `server_due::submit` is on its way.
+  bool is_turn_due_ = false;   ///< `server_due::next_turn` is on its way.
+  bool is_submit_due_ = false; ///< `server_due::submit` is on its way.
 };
 
 } // namespace troupe::resp

@@ -56,6 +56,20 @@ TEST_CASE("Pipelined scripts run once each and in order while leaders are killed
   CHECK(three.call(three.await_leader(), {"EVALSHA", digest, "1", "n"}).number == count + 1);
 }
 
+TEST_CASE("As in Redis 7.2, a script can call INFO, and its blocking commands return at once") {
+  real_cluster three{3};
+  three.start_all();
+  auto client = client_of(three, three.await_level());
+  const auto run = [&](const std::string& code) {
+    return client.call({"EVAL", "return " + code, "0"}, fault_patience);
+  };
+  CHECK(run("redis.call('blpop','none',0)").what == resp_reply::kind::null);
+  CHECK(run("redis.call('xread','block',0,'streams','x','$')").what == resp_reply::kind::null);
+  CHECK(run("redis.call('wait',1,0) + 1").number == 1);
+  CHECK(run("redis.REDIS_VERSION").text == "7.2.4");
+  CHECK(has(run("redis.call('info','server')").text, "redis_version:7.2.4"));
+}
+
 TEST_CASE("TROUPE.ONCE runs a script or its transaction once, at any node") {
   real_cluster three;
   three.start_all();

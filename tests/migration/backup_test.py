@@ -3,11 +3,12 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import time
 import unittest
 
-from servers import PROGRAM, Case, Process, wait_for
+from servers import PATIENCE, PROGRAM, Case, Process, wait_for
 from writes import LIBRARY
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
@@ -28,6 +29,15 @@ class RedisCli(Case):
             self.troupe("restore", "got.rdb", "--at", other.address).require_end(0)
             self.assertEqual(other("HPEXPIRETIME", "h", "FIELDS", 2, "stays", "goes"), [-1, 1 << 42])
             self.assertEqual(other("DBSIZE"), 401)
+
+    def test_interrupted_transfers_block_no_backup(self):
+        [node] = self.cluster(1)
+        node.ask_all(0, [("SET", number, "v" * 100_000) for number in range(200)])
+        for _ in range(6):
+            with socket.create_connection(("127.0.0.1", node.port), PATIENCE) as client:
+                client.sendall(b"REPLCONF rdb-only 1\r\nSYNC\r\n")
+                self.assertEqual(client.makefile("rb").read(10), b"+OK\r\n$EOF:")
+            wait_for(lambda: node.info("connected_clients") == "1", "the end of the connection")
 
 
 class Keeping(Case):

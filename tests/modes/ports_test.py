@@ -37,7 +37,8 @@ class SentinelPort(Case):
         self.assertEqual(ask("ROLE"), ["sentinel", ["mymaster"]])
         self.assertIn("sentinel", ask("HELLO", 2))
         self.assertIn("unknown command", ask("SET", "k", "v"))
-        wait_for(lambda: ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") == ["127.0.0.1", str(leader.port)], "it")
+        address = ["127.0.0.1", str(leader.port)]
+        wait_for(lambda: ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") == address, "the master")
         ports = {leader.ports[SENTINEL], other.ports[SENTINEL]}
         wait_for(lambda: {int(each[5]) for each in ask("SENTINEL", "SENTINELS", "mymaster")} == ports, "the others")
         self.assertEqual(node.info("redis_mode"), "standalone")

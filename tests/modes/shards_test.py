@@ -1,6 +1,8 @@
 """What the plain port of a sharded cluster offers beyond single slots."""
+import itertools
 import json
 import signal
+import socket
 import unittest
 
 import redis
@@ -77,6 +79,15 @@ class Tracking(Case):
         for disturb in lambda: move_around(self, nodes[1], KEYS[0]), nodes[2].kill:
             is_exact(disturb)
             wait_for(is_exact, "a round without a gap")
+
+    def test_an_invalidation_follows_the_reply_to_a_blocking_read(self):
+        nodes = start(self)
+        with socket.create_connection(("127.0.0.1", nodes[0].port), PATIENCE) as reader:
+            reader.sendall(b"HELLO 3\r\nCLIENT TRACKING ON\r\nXREAD BLOCK 0 STREAMS s 0\r\nPING\r\n")
+            wait_for(lambda: nodes[0].info("blocked_clients") == "1", "the reader")
+            nodes[1]("XADD", "s", "*", "field", "first")
+            lines = list(itertools.takewhile(lambda line: line != b"+PONG\r\n", reader.makefile("rb")))
+        self.assertIn(b"invalidate\r\n", lines[lines.index(b"first\r\n"):])
 
 
 class Events(Case):

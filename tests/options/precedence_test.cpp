@@ -196,7 +196,7 @@ TEST_CASE("The full help names every setting, its default and all exit codes") {
   }
 }
 
-TEST_CASE("The short help of a node has 28 settings, all required ones among them, and names --help-all") {
+TEST_CASE("The short help of a node has 30 settings, all required ones among them, and names --help-all") {
   const auto help = [](verb which, const std::string& flag) {
     return std::get<early_end>(made_up_world{}.run({std::string{name_of(which)}, flag})).text;
   };
@@ -208,7 +208,7 @@ TEST_CASE("The short help of a node has 28 settings, all required ones among the
     CHECK_MESSAGE((is_listed || !each.required), each.name);
     listed += is_listed ? 1 : 0;
   }
-  CHECK(listed == 28);
+  CHECK(listed == 30);
   CHECK(text.find("\n  --help-all\n") != std::string::npos);
   CHECK(text.find("\nStorage\n") == std::string::npos); // No heading stands without settings.
   for (const auto which : all_verbs)

@@ -210,8 +210,6 @@ TEST_CASE("an import takes the streams of Redis 8.6 and 8.8") {
 
 TEST_CASE("a refused import names the true cause") {
   check_refusal(file_with("\7\1k"), "key \"k\" of database 0 is of a module's type");
-  check_refusal(file_with("\x18\1k", "REDIS0012"), "hash whose fields expire");
-  check_refusal(file_with("\x16\1k", "VALKEY080"), "hash whose fields expire");
   check_refusal(file_with("\x1a\1k", "VALKEY080"), "RDB type 26");
   check_refusal(file_with("\x1c\1k", "REDIS0014"), "is an array");
   check_refusal(file_with("\x50\1k", "REDIS0099"), "RDB type 80");

@@ -83,6 +83,23 @@ std::string without_tree(std::string reply) {
   return reply;
 }
 
+/// Redis 7.0 does not report when a consumer was active.
+std::string without_activity(const std::string& reply) {
+  const auto parts = elements_of(reply);
+  if (parts.empty())
+    return reply;
+  std::string rest;
+  std::size_t count = 0;
+  for (std::size_t i = 0; i < parts.size(); ++i)
+    if (parts[i] == "$11\r\nactive-time\r\n" || parts[i] == "$8\r\ninactive\r\n") {
+      ++i;
+    } else {
+      rest += without_activity(parts[i]);
+      ++count;
+    }
+  return reply.front() + std::to_string(reply.front() == '%' ? count / 2 : count) + "\r\n" + rest;
+}
+
 bool has_order(const std::string& key, oracle* redis) {
   if (redis == nullptr)
     return false;
@@ -110,6 +127,8 @@ bool agree(const words& command, const std::string& wanted, const std::string& g
   if (wanted == got)
     return true;
   const auto name = name_of(command);
+  if (name.ends_with("rank") && command.size() > 3 && wanted.starts_with("-ERR wrong number") && got.starts_with('-'))
+    return true; // Redis 7.0 has no option there.
   static const names seconds{"ttl", "expiretime"};
   static const names milliseconds{"pttl", "pexpiretime", "xpending", "hpttl", "hpexpiretime"};
   static const names without_order{"keys", "sinter", "sunion", "sdiff"};
@@ -135,7 +154,7 @@ bool agree(const words& command, const std::string& wanted, const std::string& g
   if (name == "dump") // What has no order has another one.
     return wanted.size() == got.size() && !has_order(command[1], redis);
   if (name == "xinfo")
-    return is_nearly(without_tree(wanted), without_tree(got), most_milliseconds);
+    return is_nearly(without_tree(wanted), without_tree(without_activity(got)), most_milliseconds);
   if (name == "object") {
     // Of present contents alone, while Redis keeps a form that it once chose; nobody knows how long a key was not asked
     // for.
@@ -159,6 +178,8 @@ bool is_by_member(const words& command) {
 
 bool is_promised(const words& command, oracle& redis) {
   const auto name = name_of(command);
+  if (name == "hsetex") // Those are Valkey's options.
+    return !has_word(command, "NX") && !has_word(command, "XX");
   if (name == "sort" && has_word(command, "STORE"))
     return !has_word(command, "BY") || !has_word(command, "ALPHA");
   if (name.starts_with("geo") && has_word(command, "COUNT")) // Small scores are all the same place.

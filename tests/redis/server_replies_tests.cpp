@@ -519,7 +519,8 @@ TEST_CASE("every category and every kind of key pattern allows the commands that
   for (const auto& each : resp::all_commands().listed()) {
     std::string name{each.name};
     const bool is_of_redis_7_0 = !name.starts_with("troupe") && !name.starts_with("raft.") && name != "client|setinfo"
-        && name != "client|no-touch" && !name.starts_with("sentinel|");
+        && name != "client|no-touch" && !name.starts_with("sentinel|") && each.since < 3 && name != "waitaof"
+        && name != "module" && name != "cluster|myshardid";
     std::replace(name.begin(), name.end(), '|', ' ');
     if (each.subcommands.empty() && is_of_redis_7_0) // Without a source, Redis 7.0 checks no key of PFMERGE.
       add(name, each.container != nullptr ? 2 : 1, name == "pfmerge" ? 3 : each.arity);

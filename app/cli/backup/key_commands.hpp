@@ -31,7 +31,7 @@ public:
   /// What the node accepts.
   struct target {
     std::size_t argument_bytes = std::size_t{32} << 20; ///< Its `--max-argument-size`.
-    bool has_merge = false; ///< The cluster has feature level 2 already, so no large stream needs to go whole.
+    bool has_merge = false;   ///< The cluster has feature level 2 already, so no large stream needs to go whole.
     bool has_level_3 = false; ///< Its fields can expire, it executes staged commands, and its strings pass 16 MiB.
 
     /// Returns how many bytes the node surely takes in one command.
@@ -42,7 +42,7 @@ public:
   struct outcome {
     /// The only command of a small key. It was not sent, and may run twice.
     std::optional<words> single;
-    bool is_empty = false;           ///< A collection without elements. It has no commands.
+    bool is_empty = false; ///< A collection without elements. It has no commands.
     bool has_field_deadlines = false;
     std::uint64_t list_length = 0;   ///< 0 for other types.
     std::uint64_t string_length = 0; ///< 0 for other types.

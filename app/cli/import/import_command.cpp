@@ -82,8 +82,11 @@ public:
     target_.emplace(settings_);
     if (target_->state().is_ending) {
       target_->end();
-      print("an earlier run has ended the import only in part; now " + to_string(settings_.at) + " takes all writes");
-      return exit_code::ok;
+      print("an earlier run has finished or aborted the import only in part; now " + to_string(settings_.at)
+            + " takes all writes");
+      if (settings_.aborts)
+        return exit_code::ok;
+      target_.emplace(settings_);
     }
     if (settings_.aborts)
       return abort_import();

@@ -16,10 +16,10 @@ struct superseded {};
 struct target_state {
   bool has_begun = false; ///< Some import has, at any time.
   bool is_following = false;
-  bool is_ending = false;                  ///< Some shards have not learnt of the end.
-  position_list positions;                 ///< Group 0's. None until all RDB files are loaded.
-  std::string failure;                     ///< In words, with a remedy. Empty if no command has failed.
-  std::int64_t keys = 0;                   ///< Libraries of functions included.
+  bool is_ending = false;  ///< Some shards have not learnt of the end.
+  position_list positions; ///< Group 0's. None until all RDB files are loaded.
+  std::string failure;     ///< In words, with a remedy. Empty if no command has failed.
+  std::int64_t keys = 0;   ///< Libraries of functions included.
 };
 
 /// Every call retries for up to `--timeout`, at all nodes. Then it throws `backup::given_up`.

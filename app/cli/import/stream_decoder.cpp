@@ -167,6 +167,9 @@ std::string_view stream_decoder::find_slot(const commands::command& row, command
 void stream_decoder::add_flush_of_slots(bool is_for_all_databases) {
   auto command = master_.range_words();
   command.insert(command.begin(), {"TROUPE", "FLUSH-SLOTS"});
+  if (open_.work > 0)
+    close();
+  open_.work = commands::most_import_work; // It walks all keys, so a step has only one.
   for (unsigned database = 0; database < kv::databases::count; ++database)
     if (is_for_all_databases || database == database_)
       open_.add({database, command, {}, read_.offset});

@@ -127,14 +127,13 @@ std::vector<field_outcome> set_field_deadlines(call& c, command_words fields, st
   return outcomes;
 }
 
-/// A deadline holds its field's name twice, so it takes more than its arguments. A few always fit, as for keys.
+/// A deadline holds its field's name twice, so it takes more than its arguments.
 void require_room_for_deadlines(const call& c, command_words fields) {
-  constexpr std::uint64_t negligible_bytes = std::uint64_t{16} << 10;
   const auto* hash = c.find<hash_value>(c[1]);
   std::uint64_t bytes = 0;
   for (const auto name : fields)
     bytes += hash != nullptr && hash->deadline(name) == 0 ? 2 * name.size() + 32 : 0;
-  if (bytes > negligible_bytes)
+  if (bytes > 0)
     c.require_memory(bytes);
 }
 

@@ -35,6 +35,8 @@ void walk_live_fields(const call& c, const hash_value* hash, const auto& see) {
   if (hash == nullptr)
     return;
   const bool has_due = c.db.is_due(hash->first_deadline());
+  if (has_due) // The size of the reply does not limit this walk.
+    c.spend(hash->size() * call::element_work);
   std::uint64_t place = 0;
   hash->fields.walk([&](const kv::field_map::entry& each) {
     if (!has_due || !c.db.is_due(hash->deadline(each.field)))

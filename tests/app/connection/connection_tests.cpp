@@ -402,7 +402,8 @@ TEST_CASE("what COMMAND says agrees with itself: count, list, descriptions, all 
   CHECK_EQ(node.ask(client, "COMMAND\r\n").substr(0, count.size() + 3), "*" + count + "\r\n");
   CHECK_EQ(node.ask(client, "COMMAND INFO mset\r\n"),
            "*1\r\n*10\r\n$4\r\nmset\r\n:-3\r\n*2\r\n+write\r\n+denyoom\r\n:1\r\n:-1\r\n:2\r\n"
-           "*3\r\n+@write\r\n+@string\r\n+@slow\r\n*0\r\n"
+           "*3\r\n+@write\r\n+@string\r\n+@slow\r\n"
+           "*2\r\n$26\r\nrequest_policy:multi_shard\r\n$29\r\nresponse_policy:all_succeeded\r\n"
            "*1\r\n*6\r\n$5\r\nflags\r\n*2\r\n+OW\r\n+update\r\n"
            "$12\r\nbegin_search\r\n*4\r\n$4\r\ntype\r\n$5\r\nindex\r\n$4\r\nspec\r\n*2\r\n$5\r\nindex\r\n:1\r\n"
            "$9\r\nfind_keys\r\n*4\r\n$4\r\ntype\r\n$5\r\nrange\r\n$4\r\nspec\r\n*6\r\n$7\r\nlastkey\r\n:-1\r\n"

@@ -100,7 +100,7 @@ TEST_CASE("a log of release 0.2 replays to the replies and the state hash that i
 }
 
 TEST_CASE("an entry with a command that this release does not know stops the node, and a query gets an error") {
-  const auto unknown = embedded({"HEXPIRE", "k", "1"});
+  const auto unknown = embedded({"XACKDEL", "k", "1"});
   const std::vector<commands::queued_command> queued{{false, embedded({"SET", "k", "v"})}, {false, unknown}};
   std::string transaction;
   commands::append_transaction(transaction, false, {}, queued);
@@ -108,8 +108,8 @@ TEST_CASE("an entry with a command that this release does not know stops the nod
   for (const auto& entry : {with_code(kv::opcode::call, unknown), with_code(kv::opcode::exec, transaction)})
     CHECK_THROWS_WITH(
         testing::carry_out(store, entry),
-        "entry 1 has the command hexpire, which this release does not know; start the node with a newer release");
+        "entry 1 has the command xackdel, which this release does not know; start the node with a newer release");
   CHECK(store.size() == 0);
   CHECK(testing::query(store, with_code(kv::opcode::ask, unknown))
-        == "-ERR this node does not know the command hexpire; nothing was done\r\n");
+        == "-ERR this node does not know the command xackdel; nothing was done\r\n");
 }
