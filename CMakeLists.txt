@@ -58,8 +58,9 @@ if(TROUPE_INSTALL_DEBUG_INFORMATION)
 endif()
 
 # GCC limits inlining for each translation unit. A unity build reaches that limit, and then calls even tiny functions.
+# With more inlining, GCC 12 warns wrongly about code of std::string. Other builds keep those warnings.
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  add_compile_options("$<$<CONFIG:Release>:--param=inline-unit-growth=100;-fno-plt>")
+  add_compile_options("$<$<CONFIG:Release>:--param=inline-unit-growth=100;-fno-plt;-Wno-array-bounds;-Wno-free-nonheap-object>")
 endif()
 
 # Floors from the bottom up; cmake/check_layers.cmake holds includes to them.

@@ -101,15 +101,8 @@ void* allocate(std::size_t bytes) {
   return place;
 }
 
-void release(void* place) {
-  const bool may_be_large = place != nullptr && reinterpret_cast<std::uintptr_t>(place) % huge_page_bytes == 0;
-  if (!may_be_large || !spare.keep(place, ::malloc_usable_size(place)))
-    std::free(place);
-}
-
-} // namespace
-
-void* operator new(std::size_t bytes) {
+// The rare cases are apart, so that the usual ones save few registers.
+[[gnu::noinline]] void* allocate_or_throw(std::size_t bytes) {
   for (;;) {
     if (auto* place = allocate(bytes))
       return place;
@@ -120,11 +113,27 @@ void* operator new(std::size_t bytes) {
   }
 }
 
-void operator delete(void* place) noexcept {
+[[gnu::noinline]] void release_aligned(void* place) {
+  if (place != nullptr && !spare.keep(place, ::malloc_usable_size(place)))
+    std::free(place);
+}
+
+void release(void* place) {
+  reinterpret_cast<std::uintptr_t>(place) % huge_page_bytes == 0 ? release_aligned(place) : std::free(place);
+}
+
+} // namespace
+
+[[gnu::noinline]] void* operator new(std::size_t bytes) {
+  auto* place = bytes != 0 && bytes < least_bytes ? std::malloc(bytes) : nullptr;
+  return place != nullptr ? place : allocate_or_throw(bytes);
+}
+
+[[gnu::noinline]] void operator delete(void* place) noexcept {
   release(place);
 }
 
-void operator delete(void* place, std::size_t) noexcept {
+[[gnu::noinline]] void operator delete(void* place, std::size_t) noexcept {
   release(place);
 }
 

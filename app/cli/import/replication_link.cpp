@@ -225,7 +225,8 @@ void replication_link::reconnect() {
   if (reply.text.starts_with("+CONTINUE")) {
     if (const auto blank = reply.text.find(' '); blank != reply.text.npos)
       history_ = reply.text.substr(blank + 1);
-    notify_("resumed at offset " + std::to_string(received_));
+    notify_("resumed at offset " + std::to_string(received_)
+            + (master().slots.all() ? "" : " of " + to_string(master().address)));
     broken_at_.reset();
     return keep(std::exchange(unread_, {}));
   }

@@ -69,6 +69,10 @@ private:
     bool is_tracking = false;
     std::size_t calls = 0;
     cache_checker seen = {};
+    /// With shards, PING misses the writes of a leader that the node does not know yet. Then a gap must follow.
+    std::string unless_gap = {};
+    std::uint64_t gaps = 0;
+    bool is_gap_overdue = false;
   };
 
   /// Returns the transaction that raises all counters. With a `key`, it reads that first.
@@ -92,7 +96,7 @@ private:
       if (pushed == nullptr)
         caches_.erase(line);
       else if (!pushed->is_error()) // An error precedes the end of the connection.
-        invalidate(caches_.at(line).seen, pushed->elements.at(1));
+        invalidate(caches_.at(line), pushed->elements.at(1));
     });
     words track{"CLIENT", "TRACKING", "ON"};
     if (one.skips_own)
@@ -117,11 +121,15 @@ private:
     cluster_.send(line, {{command}, on_end, false});
   }
 
-  static void invalidate(cache_checker& seen, const resp_reply& keys) {
-    if (keys.what == resp_reply::kind::null)
-      seen.invalidate_all();
+  static void invalidate(cache& one, const resp_reply& keys) {
+    if (keys.what == resp_reply::kind::null) {
+      one.seen.invalidate_all();
+      one.unless_gap.clear();
+      one.is_gap_overdue = false;
+      ++one.gaps;
+    }
     for (const auto& each : keys.elements)
-      seen.invalidate(each.text);
+      one.seen.invalidate(each.text);
   }
 
   void read(line_id line, const std::string& key, std::vector<words> commands) {
@@ -133,13 +141,29 @@ private:
   /// The reply stands for all writes that any client has seen by now.
   void ping(line_id line) {
     ++caches_.at(line).calls;
-    const auto on_end = [this, line, version = newest_](const call_end& end) {
+    const auto on_end = [this, line, version = newest_,
+                         is_late = caches_.at(line).is_gap_overdue](const call_end& end) {
       auto& one = caches_.at(line);
       --one.calls;
-      if (end.reply.text == "PONG" && !one.reads_stale)
+      if (end.reply.text != "PONG" || one.reads_stale)
+        return;
+      if (!cluster_.is_sharded())
         cluster_.fail(one.seen.shown(version));
+      else if (is_late && one.is_gap_overdue)
+        cluster_.fail(one.unless_gap);
+      else if (one.unless_gap.empty() && !(one.unless_gap = one.seen.shown(version)).empty())
+        await_gap(line);
     };
     cluster_.send(line, {{words{"PING"}}, on_end, false});
+  }
+
+  void await_gap(line_id line) {
+    cluster_.after(std::chrono::seconds{5}, [this, line, gaps = caches_.at(line).gaps] {
+      if (const auto found = caches_.find(line); found != caches_.end() && found->second.gaps == gaps) {
+        found->second.is_gap_overdue = true;
+        ping(line);
+      }
+    });
   }
 
   /// The reply begins with the value of `key`.
