@@ -86,7 +86,7 @@ TEST_CASE("users: permissions know the keys of every command that has some") {
                                                 "randomkey", "scan",     "swapdb",  "publish", "spublish"};
   const auto is_skipped = [](std::string_view name) {
     return name.ends_with("|help") || name.starts_with("function|") || name.starts_with("script|")
-        || name.starts_with("pubsub|") || name == "troupe|import"; // That is administration, like a backup.
+        || name.starts_with("pubsub|") || name == "troupe|import" || name == "troupe|flush-slots"; // Administration.
   };
   for (const auto& each : resp::all_commands().listed())
     if (each.runs_in_store() && !is_skipped(each.name))
