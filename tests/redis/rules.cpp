@@ -178,6 +178,8 @@ bool is_by_member(const words& command) {
 
 bool is_promised(const words& command, oracle& redis) {
   const auto name = name_of(command);
+  if (name == "set") // Redis takes a repeated IFEQ, and Valkey does not.
+    return std::ranges::count(command, "IFEQ") < 2;
   if (name == "hsetex") // Those are Valkey's options.
     return !has_word(command, "NX") && !has_word(command, "XX");
   if (name == "sort" && has_word(command, "STORE"))

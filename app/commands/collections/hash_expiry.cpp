@@ -50,7 +50,8 @@ public:
   void take_fields(std::size_t step, std::string_view bad_count, std::size_t least, std::string_view too_short) {
     const auto keyword = take({"fields"});
     if (!keyword)
-      call::refuse("ERR unknown argument: " + std::string{next().substr(0, 128)});
+      call::refuse("ERR unknown argument: "
+                   + std::string{next().substr(0, std::min<std::size_t>(128, next().find('\0')))});
     if (!fields_.empty())
       call::refuse("ERR FIELDS keyword specified multiple times");
     if (left() < least)
