@@ -128,9 +128,11 @@ void contest::play_one(words command) {
       select(command[1]);
     return;
   }
+  if (is_newer_ && is_scan(name) && command.size() > 2 && command[2] != "0")
+    return; // Redis 8 reads malformed cursors otherwise than 7.0.
   if (is_scan(name) && std::find(command.begin(), command.end(), "0") != command.end())
     return play_scan(command);
-  if (!is_promised(command, redis_) || (is_newer_ && is_scan(name))) // Redis 8 takes other malformed cursors.
+  if (!is_promised(command, redis_))
     return;
   if (name.starts_with("sort")) // It takes an errno that was left over for one of its own. This has it cleared.
     static_cast<void>(redis_.ask({"GEORADIUS_RO", "none", "0", "0", "1", "m"}));
