@@ -1,4 +1,4 @@
-"""The sentinel port, and the cluster port of a cluster without shards."""
+"""Newer server commands, the sentinel port, and the cluster port of a cluster without shards."""
 import pathlib
 import re
 import unittest
@@ -27,6 +27,21 @@ def connect(node, flag):
 def leader_first(nodes):
     leader = wait_for(lambda: next((each for each in nodes if each.info("raft_role") == "leader"), None), "a leader")
     return [leader, *(each for each in nodes if each is not leader)]
+
+
+class ClientPort(Case):
+    def test_it_has_the_server_commands_of_newer_releases(self):
+        [node] = self.cluster(1, level=3)
+        self.assertEqual(node.info("redis_version"), "7.2.4")
+        node("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM")
+        node("XGROUP", "CREATECONSUMER", "s", "g", "c")
+        self.assertEqual(node("XINFO", "CONSUMERS", "s", "g")[0][-2:], [b"inactive", -1])
+        self.assertEqual(node("WAITAOF", 1, 0, 0), [1, 0])
+        self.assertEqual(node("MODULE", "LIST"), [])
+        self.assertEqual(node("CLIENT", "KILL", "MAXAGE", 9999, "SKIPME", "no"), 0)
+        self.assertEqual(node("CONFIG", "GET", "set-max-listpack-entries")[1], b"128")
+        self.assertRaises(redis.RedisError, node, "AUTH", "nobody", "wrong")
+        self.assertIn(b"entry-id", node("ACL", "LOG")[0])
 
 
 class SentinelPort(Case):
