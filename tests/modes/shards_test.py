@@ -19,6 +19,10 @@ def start(case, *flags, size=3):
     return nodes
 
 
+def leaders(node):
+    return [each["leader"] for each in json.loads(node("TROUPE", "STATUS"))["shards"]["groups"]]
+
+
 def move_around(case, node, key):
     for group in 1, 2, 3:
         case.troupe("shard", "move", redis.crc.key_slot(key) // 64, group, "--at", node.address).require_end(0)
@@ -100,7 +104,8 @@ class Events(Case):
             nodes[1].ask_all(0, [("SET", key, 1, "PX", 1) for key in KEYS])
             return sorted(listener.read_response()[2] for _ in KEYS) == sorted(KEYS) and listener
 
-        listener = wait_for(gets_all, "a round without a gap")
+        # Only a leader's death is a gap. A node with slow syncs may lead nothing for a while.
+        listener = wait_for(lambda: (line := gets_all()) and 3 in leaders(nodes[0]) and line, "a round without a gap")
         nodes[2].kill()
         self.assertRaises((redis.ConnectionError, redis.ResponseError), listener.read_response)
         wait_for(gets_all, "a round behind the gap")
