@@ -18,6 +18,8 @@ struct announcement {
   std::string run_id;             ///< New at each start; at most 64 bytes.
   endpoint cluster_address = {};  ///< Where clients of Redis Cluster reach it. Without a host: nowhere.
   endpoint sentinel_address = {}; ///< Where it is only a sentinel. Likewise.
+  /// The cluster addresses of members that are down. A node that has just started cannot learn them otherwise.
+  std::map<peer_id, endpoint> absent = {};
   friend bool operator==(const announcement&, const announcement&) = default;
 };
 
@@ -34,7 +36,7 @@ struct announcements {
 
 /// The head of a `link_frame::announcement`: the address as `HOST:PORT` and the run id, each as u16 length and text.
 /// The cluster address may follow. From feature level 3 on, the sentinel address may follow that, which may then be
-/// empty.
+/// empty. The absent members come last, likewise: each as a u64 id and an address.
 [[nodiscard]] std::string encode(const announcement& own);
 /// Returns nothing for malformed input.
 [[nodiscard]] std::optional<announcement> decode_announcement(std::string_view head);

@@ -335,9 +335,28 @@ bool is_named(std::string_view names, std::string_view name) {
   return false;
 }
 
+/// Returns as many members of this node's groups as WAIT counts. Some clients WAIT for all that are listed.
+std::vector<listed_replica> partners_in_groups(const node_status& status, const node_state& node) {
+  std::vector<listed_replica> all;
+  if (!status.shards)
+    return all;
+  const auto is_partner = [&](peer_id other) {
+    return std::ranges::any_of(status.shards->map->groups, [&](const auto& each) {
+      const auto has = [&](peer_id id) { return std::ranges::count(each.second.members, id, &group_member::id) > 0; };
+      return other != status.peer.id && has(other) && has(status.peer.id);
+    });
+  };
+  for (const auto& [id, other] : node.slots.nodes())
+    if (other.is_up && all.size() < node.certain_followers() && is_partner(id))
+      all.push_back({other.address, status.peer.commit.value()});
+  return all;
+}
+
 } // namespace
 
 std::vector<listed_replica> listed_replicas(const node_status& status, const node_state& node) {
+  if (node.shards)
+    return partners_in_groups(status, node);
   const auto replicas = node.slots.replicas_of(peer_id{node.home.node});
   std::vector<listed_replica> all;
   for (const auto& each : status.peer.followers)

@@ -70,6 +70,10 @@ slot_map::node_list sentinel::cluster_nodes(const membership& members) const {
     if (!node.cluster_address.host.empty())
       all[id] = {with_reachable_host({node.cluster_address, {}}, id, members).address, is_up};
   };
+  for (const auto& [reporter, other] : others_.members)
+    for (const auto& [id, address] : other.announced.absent)
+      if (id != self_ && members.find(id) != nullptr && !others_.members.contains(id))
+        all[id] = {address, false};
   add(self_, own_, true);
   for (const auto& [id, other] : others_.members)
     if (members.find(id) != nullptr)

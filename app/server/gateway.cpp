@@ -128,16 +128,27 @@ gateway::gateway(caf::actor_config& config, peer_actor peer, gateway_options opt
   node.sentinel = {options_.sentinel_name, peer_id{options_.home.node}, own_announcement()};
 }
 
-// Release 0.3 would take a sentinel's address for a malformed announcement.
+// Release 0.3 would take the last two parts for a malformed announcement.
 announcement gateway::own_announcement() const {
   const auto outer = [this](endpoint bound, const endpoint& given = {}) {
     if (!bound.host.empty() && !options_.announced.host.empty())
       bound.host = options_.announced.host;
     return given.host.empty() ? bound : given;
   };
-  return {outer(options_.listen, options_.announced), options_.run_id,
-          outer(options_.cluster_listen, options_.cluster_announced),
-          server_.node().level >= 3 ? outer(options_.sentinel_listen) : endpoint{}};
+  announcement own{outer(options_.listen, options_.announced), options_.run_id,
+                   outer(options_.cluster_listen, options_.cluster_announced)};
+  if (const auto& node = server_.node(); node.level >= 3) {
+    own.sentinel_address = outer(options_.sentinel_listen);
+    for (const auto& [id, other] : node.sentinel.cluster_nodes(node.members))
+      if (!other.is_up)
+        own.absent[id] = other.address;
+  }
+  return own;
+}
+
+void gateway::announce_changes() {
+  if (options_.links && announced_ != own_announcement())
+    send(options_.links, announce{announced_ = own_announcement(), announcements_listener{this}});
 }
 
 gateway::behavior_type gateway::make_behavior() {
@@ -172,7 +183,10 @@ gateway::behavior_type gateway::make_behavior() {
       [this](connection_due m) { attend(m); },
       [this](const credentials_reloaded& m) { renew(m.credentials); },
       [this](const peer_news& m) { note_news(m); },
-      [this](const announcements& m) { run(m); },
+      [this](const announcements& m) {
+        run(m);
+        announce_changes();
+      },
       [this](const health_updated& m) { note_health(m); },
       [this](const report_order& m) { begin_reports(m); },
       [this](status_due) { look_at_question(); },
@@ -392,8 +406,7 @@ void gateway::note_news(const peer_news& news) {
   note_members(news.members);
   run(news.evaluation);
   run(event::leader_changed{news.leadership.leader, news.leadership.term});
-  if (options_.links && announced_ != own_announcement())
-    send(options_.links, announce{announced_ = own_announcement(), announcements_listener{this}});
+  announce_changes();
   accept_clients();
 }
 

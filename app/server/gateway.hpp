@@ -139,6 +139,7 @@ protected:
 private:
   behavior_type make_behavior() override;
   [[nodiscard]] announcement own_announcement() const;
+  void announce_changes();
 
   void execute_all(server_output& out);
   void execute(action::write part) { write(part.line, output_->bytes_of(part)); }

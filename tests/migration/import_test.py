@@ -424,6 +424,14 @@ class IntoShards(Case):
 
 
 class ExpiringFields(Case):
+    def test_a_copy_with_due_fields_stops_the_import(self):
+        [node] = self.cluster(1, level=3)
+        node("TROUPE", "IMPORT", "BEGIN", 1)
+        node("TROUPE", "IMPORT", "APPLY", 1, 1, "", 0, 6, "HSET", "h", "f", 5, "g", 1, 0, 3, "COPY", "h", "whole",
+             0, 6, "HPEXPIREAT", "h", 1000, "FIELDS", 1, "f")
+        self.assertRaisesRegex(redis.ResponseError, "IMPORTFAILED COPY h.*due", node,
+                               "TROUPE", "IMPORT", "APPLY", 1, 2, "", 0, 3, "COPY", "h", "doubtful")
+
     def test_deadlines_arrive_by_file_stream_and_restore(self):
         source = self.source()
         if source("COMMAND", "INFO", "hexpire") == [None]:

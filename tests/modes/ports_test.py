@@ -93,6 +93,14 @@ class ClusterPort(Case):
         wait_for(lambda: [each[2][1] for each in replica("CLUSTER", "SLOTS")] == [heir.ports[CLUSTER]], "the heir")
         self.assertGreater(epoch(), before)
         wait_for(lambda: re.search(f":{owner[1]}@.*fail", replica("CLUSTER", "NODES")), "the dead node's line")
+        node.kill()
+        node.start()
+        wait_for(lambda: re.search(f":{owner[1]}@.*fail", connect(node, CLUSTER)("CLUSTER", "NODES")), "it again")
+
+    def test_a_sharded_node_lists_as_many_replicas_as_wait_counts(self):
+        ask = connect(self.cluster(3, "--sharded", level=3, more_ports=[CLUSTER])[0], CLUSTER)
+        wait_for(lambda: "connected_slaves:1" in ask("INFO", "replication"), "a listed replica")
+        self.assertEqual((len(ask("ROLE")[2]), ask("WAIT", 1, 0)), (1, 1))
 
     def test_its_address_can_be_announced(self):
         [node] = self.cluster(1, "--announce-cluster-client", "db.example:6379", level=3, more_ports=[CLUSTER])

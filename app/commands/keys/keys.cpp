@@ -179,6 +179,10 @@ void copy(call& c) {
   const auto* found = c.db.find(c[1]);
   if (found == nullptr || (!replaces && to.find(c[2]) != nullptr))
     return c.reply.integer(0);
+  // Valkey leaves such fields out, by its own clock, and does not replicate that.
+  if (c.all.shared().notes.is_importing() && found->what() == kv::kind::hash
+      && found->as<kv::hash_value>().count_due(c.now() + 1) > 0)
+    call::refuse("ERR the hash has fields that are due, and the source may have left them out of its copy");
   c.require_memory(found->live_bytes(), to.find(c[2]));
   c.spend_on(*found);
   to.put_record(to.copy_of(*found, c[2]));
