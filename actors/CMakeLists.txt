@@ -12,6 +12,7 @@ set(actors
     applier/applier.cpp
     port/port.cpp
     port/courier.cpp
+    port/typed_machine.cpp
     port/typed_requests.cpp
     loop/event_loop.cpp
     link/dialer.cpp

@@ -9,6 +9,7 @@
 #include "persistence/file_system.hpp"
 #include "troupe/node.hpp"
 #include "troupe/node_port.hpp"
+#include "troupe/replicated_machine.hpp"
 
 #include <cstdio>
 #include <cstdlib>
@@ -115,8 +116,21 @@ tls::shared_credentials credentials_of(const node_config& config) {
   return load_credentials(config.certificates, config.tls, config.cluster, config.id);
 }
 
+/// Returns the level and version that the node supports. `machine` may be null.
+versioned_level supported_level(const node_config& config, const state_machine* machine, const sharding::setup* shards) {
+  const auto of_machine = machine != nullptr ? machine->highest_program_version() : program_version{1};
+  const auto known = shards != nullptr ? shards->factory->highest_program_version() : of_machine;
+  require(known >= of_machine, "the shard_factory must know the state machine's highest program version");
+  const auto version = std::min(known, config.max_program_version);
+  require(version >= 1, "max_program_version or highest_program_version is 0; versions count from 1");
+  const bool has_monitors = machine != nullptr && version == known && typed_parts::has_monitors(*machine);
+  require(config.max_feature_level >= versions_level || (version == 1 && !has_monitors),
+          "program versions and monitors need feature level 3; set max_feature_level = 3");
+  return with_version(config.max_feature_level, version);
+}
+
 /// Chance enters here, and nowhere below.
-node_options options_of(const node_config& config, const sharding::setup* shards) {
+node_options options_of(const node_config& config, const state_machine* machine, const sharding::setup* shards) {
   require_sound(config);
   std::random_device dice;
   node_options options;
@@ -138,8 +152,7 @@ node_options options_of(const node_config& config, const sharding::setup* shards
   if (!config.keep_seed)
     options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
-  options.max_feature_level = config.max_feature_level;
-  options.wanted_feature_level = config.max_feature_level;
+  options.max_feature_level = options.wanted_feature_level = supported_level(config, machine, shards);
   if (shards != nullptr) {
     options.shards = *shards;
     options.shards->gather = config.gather;
@@ -181,6 +194,7 @@ struct node::inside {
   std::optional<own_system> own;
   caf::actor_system& system;
   bool has_agenda;
+  std::shared_ptr<node_observer> observer; ///< May be null.
   running_node running;
   peer_actor peer;
   node_actor whole;
@@ -194,18 +208,20 @@ struct node::inside {
   node_config started_with;
   std::once_flag stopped;
 
-  inside(caf::actor_system* given, const node_config& config, std::shared_ptr<state_machine> machine,
+  inside(caf::actor_system* given, const node_config& config, const std::shared_ptr<state_machine>& machine,
          const typed_parts::typed_interface* typed = nullptr, const sharding::setup* sharded = nullptr)
       : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
-        running{system, *files, options_of(config, sharded), std::move(machine),
+        observer{config.http ? config.http(config) : nullptr}, running{system, *files, options_of(config, machine.get(), sharded), machine,
                 config.on_end ? config.on_end : end_process},
         peer{running.peer()}, whole{running.whole()},
-        port{spawn_port(system, placement::io, peer, {config.gather}, typed)},
+        port{spawn_port(system, placement::io, peer, {config.gather}, describe_program(machine, {config.id, running.start_id()}, typed))},
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
         shard_count{shards_in_name(config.cluster)}, started_with{config} {
     caf::anon_send(peer, keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
     if (has_agenda)
       courier = spawn_courier(system, peer, config.options.client_deadline);
+    if (observer)
+      observer->attach(system, running);
   }
 
   ~inside() { stop(); }
@@ -216,6 +232,8 @@ struct node::inside {
     std::call_once(stopped, [this] {
       running.stop();
       running.await_end();
+      if (observer)
+        observer->stop();
       // The port hears of the peer's end, and answers what still waits.
       caf::scoped_actor self{system};
       for (const auto& each : {caf::actor_cast<caf::actor>(port), courier})
@@ -368,8 +386,11 @@ std::string node::listening_at() const {
 }
 
 void node::reload_certificates() {
-  if (auto loaded = credentials_of(inside_->started_with))
-    caf::anon_send(inside_->acceptor, credentials_reloaded{std::move(loaded)});
+  if (const auto loaded = credentials_of(inside_->started_with)) {
+    caf::anon_send(inside_->acceptor, credentials_reloaded{loaded});
+    if (inside_->observer)
+      inside_->observer->renew(loaded);
+  }
 }
 
 void node::stop() {

@@ -7,6 +7,7 @@
 #include "actors/persister/disk_worker.hpp"
 #include "actors/persister/persister.hpp"
 #include "actors/persister/persister.hpp"
+#include "messages/snapshot_content.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -124,6 +125,10 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
         && made.recovered.last == log_index{})
       throw std::runtime_error{"the state machine has a state on disk, but this node's log is new. Start it with the "
                                "data directory that belongs to that state, or move the state away"};
+    if (parts.machine && !parts.machine->saved_layout(1).empty() && !made.recovered.snapshots.empty()) {
+      const snapshot_state newest{parts.store->plan_snapshot_read(parts.group, made.recovered.snapshots.back().at.index)()};
+      require_layout(*parts.machine, newest.saved_version, newest.head().layout);
+    }
     if (known)
       made.members.logged = read_configurations(*parts.store, parts.group, made.recovered);
     made.disk_worker = spawn_disk_worker(system, parts.where.archivist, parts.on_fatal);

@@ -252,7 +252,7 @@ running_node::running_node(caf::actor_system& system, file_system& files, node_o
 /// Returns the members as far as the directory knows them, and leaves exactly those in `options.peers`.
 membership running_node::open_directory(file_system& files, node_options& options) {
   const auto noted = data_directory::read_identity(files, options.data_directory);
-  if (noted && noted->promised_level > options.max_feature_level)
+  if (noted && !covers(options.max_feature_level, noted->promised_level))
     throw storage_error{options.data_directory, unsupported_level(noted->promised_level, options.max_feature_level),
                         damage::none};
   const auto is_named = [&](peer_id id) { return options.peers.contains(id); };
@@ -304,7 +304,7 @@ membership running_node::open_directory(file_system& files, node_options& option
 
 void running_node::open(file_system& files, node_options options, std::shared_ptr<state_machine> machine,
                         const node_end_handler& handler) {
-  TROUPE_ASSERT(options.max_feature_level >= 1 && options.max_feature_level <= highest_feature_level,
+  TROUPE_ASSERT(options.max_feature_level >= 1 && level_in(options.max_feature_level) <= highest_feature_level,
                 "a node supports only levels that its release knows");
   const auto on_end = once_per_reason(handler);
   const auto members = open_directory(files, options);

@@ -45,10 +45,10 @@ struct node_options {
   /// Gives the start id, and on first use the data directory's identity. The caller draws it anew for each start:
   /// nothing here draws random numbers.
   uuid fresh_uuid;
-  /// The highest feature level that the node supports: from 1 to `highest_feature_level`.
-  feature_level max_feature_level = 1;
+  /// The highest feature level that the node supports: from 1 to `highest_feature_level`, with its version.
+  versioned_level max_feature_level = 1;
   /// The node wants this level at once. If it founds its cluster in this start, it wants the highest that it supports.
-  feature_level wanted_feature_level = 1;
+  versioned_level wanted_feature_level = 1;
   /// Makes the node sharded. `cluster` must then be a `name_with_shards`, and `max_feature_level` at least 2.
   std::optional<sharding::setup> shards;
 };
@@ -76,6 +76,8 @@ public:
   /// Where peers' links are accepted.
   [[nodiscard]] const endpoint& bound() const { return bound_; }
 
+  /// Returns a number that differs for each start of a node.
+  [[nodiscard]] std::uint64_t start_id() const { return directory_->start_ids().front(); }
   /// Null unless the node is sharded.
   [[nodiscard]] sharding::shard_handle shards() const { return shards_ ? shards_->handle() : sharding::shard_handle{}; }
 
@@ -109,6 +111,18 @@ private:
   endpoint bound_;
   std::vector<caf::actor> ending_; ///< Told to end by `stop`.
   bool is_stopped_ = false;
+};
+
+/// What `node_config::http` makes. It exists before the node recovers, and ends behind the node.
+class node_observer {
+public:
+  virtual ~node_observer() = default;
+  /// Any actors that it spawns must end with the node.
+  virtual void attach(caf::actor_system& system, const running_node& node) = 0;
+  /// Any thread may call it, also after `stop`.
+  virtual void renew(tls::shared_credentials credentials) = 0;
+  /// The node has ended. Closes the port.
+  virtual void stop() = 0;
 };
 
 } // namespace troupe

@@ -1,7 +1,7 @@
 # Floor 5: the `troupe` program. Each folder is a target, and links the one below it.
 # Only the files in this list include CAF. The rest is plain, and quick to compile.
 set(actors server/gateway.cpp server/socket_gateway.cpp server/node_stores.cpp server/replica_relay.cpp
-           server/health_actor.cpp server/socket_actor.cpp
+           health/health_actor.cpp http/embedded.cpp server/socket_actor.cpp
            cli/node_command.cpp cli/sim/clients_of.cpp cli/sim/sim_command.cpp
            cli/sim/scenario_command.cpp cli/sim/bench.cpp cli/sim/served/served_workload.cpp
            cli/sim/served/redis_connections.cpp cli/sim/served/simulated_nodes.cpp)
@@ -18,7 +18,10 @@ function(troupe_plain_app_target target)
 endfunction()
 
 # From the bottom up. cmake/check_layers.cmake reads this list, and holds includes to it.
-set(folders protocol kv users commands store node scripts admin connection server http cli)
+set(folders protocol health http kv users commands store node scripts admin connection server cli)
+if(NOT TROUPE_PROGRAM)
+  set(folders health http) # For troupe::http.
+endif()
 set(below)
 foreach(folder ${folders})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${folder}/*.cpp)
@@ -29,8 +32,18 @@ foreach(folder ${folders})
   set_target_properties(troupe_app_${folder} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   set(below troupe_app_${folder})
 endforeach()
-target_link_libraries(troupe_app_scripts PUBLIC LUA51::lua)
 target_link_libraries(troupe_app_http PRIVATE Boost::headers)
+
+set(reporting health/health_actor.cpp http/embedded.cpp)
+list(REMOVE_ITEM actors ${reporting})
+add_library(troupe_app_reporting STATIC ${reporting})
+target_link_libraries(troupe_app_reporting PUBLIC troupe_app_http troupe_actors troupe_page)
+target_precompile_headers(troupe_app_reporting REUSE_FROM troupe_actors)
+if(NOT TROUPE_PROGRAM)
+  return()
+endif()
+
+target_link_libraries(troupe_app_scripts PUBLIC LUA51::lua)
 
 add_library(troupe_app_tools OBJECT ${tools})
 troupe_plain_app_target(troupe_app_tools)
@@ -42,7 +55,7 @@ target_link_libraries(troupe_app_cli PUBLIC troupe_client PRIVATE troupe_app_too
 troupe_unity_by_folder(troupe_app_cli)
 
 add_library(troupe_app STATIC ${actors})
-target_link_libraries(troupe_app PUBLIC troupe_app_cli troupe_stage)
+target_link_libraries(troupe_app PUBLIC troupe_app_cli troupe_app_reporting troupe_stage)
 target_precompile_headers(troupe_app REUSE_FROM troupe_actors)
 set_target_properties(troupe_app PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 

@@ -1,5 +1,5 @@
 # What `cmake --install` puts where, in three components:
-#   library  headers, archive, CMake package `troupe` (target troupe::troupe), pkg-config module `troupe`
+#   library  headers, archive, CMake package `troupe` (targets troupe::troupe and troupe::http), pkg-config module `troupe`
 #   stage    the same for tests of state machines: target troupe::stage, pkg-config module `troupe-stage`
 #   program  bin/troupe
 include(CMakePackageConfigHelpers)
@@ -27,6 +27,11 @@ install(TARGETS troupe_stage_library EXPORT troupe_stage_targets ARCHIVE DESTINA
 strip_installed(stage ${CMAKE_INSTALL_LIBDIR} troupe_stage_library)
 install(EXPORT troupe_stage_targets NAMESPACE troupe:: FILE troupe_stage_targets.cmake DESTINATION ${package_dir}
         COMPONENT stage)
+
+if(TARGET troupe_http_library)
+  install(TARGETS troupe_http_library EXPORT troupe_targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT library)
+  strip_installed(library ${CMAKE_INSTALL_LIBDIR} troupe_http_library)
+endif()
 
 set(stage_headers stage.hpp workload.hpp)
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/troupe)

@@ -1,7 +1,10 @@
 // An agenda's bytes (little-endian). Each text is a u64 length and its bytes:
 //
 //     u64 time | u64 last effect | u64 count | effects' texts | u64 count | timers, each: name | u64 due | command
+//
+// From feature level 3 on, monitors may follow up to the end, each: name | sender | u64 silence
 #include "troupe/agenda.hpp"
+#include "messages/monitor_commands.hpp"
 
 #include "messages/mutant.hpp"
 #include "messages/wire.hpp"
@@ -82,6 +85,11 @@ std::string agenda::encode() const {
     out.put(static_cast<std::uint64_t>(each.due));
     put_long_text(bytes, each.command);
   }
+  for (const auto& [name, each] : monitors_.all()) {
+    put_long_text(bytes, name);
+    put_sender(bytes, each.sender);
+    out.put(static_cast<std::uint64_t>(each.silence));
+  }
   return bytes;
 }
 
@@ -102,6 +110,14 @@ std::optional<agenda> agenda::decode(std::string_view bytes) {
     if (!TROUPE_MUTANT(G4))
       made.set_timer(std::move(name), due, std::move(command));
   }
+  while (in.sound() && in.left() > 0) {
+    const auto name = take_long_text(in);
+    const auto sender = take_sender(in);
+    const auto silence = in.take<std::uint64_t>();
+    if (silence >> 62 != 0
+        || (!TROUPE_MUTANT(W4) && !made.monitors_.set(name, {sender, static_cast<std::int64_t>(silence)})))
+      return std::nullopt;
+  }
   made.now_ = time;
   if (TROUPE_MUTANT(G1))
     made.acknowledge(last);
@@ -109,7 +125,7 @@ std::optional<agenda> agenda::decode(std::string_view bytes) {
 }
 
 std::uint32_t agenda::checksum() const {
-  return last_effect_ == 0 && timers_.empty() ? 0 : crc32c(encode());
+  return last_effect_ == 0 && timers_.empty() && monitors_.all().empty() ? 0 : crc32c(encode());
 }
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 
 #include "messages/effects.hpp"
 #include "messages/node_sessions.hpp"
+#include "messages/program_version.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/storage.hpp"
 
@@ -45,7 +46,7 @@ struct applied {
   std::size_t bytes = 0;
   /// The newest place where the state was hashed.
   std::optional<hashed_place> hashed = {};
-  feature_level level = 1; ///< In force at `up_to`.
+  versioned_level level = 1; ///< In force at `up_to`.
   /// The state machine's, if it has one. The peer decides whether the level allows raising it.
   std::optional<std::int64_t> time_offset = {};
   std::shared_ptr<const agenda_report> agenda = {}; ///< Null if the state machine has no agenda.

@@ -17,6 +17,7 @@ struct agenda_report {
   std::optional<std::int64_t> next_due;
   std::size_t effect_bytes = 0;
   std::vector<effect> oldest;
+  std::map<peer_id, std::int64_t> silences = {}; ///< See `monitor_table::shortest_silences`.
 };
 
 /// From a leader to its courier: the effects that follow the earlier ones. None: the courier is to drop what it has.

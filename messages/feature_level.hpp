@@ -2,6 +2,7 @@
 /// The messages by which a cluster raises its feature level (docs/decisions/0019-feature-level.md).
 #pragma once
 
+#include "messages/program_version.hpp"
 #include "troupe/types.hpp"
 #include "troupe/uuid.hpp"
 
@@ -16,9 +17,9 @@ inline constexpr feature_level highest_unasked_level = 2;
 
 /// The levels that a node reports on its links.
 struct node_levels {
-  feature_level supported = 1;
+  versioned_level supported = 1;
   /// The node durably refuses to run with less. Levels 0 and 1 need no promise.
-  feature_level promised = 1;
+  versioned_level promised = 1;
   friend bool operator==(const node_levels&, const node_levels&) = default;
 };
 
@@ -26,7 +27,7 @@ struct node_levels {
 struct level_options {
   node_levels own = {};
   feature_level detected = 1; ///< 0 if a member may still run the first release.
-  feature_level wanted = 1;   ///< The peer pursues this level without a request.
+  versioned_level wanted = 1; ///< The peer pursues this level without a request.
   /// The peer founds its cluster, and pursues `own.supported`. A member that supports less makes the cluster one that
   /// is being upgraded: the wish then falls to `highest_unasked_level`.
   bool is_founder = false;
@@ -42,19 +43,22 @@ struct level_report {
 
 /// The promise of this level is durable. Only now may the node report it.
 struct level_promised {
-  feature_level level = 1;
+  versioned_level level = 1;
 };
 
 /// A node's own levels. None of them falls while the node runs.
 struct level_state {
   feature_level in_force = 1;
   node_levels own = {};
+  program_version version = 1; ///< In force.
+
+  [[nodiscard]] versioned_level both() const { return with_version(in_force, version); }
   friend bool operator==(const level_state&, const level_state&) = default;
 };
 
 /// Requests that this level comes into force. The peer replies within `peer_options::client_deadline`.
 struct want_level {
-  feature_level level = 1;
+  versioned_level level = 1;
 };
 
 /// The reply to `want_level`.
@@ -65,11 +69,14 @@ struct level_outcome {
 };
 
 /// The content of an entry of kind `level`: the level as a little-endian u32.
-[[nodiscard]] std::string encode_level(feature_level level);
+[[nodiscard]] std::string encode_level(versioned_level level);
 /// Returns nothing unless `bytes` are exactly one level.
-[[nodiscard]] std::optional<feature_level> decode_level(std::string_view bytes);
+[[nodiscard]] std::optional<versioned_level> decode_level(std::string_view bytes);
+
+/// Returns "feature level 3", or "program version 2" if only that part differs from `other`.
+[[nodiscard]] std::string name_of_level(versioned_level level, versioned_level other);
 
 /// Explains why a node that supports only `supported` cannot run at level `needed`, and names the remedy.
-[[nodiscard]] std::string unsupported_level(feature_level needed, feature_level supported);
+[[nodiscard]] std::string unsupported_level(versioned_level needed, versioned_level supported);
 
 } // namespace troupe

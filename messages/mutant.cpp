@@ -48,7 +48,7 @@ constexpr std::array rows{
     mutant_row{mutant::S4, "S4", "a snapshot of what is applied already is installed", "NuRaft #407"},
     mutant_row{mutant::S6, "S6", "the newest snapshots are removed, not the oldest", "hashicorp/raft #395"},
     mutant_row{mutant::S7, "S7", "after a restore that did not take, the node goes on", "rqlite #2759"},
-    mutant_row{mutant::S8, "S8", "a snapshot lacks the list of removed members", "etcd 3.5, zombie members"},
+    mutant_row{mutant::S8, "S8", "a snapshot lacks a mandatory section", "etcd 3.5, zombie members"},
     mutant_row{mutant::M1, "M1", "voters change in one step, before the leader has committed in its term", "raft-dev, 2015"},
     mutant_row{mutant::M2, "M2", "a restart ignores a configuration that is not committed", "NuRaft #67"},
     mutant_row{mutant::M3, "M3", "a configuration that is cut off the log still counts", "-"},
@@ -169,6 +169,14 @@ constexpr std::array rows{
     mutant_row{mutant::H32, "H32", "a repair takes the survivor's state without the end of its log", "-"},
     mutant_row{mutant::H33, "H33", "a repair ignores the sealed copy at a move's target", "-"},
     mutant_row{mutant::H34, "H34", "a repair ignores the survivor's copy", "-"},
+    mutant_row{mutant::W1, "W1", "the program version switches before every member supports it", "-"},
+    mutant_row{mutant::W2, "W2", "a snapshot forgets the program version", "-"},
+    mutant_row{mutant::W3, "W3", "a message enters the log before its version", "-"},
+    mutant_row{mutant::W4, "W4", "a snapshot loses the monitors", "-"},
+    mutant_row{mutant::W5, "W5", "the exit of a monitored actor is not sent again after a refusal", "-"},
+    mutant_row{mutant::W6, "W6", "a restarted node leaves its former monitors standing", "-"},
+    mutant_row{mutant::W7, "W7", "the leader never reports a silent node", "-"},
+    mutant_row{mutant::W8, "W8", "the leader takes a follower that replies for silent", "-"},
 };
 
 } // namespace

@@ -179,6 +179,14 @@ enum class mutant : std::uint8_t {
   H32,
   H33,
   H34,
+  W1,
+  W2,
+  W3,
+  W4,
+  W5,
+  W6,
+  W7,
+  W8,
 };
 
 /// The one that is awake. Set before anything runs, and never again.

@@ -23,7 +23,7 @@ constexpr std::size_t chunk_bytes = std::size_t{256} << 10;
 enum class section : std::uint8_t {
   configuration = 1,
   sessions = 2,
-  removed = 3,
+  layout = 3,
   level = 4,
   members = 5,
   agenda = 6,
@@ -83,10 +83,11 @@ std::optional<decoded_sections> decode_sections(std::string_view bytes) {
   if (!table)
     return std::nullopt;
   head.sessions = std::move(*table);
-  auto removed = take_section(in, section::removed);
-  if (!removed)
+  auto layout = take_section(in, section::layout);
+  if (!layout)
     return std::nullopt;
-  head.removed = take_peers(*removed);
+  for (auto left = layout->take<std::uint32_t>(); left > 0 && layout->sound(); --left)
+    head.layout.push_back(layout->take<std::uint64_t>());
   auto version = take_section(in, section::level);
   if (!version)
     return std::nullopt;
@@ -104,7 +105,7 @@ std::optional<decoded_sections> decode_sections(std::string_view bytes) {
       return std::nullopt;
   }
   head.omits_state = is_next(in, section::omitted_state) && take_section(in, section::omitted_state).has_value();
-  const bool is_whole = members->complete() && sessions->complete() && removed->complete() && version->complete();
+  const bool is_whole = members->complete() && sessions->complete() && layout->complete() && version->complete();
   return is_whole && in.complete() ? std::optional{std::move(head)} : std::nullopt;
 }
 
@@ -121,15 +122,17 @@ std::string encode(const snapshot_head& head) {
   put_peers(members, head.members.incoming);
   put_peers(members, head.members.outgoing);
   put_peers(members, head.members.learners);
-  std::string removed;
-  put_peers(removed, head.removed);
+  std::string layout;
+  wire_writer{layout}.put(static_cast<std::uint32_t>(head.layout.size()));
+  for (const auto each : head.layout)
+    wire_writer{layout}.put(each);
   std::string version;
   wire_writer{version}.put(head.level);
   std::string sections;
   put_section(sections, section::configuration, members);
   put_section(sections, section::sessions, (TROUPE_MUTANT(C3) ? session_table{} : head.sessions).encode());
   if (!TROUPE_MUTANT(S8))
-    put_section(sections, section::removed, removed);
+    put_section(sections, section::layout, layout);
   put_section(sections, section::level, version);
   if (head.changed_members)
     put_section(sections, section::members, encode(*head.changed_members));
@@ -209,7 +212,7 @@ snapshot_state::snapshot_state(std::shared_ptr<snapshot_reader> reader) : reader
   const auto sections = size == 0 ? std::string{} : reader_->read(before_sections, size);
   auto head = decode_sections(sections);
   if (!head)
-    refuse(what, "lacks a mandatory section: members, sessions, removed members or feature level");
+    refuse(what, "lacks a mandatory section: members, sessions, layout or feature level");
   if (version != content_version_at(head->level))
     refuse(what, "has a feature level that does not fit its content version");
   at_ = before_sections + size;
@@ -222,6 +225,7 @@ snapshot_state::snapshot_state(std::shared_ptr<snapshot_reader> reader) : reader
     at_ += head->agenda_bytes;
   }
   head_ = *std::move(head);
+  saved_version = version_in(head_.level);
 }
 
 std::string snapshot_state::next_chunk() {

@@ -11,8 +11,8 @@
 ///           2  node sessions: u32 count | rows, each: 16 bytes disk | u64 boot | u64 start id | u64 next number
 ///              and, within a batch: 16 bytes disk | u64 term | u64 number of the next command | u32 commands left
 ///              If the count's top bit is set, marks precede the rows: u32 count | u64 sender, start, number, term...
-///           3  removed members: u32 count | u64 peer...   (always 0: section 5 has them)
-///           4  feature level: u32, 1 in content version 1
+///           3  the state's layout: u32 count | u64 checksum...   (earlier releases write 0, and ignore the list)
+///           4  feature level, with the program version: u32, 1 in content version 1
 ///           5  the members with disks and addresses (membership.hpp), only once there is a configuration entry
 ///           6  u64 bytes of the agenda, only if the state machine has one
 ///           7  empty, only if the state is omitted because the state machine has it on its own disk
@@ -23,6 +23,7 @@
 
 #include "messages/membership.hpp"
 #include "messages/node_sessions.hpp"
+#include "messages/program_version.hpp"
 #include "troupe/state_machine.hpp"
 #include "troupe/storage.hpp"
 
@@ -37,8 +38,8 @@ namespace troupe {
 /// out.
 struct snapshot_head {
   configuration members;
-  std::vector<peer_id> removed;
-  feature_level level = 1;
+  std::vector<std::uint64_t> layout; ///< See `state_machine::saved_layout`.
+  versioned_level level = 1;
   std::optional<membership> changed_members = {};
   session_table sessions = {};
   std::string agenda = {}; ///< Encoded. Empty if there is none.

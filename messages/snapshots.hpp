@@ -3,6 +3,7 @@
 #pragma once
 
 #include "messages/node_sessions.hpp"
+#include "messages/program_version.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/state_machine.hpp"
 #include "troupe/storage.hpp"
@@ -76,7 +77,7 @@ struct build_state {
 struct state_built {
   std::shared_ptr<built_state> state;
   std::string trouble;
-  feature_level level = 1; ///< Of the snapshot, if its head was read.
+  versioned_level level = 1; ///< Of the snapshot, if its head was read.
   session_table sessions = {};
   std::string agenda = {}; ///< Encoded. Empty if the snapshot has none.
   bool is_part = false;    ///< It is no snapshot, but a part that the state machine has ordered itself.
@@ -87,10 +88,11 @@ struct state_view_taken {
   group_id group;
   log_index index;
   std::shared_ptr<state_view> view;
-  feature_level level = 1; ///< In force at `index`.
+  versioned_level level = 1; ///< In force at `index`.
   session_table sessions = {};
   std::string agenda = {}; ///< Encoded. Empty if the state machine has none.
   bool omits_state = false; ///< The view is empty. The state machine has the state durably on its own disk.
+  std::vector<std::uint64_t> layout = {};
 };
 
 /// A view is to become a snapshot.

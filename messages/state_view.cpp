@@ -18,21 +18,24 @@ private:
 /// For state machines that know only how to load: the chunks wait for their turn.
 class gathered_state final : public built_state {
 public:
-  gathered_state(state_machine& machine, std::string state) : machine_{machine}, state_{std::move(state)} {}
+  gathered_state(state_machine& machine, chunk_source& chunks)
+      : machine_{machine}, state_{read_all(chunks)}, version_{chunks.saved_version} {}
   void take_place() override {
     whole_state chunks{std::move(state_)};
+    chunks.saved_version = version_;
     machine_.load(chunks);
   }
 
 private:
   state_machine& machine_;
   std::string state_;
+  program_version version_;
 };
 
 } // namespace
 
 std::unique_ptr<built_state> state_machine::build(chunk_source& chunks) {
-  return std::make_unique<gathered_state>(*this, read_all(chunks));
+  return std::make_unique<gathered_state>(*this, chunks);
 }
 
 std::unique_ptr<state_view> view_of(std::string state) {

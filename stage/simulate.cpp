@@ -71,6 +71,21 @@ private:
   std::optional<fault_plan> plan_;
 };
 
+/// Prints a line to stderr, unless the last one or the start was under two seconds ago.
+class progress_printer {
+public:
+  void print(const std::string& line) {
+    const auto now = std::chrono::steady_clock::now();
+    if (now - last_ < std::chrono::seconds{2})
+      return;
+    last_ = now;
+    std::fprintf(stderr, "simulator: %s\n", line.c_str());
+  }
+
+private:
+  std::chrono::steady_clock::time_point last_ = std::chrono::steady_clock::now();
+};
+
 workload_maker whatever_the_knobs(const maker& clients) {
   return [&clients](const stage_knobs&) { return clients(); };
 }
@@ -82,6 +97,11 @@ stage_outcome simulate(const maker& clients, const stage_options& options) {
   const casting cast{options};
   const auto make = whatever_the_knobs(clients);
   stage_outcome outcome;
+  progress_printer printer;
+  const auto show_shrinking = [&](std::size_t left, std::size_t drawn, unsigned) {
+    if (!options.progress)
+      printer.print("shrinking a violation: " + std::to_string(left) + " of " + std::to_string(drawn) + " faults left");
+  };
   while (outcome.seeds < options.seeds && !outcome.found) {
     const auto seed = options.first_seed + outcome.seeds++;
     const auto run = cast.run_of(seed);
@@ -92,13 +112,15 @@ stage_outcome simulate(const maker& clients, const stage_options& options) {
     outcome.uncertain += result.operations.uncertain;
     outcome.trace = add_trace(outcome.trace, result.hash);
     if (result.violation) {
-      outcome.found = explain(seed, run, result, make, {options.shrinks, {}});
+      outcome.found = explain(seed, run, result, make, {options.shrinks, show_shrinking});
       if (!options.directory.empty())
         if (const auto trouble = write_files(*outcome.found, options.directory))
           throw std::runtime_error{*trouble};
     }
     if (options.progress)
       options.progress(outcome.seeds);
+    else
+      printer.print(std::to_string(outcome.seeds) + " of " + std::to_string(options.seeds) + " seeds");
   }
   return outcome;
 }

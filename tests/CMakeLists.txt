@@ -96,7 +96,7 @@ troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer LINK troupe_cores)
 troupe_tests(embedding CAF LINK troupe_actors troupe_app_cli CAF::io) # The program's parts make certificates.
-troupe_tests(library CAF LINK troupe_stage CAF::io)
+troupe_tests(library CAF LINK troupe_stage troupe_app_reporting troupe_client CAF::io)
 target_sources(library_tests PRIVATE embedding/world.cpp support/seeds.cpp)
 add_test(NAME "Misuse of a replicated actor fails to compile, with a message that names the mistake"
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/library/misuse/check.sh ${CMAKE_CXX_COMPILER}

@@ -21,7 +21,7 @@ class applier_impl : public on_loop<applier_actor::base> {
   }
 
 public:
-  applier_impl(caf::actor_config& config, const peer_parts& parts, persister_actor persister, feature_level supported,
+  applier_impl(caf::actor_config& config, const peer_parts& parts, persister_actor persister, versioned_level supported,
                std::optional<checkpoints> on_disk)
       : on_loop{config}, core_{parts.self, parts.group, parts.machine, parts.options.limits.waiting_reads, supported,
                                std::move(on_disk)},
@@ -124,7 +124,7 @@ private:
 } // namespace
 
 applier_actor spawn_applier(caf::actor_system& system, const peer_parts& parts, persister_actor persister,
-                            feature_level supported, std::optional<checkpoints> on_disk) {
+                            versioned_level supported, std::optional<checkpoints> on_disk) {
   return spawn_at<applier_impl, applier_actor>(system, parts.where.applier, parts, std::move(persister), supported,
                                                std::move(on_disk));
 }

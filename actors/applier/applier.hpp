@@ -4,6 +4,7 @@
 
 #include "actors/applier/checkpoints.hpp"
 #include "actors/placement.hpp"
+#include "messages/program_version.hpp"
 #include "messages/protocol.hpp"
 #include "troupe/peer.hpp"
 
@@ -11,7 +12,7 @@ namespace troupe {
 
 /// Runs `parts.machine`, or feeds `parts.service` and ends with that. States are built by way of `persister`.
 [[nodiscard]] applier_actor spawn_applier(caf::actor_system& system, const peer_parts& parts,
-                                          persister_actor persister, feature_level supported,
+                                          persister_actor persister, versioned_level supported,
                                           std::optional<checkpoints> on_disk = {});
 
 } // namespace troupe

@@ -35,7 +35,7 @@ public:
 };
 
 applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held,
-                           feature_level supported, std::optional<checkpoints> on_disk)
+                           versioned_level supported, std::optional<checkpoints> on_disk)
     : group_{group}, service_{machine ? nullptr : std::make_shared<service_machine>(self)},
       machine_{machine ? std::move(machine) : service_}, max_held_{max_held}, supported_{supported}, on_disk_{std::move(
                                                                                                          on_disk)} {
@@ -125,7 +125,7 @@ void applier_core::pass_time(const entries& batch) {
   const auto next = batch.is_done() ? batch.last() : batch.next_index();
   for (timed_ = std::max(timed_, batch.batches().front().first().before()); timed_ < next;) {
     const auto& stamped = batch.batch_of(timed_.next());
-    fire_timers(*machine_, *agenda_, {timed_.next(), stamped.term(), stamped.leader_time(), 0, {}, level_});
+    fire_timers(*machine_, *agenda_, at_level({timed_.next(), stamped.term(), stamped.leader_time(), 0, {}}, level_));
     timed_ = stamped.last();
   }
 }
@@ -195,6 +195,11 @@ const entry_batch& applier_core::batch_of(const entry_view& entry) const {
   return std::get<entries>(work_.front()).batch_of(entry.index);
 }
 
+command applier_core::place_of(const entry_view& entry) const {
+  const auto& batch = batch_of(entry);
+  return at_level({entry.index, batch.term(), batch.leader_time(), 0, {}}, level_);
+}
+
 void applier_core::note_mark(const entry_view& entry) {
   if (const auto last = decode_request_name(entry.content))
     sessions_.mark(*last, batch_of(entry).term());
@@ -217,11 +222,12 @@ void applier_core::acknowledge_effects(const entry_view& entry) {
 void applier_core::raise_level(const entry_view& entry) {
   const auto level = decode_level(entry.content);
   if (!level)
-    fail("entry " + text(entry.index) + " holds a feature level that this program cannot read. Run a newer release");
-  else if (*level > supported_)
-    fail("entry " + text(entry.index) + ' ' + unsupported_level(*level, supported_));
-  else
-    level_ = std::max(level_, *level);
+    return fail("entry " + text(entry.index)
+                + " holds a feature level that this program cannot read. Run a newer release");
+  if (!covers(supported_, *level))
+    return fail("entry " + text(entry.index) + ' ' + unsupported_level(*level, supported_));
+  const auto before = std::exchange(level_, higher_of(level_, *level));
+  switch_versions(*machine_, version_in(before), place_of(entry));
 }
 
 void applier_core::set_time_back(const entry_view& entry) {
@@ -229,9 +235,8 @@ void applier_core::set_time_back(const entry_view& entry) {
   if (!offset)
     return fail("entry " + text(entry.index)
                 + " holds a time offset that this program cannot read. Run a newer release");
-  const auto& batch = batch_of(entry);
   if (*offset > machine_->time_offset().value_or(*offset))
-    machine_->set_time_back({entry.index, batch.term(), batch.leader_time(), 0, {}, level_}, *offset);
+    machine_->set_time_back(place_of(entry), *offset);
 }
 
 void applier_core::handle(service_done) {
@@ -279,8 +284,8 @@ std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
     return nullptr;
   const auto& all = agenda_->effects();
   const auto end = all.begin() + static_cast<std::ptrdiff_t>(std::min(all.size(), agenda_report::most_effects));
-  return std::make_shared<agenda_report>(
-      agenda_report{agenda_->next_due(), agenda_->effect_bytes(), {all.begin(), end}});
+  return std::make_shared<agenda_report>(agenda_report{
+      agenda_->next_due(), agenda_->effect_bytes(), {all.begin(), end}, agenda_->monitors().shortest_silences()});
 }
 
 // Every node hashes its state at this entry. The entry also says what the leader had at an earlier one.
@@ -292,7 +297,7 @@ void applier_core::compare_hashes(const entry_view& place) {
       throw std::runtime_error{"the state after index " + text(mine.index) + " is not the leader's (hash "
                                + std::to_string(mine.hash) + ", the leader's " + std::to_string(claim->hash)
                                + "): it was damaged in memory, or the state machine is not deterministic. A restart "
-                                 "builds it anew from snapshot and log"};
+                                 "builds it anew from snapshot and log. A changed program needs a new version"};
   if (const auto hash = machine_->state_hash()) {
     const auto of_sessions = sessions_.empty() ? 0 : crc32c(sessions_.encode());
     hashes_.push_back({place.index, *hash ^ of_sessions ^ (agenda_ != nullptr ? agenda_->checksum() : 0)});
@@ -447,7 +452,8 @@ void applier_core::advance(take_state_view request) {
              level_,
              sessions_,
              agenda_ != nullptr ? agenda_->encode() : "",
-             request.omits_state};
+             request.omits_state,
+             machine_->saved_layout(version_in(level_))};
   }
   out_.to_peer.emplace_back(std::move(taken));
   work_.pop_front();
@@ -487,7 +493,7 @@ void applier_core::handle(state_built built) {
   if (built.is_part)
     return receive_part(std::move(built.state));
   waits_ = false;
-  if (built.level > supported_)
+  if (!covers(supported_, built.level))
     fail("the snapshot " + unsupported_level(built.level, supported_));
   else if (built.trouble.empty())
     built_ = std::move(built);

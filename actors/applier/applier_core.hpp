@@ -10,6 +10,7 @@
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
 #include "messages/machine_visit.hpp"
+#include "messages/program_version.hpp"
 #include "messages/snapshots.hpp"
 
 #include <deque>
@@ -39,7 +40,7 @@ public:
   /// Without `machine` a service holds the state. At most `max_held` batches of queries wait for their index.
   /// The applier fails at an entry or snapshot above the level `supported`. A state on disk comes with `on_disk`.
   applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held,
-               feature_level supported, std::optional<checkpoints> on_disk = {});
+               versioned_level supported, std::optional<checkpoints> on_disk = {});
   applier_core(const applier_core&) = delete;
   applier_core& operator=(const applier_core&) = delete;
 
@@ -104,6 +105,8 @@ private:
   void open_header(const entry_view& entry);
   void note_mark(const entry_view& entry);
   [[nodiscard]] const entry_batch& batch_of(const entry_view& entry) const;
+  /// Returns a command without content at that entry.
+  [[nodiscard]] command place_of(const entry_view& entry) const;
   [[nodiscard]] bool is_about_to_apply(log_index index) const;
   void acknowledge_effects(const entry_view& entry);
   void raise_level(const entry_view& entry);
@@ -121,9 +124,9 @@ private:
   const part_builder* builder_ = dynamic_cast<const part_builder*>(machine_.get()); ///< May be null.
   log_index timed_; ///< The agenda has the time of this entry.
   std::size_t max_held_;
-  feature_level supported_;
+  versioned_level supported_;
   std::optional<checkpoints> on_disk_;
-  feature_level level_ = 1; ///< In force behind the last entry that was executed.
+  versioned_level level_ = 1; ///< In force behind the last entry that was executed.
   session_table sessions_;
   command_pieces pieces_; ///< No snapshot or checkpoint is taken while there are any.
   awaited_commands own_;

@@ -14,7 +14,7 @@ namespace troupe {
 
 constexpr std::uint8_t checkpoint_version = 1;
 
-std::optional<checkpoints> checkpoints::resume(state_machine& machine, feature_level supported) {
+std::optional<checkpoints> checkpoints::resume(state_machine& machine, versioned_level supported) {
   const auto stored = machine.stored_checkpoint();
   if (!stored)
     return std::nullopt;
@@ -29,14 +29,14 @@ std::optional<checkpoints> checkpoints::resume(state_machine& machine, feature_l
   auto& start = made.start_;
   start.at.index = log_index{in.take<std::uint64_t>()};
   start.at.term = term_number{in.take<std::uint64_t>()};
-  start.level = in.take<feature_level>();
+  start.level = in.take<versioned_level>();
   auto sessions = session_table::decode(in.take_bytes(in.take<std::uint32_t>()));
   const bool is_intact = wire_reader{bytes.substr(checked.size())}.take<std::uint32_t>() == crc32c(checked);
   if (is_intact && version > checkpoint_version)
     throw std::runtime_error{its + "has a format that this program cannot read. Run a newer release"};
   if (!is_intact || !in.sound() || !sessions || start.at.index != stored->index)
     throw std::runtime_error{its + "is damaged. stored_checkpoint must return exactly what store_checkpoint got"};
-  if (start.level > supported)
+  if (!covers(supported, start.level))
     throw std::runtime_error{its + unsupported_level(start.level, supported)};
   start.sessions = *std::move(sessions);
   auto* its_agenda = machine.effects_and_timers();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "messages/node_sessions.hpp"
+#include "messages/program_version.hpp"
 #include "troupe/state_machine.hpp"
 
 namespace troupe {
@@ -10,7 +11,7 @@ namespace troupe {
 /// What an applier has besides the state, after the entry `at`.
 struct applier_state {
   log_position at;
-  feature_level level = 1;
+  versioned_level level = 1;
   session_table sessions = {};
 };
 
@@ -19,7 +20,7 @@ class checkpoints {
 public:
   /// Returns nothing for a state machine in memory. Otherwise restores its agenda.
   /// Throws `std::runtime_error` if the checkpoint is unreadable, or above the level `supported`.
-  [[nodiscard]] static std::optional<checkpoints> resume(state_machine& machine, feature_level supported);
+  [[nodiscard]] static std::optional<checkpoints> resume(state_machine& machine, versioned_level supported);
 
   /// Returns what the state machine had stored at the start.
   [[nodiscard]] const applier_state& start() const { return start_; }

@@ -125,7 +125,7 @@ void tip::evaluate(const entry_view& entry, const evaluate_entries& asked, entry
 }
 
 command tip::reach(const entry_view& entry, term_number term, std::int64_t time) {
-  const command one{entry.index, term, time, 0, entry.content, level_, false};
+  const auto one = at_level({entry.index, term, time, 0, entry.content, {}, false}, level_);
   if (auto* its_agenda = fork_->effects_and_timers())
     fire_timers(*fork_, *its_agenda, one);
   return one;
@@ -146,7 +146,9 @@ std::optional<command> tip::admit(const entry_view& entry, term_number term, std
     if (const auto header = decode_session_header(entry.content))
       sessions_.open(*header, term);
   } else if (entry.kind == entry_kind::level) {
-    level_ = std::max(level_, decode_level(entry.content).value_or(0));
+    level_ = higher_of(level_, decode_level(entry.content).value_or(0));
+    one.content = {};
+    switch_versions(*fork_, one.version, at_level(one, level_));
   } else if (entry.kind == entry_kind::time_offset) {
     one.content = {};
     if (const auto offset = decode_time_offset(entry.content);

@@ -7,6 +7,7 @@
 #include "actors/applier/fork_source.hpp"
 #include "actors/applier/request_namer.hpp"
 #include "messages/application.hpp"
+#include "messages/program_version.hpp"
 
 #include <deque>
 
@@ -27,7 +28,7 @@ public:
   /// What the applier has at the fork.
   struct origin {
     log_index applied;
-    feature_level level;
+    versioned_level level;
     session_table sessions;
     command_pieces pieces;
     std::uint64_t epoch; ///< See `evaluate_entries`.
@@ -78,7 +79,7 @@ private:
   std::unique_ptr<state_machine> fork_;
   const request_namer* namer_ = dynamic_cast<const request_namer*>(fork_.get()); ///< May be null.
   const fork_source* source_ = dynamic_cast<const fork_source*>(fork_.get());    ///< Likewise.
-  feature_level level_;
+  versioned_level level_;
   session_table sessions_;
   command_pieces pieces_;
   std::uint64_t epoch_;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "messages/mutant.hpp"
+#include "messages/program_version.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/entry.hpp"
 #include "troupe/state_machine.hpp"
@@ -105,14 +106,15 @@ public:
   }
 
   /// Applies at most `most` commands at feature level `level`. With `is_awaited` their answers are needed in any case.
-  [[nodiscard]] answered_portion<Who> advance(state_machine& machine, feature_level level = 1,
+  [[nodiscard]] answered_portion<Who> advance(state_machine& machine, versioned_level level = 1,
                                               std::size_t most = most_at_once, bool is_awaited = false) {
     auto portion = begin_portion();
     const auto commands = next_commands(most);
     portion.answers.ends.reserve(commands.size());
     is_awaited = is_awaited || portion.who != nullptr;
     for (auto& each : commands) {
-      each.level = level;
+      each.level = level_in(level);
+      each.version = version_in(level);
       each.is_awaited = is_awaited;
     }
     const auto applied = machine.apply(commands, portion.answers);

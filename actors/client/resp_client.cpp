@@ -189,7 +189,7 @@ resp_reply resp_client::read_reply(instant deadline) {
   for (;;) {
     switch (received_.next(found)) {
     case resp_reply_reader::outcome::reply: return found;
-    case resp_reply_reader::outcome::garbage: return lose("what answers there does not speak RESP");
+    case resp_reply_reader::outcome::garbage: return lose(other_protocol);
     case resp_reply_reader::outcome::incomplete:
       if (!wait_for(POLLIN, deadline) || !receive_some(deadline))
         return lost(trouble_);

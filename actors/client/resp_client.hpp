@@ -16,6 +16,9 @@ namespace troupe {
 
 class resp_client {
 public:
+  /// The `trouble` after bytes that are no reply.
+  static constexpr const char* other_protocol = "what answers there does not speak RESP";
+
   /// Not connected.
   resp_client() = default;
   resp_client(resp_client&& other) noexcept;
@@ -47,13 +50,14 @@ public:
 
   /// Sends a command, and awaits no reply. Check `is_open`.
   void send(const std::vector<std::string>& words, duration timeout);
+  /// Sends bytes as they are. Check `is_open`.
+  void send_plain(std::string_view bytes, instant deadline);
   /// Returns the bytes that have arrived, unparsed. Waits up to `wait` for the first ones. Check `is_open`.
   [[nodiscard]] std::string receive_bytes(duration wait);
 
   void close();
 
 private:
-  void send_plain(std::string_view bytes, instant deadline);
   bool send_all(std::string_view bytes, instant deadline);
   bool send_records(instant deadline);
   bool take_in(std::string_view bytes);

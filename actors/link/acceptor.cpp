@@ -185,7 +185,7 @@ private:
 
   void receive_promise(inward& link, const frame& came) {
     const auto level = decode_level(came.head);
-    if (link.version < levels_protocol_version || !level || *level > link.levels.supported || !came.tail.empty())
+    if (link.version < levels_protocol_version || !level || !covers(link.levels.supported, *level) || !came.tail.empty())
       return dismiss(link, {link_refusal::malformed, "malformed promise"});
     link.levels.promised = std::max(link.levels.promised, *level);
     report_levels(link.peer, link.disk, link.levels);

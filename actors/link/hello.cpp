@@ -89,9 +89,11 @@ node_levels levels_of_version(std::uint16_t version) {
 
 /// Older programs log this code as a warning, and keep dialling.
 refusal_notice level_too_low(const link_identity& me, const hello& theirs) {
+  if (version_in(theirs.levels.supported) < version_in(me.levels.promised))
+    return {link_refusal::unknown_node, node(theirs.from) + " cannot join: the cluster " + unsupported_level(me.levels.promised, theirs.levels.supported)};
   return {link_refusal::unknown_node,
-          node(theirs.from) + " supports only feature level " + std::to_string(theirs.levels.supported)
-              + ", and a new member needs level " + std::to_string(me.levels.promised)
+          node(theirs.from) + " supports only feature level " + std::to_string(level_in(theirs.levels.supported))
+              + ", and a new member needs level " + std::to_string(level_in(me.levels.promised))
               + "; upgrade it, or raise its maximum level"};
 }
 
@@ -110,7 +112,7 @@ std::optional<refusal_notice> judge_membership(const link_identity& me, const he
   const auto* record = me.members.find(theirs.from);
   const bool is_invited = record != nullptr && record->is_invited();
   if (is_invited && tls::is_same_hash(tls::hash_of(theirs.ticket), record->ticket_hash))
-    return theirs.levels.supported < me.levels.promised
+    return !covers(theirs.levels.supported, me.levels.promised)
         ? level_too_low(me, theirs)
         : refusal_notice{link_refusal::joining, "the ticket is good; the leader is adding the disk"};
   if (!theirs.ticket.empty() && !me.members.has(theirs.from, theirs.disk))
@@ -217,7 +219,7 @@ std::optional<hello> decode_hello(std::string_view head) {
   words.levels = levels_of_version(words.version);
   if (words.version >= levels_protocol_version && words.role == link_role::peer) {
     words.levels = {in.take<feature_level>(), in.take<feature_level>()};
-    if (words.levels.promised == 0 || words.levels.promised > words.levels.supported)
+    if (words.levels.promised == 0 || !covers(words.levels.supported, words.levels.promised))
       return std::nullopt;
   }
   if (!in.complete() || words.cluster.size() > longest_cluster_name || !are_sound(words.boot, words.start_ids))

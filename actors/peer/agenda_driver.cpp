@@ -1,5 +1,6 @@
 #include "actors/peer/agenda_driver.hpp"
 
+#include "messages/monitor_commands.hpp"
 #include "messages/mutant.hpp"
 
 namespace troupe {
@@ -15,6 +16,9 @@ std::optional<entry_block> agenda_driver::advance_with_report() {
   follow_leadership();
   if (term_ != term_number{} && has_courier_)
     hand_out_effects();
+  silent_.clear();
+  if (term_ != term_number{} && !peer_.has_too_many_effects)
+    silent_ = silences_.step(report_->silences, peer_);
   if (!may_propose() || peer_.now < retries_at_ || !wants_entry())
     return std::nullopt;
   entry_block_builder entries;
@@ -22,6 +26,8 @@ std::optional<entry_block> agenda_driver::advance_with_report() {
     entries.add(entry_kind::no_op, encode_acknowledgement(done_));
   if (const auto due = next_due(); due && *due <= peer_.log_time())
     entries.add(entry_kind::no_op, {}); // An acknowledgement alone does not move log time.
+  for (const auto& each : silent_)
+    entries.add(entry_kind::command, encode(each));
   return entries.take();
 }
 
@@ -40,6 +46,7 @@ void agenda_driver::follow_leadership() {
     handed_ = done_;
   proposed_ = {};
   retries_at_ = {};
+  silences_ = {};
 }
 
 void agenda_driver::hand_out_effects() {
@@ -59,7 +66,8 @@ std::optional<std::int64_t> agenda_driver::next_due() const {
 
 bool agenda_driver::wants_entry() const {
   const auto due = next_due();
-  return (!report_->oldest.empty() && report_->oldest.front().id <= done_) || (due && *due <= peer_.log_time());
+  return (!report_->oldest.empty() && report_->oldest.front().id <= done_) || (due && *due <= peer_.log_time())
+      || !silent_.empty();
 }
 
 void agenda_driver::note_proposed(bool is_accepted) {
@@ -70,6 +78,11 @@ void agenda_driver::note_proposed(bool is_accepted) {
 }
 
 instant agenda_driver::deadline_with_report() const {
+  const bool watches = term_ != term_number{} && !report_->silences.empty();
+  return std::min(next_entry_at(), watches ? peer_.now + peer_.state.options.times.heartbeat : instant::max());
+}
+
+instant agenda_driver::next_entry_at() const {
   if (!may_propose())
     return instant::max();
   if (wants_entry())

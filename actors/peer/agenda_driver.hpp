@@ -3,13 +3,14 @@
 #pragma once
 
 #include "actors/peer/peer_context.hpp"
+#include "actors/peer/silence_watch.hpp"
 
 namespace troupe {
 
 /// From now on a courier takes `effects_due`.
 struct courier_ready {};
 
-/// Hands effects to the courier, and decides when an entry must acknowledge them or fire a timer.
+/// Hands effects to the courier, and decides when an entry must acknowledge them, fire a timer or end monitors.
 /// One block of such entries is under way at a time.
 class agenda_driver {
 public:
@@ -27,6 +28,7 @@ public:
 private:
   [[nodiscard]] std::optional<entry_block> advance_with_report();
   [[nodiscard]] instant deadline_with_report() const;
+  [[nodiscard]] instant next_entry_at() const;
   void follow_leadership();
   void hand_out_effects();
   [[nodiscard]] bool may_propose() const { return term_ != term_number{} && proposed_ <= peer_.state.applied; }
@@ -41,6 +43,8 @@ private:
   std::uint64_t done_ = 0;   ///< Its receiver has acknowledged them up to here.
   log_index proposed_;       ///< The last entry of this class in this term.
   instant retries_at_{};
+  silence_watch silences_;
+  std::vector<down_notice> silent_; ///< As of this step.
 };
 
 } // namespace troupe

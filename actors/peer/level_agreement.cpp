@@ -9,17 +9,17 @@ namespace troupe {
 
 namespace {
 
-feature_level supported_in(const level_report& report) {
+versioned_level supported_in(const level_report& report) {
   return report.levels.supported;
 }
 
 // A node that is away may come back as an older program.
-feature_level supported_now_in(const level_report& report) {
+versioned_level supported_now_in(const level_report& report) {
   return report.is_connected ? report.levels.supported : 0;
 }
 
 // A promise is durable, so it also counts while its node is away.
-feature_level promised_in(const level_report& report) {
+versioned_level promised_in(const level_report& report) {
   return TROUPE_MUTANT(F1) ? report.levels.supported : report.levels.promised;
 }
 
@@ -36,17 +36,17 @@ level_agreement::level_agreement(peer_id self, const level_options& options)
 // Reports come over two links, so an older one may arrive last.
 void level_agreement::handle(const level_report& report, const context&) {
   auto& known = reports_.try_emplace(report.peer, report).first->second;
-  const auto promised = std::max(report.levels.promised, known.disk == report.disk ? known.levels.promised : 0);
+  const auto promised = higher_of(report.levels.promised, known.disk == report.disk ? known.levels.promised : 0);
   known = report;
   known.levels.promised = promised;
-  if (promised <= state_.own.supported)
-    to_copy_ = std::max(to_copy_, promised);
-  if (report.levels.supported < founding_)
-    founding_ = std::min(founding_, highest_unasked_level);
+  if (covers(state_.own.supported, promised))
+    to_copy_ = higher_of(to_copy_, promised);
+  if (!covers(report.levels.supported, founding_))
+    founding_ = lower_of(founding_, highest_unasked_level);
 }
 
 void level_agreement::handle(level_promised durable, const context&) {
-  state_.own.promised = std::max(state_.own.promised, durable.level);
+  state_.own.promised = higher_of(state_.own.promised, durable.level);
 }
 
 // The applier starts at level 1, which proves nothing about the other members.
@@ -54,8 +54,9 @@ void level_agreement::handle(level_promised durable, const context&) {
 void level_agreement::handle(level_event::applied event, const context&) {
   if (event.level <= 1)
     return;
-  state_.in_force = std::max(state_.in_force, event.level);
-  to_copy_ = std::max(to_copy_, event.level);
+  state_.in_force = std::max(state_.in_force, level_in(event.level));
+  state_.version = std::max(state_.version, version_in(event.level));
+  to_copy_ = higher_of(to_copy_, event.level);
 }
 
 level_agreement::output level_agreement::decide(const level_state& before, const context& peer, instant now) {
@@ -65,16 +66,17 @@ level_agreement::output level_agreement::decide(const level_state& before, const
     state_.in_force = 1;
   std::erase_if(requests_, [&](const auto& each) {
     auto outcome = outcome_of(each, peer, now);
-    if (outcome && !outcome->is_in_force && promising_ >= each.level)
+    if (outcome && !outcome->is_in_force && covers(promising_, each.level))
       outcome->why_not += "; the way back is closed, and the level rises by itself once that is mended";
     if (outcome)
       out.replies.push_back({each.asker, *outcome});
     return outcome.has_value();
   });
-  if (const auto next = next_promise(peer.members); next > promising_ && peer.raft == context::phase::running)
-    out.promise = promising_ = next;
-  if (const auto agreed = lowest(peer.members, promised_in); agreed > std::max<feature_level>(state_.in_force, 1)
-      && promising_ >= agreed && peer.leading_term != term_number{} && appended_ < std::pair{peer.leading_term, agreed})
+  if (const auto next = next_promise(peer.members); !covers(promising_, next) && peer.raft == context::phase::running)
+    out.promise = promising_ = higher_of(promising_, next);
+  if (const auto agreed = lowest(peer.members, promised_in); !covers(higher_of(state_.both(), 1), agreed)
+      && covers(promising_, agreed) && peer.leading_term != term_number{}
+      && appended_ < std::pair{peer.leading_term, agreed})
     out.append = agreed;
   if (state_ != before)
     out.changed = state_;
@@ -92,53 +94,59 @@ std::optional<level_report> level_agreement::report_of(peer_id id, const member_
 }
 
 // Learners count, because they apply the log. An invited member has no disk yet, and `admits` decides on that.
-feature_level level_agreement::lowest(const membership& members, feature_level (*of)(const level_report&)) const {
+versioned_level level_agreement::lowest(const membership& members, versioned_level (*of)(const level_report&)) const {
   auto level = state_.own.supported;
   for (const auto& [id, member] : members.members)
     if (!member.is_invited()) {
       const auto report = report_of(id, member);
-      level = std::min(level, report ? of(*report) : 0);
+      const auto theirs = report ? of(*report) : 0;
+      level = lower_of(level, TROUPE_MUTANT(W1) && theirs >= versions_level ? level : theirs);
     }
   return level;
 }
 
 // A request that has ended leaves no wish behind: it must not close the way back later.
-feature_level level_agreement::next_promise(const membership& members) const {
-  auto wanted = std::max(wanted_, founding_);
+versioned_level level_agreement::next_promise(const membership& members) const {
+  auto wanted = higher_of(wanted_, founding_);
   for (const auto& each : requests_)
-    wanted = std::max(wanted, each.level);
-  return std::max(to_copy_, std::min(wanted, lowest(members, supported_now_in)));
+    wanted = higher_of(wanted, each.level);
+  return higher_of(to_copy_, lower_of(wanted, lowest(members, supported_now_in)));
 }
 
 std::optional<level_outcome> level_agreement::outcome_of(const level_event::request& request, const context& peer,
                                                          instant now) const {
-  if (request.level <= state_.in_force)
+  if (covers(state_.both(), request.level))
     return level_outcome{true};
   if (peer.raft == context::phase::stopped)
     return level_outcome{false, nobody, "the node has stopped"};
-  const auto too_low = [&](peer_id id, feature_level supported) {
+  const auto too_low = [&](peer_id id, versioned_level supported) {
+    if (level_in(supported) >= level_in(request.level))
+      return prevented_by(id,
+                          "supports only program version " + std::to_string(version_in(supported))
+                              + "; upgrade it, or raise its max_program_version");
     return prevented_by(id,
-                        "supports only feature level " + std::to_string(supported) + ", and level "
-                            + std::to_string(request.level) + " is needed; upgrade it, or raise its maximum level");
+                        "supports only feature level " + std::to_string(level_in(supported)) + ", and level "
+                            + std::to_string(level_in(request.level))
+                            + " is needed; upgrade it, or raise its maximum level");
   };
-  if (state_.own.supported < request.level)
+  if (!covers(state_.own.supported, request.level))
     return too_low(self_, state_.own.supported);
   for (const auto& [id, member] : peer.members.members)
     if (const auto report = member.is_invited() ? std::nullopt : report_of(id, member);
-        report && report->is_connected && report->levels.supported < request.level)
+        report && report->is_connected && !covers(report->levels.supported, request.level))
       return too_low(id, report->levels.supported);
   return now < request.deadline ? std::nullopt : std::optional{why_late(request.level, peer)};
 }
 
 // An absent member comes first, because it keeps all others from promising.
-level_outcome level_agreement::why_late(feature_level level, const context& peer) const {
+level_outcome level_agreement::why_late(versioned_level level, const context& peer) const {
   if (peer.raft == context::phase::waiting)
     return {false, nobody, "the cluster is not founded yet"};
   auto slow = nobody;
   for (const auto& [id, member] : peer.members.members) {
     const auto report = report_of(id, member);
-    const bool has_promised = report && report->levels.promised >= level;
-    if (member.is_invited() || (has_promised && promising_ >= level))
+    const bool has_promised = report && covers(report->levels.promised, level);
+    if (member.is_invited() || (has_promised && covers(promising_, level)))
       continue;
     if (!report || !report->is_connected)
       return prevented_by(id, "is not connected; start it, or remove it");
@@ -146,18 +154,19 @@ level_outcome level_agreement::why_late(feature_level level, const context& peer
       slow = id;
   }
   if (slow != nobody)
-    return prevented_by(slow, "has not promised feature level " + std::to_string(level) + " yet; check its disk");
+    return prevented_by(slow, "has not promised " + name_of_level(level, state_.both()) + " yet; check its disk");
   return {false, nobody,
           std::string{"all members have promised the level, but "}
               + (peer.leader == nobody ? "no leader is known" : "this node has not applied it yet")};
 }
 
-bool level_agreement::admits(feature_level promised) const {
-  return promised >= std::max(promising_, to_copy_) || TROUPE_MUTANT(F3);
+bool level_agreement::admits(versioned_level promised) const {
+  return covers(promised, higher_of(promising_, to_copy_)) || TROUPE_MUTANT(F3);
 }
 
 bool level_agreement::is_settled() const {
-  return requests_.empty() && state_.in_force >= std::max({wanted_, founding_, promising_}) && to_copy_ <= promising_;
+  return requests_.empty() && covers(state_.both(), higher_of(wanted_, higher_of(founding_, promising_)))
+      && covers(promising_, to_copy_);
 }
 
 instant level_agreement::deadline() const {

@@ -18,16 +18,16 @@ namespace level_event {
 struct tick {};
 /// The applier has reached this level.
 struct applied {
-  feature_level level = 1;
+  versioned_level level = 1;
 };
 /// The leader has taken the entry that `level_agreement::output::append` asked for.
 struct appended {
-  feature_level level = 1;
+  versioned_level level = 1;
 };
 /// A `want_level`. It gets exactly one reply, at `deadline` at the latest.
 struct request {
   std::uint64_t asker = 0;
-  feature_level level = 1;
+  versioned_level level = 1;
   instant deadline;
 };
 
@@ -53,8 +53,8 @@ public:
   };
 
   struct output {
-    std::optional<feature_level> promise; ///< To be made durable. `level_promised` follows.
-    std::optional<feature_level> append;  ///< To be proposed. `level_event::appended` follows if the leader takes it.
+    std::optional<versioned_level> promise; ///< To be made durable. `level_promised` follows.
+    std::optional<versioned_level> append;  ///< To be proposed. `level_event::appended` follows if the leader takes it.
     std::optional<level_state> changed;
     std::vector<level_reply> replies;
   };
@@ -71,7 +71,7 @@ public:
 
   [[nodiscard]] const level_state& state() const { return state_; }
   /// Whether a disk that has promised `promised` may join the cluster.
-  [[nodiscard]] bool admits(feature_level promised) const;
+  [[nodiscard]] bool admits(versioned_level promised) const;
   /// Whether ticks have no effect.
   [[nodiscard]] bool is_settled() const;
   /// When a tick is due for the next request.
@@ -87,19 +87,19 @@ private:
 
   [[nodiscard]] output decide(const level_state& before, const context& peer, instant now);
   [[nodiscard]] std::optional<level_report> report_of(peer_id id, const member_record& member) const;
-  [[nodiscard]] feature_level lowest(const membership& members, feature_level (*of)(const level_report&)) const;
-  [[nodiscard]] feature_level next_promise(const membership& members) const;
+  [[nodiscard]] versioned_level lowest(const membership& members, versioned_level (*of)(const level_report&)) const;
+  [[nodiscard]] versioned_level next_promise(const membership& members) const;
   [[nodiscard]] std::optional<level_outcome> outcome_of(const level_event::request& request, const context& peer,
                                                         instant now) const;
-  [[nodiscard]] level_outcome why_late(feature_level level, const context& peer) const;
+  [[nodiscard]] level_outcome why_late(versioned_level level, const context& peer) const;
 
   peer_id self_;
   level_state state_;
-  feature_level wanted_;
-  feature_level founding_;    ///< Wanted as a founder.
-  feature_level promising_;   ///< The highest promise that is durable or on its way to the disk.
-  feature_level to_copy_ = 1; ///< The highest supported level that is applied, or that another node has promised.
-  std::pair<term_number, feature_level> appended_;
+  versioned_level wanted_;
+  versioned_level founding_;    ///< Wanted as a founder.
+  versioned_level promising_;   ///< The highest promise that is durable or on its way to the disk.
+  versioned_level to_copy_ = 1; ///< The highest supported level that is applied, or that another node has promised.
+  std::pair<term_number, versioned_level> appended_;
   std::map<peer_id, level_report> reports_;
   std::vector<level_event::request> requests_;
 };

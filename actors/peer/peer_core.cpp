@@ -296,9 +296,13 @@ level_agreement::context peer_core::level_context() const {
 
 void peer_core::pass_on(const level_agreement::output& out) {
   if (out.changed) {
+    const auto& own = out.changed->own;
     raft_.set_levels(*out.changed);
     peer_.log(fact::weight::info, "event=feature_level level=", out.changed->in_force,
-              " promised=", out.changed->own.promised, " supported=", out.changed->own.supported);
+              " promised=", level_in(own.promised), " supported=", level_in(own.supported));
+    if (version_in(own.supported) > 1)
+      peer_.log(fact::weight::info, "event=program_version version=", unsigned{out.changed->version},
+                " promised=", unsigned{version_in(own.promised)}, " supported=", unsigned{version_in(own.supported)});
   }
   for (const auto& reply : out.replies)
     peer_.emit(reply);
@@ -314,12 +318,12 @@ void peer_core::pass_on(const level_agreement::output& out) {
 void peer_core::handle(applied report) {
   if (report.answers)
     session_.handle(std::move(*report.answers));
-  const auto level = std::max(report.level, levels_.state().in_force); // A data group's level is in no entry.
+  const auto level = std::max(level_in(report.level), levels().in_force); // A data group's level is in no entry.
   raft_.set_applied(report.up_to, level >= 2 ? report.time_offset : std::nullopt);
   agenda_.handle(report);
   feed_.handle(report);
   snapshots_.handle(report);
-  if (report.level > levels_.state().in_force || !levels_.is_settled())
+  if (!covers(levels().both(), report.level) || !levels_.is_settled())
     run_levels(level_event::applied{report.level});
   if (report.hashed && report.hashed->index > hashed_.index)
     hashed_ = *report.hashed;
@@ -456,8 +460,10 @@ peer_state peer_core::describe(instant now) const {
   told.members = members.listed();
   told.members_version = members.version;
   told.level = levels().in_force;
-  told.supported_level = levels().own.supported;
-  told.promised_level = levels().own.promised;
+  told.supported_level = level_in(levels().own.supported);
+  told.promised_level = level_in(levels().own.promised);
+  told.version = levels().version;
+  told.supported_version = version_in(levels().own.supported);
   told.machine_time = state_.clock.machine_time(now);
   told.time_ahead = told.is_leader ? state_.clock.ahead() : 0;
   for (const auto id : state_.members().members())

@@ -86,8 +86,10 @@ void snapshot_schedule::handle(const state_view_taken& taken) {
   omits_state_ = taken.omits_state;
   const auto& members = peer_.state.history.at(index);
   const snapshot_head head{members.ids(),
-                           {},
-                           TROUPE_MUTANT(F2) ? 1 : taken.level,
+                           taken.layout,
+                           TROUPE_MUTANT(F2)       ? 1
+                               : TROUPE_MUTANT(W2) ? level_in(taken.level)
+                                                   : taken.level,
                            members.version > 0 ? std::optional{members} : std::nullopt,
                            taken.sessions,
                            taken.agenda,

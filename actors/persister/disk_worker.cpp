@@ -278,6 +278,7 @@ private:
       if (state.head().omits_state)
         throw std::runtime_error{"it had its state up to entry " + std::to_string(m.job.what.what.at.index.value())
                                  + " on its own disk, and lacks that now. Put its files back, or replace this member"};
+      require_layout(*m.job.what.machine, state.saved_version, state.head().layout);
       report.state = m.job.what.machine->build(state);
     } catch (const std::exception& failure) {
       report.trouble = failure.what();

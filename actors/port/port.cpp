@@ -5,6 +5,7 @@
 #include "actors/peer/handles.hpp"
 #include "actors/placement.hpp"
 #include "actors/port/request_batcher.hpp"
+#include "actors/port/sender_watch.hpp"
 #include "troupe/replicated.hpp"
 
 #include <exception>
@@ -30,13 +31,21 @@ void call_back(const auto& then, auto&& argument) {
 class port_impl : public on_loop<node_port_actor::base> {
 public:
   port_impl(caf::actor_config& config, peer_handle peer, const port_options& options,
-            const typed_parts::typed_interface* typed)
-      : on_loop{config}, peer_{std::move(peer)}, batcher_{options.limits}, typed_{typed} {
+            const port_program& program)
+      : on_loop{config}, peer_{std::move(peer)}, batcher_{options.limits}, typed_{program.typed},
+        needed_version_{program.needed_version},
+        gate_{needed_version_ != nullptr, options.limits.waiting_bytes} {
+    if (program.host)
+      senders_.emplace(*program.host);
     monitor(peer_);
     set_down_handler([this](const caf::down_msg& m) {
       if (m.source == peer_.address())
         lose_peer();
       std::erase_if(watchers_, [&](const auto& each) { return each.owner.address() == m.source; });
+      if (senders_) {
+        senders_->note_exit(m.source.get(), m.reason ? system().render(m.reason) : "normal");
+        submit_notices();
+      }
     });
     if (typed_ == nullptr)
       return;
@@ -52,6 +61,8 @@ public:
   }
 
   behavior_type make_behavior() override {
+    if (needed_version_)
+      subscribe();
     auto own = own_handlers();
     if (typed_ == nullptr)
       return own;
@@ -62,6 +73,7 @@ public:
   void on_exit() override {
     lose_all();
     watchers_.clear();
+    needed_version_ = nullptr;
     peer_ = nullptr;
   }
 
@@ -86,7 +98,7 @@ private:
 
   behavior_type own_handlers() {
     return {
-        frequent([this](call& m) { take_in(m.what, m.content, std::move(m.then)); }),
+        frequent([this](call& m) { admit(m.what, m.content, std::move(m.then)); }),
         [this](const carry_out& m) { return promise(operation::command, m.command.view()); },
         [this](const look_up& m) { return promise(operation::query, m.query.view()); },
         frequent([this](command_list& m) { take_list(m); }),
@@ -100,7 +112,15 @@ private:
           submit_gathered();
         },
         [this](leadership_callback& m) { add_watcher(std::move(m)); },
-        [this](peer_news& m) { notify_watchers(std::move(m)); },
+        [this](peer_news& m) {
+          gate_.note(m.levels);
+          submit_notices();
+          notify_watchers(std::move(m));
+        },
+        [this](notices_due) {
+          are_notices_paused_ = false;
+          submit_notices();
+        },
     };
   }
 
@@ -124,7 +144,7 @@ private:
 
   response promise(operation what, std::string_view content) {
     auto later = make_response_promise<outcome>();
-    take_in(what, content, later);
+    admit(what, content, later);
     return later;
   }
 
@@ -139,15 +159,56 @@ private:
     }
     if (!request)
       return false;
-    // An actor expects its read to see the commands that it has sent before. So such a read follows them into the log.
-    const auto* sender = current_sender().get();
-    const bool is_logged = request->what == operation::command || last_commands_.contains(sender);
-    const auto before = last_operation_;
-    take_in(request->what, request->content, typed_caller{make_response_promise(), request->decode_reply, sender},
-            is_logged);
-    if (request->what == operation::command && last_operation_ != before)
-      last_commands_[sender] = last_operation_;
+    admit(request->what, request->content, typed_caller{make_response_promise(), request->decode_reply, current_sender().get()});
     return true;
+  }
+
+  /// Takes an operation of the present message, now or when its version is in force.
+  void admit(operation what, std::string_view content, caller who) {
+    const auto& sender = current_sender();
+    const auto needed = needed_version_ ? needed_version_(content) : program_version{1};
+    if (!needed_version_ || gate_.admits(needed, sender.get()))
+      return take_from(sender, what, content, std::move(who));
+    auto resume = [this, sender, what, copy = std::string{content}, who](std::optional<outcome> refused) mutable {
+      refused ? tell(who, *std::move(refused)) : take_from(sender, what, copy, std::move(who));
+    };
+    step_gate(version_gate::held_operation{needed, sender.get(), content.size(), std::move(resume)});
+  }
+
+  template <class Event>
+  void step_gate(Event event) {
+    execute_gate(this, caf::actor_cast<level_actor>(peer_), gate_, gate_.step(std::move(event)));
+  }
+
+  // An actor expects its read to see the commands that it has sent before. So such a read follows them into the log.
+  void take_from(const caf::strong_actor_ptr& sender, operation what, std::string_view content, caller who) {
+    const bool is_typed = std::holds_alternative<typed_caller>(who);
+    if (what == operation::query)
+      return take_in(what, content, std::move(who), is_typed && last_commands_.contains(sender.get()));
+    std::string named;
+    if (senders_ && sender && gate_.has_level()) {
+      if (!senders_->knows(sender.get()))
+        monitor(sender);
+      content = named = with_sender(senders_->id_of(sender.get()), content);
+    }
+    const auto before = last_operation_;
+    take_in(what, content, std::move(who));
+    if (is_typed && last_operation_ != before)
+      last_commands_[sender.get()] = last_operation_;
+  }
+
+  // A notice follows its actor's commands through the node's session. So none of them runs behind it.
+  void submit_notices() {
+    while (senders_ && gate_.has_level() && !are_notices_paused_ && !is_lost_) {
+      const auto notice = senders_->take_notice();
+      if (!notice)
+        return;
+      take_in(operation::command, *notice, std::make_shared<awaited_outcome>([this, sent = *notice](const outcome& how) {
+        senders_->note_end(sent, how.is_answered());
+        if (how.refused && !is_lost_ && !std::exchange(are_notices_paused_, true))
+          delayed_send(this, std::chrono::milliseconds{100}, notices_due{});
+      }));
+    }
   }
 
   void take_in(operation asked, std::string_view content, caller who, bool is_logged = false) {
@@ -157,6 +218,11 @@ private:
   }
 
   void take_list(command_list& list) {
+    if (needed_version_) { // Each command passes the gate by itself.
+      for (std::size_t i = 0; i < list.commands.size(); ++i)
+        admit(operation::command, list.commands[i], std::make_shared<awaited_outcome>([all = list.then, i](outcome how) { all->set(i, std::move(how)); }));
+      return;
+    }
     ++last_list_;
     for (std::size_t i = 0; i < list.commands.size(); ++i)
       if (const auto why = gather(operation::command, list.commands[i], last_list_, i))
@@ -203,6 +269,7 @@ private:
         end(part.run.client, part.run.first_sequence + i, {std::nullopt, std::move(answer)});
       }
     });
+    submit_notices();
     submit_gathered();
   }
 
@@ -244,7 +311,7 @@ private:
 
   static void reply(typed_caller& to, const outcome& how) try {
     if (how.refused)
-      return to.promise.deliver(typed_parts::error_of(*how.refused));
+      return to.promise.deliver(typed_parts::error_of(*how.refused, how.answer));
     if (auto message = to.decode_reply(how.answer); !message.empty() || !to.promise.async())
       to.promise.deliver(std::move(message));
   } catch (const std::exception& failure) {
@@ -252,11 +319,15 @@ private:
     to.promise.deliver(caf::make_error(caf::sec::runtime_error, words));
   }
 
+  void subscribe() {
+    if (!std::exchange(is_subscribed_, true))
+      send(caf::actor_cast<peer_actor>(peer_), watch_peer{peer_subscriber{this}});
+  }
+
   void add_watcher(leadership_callback watcher) {
     if (news_)
       call_back(watcher.then, std::as_const(news_->leadership));
-    if (!std::exchange(is_subscribed_, true))
-      send(caf::actor_cast<peer_actor>(peer_), watch_peer{peer_subscriber{this}});
+    subscribe();
     if (watcher.owner)
       monitor(watcher.owner);
     watchers_.push_back(std::move(watcher));
@@ -278,6 +349,7 @@ private:
   /// What was submitted may have been carried out; what was not certainly was not.
   void lose_all() {
     is_lost_ = true;
+    step_gate(stop_peer{});
     batcher_.abandon([this](const operation_run& run, bool is_submitted) {
       refuse(run, is_submitted ? refusal::uncertain : refusal::stopped);
     });
@@ -286,6 +358,10 @@ private:
   peer_handle peer_;
   request_batcher batcher_;
   const typed_parts::typed_interface* typed_;
+  decltype(port_program::needed_version) needed_version_;
+  version_gate gate_;
+  std::optional<sender_watch> senders_; ///< Only with monitors.
+  bool are_notices_paused_ = false;
   /// For each sender of typed requests: its last command, until that has ended.
   std::unordered_map<const caf::actor_control_block*, std::uint64_t> last_commands_;
   std::unordered_map<std::uint64_t, operation_waiting> waiting_;
@@ -311,9 +387,16 @@ awaited_outcomes::~awaited_outcomes() {
     call_back(then_, std::move(all_));
 }
 
+port_program describe_program(const std::shared_ptr<const state_machine>& machine, const sender_id& host, const typed_parts::typed_interface* typed) {
+  if (!machine || !typed_parts::needs_level_3(*machine))
+    return {typed};
+  return {typed, [machine](std::string_view content) { return machine->needed_program_version(content); },
+          typed_parts::has_monitors(*machine) ? std::optional{host} : std::nullopt};
+}
+
 node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,
-                           const port_options& options, const typed_parts::typed_interface* typed) {
-  return spawn_at<port_impl, node_port_actor>(system, where, peer, options, typed);
+                           const port_options& options, const port_program& program) {
+  return spawn_at<port_impl, node_port_actor>(system, where, peer, options, program);
 }
 
 port_actor open_port(caf::actor_system& system, const peer_handle& peer, placement where, port_options options) {

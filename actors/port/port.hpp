@@ -2,7 +2,9 @@
 /// The port: the actor between those who have one operation at a time and a peer that takes batches.
 #pragma once
 
+#include "actors/port/version_gate.hpp"
 #include "messages/protocol.hpp"
+#include "troupe/monitors.hpp"
 #include "troupe/node.hpp"
 #include "troupe/peer.hpp"
 #include "troupe/shards.hpp"
@@ -74,19 +76,45 @@ struct leadership_callback {
   leadership_actor owner = {}; ///< If not null, the calls end when this actor does.
 };
 
+/// A port may submit the notices for monitors again.
+struct notices_due {};
+
 /// A port, as a managed node sees it.
 using node_port_actor =
     port_actor::extend<caf::reacts_to<call>, caf::reacts_to<command_list>, caf::reacts_to<submission_accepted>,
                        caf::reacts_to<submission_answered>, caf::reacts_to<submission_refused>,
-                       caf::reacts_to<leadership_callback>, caf::reacts_to<peer_news>>;
+                       caf::reacts_to<leadership_callback>, caf::reacts_to<peer_news>, caf::reacts_to<notices_due>>;
 
-/// `open_port`, for those who call without being actors. With `typed`, it is also a replicated actor.
+/// Executes the output of a gate of the actor `self`, which must step the gate with `stop_peer` at its end.
+template <class Actor>
+void execute_gate(Actor* self, const level_actor& peer, version_gate& gate, version_gate::output out) {
+  if (out.ask)
+    self->request(peer, caf::infinite, *out.ask)
+        .then([self, peer, &gate](const level_outcome& reply) { execute_gate(self, peer, gate, gate.step(reply)); },
+              [](const caf::error&) {});
+  for (auto& [each, refused] : out.released)
+    each.resume(std::move(refused));
+}
+
+/// What a port knows of its node's program.
+struct port_program {
+  const typed_parts::typed_interface* typed = nullptr; ///< Makes the port a replicated actor.
+  /// Empty unless the program has versions or monitors.
+  std::function<program_version(std::string_view content)> needed_version = {};
+  std::optional<sender_id> host = {}; ///< The node and its start. Only with monitors.
+};
+
+/// `machine` may be null.
+[[nodiscard]] port_program describe_program(const std::shared_ptr<const state_machine>& machine, const sender_id& host, const typed_parts::typed_interface* typed = nullptr);
+
+/// `open_port`, for those who call without being actors.
 [[nodiscard]] node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,
                                          const port_options& options,
-                                         const typed_parts::typed_interface* typed = nullptr);
+                                         const port_program& program = {});
 
 } // namespace troupe
 
 TROUPE_LOCAL_MESSAGE(call)
+TROUPE_LOCAL_MESSAGE(notices_due)
 TROUPE_LOCAL_MESSAGE(command_list)
 TROUPE_LOCAL_MESSAGE(leadership_callback)

@@ -17,8 +17,8 @@ caf::error error_with(refusal why, std::string_view words) {
 
 } // namespace
 
-caf::error error_of(refusal why) {
-  return error_with(why, in_words(why));
+caf::error error_of(refusal why, std::string_view cause) {
+  return error_with(why, cause.empty() ? in_words(why) : cause);
 }
 
 void save_error(const caf::error& error, std::string& out) {
@@ -41,17 +41,10 @@ caf::error load_error(std::string_view answer) {
   return {code, category, words.empty() ? caf::message{} : caf::make_message(std::move(words))};
 }
 
-void throw_unknown_tag(const command& what) {
-  std::string name{split_tag(what.content).tag};
-  std::ranges::replace_if(
-      name, [](unsigned char each) { return std::isprint(each) == 0; }, '?');
-  throw std::runtime_error{"entry " + text(what.index) + " has the tag \"" + name
-                           + "\", which this program does not know. Run a program that lists it"};
-}
-
 void throw_unreadable(const std::string& what, const std::exception& why) {
   throw std::runtime_error{what + " does not fit its type in this program (" + why.what()
-                           + "). Run a program whose inspect has the former fields"};
+                           + "). Run a program whose inspect has the former fields. Other fields need a new tag, or a "
+                             "state_version with a conversion"};
 }
 
 node_config for_replicated_actor(node_config config) {

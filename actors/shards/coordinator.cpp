@@ -389,7 +389,7 @@ void coordinator::handle(const membership& roster) {
 
 void coordinator::handle(const level_state& levels) {
   levels_ = levels;
-  router_.set_level(levels.in_force);
+  router_.set_level(levels.both());
 }
 
 void coordinator::place_groups() {

@@ -138,6 +138,8 @@ public:
   /// Returns when a `tick` is due.
   [[nodiscard]] instant deadline() const;
   [[nodiscard]] bool leads_data_groups() const;
+  /// All later commands carry this level, which is in force.
+  void raise_level(versioned_level level) { router_.set_level(level); }
   /// Returns where a `relay_table` begins to count.
   [[nodiscard]] std::uint64_t first_relayed_number() const;
   /// See `relay_routes::relay_for_operations`.

@@ -385,10 +385,9 @@ public:
       throw std::runtime_error{"the snapshot is of a newer release, or has another number of shards"};
     replies_.load(head);
     for (shard_id shard = 0; shard < of.parts_.shards; ++shard) {
-      if (auto built = shards_.emplace_back(of.parts_.around, shard).load(head, sections))
+      if (auto built =
+              shards_.emplace_back(of.parts_.around, shard).load(head, format >= host_format::with_levels, sections))
         states_.push_back(std::move(built));
-      if (format >= host_format::with_levels)
-        shards_.back().raise_level(head.next<feature_level>());
     }
     if (format >= host_format::with_levels && head.next<bool>())
       offset_ = head.next<std::int64_t>();

@@ -52,13 +52,20 @@ std::uint64_t hosted_shard::hash() const {
 command hosted_shard::next_command(std::int64_t time, std::string_view content) {
   time += time_offset();
   time_ = TROUPE_MUTANT(H9) ? time : std::max(time_, time);
-  return {log_index{++count_}, {}, time_, 0, content, level_};
+  return at_level({log_index{++count_}, {}, time_, 0, content}, level_);
 }
 
-void hosted_shard::enter_level(feature_level level) {
-  if (level > highest_feature_level)
-    throw std::runtime_error{"shard " + std::to_string(id_) + ' ' + unsupported_level(level, highest_feature_level)};
-  level_ = level;
+void hosted_shard::set_level(versioned_level level) {
+  const auto supported = with_version(highest_feature_level, around_->factory->highest_program_version());
+  if (!covers(supported, level))
+    throw std::runtime_error{"shard " + std::to_string(id_) + ' ' + unsupported_level(level, supported)};
+  level_ = higher_of(level_, level);
+}
+
+void hosted_shard::enter_level(versioned_level level) {
+  const auto before = version_in(level_);
+  set_level(level);
+  switch_versions(*machine_, before, at_level({log_index{count_}, {}, time_, 0, {}}, level_));
   if (export_)
     export_->record_level(level_);
 }
@@ -104,7 +111,7 @@ bool hosted_shard::set_time_back(std::int64_t time) {
   if (offset <= machine_->time_offset().value_or(offset) + tolerance)
     return true;
   raise_level(set_back_level);
-  machine_->set_time_back({log_index{count_}, {}, time_, 0, {}, level_}, offset);
+  machine_->set_time_back(at_level({log_index{count_}, {}, time_, 0, {}}, level_), offset);
   if (export_)
     export_->record_set_back(time);
   return time_offset() == offset;
@@ -131,10 +138,8 @@ void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, b
     phase_ = move_phase::exported;
     attempt_ = asked.attempt;
     lend_copy(move_);
-    if (is_exporter) {
-      export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes);
-      export_->record_level(level_);
-    }
+    if (is_exporter)
+      export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes, level_);
   } else if (kind == operation_kind::freeze && is_exported) {
     phase_ = move_phase::frozen;
     ++epoch_;
@@ -209,7 +214,10 @@ void hosted_shard::add_part(const move_step& part) {
   if (phase_ == move_phase::copying && part.kind == part_kind::view && !part.bytes.empty()) {
     view_.add(std::string{part.bytes});
   } else if (phase_ == move_phase::copying && part.kind == part_kind::view_end) {
-    number_reader{part.bytes}.take(count_, time_);
+    number_reader in{part.bytes};
+    in.take(count_, time_);
+    if (in.sound() && !in.rest().empty())
+      set_level(in.next<versioned_level>());
     phase_ = move_phase::building;
     resume();
   } else if ((phase_ == move_phase::building || phase_ == move_phase::replaying) && part.kind == part_kind::commands) {
@@ -294,8 +302,7 @@ void hosted_shard::read_remains(const move_step& asked, move_report& out) {
   if (asked.part == 0) {
     lend_copy(asked.move);
     drop_export();
-    export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes);
-    export_->record_level(level_);
+    export_ = std::make_shared<shard_export>(machine_, count_, time_, around_->part_bytes, level_);
   }
   if (export_)
     export_->read(asked.part, out);
@@ -346,11 +353,14 @@ std::unique_ptr<state_view> hosted_shard::save(std::string& head) const {
   return view_.empty() ? nullptr : view_.save();
 }
 
-std::unique_ptr<built_state> hosted_shard::load(number_reader& head, section_reader& sections) {
+std::unique_ptr<built_state> hosted_shard::load(number_reader& head, bool has_level, section_reader& sections) {
   bool has_machine = false;
   bool has_view = false;
   head.take(epoch_, count_, time_, move_, phase_, attempt_, parts_, has_machine, has_view);
   unfinished_ = head.bytes();
+  if (has_level)
+    set_level(head.next<versioned_level>());
+  sections.saved_version = version_in(level_);
   const bool needs_machine = phase_ == move_phase::replaying || phase_ == move_phase::sealed;
   if (!head.sound() || phase_ > move_phase::discarded || (needs_machine && !has_machine))
     throw std::runtime_error{"the snapshot's record of shard " + std::to_string(id_) + " is malformed"};

@@ -6,6 +6,7 @@
 #include "actors/shards/sections.hpp"
 #include "actors/shards/transfer.hpp"
 #include "messages/memory_account.hpp"
+#include "messages/program_version.hpp"
 
 #include <functional>
 
@@ -40,15 +41,15 @@ public:
   /// Null unless the group holds the shard or a built copy.
   [[nodiscard]] const std::shared_ptr<state_machine>& machine() const { return machine_; }
   /// Returns the highest level that has come with a command of the shard, in any group.
-  [[nodiscard]] feature_level level() const { return level_; }
+  [[nodiscard]] versioned_level level() const { return level_; }
   /// Returns how much of `room_for_move` the shard or its copy no longer needs here.
   [[nodiscard]] std::uint64_t arrived_bytes() const;
   [[nodiscard]] move_report report() const;
   [[nodiscard]] std::uint64_t hash() const;
 
   /// Raises the level for the next command and all later ones. Throws if this release does not know it.
-  void raise_level(feature_level level) {
-    if (level > level_) [[unlikely]]
+  void raise_level(versioned_level level) {
+    if (!covers(level_, level)) [[unlikely]]
       enter_level(level);
   }
   /// Applies a command of the shard's own, and adds its answer. `answers` must not be full.
@@ -76,19 +77,22 @@ public:
   /// Appends the record to `head`. Returns the view of the shard's section; null if it needs none.
   [[nodiscard]] std::unique_ptr<state_view> save(std::string& head) const;
   /// Reads what `save` wrote, on any thread. The applier then calls `take_place` of a result that is not null.
-  [[nodiscard]] std::unique_ptr<built_state> load(number_reader& head, section_reader& sections);
+  [[nodiscard]] std::unique_ptr<built_state> load(number_reader& head, bool has_level, section_reader& sections);
   /// Begins the build that a loaded snapshot may need.
   void resume();
 
 private:
   [[nodiscard]] command next_command(std::int64_t time, std::string_view content);
   [[nodiscard]] std::int64_t time_offset() const { return machine_->time_offset().value_or(0); }
-  void enter_level(feature_level level);
+  void enter_level(versioned_level level);
+  void set_level(versioned_level level);
   void set_machine(std::shared_ptr<state_machine> machine);
   void step_at_source(operation_kind kind, const move_step& asked, bool is_exporter);
   void step_at_target(operation_kind kind, const move_step& asked);
   void add_part(const move_step& part);
-  [[nodiscard]] shard_build build_order() const { return {around_->factory, id_, view_.pieces(), copy_}; }
+  [[nodiscard]] shard_build build_order() const {
+    return {around_->factory, id_, view_.pieces(), copy_, version_in(level_)};
+  }
   [[nodiscard]] bool is_being_built() const { return around_->build && copy_ && !copy_->machine; }
   void lend_copy(std::uint64_t move);
   void borrow_copy();
@@ -106,7 +110,7 @@ private:
   epoch_number epoch_ = 0;
   std::uint64_t count_ = 0;
   std::int64_t time_ = 0;
-  feature_level level_ = first_shard_level;
+  versioned_level level_ = first_shard_level;
 
   std::uint64_t move_ = 0;
   move_phase phase_ = move_phase::none;

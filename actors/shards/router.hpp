@@ -6,6 +6,7 @@
 #include "actors/requests/leader_probe.hpp"
 #include "actors/shards/stale_reads.hpp"
 #include "actors/shards/wait_budget.hpp"
+#include "messages/program_version.hpp"
 
 #include <algorithm>
 
@@ -49,7 +50,7 @@ public:
   /// Returns whether the epoch is news.
   bool set_epoch(shard_id shard, group_id group, epoch_number epoch);
   /// All later commands carry this level of group 0 to their shards.
-  void set_level(feature_level level) { level_ = std::max(level_, level); }
+  void set_level(versioned_level level) { level_ = higher_of(level_, level); }
   /// The group was deleted. Its operations end by their deadlines.
   void forget(group_id group);
 
@@ -111,7 +112,7 @@ private:
   std::map<group_id, channel> channels_;
   stale_reads stale_;
   std::set<shard_id> holding_; ///< The shards that have refused or held operations.
-  feature_level level_ = first_shard_level;
+  versioned_level level_ = first_shard_level;
   /// The node serves an embedding program. Its machine may hang, so a busy applier pauses no deadline.
   bool has_callers_ = false;
   wait_budget held_; ///< Each shard has its own account.

@@ -17,7 +17,7 @@ namespace troupe::sharding {
 /// Gives the chunks of one section after the other. Throws `std::runtime_error` if the source ends within a section.
 class section_reader final : public chunk_source {
 public:
-  explicit section_reader(chunk_source& source) : source_{source} {}
+  explicit section_reader(chunk_source& source) : source_{source} { saved_version = source.saved_version; }
 
   /// Skips what is left of the present section, and begins the next.
   section_reader& next_section();

@@ -41,8 +41,9 @@ class shard_actor final : public on_loop<whole_shard_actor::base> {
   }
 
 public:
-  shard_actor(caf::actor_config& config, const coordinator_options& options)
-      : on_loop{config}, self_{options.self}, core_{options}, relayed_{options.self, core_.first_relayed_number()} {}
+  shard_actor(caf::actor_config& config, const coordinator_options& options, const setup& shards)
+      : on_loop{config}, self_{options.self}, core_{options}, relayed_{options.self, core_.first_relayed_number()},
+        factory_{shards.factory}, gate_{factory_->highest_program_version() > 1, shards.gather.waiting_bytes} {}
 
   behavior_type make_behavior() override {
     set_down_handler([this](const caf::down_msg& m) { note_end(m); });
@@ -113,6 +114,8 @@ public:
 
   void on_exit() override {
     deliver_outcomes(core_.step(event::stop{}, clock().now()).outcomes);
+    execute_gate(this, root_, gate_, gate_.step(stop_peer{}));
+    factory_.reset();
     calls_.clear();
     askers_.clear();
     replicas_.clear();
@@ -336,10 +339,12 @@ private:
 
   void note_news(const peer_news& news) {
     const auto group = group_of(caf::actor_cast<caf::actor_addr>(current_sender()));
-    if (group == no_group)
+    if (group == no_group) {
       step(news.levels);
-    else if (group && news.evaluation.number != 0)
+      gate_.note(news.levels);
+    } else if (group && news.evaluation.number != 0) {
       step(news.evaluation);
+    }
     if (group)
       step(event::role_changed{*group, news.leadership.is_leader ? news.leadership.term : term_number{}});
   }
@@ -350,6 +355,19 @@ private:
   }
 
   void take_call(shard_call one) {
+    const auto needed = factory_->needed_program_version(one.content.view());
+    if (gate_.admits(needed, nullptr))
+      return route(std::move(one));
+    const auto resume = [this, one](std::optional<outcome> refused) {
+      if (refused)
+        return one.then->tell(*std::move(refused));
+      core_.raise_level(gate_.in_force()); // The peer's news of it may come behind its reply.
+      route(one);
+    };
+    execute_gate(this, root_, gate_, gate_.step({needed, nullptr, one.content.size(), resume}));
+  }
+
+  void route(shard_call one) {
     calls_[++last_asker_] = std::move(one.then);
     step(event::called{{0, last_asker_}, one.shard, one.what, std::move(one.content)});
   }
@@ -498,6 +516,8 @@ private:
   peer_id self_;
   coordinator core_;
   relay_table relayed_;
+  std::shared_ptr<const shard_factory> factory_;
+  version_gate gate_;
   peer_actor root_;
   caf::actor keeper_;
   shard_client client_;
@@ -520,7 +540,8 @@ shard_node::shard_node(caf::actor_system& system, shard_node_parts parts)
                                                      system, parts_.where.peer,
                                                      coordinator_options{parts_.self.id, start_of(parts_),
                                                                          parts_.shards.options, parts_.options,
-                                                                         parts_.shards.gather, parts_.shards.moves})} {}
+                                                                         parts_.shards.gather, parts_.shards.moves},
+                                                     parts_.shards)} {}
 
 std::shared_ptr<state_machine> shard_node::root_machine(std::shared_ptr<state_machine> program) const {
   return std::make_shared<sharding::root_machine>(

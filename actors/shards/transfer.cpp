@@ -30,9 +30,12 @@ struct arriving_loan final : built_state {
 } // namespace
 
 shard_export::shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time,
-                           std::size_t part_bytes)
+                           std::size_t part_bytes, versioned_level level)
     : machine_{std::move(machine)}, view_{machine_->save()}, part_bytes_{part_bytes} {
   put_numbers(view_end_, count, time);
+  if (version_in(level) > 1)
+    put_numbers(view_end_, level);
+  record_level(level);
   shard_bytes_ = machine_->measure_state().bytes;
 }
 
@@ -62,7 +65,7 @@ void shard_export::record(std::int64_t time, std::string_view content, const mem
   most = std::max<std::uint64_t>(most, machine_->measure_state().bytes);
 }
 
-void shard_export::record_level(feature_level level) {
+void shard_export::record_level(versioned_level level) {
   if (level > first_shard_level)
     record(-1, encode_level(level), {});
 }
@@ -124,7 +127,9 @@ std::shared_ptr<built_state> as_part(shard_id shard, lent_copy lent, std::shared
 std::shared_ptr<built_state> shard_build::run() const {
   auto result = std::make_shared<arriving_copy>();
   result->copy.machine = factory->make(shard);
-  result->copy.state = result->copy.machine->build(*view_of_pieces(view));
+  const auto chunks = view_of_pieces(view);
+  chunks->saved_version = version;
+  result->copy.state = result->copy.machine->build(*chunks);
   result->into = into;
   return result;
 }

@@ -4,6 +4,7 @@
 
 #include "actors/shards/operations.hpp"
 #include "messages/memory_account.hpp"
+#include "messages/program_version.hpp"
 #include "troupe/shards.hpp"
 
 #include <deque>
@@ -16,12 +17,14 @@ namespace troupe::sharding {
 /// The view's end holds the shard's count and time. The host may append memory limits.
 /// A command is its time and its content (messages/numbers.hpp).
 /// A level above 2 travels like a command, with the time -1 and the content of a `level` entry.
+/// Above program version 1, the view's end also has it, because the copy is built by that version.
 /// So does a call of `hosted_shard::set_time_back`, with the time -2 and its argument.
 class shard_export {
 public:
   static constexpr std::int64_t set_back_mark = -2;
 
-  shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time, std::size_t part_bytes);
+  shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time, std::size_t part_bytes,
+               versioned_level level = first_shard_level);
 
   /// A part ends once its commands `took` 20 ms here, because the target's other shards wait while it replays one.
   void record(std::int64_t time, std::string_view content, duration took);
@@ -30,7 +33,7 @@ public:
   void record(std::int64_t time, std::string_view content, const memory_account& account, duration took);
   static constexpr std::int64_t with_account = -3;
   /// The level holds for the commands that are recorded later.
-  void record_level(feature_level level);
+  void record_level(versioned_level level);
   void record_set_back(std::int64_t time);
   /// Fills in the part `number`, which is the last one again or the next. Any other is missing.
   void read(std::uint64_t number, move_report& out);
@@ -80,6 +83,7 @@ struct shard_build {
   shard_id shard = 0;
   std::vector<shared_bytes> view;
   std::weak_ptr<shard_copy> into; ///< Expires when the replica drops the shard. Only the applier follows it.
+  program_version version = 1;    ///< Of the view.
 
   /// Builds the copy. The result's `take_place` moves it to `into`. Throws what the state machine throws.
   [[nodiscard]] std::shared_ptr<built_state> run() const;

@@ -1,7 +1,7 @@
 // Commands that concern only their own connection: PING, SELECT, AUTH, HELLO and the like.
 #include "app/admin/node_call.hpp"
+#include "app/health/version.hpp"
 #include "app/node/client_reports.hpp"
-#include "app/node/version.hpp"
 #include "app/protocol/integer.hpp"
 
 #include <algorithm>

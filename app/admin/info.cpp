@@ -1,7 +1,7 @@
 #include "app/admin/info.hpp"
 
 #include "app/admin/metrics.hpp"
-#include "app/node/version.hpp"
+#include "app/health/version.hpp"
 
 #include <sys/utsname.h>
 
@@ -297,7 +297,7 @@ void watched_master(const info_writer& to) {
 
 enum class shown : std::uint8_t { by_default, if_asked };
 
-/// A section has its metrics (metric_list.cpp), and then what `write` adds.
+/// A section has its metrics (metrics.hpp), and then what `write` adds.
 struct section {
   std::string_view title;
   std::string_view name;

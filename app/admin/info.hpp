@@ -2,8 +2,8 @@
 /// The text of INFO.
 #pragma once
 
+#include "app/health/status.hpp"
 #include "app/node/node_state.hpp"
-#include "app/node/status.hpp"
 
 #include <cstdint>
 #include <string>

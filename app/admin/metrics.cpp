@@ -1,79 +1,126 @@
+// The server's own metrics. A new row needs a line in docs/monitoring.md, and its INFO field in docs/operations.md.
 #include "app/admin/metrics.hpp"
 
-#include "app/admin/metric.hpp"
+#include "app/health/metric.hpp"
 
-#include <spdlog/fmt/fmt.h>
+#include <algorithm>
+#include <cmath>
+#include <numeric>
 
 namespace troupe::resp {
 
 namespace {
 
-double in_seconds(std::int64_t microseconds) {
-  return static_cast<double>(microseconds) / 1e6;
-}
+using from = const metric_source&;
 
-std::int64_t sum_in_microseconds(const duration_histogram& times) {
-  return times.sum / std::chrono::microseconds{1};
-}
+/// Scripts can reply with any code, even with a stored value. So all other codes are counted together.
+constexpr std::string_view known_error_codes[] = {"BUSY",      "CLUSTERDOWN", "DENIED",   "ERR", "EXECABORT",
+                                                  "NOAUTH",    "NOPERM",      "NOSCRIPT", "OOM", "READONLY",
+                                                  "UNCERTAIN", "WRONGPASS",   "WRONGTYPE"};
 
-std::string in_base_unit(std::int64_t value, metric::unit_kind unit) {
-  if (unit == metric::plain)
-    return std::to_string(value);
-  return fmt::format("{}", in_seconds(unit == metric::milliseconds ? value * 1000 : value));
-}
-
-/// `label` is empty, or like `group="1"`.
-void append_histogram(std::string& out, std::string_view name, const std::string& label,
-                      const duration_histogram& times) {
-  const auto before_bound = label.empty() ? label : label + ',';
-  const auto alone = label.empty() ? label : '{' + label + '}';
-  std::uint64_t count = 0;
-  for (std::size_t i = 0; i < times.counts.size(); ++i) {
-    const auto& bounds = duration_histogram::bounds_us;
-    const auto bound = i < bounds.size() ? in_base_unit(bounds[i], metric::microseconds) : "+Inf";
-    out += fmt::format("troupe_{}_bucket{{{}le=\"{}\"}} {}\n", name, before_bound, bound, count += times.counts[i]);
+metric_value errors_by_code(from s) {
+  const auto& counts = s.node.statistics.errors();
+  labelled_values all{"code"};
+  auto others = s.node.statistics.total_errors();
+  for (const auto code : known_error_codes) {
+    const auto found = counts.find(code);
+    const auto count = found == counts.end() ? 0 : found->second;
+    all.values.emplace_back(code, count);
+    others -= count;
   }
-  out += fmt::format("troupe_{0}_sum{1} {2}\ntroupe_{0}_count{1} {3}\n", name, alone,
-                     in_seconds(sum_in_microseconds(times)), count);
+  all.values.emplace_back("other", others);
+  return all;
 }
+
+/// Leaves out the commands that no client has sent.
+template <std::uint64_t command_count::*count>
+metric_value by_command(from s) {
+  const auto& counts = s.node.statistics.counts();
+  labelled_values all{"command"};
+  for (std::size_t i = 0; i < counts.size(); ++i)
+    if (counts[i].calls > 0 || counts[i].rejected > 0)
+      all.values.emplace_back(s.node.table.listed()[i].name, counts[i].*count);
+  return all;
+}
+
+std::uint64_t over_databases(const auto& counts) {
+  return std::reduce(counts.begin(), counts.end());
+}
+
+metric_value age_of_last_backup(from s) {
+  const auto at = s.node.stores.last_backup;
+  return at == 0 ? metric_value{} : std::max<std::int64_t>(s.node.unix_time() - at, 0) / 1000;
+}
+
+// clang-format off
+#define READ(value) [](from s) -> metric_value { return value; }
+
+constexpr metric_row<metric_source> metric_rows[] = {
+    {"connected_clients", "clients:connected_clients", "Connections of Redis clients.", READ(s.status.clients)},
+    {"max_clients", "clients:maxclients", "The limit for connections.", READ(s.status.max_clients)},
+    {"blocked_clients", "clients:blocked_clients", "Clients in a blocking command.", READ(s.status.blocked_clients)},
+    {"tracking_clients", "clients:tracking_clients", "Clients with CLIENT TRACKING.", READ(s.node.tracked->clients())},
+    {"connections_received_total", "stats:total_connections_received", "Connections accepted.",
+     READ(s.node.traffic.connections)},
+    {"connections_rejected_total", "stats:rejected_connections", "Connections refused over the limit.",
+     READ(s.node.traffic.refused_connections)},
+    {"client_input_bytes_total", "stats:total_net_input_bytes", "Bytes received from clients.",
+     READ(s.node.traffic.input_bytes)},
+    {"client_output_bytes_total", "stats:total_net_output_bytes", "Bytes sent to clients.",
+     READ(s.node.traffic.output_bytes)},
+    {"pubsub_channels", "stats:pubsub_channels", "Channels with subscribers at this node.",
+     READ(s.node.channels.names(channel_kind::plain))},
+    {"pubsub_patterns", "stats:pubsub_patterns", "Patterns with subscribers at this node.",
+     READ(s.node.channels.names(channel_kind::pattern))},
+    {"tls_plain_clients", "tls:tls_plain_clients", "Clients that do not use TLS.", READ(s.status.tls.plain_clients)},
+
+    {"commands_processed_total", "stats:total_commands_processed", "Commands that this node has executed.",
+     READ(s.node.statistics.total_calls())},
+    {"command_calls_total", "", "Calls of a command.", by_command<&command_count::calls>},
+    {"command_duration_seconds_total", "", "Time from those calls to their replies.",
+     by_command<&command_count::microseconds>, metric::microseconds},
+    {"command_failed_total", "", "Calls that failed during execution.", by_command<&command_count::failed>},
+    {"command_rejected_total", "", "Calls that were refused before execution.", by_command<&command_count::rejected>},
+    {"error_replies_total", "", "Error replies, by their first word.", errors_by_code},
+
+    {"keys", "", "Keys in all databases.", READ(over_databases(s.node.stores.keys))},
+    {"expiring_keys", "", "Keys with a deadline.", READ(over_databases(s.node.stores.expiring))},
+    {"expired_keys_total", "stats:expired_keys", "Keys that have expired.", READ(s.node.expired_keys)},
+    {"evicted_keys_total", "stats:evicted_keys", "Keys that were evicted.", READ(s.node.evicted_keys)},
+    {"keyspace_hits_total", "stats:keyspace_hits", "Keys that this node's reads found.", READ(s.node.keyspace_hits)},
+    {"keyspace_misses_total", "stats:keyspace_misses", "Keys that they missed.", READ(s.node.keyspace_misses)},
+    {"script_limits_total", "", "Scripts that a limit has ended while this node led.", READ(s.node.scripts.limits_hit)},
+    {"last_backup_timestamp_seconds", "persistence:last_backup_time", "When the last backup was completed; 0: never.",
+     READ(s.node.stores.last_backup / 1000)},
+    {"last_backup_age_seconds", "", "Time since then; absent before the first backup.", age_of_last_backup},
+    {"importing", "persistence:importing", "1 while troupe import keeps the cluster read-only.",
+     READ(s.node.stores.is_importing)},
+
+    {"memory_used_bytes", "memory:used_memory", "Allocated memory.", READ(s.memory().used)},
+    {"memory_resident_bytes", "memory:used_memory_rss", "Resident memory.", READ(s.memory().resident)},
+    {"memory_log_window_bytes", "memory:mem_not_counted_for_evict", "The log in memory, which the limit leaves out.",
+     READ(s.node.log_window_bytes)},
+    {"memory_max_bytes", "memory:maxmemory", "The memory limit; 0: none.", READ(s.node.settings.now().max_memory)},
+    {"memory_full", "", "1 while commands that take memory are refused.", 
+     READ(s.node.is_memory_full())},
+    {"cpu_system_seconds_total", "cpu:used_cpu_sys", "Processor time in the kernel.",
+     [](from) -> metric_value { return std::llround(read_process_time().system * 1e6); }, metric::cpu_time},
+    {"cpu_user_seconds_total", "cpu:used_cpu_user", "Processor time outside the kernel.",
+     [](from) -> metric_value { return std::llround(read_process_time().user * 1e6); }, metric::cpu_time},
+};
+
+#undef READ
+// clang-format on
 
 } // namespace
 
 void append_info_metrics(std::string& out, std::string_view section, const metric_source& source) {
-  for (const auto& each : all_metrics()) {
-    if (each.info.substr(0, each.info.find(':')) != section)
-      continue;
-    const auto field = each.info.substr(section.size() + 1);
-    const auto value = each.read(source).is;
-    if (const auto* number = std::get_if<std::int64_t>(&value))
-      out += each.unit == metric::cpu_time ? fmt::format("{}:{:.6f}\r\n", field, in_seconds(*number))
-                                           : fmt::format("{}:{}\r\n", field, *number);
-    else if (const auto* times = std::get_if<const duration_histogram*>(&value))
-      out += fmt::format("{0}_count:{1}\r\n{0}_sum_us:{2}\r\n", field, (*times)->count(), sum_in_microseconds(**times));
-  }
+  append_info_rows(out, section, node_metrics(), source.status);
+  append_info_rows(out, section, metric_rows, source);
 }
 
 std::string metrics_text(const metric_source& source) {
-  std::string out;
-  for (const auto& each : all_metrics()) {
-    const auto value = each.read(source).is;
-    const auto* times = std::get_if<const duration_histogram*>(&value);
-    const auto* many_times = std::get_if<labelled_histograms>(&value);
-    const bool is_histogram = times != nullptr || many_times != nullptr;
-    const auto* type = is_histogram ? "histogram" : each.name.ends_with("_total") ? "counter" : "gauge";
-    out += fmt::format("# HELP troupe_{0} {1}\n# TYPE troupe_{0} {2}\n", each.name, each.help, type);
-    if (times != nullptr)
-      append_histogram(out, each.name, {}, **times);
-    else if (many_times != nullptr)
-      for (const auto& [label, one] : many_times->values)
-        append_histogram(out, each.name, fmt::format("{}=\"{}\"", many_times->label, label), *one);
-    else if (const auto* number = std::get_if<std::int64_t>(&value))
-      out += fmt::format("troupe_{} {}\n", each.name, in_base_unit(*number, each.unit));
-    else if (const auto* many = std::get_if<labelled_values>(&value))
-      for (const auto& [label, one] : many->values)
-        out += fmt::format("troupe_{}{{{}=\"{}\"}} {}\n", each.name, many->label, label, in_base_unit(one, each.unit));
-  }
-  return out;
+  return prometheus_text(node_metrics(), source.status) + prometheus_text(metric_rows, source);
 }
 
 } // namespace troupe::resp

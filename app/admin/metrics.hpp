@@ -1,10 +1,10 @@
 /// \file
-/// The numbers that a node measures. One list feeds both INFO and Prometheus.
+/// The numbers that a node measures. The same rows feed both INFO and Prometheus.
 #pragma once
 
+#include "app/health/status.hpp"
 #include "app/node/node_state.hpp"
 #include "app/node/process_memory.hpp"
-#include "app/node/status.hpp"
 
 #include <optional>
 #include <string>
@@ -16,7 +16,7 @@ namespace troupe::resp {
 class metric_source {
 public:
   /// Both arguments must outlive it.
-  metric_source(const node_status& status, const node_state& node) : status{status}, peer{status.peer}, node{node} {}
+  metric_source(const node_status& status, const node_state& node) : status{status}, node{node} {}
 
   /// Measures at the first call only: that takes longer the more memory is used.
   [[nodiscard]] const process_memory& memory() const {
@@ -26,7 +26,6 @@ public:
   }
 
   const node_status& status;
-  const peer_state& peer;
   const node_state& node;
 
 private:

@@ -5,9 +5,9 @@
 #include "app/commands/call.hpp"
 #include "app/commands/subcommands.hpp"
 #include "app/commands/table.hpp"
+#include "app/health/status.hpp"
 #include "app/node/client_actions.hpp"
 #include "app/node/node_state.hpp"
-#include "app/node/status.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/protocol/reply_writer.hpp"
 

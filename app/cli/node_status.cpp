@@ -17,6 +17,20 @@ feature_level level_supported_by(const nlohmann::json& member) {
   return member.at("last").is_null() ? 1 : 2;
 }
 
+std::string program_in_words(const nlohmann::json& status) {
+  if (!status.contains("program_version"))
+    return {};
+  auto words = "version " + status.at("program_version").dump();
+  const auto supported = status.at("supported_version").get<unsigned>();
+  if (status.at("program_version") == supported)
+    return words;
+  words += "; this node supports " + std::to_string(supported);
+  for (const auto& each : status.at("cluster"))
+    if (each.value("supported_version", 1U) < supported)
+      return words + ": node " + each.at("id").dump() + " is not upgraded, holds it back, or sends no reports";
+  return words;
+}
+
 } // namespace
 
 std::optional<node_status> read_status(const std::string& json) try {
@@ -58,6 +72,7 @@ std::optional<node_status> read_status(const std::string& json) try {
   for (const auto& each : read.value("cluster", nlohmann::json::array()))
     if (level_supported_by(each) < status.supported_level)
       status.not_upgraded = peer_id{each.at("id").get<std::uint64_t>()};
+  status.program = program_in_words(read);
   status.time_ahead_ms = read.value("time_ahead_ms", std::int64_t{0});
   for (const auto& each : read.value("clocks_off", nlohmann::json::array()))
     status.clocks_off.emplace_back(peer_id{each.at("id").get<std::uint64_t>()}, each.at("ahead_ms").get<std::int64_t>());
@@ -96,6 +111,8 @@ std::string status_table_text(const node_status& status) {
       out << "; this node supports " << status.supported_level << how_to_raise;
     out << '\n';
   }
+  if (!status.program.empty())
+    out << "program   " << status.program << '\n';
   if (status.leader_heard_ago_ms)
     out << "age       " << *status.leader_heard_ago_ms << " ms\n";
   if (!status.tls.empty())

@@ -1,6 +1,7 @@
 #include "app/cli/tool_client.hpp"
 
 #include "app/cli/real_time.hpp"
+#include "app/cli/status_over_http.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -43,7 +44,15 @@ exit_code exit_code_of(const no_status& none) {
 }
 
 tool_client::tool_client(const endpoint_list& at, const server_access& access, duration timeout)
-    : nodes_{connection_to(at, access, timeout)}, timeout_{timeout}, logs_in_{!access.login().empty()} {}
+    : nodes_{connection_to(at, access, timeout)}, timeout_{timeout}, access_{access} {}
+
+cluster_connection::result tool_client::try_once(const std::vector<std::string>& command, retries::deadlines until) {
+  auto tried = nodes_.try_once({command}, until);
+  if (auto& reply = tried.replies.front(); reply.is_lost() && reply.text == resp_client::other_protocol)
+    if (auto fetched = call_over_http(tried.from, access_, command, until.reply))
+      tried.outcome = outcome_of(reply = *std::move(fetched));
+  return tried;
+}
 
 std::variant<node_status, no_status> tool_client::choose(const std::function<bool(const node_status&)>& is_preferred) {
   const auto count = nodes_.addresses().size();
@@ -64,7 +73,7 @@ std::variant<node_status, no_status> tool_client::choose(const std::function<boo
       failures.clear();
     nodes_.move_to(i);
     const auto deadline = now() + (short_tries == 0 ? share : tries < count ? short_try : share - short_try);
-    const auto tried = nodes_.try_once({{"TROUPE", "STATUS"}}, {deadline, deadline});
+    const auto tried = try_once({"TROUPE", "STATUS"}, {deadline, deadline});
     const auto& reply = tried.replies.front();
     auto status = status_in(reply);
     if (const auto useful = usefulness_of(status, is_preferred); useful > most_useful) {
@@ -73,7 +82,8 @@ std::variant<node_status, no_status> tool_client::choose(const std::function<boo
       chosen = i;
     } else if (most_useful == usefulness::silent) {
       failures += (i == 0 ? "" : "; " + to_string(tried.from) + ": ") + reply.text;
-      is_login_slow |= logs_in_ && tried.outcome == try_outcome::unreachable && reply.text == "no answer in time";
+      is_login_slow |=
+          !access_.login().empty() && tried.outcome == try_outcome::unreachable && reply.text == "no answer in time";
     }
   }
   nodes_.move_to(chosen);
@@ -85,13 +95,13 @@ std::variant<node_status, no_status> tool_client::choose(const std::function<boo
 
 resp_reply tool_client::call(const std::vector<std::string>& command) {
   const auto deadline = now() + timeout_;
-  return nodes_.try_once({command}, {deadline, deadline}).replies.front();
+  return try_once(command, {deadline, deadline}).replies.front();
 }
 
 cluster_connection::result tool_client::call_any(const std::vector<std::string>& command, instant deadline) {
   const auto count = nodes_.addresses().size();
   for (std::size_t tries = 1;; ++tries) {
-    auto tried = nodes_.try_once({command}, {std::min(deadline, now() + share_of(timeout_, count)), deadline});
+    auto tried = try_once(command, {std::min(deadline, now() + share_of(timeout_, count)), deadline});
     if (!tried.replies.front().is_lost())
       return tried;
     nodes_.move_to(nodes_.position() + 1);

@@ -41,9 +41,12 @@ public:
   [[nodiscard]] bool has_connected() const { return nodes_.has_connected(); }
 
 private:
+  /// Tries HTTP if the present address does not speak RESP.
+  [[nodiscard]] cluster_connection::result try_once(const std::vector<std::string>& command, retries::deadlines until);
+
   cluster_connection nodes_;
   duration timeout_;
-  bool logs_in_;
+  server_access access_;
 };
 
 } // namespace troupe

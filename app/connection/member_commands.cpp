@@ -2,7 +2,7 @@
 #include "actors/link/endpoint.hpp"
 #include "app/connection/connection_call.hpp"
 #include "app/connection/node_execution.hpp"
-#include "app/node/shard_status.hpp"
+#include "app/health/shard_status.hpp"
 
 #include <algorithm>
 #include <array>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/members/tickets.hpp"
-#include "app/node/status.hpp"
+#include "app/health/status.hpp"
 #include "app/protocol/slots.hpp"
 #include "app/store/waiting_calls.hpp"
 #include "messages/feature_level.hpp"

@@ -1,6 +1,6 @@
 #include "app/connection/refusals.hpp"
 
-#include "app/node/group_health.hpp"
+#include "app/health/group_health.hpp"
 #include "app/node/node_state.hpp"
 #include "app/protocol/reply.hpp"
 

@@ -2,6 +2,7 @@
 
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
 #include <boost/beast/http/write.hpp>
 
 #include <sstream>
@@ -60,6 +61,14 @@ std::string wire_form(const response& what, const request& to) {
   if (to.method != "HEAD")
     out << what.body;
   return std::move(out).str();
+}
+
+std::optional<response> read_response(const std::string& input) {
+  beast_http::response_parser<beast_http::string_body> parser;
+  parser.eager(true);
+  boost::beast::error_code fault;
+  parser.put(boost::asio::buffer(input), fault);
+  return parser.is_done() ? std::optional{response{parser.get().result_int(), parser.get().body()}} : std::nullopt;
 }
 
 } // namespace troupe::http

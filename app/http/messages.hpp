@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -39,5 +40,8 @@ struct response {
 
 /// Returns the bytes of `what`, as the response to `to`.
 [[nodiscard]] std::string wire_form(const response& what, const request& to);
+
+/// Returns the status and body of the response in `input`. Returns nothing if that is incomplete or invalid.
+[[nodiscard]] std::optional<response> read_response(const std::string& input);
 
 } // namespace troupe::http

@@ -104,7 +104,8 @@ std::variant<resp::report_request, response> routes::route(const request& what, 
     return text_response(403, "this node asks for a client certificate; troupe cert client makes one");
   if (!what.authorization.empty() && !read_login(what.authorization, wanted))
     return login_demand("the Authorization header is no Basic authentication with a user and password");
-  wanted.origin = {is_loopback(from.address) && is_own_name(what.host), from.has_certificate};
+  wanted.is_loopback = is_loopback(from.address) && is_own_name(what.host);
+  wanted.has_certificate = from.has_certificate;
   wanted.address = to_string(from.address);
   return wanted;
 }

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/link/endpoint.hpp"
-#include "app/admin/reports.hpp"
+#include "app/health/report.hpp"
 #include "app/http/messages.hpp"
 
 #include <string>

@@ -6,6 +6,7 @@
 #include "actors/logging.hpp"
 #include "app/http/channel.hpp"
 #include "app/http/routes.hpp"
+#include "troupe/node.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -99,6 +100,13 @@ public:
       if (!each->bytes.trouble().empty())
         close(each);
     }
+  }
+
+  /// The thread must have ended.
+  void close_all() {
+    acceptors_.clear();
+    for (const auto& each : std::vector{clients_})
+      close(each);
   }
 
 private:
@@ -290,7 +298,7 @@ private:
 service::service(service_options options) {
   const auto listening = listen_on(options.listen);
   if (const auto* why = std::get_if<std::string>(&listening))
-    throw std::runtime_error{"--http: " + *why};
+    throw listen_error{options.setting + ": " + *why};
   const auto& opened = std::get<listening_sockets>(listening);
   bound_ = {options.listen.host, opened.port};
   loop_ = std::make_shared<loop>(std::move(options), opened.sockets);
@@ -298,9 +306,12 @@ service::service(service_options options) {
   ::pthread_setname_np(thread_.native_handle(), "troupe.http");
 }
 
-service::~service() {
+void service::stop() {
+  if (!thread_.joinable())
+    return;
   loop_->context().stop();
   thread_.join();
+  loop_->close_all();
 }
 
 void service::attach(std::function<void(resp::report_order)> send) {

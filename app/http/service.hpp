@@ -5,7 +5,7 @@
 #include "actors/link/endpoint.hpp"
 #include "actors/tls/credentials.hpp"
 #include "actors/tls/names.hpp"
-#include "app/admin/reports.hpp"
+#include "app/health/report.hpp"
 
 #include <functional>
 #include <memory>
@@ -20,6 +20,7 @@ struct service_options {
   tls::shared_credentials credentials; ///< Not null, unless `tls` is off.
   tls::peer_rule clients;              ///< Probes are served also without the certificate that this asks for.
   std::string page;                    ///< The HTML of `/`.
+  std::string setting = "--http";      ///< Names the address in errors.
 };
 
 /// Serves `/`, `/status`, `/metrics` and the probes. Until `attach`, it reports that the node is starting.
@@ -28,10 +29,9 @@ struct service_options {
 /// memory. So there is no lock or atomic of our own.
 class service {
 public:
-  /// Throws `std::runtime_error` if it cannot listen.
+  /// Throws `listen_error` if it cannot listen.
   explicit service(service_options options);
-  /// Closes all connections, and waits for the thread.
-  ~service();
+  ~service() { stop(); }
   service(const service&) = delete;
   service& operator=(const service&) = delete;
 
@@ -40,6 +40,8 @@ public:
 
   /// `send` passes an order to the node, and must not wait. The service has one order under way at most.
   void attach(std::function<void(resp::report_order)> send);
+  /// Closes the port and all connections, and waits for the thread. Only the owner calls it.
+  void stop();
   /// Takes reloaded credentials, also for the connections that are open.
   void renew(tls::shared_credentials credentials);
 

@@ -2,8 +2,8 @@
 /// Turns measurements of memory into the limits that a group's leader logs.
 #pragma once
 
+#include "app/health/memory_report.hpp"
 #include "app/kv/cluster_settings.hpp"
-#include "app/node/memory_report.hpp"
 #include "messages/memory_account.hpp"
 
 #include <cstdint>

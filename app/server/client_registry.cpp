@@ -1,6 +1,6 @@
 #include "app/server/client_registry.hpp"
 
-#include "app/node/memory_holders.hpp"
+#include "app/health/memory_holders.hpp"
 #include "app/node/process_memory.hpp"
 #include "troupe/assert.hpp"
 

@@ -1,6 +1,6 @@
 #include "app/server/eviction_watch.hpp"
 
-#include "app/node/group_health.hpp"
+#include "app/health/group_health.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/store/memory_entry.hpp"

@@ -3,8 +3,8 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/shards/host.hpp"
-#include "app/node/health_report.hpp"
-#include "app/node/placement_status.hpp"
+#include "app/health/health_report.hpp"
+#include "app/health/placement_status.hpp"
 #include "app/store/store.hpp"
 #include "messages/machine_visit.hpp"
 

@@ -9,9 +9,9 @@
 #include "actors/shards/shard_actor.hpp"
 #include "actors/tls/names.hpp"
 #include "app/admin/reports.hpp"
+#include "app/health/health_actor.hpp"
 #include "app/node/server_settings.hpp"
 #include "app/protocol/limits.hpp"
-#include "app/server/health_actor.hpp"
 #include "app/server/replica_relay.hpp"
 #include "app/server/server.hpp"
 #include "app/server/socket_messages.hpp"
@@ -197,4 +197,3 @@ TROUPE_LOCAL_MESSAGE(resp::status_due)
 TROUPE_LOCAL_MESSAGE(resp::visit_due)
 TROUPE_LOCAL_MESSAGE(resp::server_due)
 TROUPE_LOCAL_MESSAGE(resp::part_from_clients)
-TROUPE_LOCAL_MESSAGE(resp::report_order)

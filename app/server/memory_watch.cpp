@@ -1,7 +1,7 @@
 #include "app/server/memory_watch.hpp"
 
 #include "actors/shards/cluster_picture.hpp"
-#include "app/node/group_health.hpp"
+#include "app/health/group_health.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/store/memory_entry.hpp"
 #include "messages/mutant.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "app/connection/dispatch.hpp"
-#include "app/node/memory_holders.hpp"
+#include "app/health/memory_holders.hpp"
 #include "app/server/client_log.hpp"
 #include "app/server/client_registry.hpp"
 #include "app/server/client_sweeps.hpp"

@@ -6,8 +6,8 @@
 #include "actors/port/request_batcher.hpp"
 #include "actors/shards/routed.hpp"
 #include "actors/shards/shard_view.hpp"
+#include "app/health/memory_report.hpp"
 #include "app/node/client_state.hpp"
-#include "app/node/memory_report.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/store/replica_events.hpp"
 #include "messages/feature_level.hpp"
@@ -164,11 +164,6 @@ struct raise_level {
 struct change_shards {
   std::uint64_t client;
   shard_change change;
-};
-/// The other nodes are to receive this report, with the next of their usual ones unless it is urgent.
-struct report_memory {
-  std::shared_ptr<const memory_report> report;
-  bool is_urgent = false;
 };
 struct apply_settings {}; ///< CONFIG SET has changed something.
 struct log {

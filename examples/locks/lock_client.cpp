@@ -18,11 +18,10 @@ public:
 
   /// Calls `then` with the reply. Prints the error if there is no reply.
   void call(const auto& request, const auto& then) {
-    caf::scoped_actor self{system_};
     caf::error failure;
     for (const auto until = std::chrono::steady_clock::now() + 1min; std::chrono::steady_clock::now() < until;) {
       if (failure = connect(); !failure)
-        self->request(server_, 2s, request).receive(then, [&](const caf::error& error) { failure = error; });
+        self_->request(server_, 2s, request).receive(then, [&](const caf::error& error) { failure = error; });
       if (!failure)
         return;
       if (failure.category() == lock_is_held) {
@@ -48,6 +47,7 @@ private:
   }
 
   caf::actor_system& system_;
+  caf::scoped_actor self_{system_}; ///< The service monitors it, so it lives as long as its locks.
   std::vector<address> servers_;
   std::size_t next_ = 0;
   lock_actor server_;

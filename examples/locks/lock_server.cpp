@@ -1,71 +1,36 @@
 // One of the processes that run the lock service. See README.md.
-#include "protocol.hpp"
+#include "locks_2.hpp"
 
-#include <troupe/replicated.hpp>
+#include <troupe/http.hpp>
 
 #include <unistd.h>
 
 #include <cstdio>
-#include <map>
+#include <cstdlib>
 
-struct locks {
-  struct lock {
-    std::string owner;
-    std::uint64_t token = 0;
-  };
-  struct expire {
-    std::string name;
-  };
-
-  using messages =
-      troupe::tags<troupe::tag<"acquire", acquire>, troupe::tag<"release", release>, troupe::tag<"holder", holder>>;
-  using timers = troupe::tags<troupe::tag<"expire", expire>>;
-  using effects = troupe::tags<troupe::tag<"ended", lease_ended>>;
-  using context = troupe::handler_context<locks>;
-
-  caf::expected<std::uint64_t> handle(const acquire& m, context& with) {
-    const auto [found, is_new] = held.try_emplace(m.name, lock{m.owner, last_token + 1});
-    if (found->second.owner != m.owner)
-      return caf::error{1, lock_is_held, caf::make_message(found->second.owner)};
-    last_token += is_new ? 1 : 0;
-    with.set_timer(m.name, std::chrono::milliseconds{m.lease_ms}, expire{m.name});
-    return found->second.token;
-  }
-
-  void handle(const release& m, context& with) {
-    if (const auto found = held.find(m.name); found != held.end() && found->second.token == m.token) {
-      held.erase(found);
-      with.cancel_timer(m.name);
-    }
-  }
-
-  void handle(const expire& m, context& with) { with.emit(lease_ended{m.name, held.extract(m.name).mapped().owner}); }
-
-  [[nodiscard]] std::string handle(const holder& m) const {
-    const auto found = held.find(m.name);
-    return found == held.end() ? "" : found->second.owner;
-  }
-
-  std::map<std::string, lock> held;
-  std::uint64_t last_token = 0;
-};
-
-auto inspect(auto& f, locks::lock& x) {
-  return f(x.owner, x.token);
-}
-auto inspect(auto& f, locks::expire& x) {
-  return f(x.name);
-}
-auto inspect(auto& f, locks& x) {
-  return f(x.held, x.last_token);
+void print_ended_lease(std::uint64_t id, const lease_ended& m) {
+  std::printf("effect %s: the lease of %s on %s has ended\n", std::to_string(id).c_str(), m.owner.c_str(),
+              m.name.c_str());
 }
 
-troupe::effect_receiver_of<locks>::behavior_type print_ended_leases() {
-  return {[](std::uint64_t id, const lease_ended& m) {
-    std::printf("effect %s: the lease of %s on %s has ended\n", std::to_string(id).c_str(), m.owner.c_str(),
-                m.name.c_str());
-  }};
+#ifdef LOCKS_VERSION_1
+using locks = locks_1;
+constexpr troupe::feature_level feature_level = 2;
+
+troupe::effect_receiver_of<locks>::behavior_type print_effects() {
+  return {&print_ended_lease};
 }
+#else
+using locks = locks_2;
+constexpr troupe::feature_level feature_level = 3; // For versions and monitors.
+
+troupe::effect_receiver_of<locks>::behavior_type print_effects() {
+  return {&print_ended_lease, [](std::uint64_t id, const holder_exited& m) {
+            std::printf("effect %s: %s has exited in its lease %s on %s\n", std::to_string(id).c_str(), m.owner.c_str(),
+                        std::to_string(m.leases).c_str(), m.name.c_str());
+          }};
+}
+#endif
 
 int main(int argc, char** argv) try {
   if (argc < 6) {
@@ -80,6 +45,13 @@ int main(int argc, char** argv) try {
     config.peers[troupe::peer_id(i - 4)] = argv[i];
   config.cluster = "locks";
   config.segment_bytes = std::size_t{1} << 20;
+  config.options.snapshots.log_entries = 500; // The state is small, so snapshots and hashes are cheap.
+  config.options.state_hash_entries = 100;
+  config.max_feature_level = feature_level;
+  if (std::getenv("LOCKS_HOLD_BACK") != nullptr)
+    config.max_program_version = 1;
+  if (const auto* address = std::getenv("LOCKS_HTTP"))
+    config.http = troupe::serve_http(address);
 
   lock_settings settings;
   caf::actor_system system{settings};
@@ -88,7 +60,7 @@ int main(int argc, char** argv) try {
   const auto port = static_cast<std::uint16_t>(std::stoul(argv[4]));
   if (const auto bound = system.middleman().publish(service, port, argv[3], true); !bound)
     throw std::runtime_error{system.render(bound.error())};
-  replica.deliver_effects(system.spawn(print_ended_leases));
+  replica.deliver_effects(system.spawn(print_effects));
   replica.watch_leadership([](const troupe::leadership_change& now) {
     if (now.leader != troupe::nobody)
       std::printf("node %s leads\n", std::to_string(now.leader.value()).c_str());

@@ -2,6 +2,7 @@
 /// Effects and timers: what a state machine wants done outside, and later. docs/embedding.md explains both.
 #pragma once
 
+#include "troupe/monitors.hpp"
 #include "troupe/shared_bytes.hpp"
 
 #include <cstddef>
@@ -56,6 +57,10 @@ public:
 
   // The rest is for the node, and for tests that stand in for it.
 
+  /// Returns a replicated actor's monitors.
+  [[nodiscard]] monitor_table& monitors() { return monitors_; }
+  [[nodiscard]] const monitor_table& monitors() const { return monitors_; }
+
   /// Moves the time forward to `time`.
   void advance_to(std::int64_t time);
   /// Removes the first timer that is due, and returns its command. Timers with equal times go by name.
@@ -68,7 +73,7 @@ public:
   /// Returns bytes that are never empty.
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] static std::optional<agenda> decode(std::string_view bytes);
-  /// Returns 0 until it has a timer or has had an effect. So adding an agenda changes no state hash by itself.
+  /// Returns 0 until it has a timer, a monitor or a first effect. So adding an agenda changes no state hash.
   [[nodiscard]] std::uint32_t checksum() const;
 
 private:
@@ -78,6 +83,7 @@ private:
   std::size_t effect_bytes_ = 0;
   std::map<std::string, timer, std::less<>> timers_;
   std::set<std::pair<std::int64_t, std::string>> by_due_;
+  monitor_table monitors_;
 };
 
 } // namespace troupe

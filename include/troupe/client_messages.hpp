@@ -201,6 +201,9 @@ struct peer_state {
   bool lacks_room = false;
   /// At a sharded node: its open replicas, in order of group. The other members describe group 0.
   std::vector<replica_progress> replicas = {};
+  /// The program version in force at `applied`, and the highest that this node supports.
+  program_version version = 1;
+  program_version supported_version = 1;
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
                          is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,
@@ -274,6 +277,7 @@ struct look_up {
 struct outcome {
   /// Why there is no answer. With `refusal::uncertain` the operation may have been carried out, or may yet be. With any
   /// other refusal it certainly was not. If empty, it was carried out and `answer` is valid.
+  /// A refusal for a program version has its cause in `answer`.
   std::optional<refusal> refused;
   std::string answer;
 

@@ -1,10 +1,11 @@
 /// \file
-/// The time, effects and timers of a replicated actor's handlers.
+/// The time, version, effects, timers and monitors of a replicated actor's handlers.
 #pragma once
 
 #include "troupe/agenda.hpp"
 #include "troupe/tags.hpp"
 
+#include <caf/error.hpp>
 #include <caf/timespan.hpp>
 #include <caf/timestamp.hpp>
 
@@ -33,13 +34,21 @@ requires requires {
 }
 struct timers_of<State> : std::type_identity<typename State::timers> {};
 
+/// Returns what `handler_context::monitor` does. `silence` is in microseconds.
+[[nodiscard]] caf::error set_monitor(agenda& in, const std::string& name, const sender_id* sender,
+                                     std::int64_t silence);
+
 } // namespace typed_parts
 
 /// A handler of `State` may take this as its second parameter. A read takes it as const. Valid during the call only.
 template <class State>
 class handler_context {
 public:
-  explicit handler_context(agenda& its_agenda) : agenda_{its_agenda} {}
+  explicit handler_context(agenda& its_agenda, program_version in_force = 1, const sender_id* sender = nullptr)
+      : agenda_{its_agenda}, version_{in_force}, sender_{sender} {}
+
+  /// Returns the program version in force.
+  [[nodiscard]] program_version version() const { return version_; }
 
   /// Returns log time, which is equal on all replicas and never goes back. A read gets that of the last applied entry.
   [[nodiscard]] caf::timestamp now() const { return caf::timestamp{std::chrono::microseconds{agenda_.now()}}; }
@@ -65,19 +74,38 @@ public:
                   "troupe: set_timer needs a type that is among the state's `timers` or `messages`");
     std::string content;
     list::save(message, content);
-    using microseconds = std::chrono::microseconds;
-    const bool is_long = std::chrono::duration<double>{after} > longest_timer; // Converting it might overflow.
-    const microseconds span = is_long ? longest_timer : std::chrono::ceil<microseconds>(std::max(after, after.zero()));
-    agenda_.set_timer(std::move(name), agenda_.now() + span.count(), std::move(content));
+    agenda_.set_timer(std::move(name), agenda_.now() + microseconds_in(after), std::move(content));
   }
 
   /// Returns whether that timer was set.
   bool cancel_timer(std::string_view name) { return agenda_.cancel_timer(name); }
 
+  /// Sets the monitor `name` on the sender of this request, or replaces it. The handler of `monitor_down` runs once
+  /// when that actor exits, or when its node restarts or is silent for `silence`, at least the longest election
+  /// timeout. Returns an error, and changes nothing, without a sender, below feature level 3, or at 100,000 monitors.
+  template <class Rep, class Period>
+  [[nodiscard]] caf::error monitor(const std::string& name, std::chrono::duration<Rep, Period> silence) {
+    static_assert(typed_parts::timers_of<State>::type::template has<monitor_down>,
+                  "troupe: monitor needs `troupe::tag<\"down\", troupe::monitor_down>` among the state's `timers`");
+    return typed_parts::set_monitor(agenda_, name, sender_, microseconds_in(silence));
+  }
+
+  /// Removes a monitor, so that no `monitor_down` comes for it. Returns whether it was set.
+  bool demonitor(std::string_view name) { return agenda_.monitors().erase(name); }
+
 private:
   static constexpr std::chrono::microseconds longest_timer = std::chrono::years{200};
 
+  template <class Rep, class Period>
+  static std::int64_t microseconds_in(std::chrono::duration<Rep, Period> span) {
+    if (std::chrono::duration<double>{span} > longest_timer) // Converting it might overflow.
+      return longest_timer.count();
+    return std::chrono::ceil<std::chrono::microseconds>(std::max(span, span.zero())).count();
+  }
+
   agenda& agenda_;
+  program_version version_;
+  const sender_id* sender_;
 };
 
 } // namespace troupe

@@ -67,6 +67,11 @@ enum class applier_mode {
   thread, ///< On a thread of its own: for commands that compute much, when a core is free.
 };
 
+class node_observer;
+struct node_config;
+/// See `node_config::http`.
+using observer_maker = std::function<std::shared_ptr<node_observer>(const node_config&)>;
+
 /// A node's identity, addresses and settings.
 struct node_config {
   /// Which of `peers` this is; from 1.
@@ -104,6 +109,11 @@ struct node_config {
   /// From 1 to `highest_feature_level`. The cluster rises to this level as soon as all members support it, and cannot
   /// go back then. Release 0.2 reads what level 1 writes, and release 0.3 what level 2 writes. See `command::level`.
   feature_level max_feature_level = 1;
+  /// Holds the cluster back at this program version, so that hosts can still return to that version's program.
+  /// One host with it is enough. By default the cluster switches as soon as all members know a version, for good.
+  program_version max_program_version = 65'535;
+  /// Serves metrics, probes, the status and the live view. Set it to `serve_http(...)` of http.hpp.
+  observer_maker http = {};
 
   TROUPE_RELEASED_FIELDS(id, peers, data_directory, cluster, listen, insecure, segment_bytes, options, keep_seed,
                          gather, on_end)

@@ -13,7 +13,8 @@
 ///     self->request(replica.actor(), caf::infinite, add{5}).then([](std::int64_t sum) {});
 ///
 /// A handler returns its reply, nothing, or a `caf::expected` of either. It must be deterministic, and must not throw.
-/// With a `handler_context` as its second parameter it has the time, effects and timers. docs/embedding.md has more.
+/// With a `handler_context` as its second parameter it has the time, effects, timers and monitors.
+/// docs/replicated-actors.md has more.
 #pragma once
 
 #include "troupe/node_port.hpp"
@@ -26,6 +27,17 @@
 #include <set>
 #include <string>
 #include <utility>
+
+#ifdef CAF_ENABLE_TYPE_ID_CHECKS
+/// Replaces CAF's errors about a missing type id by one for each type.
+template <class Message>
+requires(!caf::detail::is_complete<caf::type_id<Message>>::value && !caf::is_atom_constant<Message>::value
+         && !caf::allowed_unsafe_message_type<Message>::value) struct caf::has_type_id<Message> : std::true_type {
+  static_assert(!sizeof(Message*),
+                "troupe: the type T of has_type_id<T> above has no CAF type id. Add this line behind T, outside any "
+                "namespace: CAF_ALLOW_UNSAFE_MESSAGE_TYPE(T). For remote clients, use CAF_ADD_TYPE_ID instead");
+};
+#endif
 
 namespace troupe {
 
@@ -60,8 +72,8 @@ struct typed_interface {
   std::set<std::string> (*message_types)(const caf::actor_system& system);
 };
 
-/// Returns an error of `refusal_category`, with `in_words` as its context.
-[[nodiscard]] caf::error error_of(refusal why);
+/// Returns an error of `refusal_category`, with `cause` or else `in_words` as its context.
+[[nodiscard]] caf::error error_of(refusal why, std::string_view cause = {});
 
 /// Returns `config` with what a replicated actor needs.
 [[nodiscard]] node_config for_replicated_actor(node_config config);
@@ -132,7 +144,7 @@ public:
   using actor_type = typename typed_parts::interface_of<State>::actor_type;
 
   /// Starts the node, and throws as `node` does. `system` must outlive it. The state begins as `State{}`.
-  /// It sets `config.max_feature_level` to 2, and an empty `config.options.wall_clock` to the system's clock.
+  /// It raises `config.max_feature_level` to 2, and sets an empty `config.options.wall_clock` to the system's clock.
   replicated(caf::actor_system& system, node_config config)
       : node{system, typed_parts::for_replicated_actor(std::move(config)),
              std::make_shared<replicated_machine<State>>(), typed_parts::interface_of<State>::table} {}

@@ -3,7 +3,9 @@
 #pragma once
 
 #include "troupe/handler_context.hpp"
+#include "troupe/state_layout.hpp"
 #include "troupe/state_machine.hpp"
+#include "troupe/state_version.hpp"
 #include "troupe/tags.hpp"
 
 #include <caf/error.hpp>
@@ -26,8 +28,45 @@ enum class reply_kind : char { value, error, unknown_read };
 void save_error(const caf::error& error, std::string& out);
 /// Returns the error in an answer that holds no value.
 [[nodiscard]] caf::error load_error(std::string_view answer);
-[[noreturn]] void throw_unknown_tag(const command& what);
 [[noreturn]] void throw_unreadable(const std::string& what, const std::exception& why);
+
+/// A command or read on its way to its handler.
+struct handler_call {
+  tagged_bytes message;
+  const command* entry = nullptr; ///< Null for a read.
+  const sender_id* sender = nullptr;
+};
+
+/// Throws the exception that is being handled again, with the tag, the index and the remedy.
+[[noreturn]] void throw_from_handler(const handler_call& call);
+
+/// The part of `replicated_machine` that does not depend on the state.
+class typed_machine : public state_machine {
+public:
+  std::size_t apply(std::span<const command> commands, answer_list& answers) final;
+  void query(std::string_view content, answer_list& answers) final;
+  std::unique_ptr<state_view> save() final { return view_of(saved()); }
+  [[nodiscard]] std::optional<std::uint64_t> state_hash() const final;
+  [[nodiscard]] agenda* effects_and_timers() final { return &agenda_; }
+
+  /// Returns the command for a monitor's end. It is empty if the state has no monitors.
+  [[nodiscard]] virtual std::string encode_down(const monitor_down& down) const = 0;
+
+protected:
+  /// Runs the handler, and appends its answer. Returns false if there is none.
+  virtual bool execute(const handler_call& call, std::string& answer) = 0;
+  [[nodiscard]] virtual std::string saved() const = 0;
+
+private:
+  void apply_one(const command& one, answer_list& answers);
+  void execute_command(const handler_call& call, std::string& answer);
+
+  agenda agenda_;
+};
+
+[[nodiscard]] bool has_monitors(const state_machine& machine);
+/// Returns whether the machine has versions or monitors.
+[[nodiscard]] bool needs_level_3(const state_machine& machine);
 
 template <class Result>
 struct reply_in {
@@ -66,12 +105,13 @@ struct handler {
 
 /// Runs the handlers of `State`; see replicated.hpp. Snapshots and the state hash cover what its `inspect` names.
 template <class State>
-class replicated_machine final : public state_machine {
+class replicated_machine final : public typed_parts::typed_machine {
   static_assert(
       requires { typename State::messages; },
       "troupe: the state lists no messages. Add `using messages = troupe::tags<troupe::tag<\"name\", type>>`");
   using messages = typename State::messages;
-  using logged = decltype(typed_parts::joined(messages{}, typename typed_parts::timers_of<State>::type{}));
+  using logged = typed_parts::logged_tags<State>;
+  using chain = typed_parts::state_chain<State>;
   using effects = typename typed_parts::effects_of<State>::type;
   static_assert(typed_parts::check_tags<logged>() && typed_parts::check_tags<effects>());
 
@@ -114,66 +154,81 @@ public:
       throw std::runtime_error{"this program does not know the effect's tag \"" + std::string{parts.tag} + '"'};
   }
 
-  /// Only for the thread that calls the state machine.
-  [[nodiscard]] const State& state() const { return state_; }
-
-  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
-    std::size_t done = 0;
-    do
-      apply_one(commands[done], answers);
-    while (++done < commands.size() && !answers.is_full());
-    return done;
+  /// Only for the thread that calls the state machine. Throws `std::logic_error` while a former struct is in force.
+  [[nodiscard]] const State& state() const {
+    if (version_ < chain::first)
+      throw std::logic_error{"the state is still that of program version " + std::to_string(version_)};
+    return states_.state;
   }
-
-  // A read that this program does not know changes nothing. So it fails, and the node goes on.
-  void query(std::string_view content, answer_list& answers) override {
-    const auto parts = typed_parts::split_tag(content);
-    messages::find(parts.tag, [&]<class Tag>(Tag) {
-      using message_type = typename Tag::type;
-      if constexpr (operation_of<message_type> == operation::query) {
-        if (auto message = try_to_load<message_type>(parts.fields))
-          run(*std::move(message), answers.bytes);
-      }
-    });
-    if (answers.bytes.size() == (answers.ends.empty() ? 0 : answers.ends.back()))
-      answers.bytes.push_back(static_cast<char>(typed_parts::reply_kind::unknown_read));
-    answers.end_answer();
-  }
-
-  std::unique_ptr<state_view> save() override { return view_of(saved()); }
 
   void load(chunk_source& chunks) override {
     const auto bytes = read_all(chunks);
     try {
-      state_ = typed_parts::load_value<State>(bytes, true);
+      chain::visit(states_, chunks.saved_version,
+                   [&]<class Saved>(Saved& to) { to = typed_parts::load_value<Saved>(bytes, true); });
     } catch (const std::runtime_error& failure) {
       typed_parts::throw_unreadable("the snapshot's state", failure);
     }
+    version_ = chunks.saved_version;
   }
 
-  [[nodiscard]] std::optional<std::uint64_t> state_hash() const override {
-    const auto bytes = saved();
-    return std::uint64_t{bytes.size()} << 32 | crc32c(bytes);
+  [[nodiscard]] program_version highest_program_version() const override {
+    return typed_parts::version_of<State>::highest_program_version;
   }
 
-  [[nodiscard]] agenda* effects_and_timers() override { return &agenda_; }
+  void switch_program_version(const command& at) override { states_.switch_to(version_ = at.version); }
+
+  [[nodiscard]] program_version needed_program_version(std::string_view content) const override {
+    program_version needed = 1;
+    messages::find(typed_parts::split_tag(content).tag, [&]<class Tag>(Tag) {
+      static_assert(Tag::since <= typed_parts::version_of<State>::highest_program_version,
+                    "troupe: a tag names a version above the state's. Add `using version = troupe::state_version<N>`");
+      needed = std::max(Tag::since, chain::first_with(Tag::name));
+    });
+    return needed;
+  }
+
+  [[nodiscard]] std::vector<std::uint64_t> saved_layout(program_version version) const override {
+    return chain::visit(states_, version,
+                        []<class Saved>(const Saved&) { return typed_parts::layout_inspector::of<Saved>(); });
+  }
+
+  [[nodiscard]] std::string encode_down([[maybe_unused]] const monitor_down& down) const override {
+    std::string content;
+    if constexpr (logged::template has<monitor_down>)
+      logged::save(down, content);
+    return content;
+  }
 
 private:
-  void apply_one(const command& one, answer_list& answers) {
-    const auto parts = typed_parts::split_tag(one.content);
-    if (parts.is_read) // It was logged to stay behind its sender's commands.
-      return one.is_awaited ? query(one.content, answers) : answers.end_answer();
-    const auto execute = [&]<class Tag>(Tag) { run(load_command<typename Tag::type>(one, parts), answers.bytes); };
-    if (!logged::find(parts.tag, execute))
-      typed_parts::throw_unknown_tag(one);
-    answers.end_answer();
+  bool execute(const typed_parts::handler_call& call, std::string& answer) override {
+    return chain::visit(states_, version_, [&](auto& present) { return this->execute_on(present, call, answer); });
   }
 
-  template <class Message>
-  void run(Message message, std::string& answer) {
-    using handler = typed_parts::handler<State, Message>;
-    handler_context<State> context{agenda_};
-    const auto call = [&] { return handler::call(state_, std::move(message), context); };
+  template <class Present>
+  bool execute_on(Present& present, const typed_parts::handler_call& call, std::string& answer) {
+    const auto before = answer.size();
+    typed_parts::logged_tags<Present>::find(call.message.tag, [&]<class Tag>(Tag) {
+      using message_type = typename Tag::type;
+      using handler = typed_parts::handler<Present, message_type>;
+      static_assert(std::is_same_v<
+                        typename handler::reply,
+                        reply_to<message_type>> && handler::is_read == (operation_of<message_type> == operation::query),
+                    "troupe: a handler's reply or constness differs from the former struct's. Add a message instead");
+      if (call.entry != nullptr)
+        run(present, load_command<message_type>(*call.entry, call.message), call, answer);
+      else if constexpr (handler::is_read)
+        if (auto message = try_to_load<message_type>(call.message.fields))
+          run(present, *std::move(message), call, answer);
+    });
+    return answer.size() > before;
+  }
+
+  template <class Present, class Message>
+  void run(Present& present, Message message, const typed_parts::handler_call& about, std::string& answer) try {
+    using handler = typed_parts::handler<Present, Message>;
+    handler_context<Present> context{*effects_and_timers(), version_, about.sender};
+    const auto call = [&] { return handler::call(present, std::move(message), context); };
     if constexpr (std::is_void_v<typename handler::result>) {
       call();
       add_reply(answer);
@@ -186,6 +241,8 @@ private:
     } else {
       add_reply(answer, *result);
     }
+  } catch (...) {
+    typed_parts::throw_from_handler(about);
   }
 
   static void add_reply(std::string& answer, const auto&... reply) {
@@ -208,14 +265,14 @@ private:
     return std::nullopt;
   }
 
-  [[nodiscard]] std::string saved() const {
+  [[nodiscard]] std::string saved() const override {
     std::string bytes;
-    typed_parts::save_value(state_, bytes);
+    chain::visit(states_, version_, [&](const auto& present) { typed_parts::save_value(present, bytes); });
     return bytes;
   }
 
-  State state_{};
-  agenda agenda_;
+  chain states_;
+  program_version version_ = 1;
 };
 
 } // namespace troupe

@@ -36,6 +36,11 @@ public:
   /// behind later commands of its node. Must depend on `content` alone. From feature level 3 on, no group keeps its
   /// reply, and only the leader gets it with `command::is_awaited`. Every replica awaits all other commands.
   [[nodiscard]] virtual bool is_repeatable(std::string_view /*content*/) const { return false; }
+
+  /// These two take the place of `state_machine`'s for all shards. The first also holds for the node's own machine.
+  /// A shard switches ahead of its first command behind the cluster's switch. Until then, queries see its old version.
+  [[nodiscard]] virtual program_version highest_program_version() const { return 1; }
+  [[nodiscard]] virtual program_version needed_program_version(std::string_view /*content*/) const { return 1; }
 };
 
 inline constexpr std::uint32_t most_shards = 4096;

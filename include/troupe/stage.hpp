@@ -41,7 +41,7 @@ struct stage_options {
   bool shrinks = true;
   /// Where a violation's plan, trace and diagram are written; empty: nowhere.
   std::string directory = ".";
-  /// Called after each seed with the number of seeds done.
+  /// Called after each seed with the number of seeds done. If empty, progress goes to stderr every two seconds.
   std::function<void(std::uint64_t done)> progress;
 };
 

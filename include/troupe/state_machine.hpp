@@ -37,6 +37,8 @@ struct command {
   bool is_timer = false;
   /// True if this replica of a shard keeps the answer only for a retry. The state must not depend on it.
   bool is_kept_for_retry = false;
+  /// The program version in force at this place in the log.
+  program_version version = 1;
 
   TROUPE_RELEASED_FIELDS(index, term, leader_time, session, content)
 };
@@ -102,6 +104,9 @@ public:
   virtual ~chunk_source() = default;
   /// The next piece; an empty one is the end. Chunks of about a megabyte do well.
   [[nodiscard]] virtual std::string next_chunk() = 0;
+
+  /// For `load` and `build`: the program version that was in force when the state was saved. It is in force again.
+  program_version saved_version = 1;
 };
 
 /// A view of the state that stays as it was while commands go on being applied. May be read on another thread than
@@ -262,6 +267,22 @@ public:
   /// Returns the size of the state, in constant time. A sharded node asks each shard once a second, like `query`.
   /// The cluster shows the sizes, and places shards by them. With the default, all shards count as equally large.
   [[nodiscard]] virtual state_size measure_state() const { return {}; }
+
+  /// Returns the highest program version that this state machine knows. Above 1 it needs feature level 3.
+  /// A new state is at version 1. At each version it must apply, save and hash exactly as that version's program did.
+  [[nodiscard]] virtual program_version highest_program_version() const { return 1; }
+
+  /// Converts the state to `at.version`, which is one above the present one. Called like `apply`, at the same entry on
+  /// all replicas, once every member supports that version. `at` has no content.
+  virtual void switch_program_version(const command& /*at*/) {}
+
+  /// Returns the version that brings a command or query. Before that, a `node` refuses it as `refusal::not_ready`.
+  /// Must depend on `content` alone: any thread calls it at any time.
+  [[nodiscard]] virtual program_version needed_program_version(std::string_view /*content*/) const { return 1; }
+
+  /// Describes what `save` writes at a version, with a checksum of each field's type. Snapshots record that, and load
+  /// only if their list begins this one. Empty: nothing is checked. Any thread calls it at any time.
+  [[nodiscard]] virtual std::vector<std::uint64_t> saved_layout(program_version) const { return {}; }
 };
 
 } // namespace troupe

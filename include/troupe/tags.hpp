@@ -43,8 +43,10 @@ struct tagged_bytes {
 } // namespace typed_parts
 
 /// The log stores messages of type `Message` under `Name`. The type may be renamed, but its fields must stay.
-template <typed_parts::tag_text Name, class Message>
+/// A request is refused as not run until the program version `Since` is in force.
+template <typed_parts::tag_text Name, class Message, program_version Since = 1>
 struct tag {
+  static constexpr program_version since = Since;
   using type = Message;
   static constexpr std::string_view name{Name.text, sizeof(Name.text) - 1};
   static_assert(!name.empty() && name.size() < typed_parts::read_bit, "troupe: a tag has 1 to 127 characters");
@@ -55,6 +57,12 @@ template <class... Tags>
 struct tags {
   template <class Message>
   static constexpr bool has = (std::is_same_v<Message, typename Tags::type> || ...);
+
+  /// Returns whether each of the other tags is here, with the same name and type.
+  template <class... Others>
+  static constexpr bool has_all(tags<Others...>) {
+    return ((name_of<typename Others::type>() == Others::name) && ...);
+  }
 
   /// Calls `then(tag)` for the tag of that name. Returns whether there is one.
   template <class Then>

@@ -71,6 +71,9 @@ using feature_level = std::uint32_t;
 /// The highest level that this release supports. A later release raises it, so name a number to keep the way back.
 inline constexpr feature_level highest_feature_level = 3;
 
+/// The version of a program's own state machine, from 1 to 65,535. It rises as the feature level does, and never falls.
+using program_version = std::uint16_t;
+
 /// No peer: an unknown leader, a vote not cast.
 inline constexpr peer_id nobody{};
 

@@ -26,6 +26,9 @@ public:
 
   /// A fresh state machine, for each start of a node.
   [[nodiscard]] virtual std::shared_ptr<state_machine> machine() = 0;
+  /// The same of the program before the upgrade, if `machine` has several versions. All nodes begin with it, and are
+  /// upgraded one by one, with steps back. Null: `machine` stands in, held back by one version.
+  [[nodiscard]] virtual std::shared_ptr<state_machine> older_machine() { return nullptr; }
 
   struct request {
     operation what = operation::command;

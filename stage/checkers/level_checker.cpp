@@ -1,5 +1,6 @@
 #include "stage/checkers/level_checker.hpp"
 
+#include "messages/feature_level.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -12,13 +13,13 @@ void level_checker::promised(const uuid& disk, feature_level level) {
 
 void level_checker::applies(peer_id node, log_index index, feature_level level, const membership& members) {
   const auto fail = [&](const std::string& why) {
-    judge_.fail("I19: node " + text(node) + " applies entry " + text(index) + " at feature level " + text(level)
-                + ", and " + why);
+    judge_.fail("I19: node " + text(node) + " applies entry " + text(index) + " at "
+                + name_of_level(level, level_in(level)) + ", and " + why);
   };
   for (const auto& [other, range] : ranges_) {
     const auto conflict = other > level ? range.first : range.second;
     if (other != level && (other > level ? conflict <= index : conflict >= index))
-      return fail("entry " + text(conflict) + " was applied at level " + text(other));
+      return fail("entry " + text(conflict) + " was applied at " + name_of_level(other, level));
   }
   auto& [first, last] = ranges_.try_emplace(level, index, log_index{}).first->second;
   first = std::min(first, index);

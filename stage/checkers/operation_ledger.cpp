@@ -1,8 +1,10 @@
 #include "stage/checkers/operation_ledger.hpp"
 
 #include "messages/machine_visit.hpp"
+#include "messages/monitor_commands.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
+#include "troupe/replicated_machine.hpp"
 #include "troupe/shards.hpp"
 
 #include <algorithm>
@@ -32,6 +34,8 @@ std::optional<std::uint64_t> number_of(std::string_view text) {
 }
 
 std::string_view behind_its_number(const operation_ledger& ledger, std::string_view content) {
+  if (ledger.is_numbered)
+    strip_sender(content);
   return content.substr(ledger.is_numbered ? std::min(number_bytes, content.size()) : 0);
 }
 
@@ -259,7 +263,9 @@ void operation_ledger::give_place(operation_id id, std::uint64_t position, const
 
 void operation_ledger::applies(peer_id node, std::uint64_t position, const command& what, std::string_view answer,
                                std::optional<std::uint64_t> state_hash) {
-  const operation_id id{is_numbered ? number_of(what.content).value_or(0) : 0};
+  auto numbered = what.content;
+  strip_sender(numbered);
+  const operation_id id{is_numbered ? number_of(numbered).value_or(0) : 0};
   const auto store = store_of(position);
   if (store == 0 && on_each)
     on_each(node, id, what, answer);
@@ -329,6 +335,7 @@ private:
 class behind_number final : public chunk_source {
 public:
   explicit behind_number(chunk_source& all) : all_{all} {
+    saved_version = all.saved_version;
     while (first_.size() < number_bytes) {
       auto chunk = all_.next_chunk();
       TROUPE_ASSERT(!chunk.empty(), "a watched state begins with its number");
@@ -372,6 +379,7 @@ public:
   void set_time_back(const command& at, std::int64_t offset) override { inner_->set_time_back(at, offset); }
   agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
 
+  void switch_program_version(const command& at) override { inner_->switch_program_version(at); }
   void query(std::string_view, answer_list&) override { TROUPE_ASSERT(false, "a fork answers no query"); }
   std::unique_ptr<state_view> save() override { return inner_->save(); }
   void load(chunk_source& chunks) override { inner_->load(chunks); }
@@ -398,14 +406,26 @@ public:
     std::size_t done = 0;
     for (; done < commands.size() && !answers.is_full(); ++done) {
       auto inside = commands[done];
+      if (const auto notice = is_typed_ ? decode_down_notice(inside.content) : std::nullopt) {
+        fire(inside, answers);
+        if (ledger_.on_notice)
+          ledger_.on_notice(node_, inside, *notice);
+        continue;
+      }
+      const auto sender = is_typed_ ? strip_sender(inside.content) : std::nullopt;
       inside.is_awaited = true; // The ledger compares the answers of all replicas.
       inside.content = behind_its_number(ledger_, inside.content);
+      const auto named = sender ? with_sender(*sender, inside.content) : std::string{};
+      if (sender)
+        inside.content = named;
       answer_list answer;
       const auto count = inner_->apply({&inside, 1}, answer);
       TROUPE_ASSERT(count == 1 && answer.count() == 1, "a state machine applies and answers what it is given");
       if (ledger_.in_tail_of != no_group)
         begin_generation(ledger_.in_tail_of.value());
-      ledger_.applies(node_, ++position_, commands[done], answer.at(0), inner_->state_hash());
+      ++position_;
+      ledger_.applies(node_, position_, commands[done], answer.at(0),
+                      is_hash_due() ? inner_->state_hash() : std::nullopt);
       pass_on(answer, answers);
       show_agenda(inside);
     }
@@ -420,7 +440,11 @@ public:
     pass_on(answer, answers);
   }
 
-  std::unique_ptr<state_view> save() override { return std::make_unique<numbered_view>(position_, inner_->save()); }
+  std::unique_ptr<state_view> save() override {
+    if (is_typed_)
+      ledger_.changes_behind(position_, inner_->state_hash());
+    return std::make_unique<numbered_view>(position_, inner_->save());
+  }
 
   void load(chunk_source& chunks) override {
     behind_number rest{chunks};
@@ -453,6 +477,14 @@ public:
     return made ? std::make_unique<numbered_fork>(std::move(made), ledger_) : nullptr;
   }
   agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
+  program_version highest_program_version() const override { return inner_->highest_program_version(); }
+  void switch_program_version(const command& at) override {
+    inner_->switch_program_version(at);
+    ledger_.changes_behind(position_, inner_->state_hash());
+  }
+  std::vector<std::uint64_t> saved_layout(program_version version) const override {
+    return inner_->saved_layout(version);
+  }
   void visit_parts(machine_visitor& by) override { by.visit(*inner_); }
 
   void begin_generation(std::uint64_t epoch) { position_ = ledger_.begin_generation(position_, epoch); }
@@ -466,10 +498,14 @@ private:
     to.end_answer();
   }
 
-  /// A timer has no number, and takes no place in the history.
+  /// A replicated actor's hash serialises its whole state. So it is compared behind only some of the later commands.
+  [[nodiscard]] bool is_hash_due() const { return !is_typed_ || count_at(position_) < 64 || position_ % 64 == 0; }
+
+  /// A timer or a `down_notice` has no number, and takes no place in the history.
   std::size_t fire(const command& timer, answer_list& answers) {
     const auto count = inner_->apply({&timer, 1}, answers);
-    ledger_.changes_behind(position_, inner_->state_hash());
+    if (!is_typed_)
+      ledger_.changes_behind(position_, inner_->state_hash());
     show_agenda(timer);
     return count;
   }
@@ -504,6 +540,7 @@ private:
   operation_ledger& ledger_;
   peer_id node_;
   std::uint64_t position_; ///< Of the last command applied.
+  bool is_typed_ = dynamic_cast<const typed_parts::typed_machine*>(inner_.get()) != nullptr;
   log_index last_index_;
   unsigned at_same_index_ = 0;
 };

@@ -23,6 +23,7 @@
 #include "stage/checkers/history.hpp"
 #include "stage/engine/verdict.hpp"
 #include "troupe/client_messages.hpp"
+#include "troupe/monitors.hpp"
 #include "troupe/shard_map.hpp"
 
 #include <cstdint>
@@ -90,6 +91,8 @@ public:
   std::function<void(peer_id node, std::uint64_t position)> on_loaded;
   /// A node with an agenda has applied a command or a timer, after `earlier` timers with the same index.
   std::function<void(peer_id node, const command& what, unsigned earlier, const agenda& after)> on_agenda;
+  /// A node has applied a command that ends monitors.
+  std::function<void(peer_id node, const command& what, const down_notice& notice)> on_notice;
   /// A node with an agenda answers a query.
   std::function<void(peer_id node, const agenda& its_agenda, instant asked_at)> on_timed_query;
 

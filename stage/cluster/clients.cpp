@@ -3,6 +3,7 @@
 #include "actors/port/port.hpp"
 #include "messages/single_entry.hpp"
 #include "stage/cluster/node_workload.hpp"
+#include "stage/cluster/ports.hpp"
 #include "stage/report/transcript.hpp"
 
 #include <utility>
@@ -94,7 +95,8 @@ void stage_clients::ask(unsigned client, peer_id id) {
   batch_draft draft;
   for (auto left = count; left > 0; --left) {
     const auto request = around_.next(client, id);
-    if (!draft.operations.empty() && (draft.what != request.what || draft.store != 0 || store_of(request) != 0))
+    if (!draft.operations.empty()
+        && (draft.what != request.what || draft.store != 0 || store_of(request) != 0 || ports_ != nullptr))
       submit(std::exchange(draft, {}), client, id); // Commands and queries do not mix.
     (void)add(draft, client, id, request);
   }
@@ -132,17 +134,21 @@ void stage_clients::submit(batch_draft draft, unsigned client, peer_id id) {
   if (around_.on_submitted)
     for (const auto each : made.operations)
       around_.on_submitted(made.direct(each));
+  const auto only_content = [&] { return std::string{first_entry(draft.block.take()).content}; };
   if (draft.store != 0)
-    return call_shard(number, draft.block.take());
+    return around_.runtime.tell(
+        around_.shards_of(id)->handle(),
+        sharding::shard_call{made.store - 1, made.what, shared_bytes{only_content()}, await(number)});
+  if (ports_ != nullptr)
+    return ports_->send(client, id, made.operations.front(), {made.what, only_content(), await(number)});
   const read_policy reads{client % 2 == 0 ? read_policy::kind::local : read_policy::kind::leader};
   around_.runtime.tell(*around_.peer_of(id),
                        troupe::submit{clients_[client], number, draft.what, draft.block.take(), reads});
 }
 
 // A node that is being crashed ends its calls, but no client receives that.
-void stage_clients::call_shard(std::uint64_t number, const entry_block& block) {
-  const auto& call = batches_.at(number);
-  const auto end = [this, number, at = call.at](const outcome& result) {
+std::shared_ptr<awaited_outcome> stage_clients::await(std::uint64_t number) {
+  const auto end = [this, number, at = batches_.at(number).at](const outcome& result) {
     if (around_.peer_of(at) == nullptr)
       return;
     if (result.refused)
@@ -151,10 +157,7 @@ void stage_clients::call_shard(std::uint64_t number, const entry_block& block) {
     answers.add(result.answer);
     hear_answer(number, 0, answers);
   };
-  around_.runtime.tell(around_.shards_of(call.at)->handle(),
-                       sharding::shard_call{call.store - 1, call.what,
-                                            shared_bytes{std::string{first_entry(block).content}},
-                                            std::make_shared<awaited_outcome>(end)});
+  return std::make_shared<awaited_outcome>(end);
 }
 
 void stage_clients::hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers) {

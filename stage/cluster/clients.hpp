@@ -14,6 +14,9 @@
 
 namespace troupe {
 
+class awaited_outcome;
+class stage_ports;
+
 class stage_clients {
 public:
   /// If the workload is a `client_gate`, all clients come through it.
@@ -30,6 +33,8 @@ public:
   void ask_once(peer_id id);
   /// The same with an operation of the caller's own; nothing if the node is down.
   std::optional<operation_id> ask_once(peer_id id, const workload::request& request);
+  /// From now on, each operation goes through its node's port.
+  void use_ports(stage_ports& ports) { ports_ = &ports; }
   /// A node has begun a life.
   void welcome(peer_id id);
   /// A node is gone: nobody will tell what became of what it was asked.
@@ -41,7 +46,7 @@ public:
   [[nodiscard]] bool have_gates() const { return gate_ != nullptr; }
 
 private:
-  /// What a client is about to submit. A shard takes one operation at a time.
+  /// What a client is about to submit. A shard or port takes one operation at a time.
   struct batch_draft {
     operation what = operation::command;
     store_number store = 0;
@@ -66,12 +71,13 @@ private:
   [[nodiscard]] store_number store_of(const workload::request& request) const;
   operation_id add(batch_draft& draft, unsigned client, peer_id id, const workload::request& request);
   void submit(batch_draft draft, unsigned client, peer_id id);
-  void call_shard(std::uint64_t number, const entry_block& block);
+  [[nodiscard]] std::shared_ptr<awaited_outcome> await(std::uint64_t number);
   void hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers);
   void hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why);
 
   client_surroundings around_;
   client_gate* gate_; ///< Null if they submit to peers themselves.
+  stage_ports* ports_ = nullptr;
   std::vector<client_actor> clients_;
   std::map<std::uint64_t, batch> batches_;
   std::uint64_t batch_number_ = 0;

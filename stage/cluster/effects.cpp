@@ -21,6 +21,8 @@ caf::behavior play_effect_receiver(const std::function<bool(const effect&)>& rec
 stage_effects::stage_effects(stage_world& world) : world_{world}, checker_{world.runtime().judge()} {
   world.ledger().on_agenda = [this](peer_id node, const command& what, unsigned earlier, const agenda& after) {
     const bool is_first = checker_.applies(node, what, earlier, after, world_.runtime().now());
+    if (is_first)
+      world_.ports().note_monitors(after.monitors());
     if (!what.is_timer)
       return;
     world_.note(

@@ -33,6 +33,10 @@ level_parts stage_levels::at_start(peer_id id) {
     world_.runtime().adopt(caf::actor_cast<caf::strong_actor_ptr>(promises_));
   }
   of(id).reports.clear();
+  if (world_.program().newest()) {
+    const auto supported = world_.program().choose(id, of(id).promised);
+    return {{.own = {supported, world_.files(id).promised_level()}, .wanted = supported}, promises_};
+  }
   const feature_level lowest = world_.is_sharded() ? 2 : 1;
   const bool is_downgraded = world_.faults().at(id).downgrades > 0 && of(id).promised <= lowest;
   const auto supported = is_downgraded ? lowest : world_.knobs().supported_level;
@@ -51,7 +55,7 @@ void stage_levels::store_promise_later(peer_id id, feature_level level) {
       return; // A higher promise has overtaken it.
     if (faults.stalls + faults.pauses > 0 || !world_.files(id).remember_promise(level))
       return store_promise_later(id, level);
-    world_.note(trace_event::kind::writes, id, [&] { return "promises feature level " + text(level); });
+    world_.note(trace_event::kind::writes, id, [&] { return "promises " + name_of_level(level, level_in(level)); });
     checker_.promised(world_.files(id).disk(), level);
     of(id).promised = std::max(of(id).promised, level);
     world_.identities().note_promise(id, level);
@@ -101,10 +105,11 @@ void stage_levels::report(peer_id from, peer_id to) {
 
 // The log does not name the founders' disks.
 void stage_levels::check(peer_id id, const command& what) {
-  if (what.level > 1 && !checker_.has_seen(what.level))
+  const auto level = with_version(what.level, what.version);
+  if (level > 1 && !checker_.has_seen(level))
     world_.marks().hit(sometimes::level_raised);
   const auto& members = world_.checker().committed_members_at(what.index);
-  checker_.applies(id, what.index, what.level, members.version > 0 ? members : world_.members().founders());
+  checker_.applies(id, what.index, level, members.version > 0 ? members : world_.members().founders());
 }
 
 } // namespace troupe

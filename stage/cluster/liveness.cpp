@@ -40,8 +40,10 @@ public:
     else
       of_one_group();
     demand_ends();
+    world_.ports().demand_downs(core_);
     world_.effects().demand_all();
     demand_one_state();
+    world_.program().demand_switch(core_);
     clients_.finish(core_);
     if (auto trouble = world_.asked().final_trouble())
       fail(*trouble);
@@ -263,9 +265,9 @@ private:
     const auto& ledger = world_.ledger();
     if (!world_.is_sharded() || ledger.overdue(runtime_.now(), -duration{1})) // Idle groups cost time.
       runtime_.run_for(deadline);
-    // Before a gate, each may have to wait for the end of the one ahead of it.
-    for (unsigned turns = most_behind_a_gate; clients_.have_gates() && turns > 0 && ledger.overdue(runtime_.now(), {});
-         --turns)
+    // Before a gate or port, each may have to wait for the end of the one ahead of it.
+    const bool do_queue = clients_.have_gates() || world_.program().newest();
+    for (unsigned turns = most_behind_a_gate; do_queue && turns > 0 && ledger.overdue(runtime_.now(), {}); --turns)
       runtime_.run_for(deadline);
     if (const auto late = ledger.overdue(runtime_.now(), deadline))
       fail("L5: " + *late);

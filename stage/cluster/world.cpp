@@ -33,6 +33,7 @@ stage_world::~stage_world() {
   ledger_.on_each = nullptr;
   ledger_.on_loaded = nullptr;
   ledger_.on_agenda = nullptr;
+  ledger_.on_notice = nullptr;
   ledger_.on_timed_query = nullptr;
   for (auto& each : nodes_)
     if (each.node->alive())
@@ -113,6 +114,7 @@ void stage_world::watch_root() {
   checker().on_durable = [this](peer_id id, const log_write& write) { note_write(id, write); };
   ledger_.on_each = [this](peer_id node, operation_id id, const command& what, std::string_view answer) {
     note_applied(node, what);
+    ports_.note_command(id, what);
     if (runtime_.judge().failed())
       return; // The story ends with what broke the promise.
     auto* event = note(
@@ -126,6 +128,14 @@ void stage_world::watch_root() {
       event->applied = what.index;
       event->operation = id.value();
     }
+  };
+  ledger_.on_notice = [this](peer_id node, const command& what, const down_notice& notice) {
+    note_applied(node, what);
+    ports_.check(what, notice);
+    note(
+        trace_event::kind::applies, node,
+        [&] { return "index " + text(what.index) + ", which may end monitors at node " + text(notice.about.node); },
+        what.term);
   };
   ledger_.on_loaded = [this](peer_id node, std::uint64_t position) {
     const auto applied = group(no_group).at(node).applied = ledger_.index_at(position);
@@ -171,8 +181,7 @@ void stage_world::add_node(peer_id id) {
 }
 
 std::shared_ptr<state_machine> stage_world::make_machine(peer_id id) {
-  auto* of_nodes = dynamic_cast<node_workload*>(workload_.get());
-  auto machine = of_nodes != nullptr ? of_nodes->machine_at(id) : workload_->machine();
+  auto machine = program_.make_machine(id);
   effects_.note_machine(*machine);
   return watch(std::move(machine), ledger_, id);
 }
@@ -236,10 +245,13 @@ void stage_world::preload(peer_id id, const hard_state& vote, const std::vector<
 }
 
 void stage_world::start_all() {
+  program_.examine();
+  if (program_.newest())
+    clients_.use_ports(ports_);
   for (const auto id : ids())
     start(id);
   identities_.meet(members_.found());
-  if (knobs().wanted_level > 1 || clients_.have_gates()) // A client's command may raise the level.
+  if (knobs().wanted_level > 1 || program_.newest() || clients_.have_gates()) // A client's command may raise the level.
     levels_.begin_reports();
   if (options_.crash_image_every > 0)
     inspector_.inspect_every(options_.crash_image_every);
@@ -276,6 +288,7 @@ void stage_world::start(peer_id id) {
   if (is_sharded())
     shards_.welcome(id);
   effects_.start_courier(id);
+  ports_.open(id);
   faults_.welcome(id);
 }
 
@@ -484,6 +497,7 @@ void play_phases(stage_world& world, const run_options& options) {
     demand_leader_of_first_quorum(world);
   if (world.is_sharded())
     world.moves().begin(options.strikes_after_steps);
+  world.program().begin_upgrade(options.lasts);
   world.faults().follow(options.plan);
   world.runtime().run_for(options.lasts);
   if (options.demands_liveness)

@@ -24,6 +24,8 @@
 #include "stage/cluster/members.hpp"
 #include "stage/cluster/node.hpp"
 #include "stage/cluster/past.hpp"
+#include "stage/cluster/ports.hpp"
+#include "stage/cluster/program.hpp"
 #include "stage/cluster/progress_watch.hpp"
 #include "stage/disk/directory_disk.hpp"
 #include "stage/engine/runtime.hpp"
@@ -80,6 +82,8 @@ public:
   [[nodiscard]] stage_members& members() { return members_; }
   [[nodiscard]] stage_levels& levels() { return levels_; }
   [[nodiscard]] stage_effects& effects() { return effects_; }
+  [[nodiscard]] stage_program& program() { return program_; }
+  [[nodiscard]] stage_ports& ports() { return ports_; }
   [[nodiscard]] progress_watch& progress() { return progress_; }
   /// Both are idle unless the cluster is sharded.
   [[nodiscard]] shard_watch& shards() { return shards_; }
@@ -202,6 +206,8 @@ private:
   stage_members members_{*this};
   stage_levels levels_{*this};
   stage_effects effects_{*this};
+  stage_program program_{*this};
+  stage_ports ports_{*this};
   stage_inspector inspector_{*this};
   progress_watch progress_{*this};
   shard_watch shards_{*this};

@@ -508,8 +508,8 @@ std::string read_back(const std::string& content) {
 
 } // namespace
 
-TEST_CASE("S8 a snapshot holds members, sessions, removed members and cluster version beside the state") {
-  const snapshot_head head{configuration::of({peer_id{1}, peer_id{2}, peer_id{3}}), {peer_id{9}}, 1};
+TEST_CASE("S8 a snapshot holds members, sessions, layout and cluster version beside the state") {
+  const snapshot_head head{configuration::of({peer_id{1}, peer_id{2}, peer_id{3}}), {9}, 1};
   const std::string state(700'000, 's');
   const auto content = content_of(head, state);
   snapshot_state read{std::make_shared<text_reader>(content)};
@@ -534,7 +534,7 @@ TEST_CASE("the state is taken out of a snapshot by who has its content, or a rea
 }
 
 TEST_CASE("S8 a snapshot that lacks one of the mandatory sections is refused, whole as it is otherwise") {
-  const auto content = content_of({configuration::of({peer_id{1}, peer_id{2}}), {peer_id{9}}, 1}, "the state");
+  const auto content = content_of({configuration::of({peer_id{1}, peer_id{2}}), {9}, 1}, "the state");
   constexpr std::size_t sections_at = 16;
   constexpr std::size_t checksum_bytes = 4;
   const auto number_at = [&](std::size_t offset) {
@@ -605,7 +605,7 @@ TEST_CASE("A snapshot has content version 1 below feature level 2, and version 2
 TEST_CASE("The members are found in a snapshot's head of any length") {
   auto members = membership::of(configuration::of({peer_id{1}}));
   members.version = 1;
-  const snapshot_head head{members.ids(), std::vector(20'000, peer_id{9}), 2, members};
+  const snapshot_head head{members.ids(), std::vector<std::uint64_t>(20'000, 9), 2, members};
   const auto content = content_of(head, "the state");
   text_reader whole{content};
   CHECK(read_head(whole) == encode(head));

@@ -3,15 +3,18 @@ find_package(SQLite3 REQUIRED)
 set(examples ${PROJECT_SOURCE_DIR}/examples)
 add_executable(replicated_counter ${examples}/replicated_counter/counter.cpp)
 add_executable(lock_server ${examples}/locks/lock_server.cpp)
+add_executable(lock_server_1 ${examples}/locks/lock_server.cpp)
+target_compile_definitions(lock_server_1 PRIVATE LOCKS_VERSION_1)
 add_executable(lock_client ${examples}/locks/lock_client.cpp)
 add_executable(sql_node ${examples}/sqlite/main.cpp ${examples}/sqlite/database.cpp ${examples}/sqlite/sql_machine.cpp)
 add_executable(bank_branches ${examples}/bank/bank.cpp ${examples}/bank/branches.cpp)
 target_link_libraries(bank_branches PRIVATE troupe_actors)
 target_link_libraries(replicated_counter PRIVATE troupe_actors)
-target_link_libraries(lock_server PRIVATE troupe_actors CAF::io)
+target_link_libraries(lock_server PRIVATE troupe_app_reporting CAF::io)
+target_link_libraries(lock_server_1 PRIVATE troupe_app_reporting CAF::io)
 target_link_libraries(lock_client PRIVATE CAF::io)
 target_link_libraries(sql_node PRIVATE troupe_actors SQLite::SQLite3)
-foreach(name replicated_counter lock_server)
+foreach(name replicated_counter lock_server lock_server_1)
   target_precompile_headers(${name} REUSE_FROM troupe_actors)
 endforeach()
 
@@ -20,6 +23,11 @@ add_executable(examples_tests $<TARGET_OBJECTS:troupe_tests_main> examples_test.
 target_link_libraries(examples_tests PRIVATE doctest::doctest troupe_messages SQLite::SQLite3)
 target_compile_definitions(examples_tests PRIVATE TROUPE_EXAMPLES="$<TARGET_FILE_DIR:sql_node>"
                                                   TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
-add_dependencies(examples_tests replicated_counter lock_server lock_client sql_node bank_branches disk_shim)
+add_dependencies(examples_tests replicated_counter troupe lock_server lock_server_1 lock_client sql_node bank_branches disk_shim)
 doctest_discover_tests(examples_tests PROPERTIES TIMEOUT 900 LABELS examples
                        SKIP_REGULAR_EXPRESSION "skipped: this test needs")
+
+set(name "The lock service upgrades host by host, and can be seen into")
+add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
+         PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
+set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS examples)

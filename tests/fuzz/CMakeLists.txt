@@ -21,7 +21,7 @@ find_package(fmt REQUIRED)
 set(coverage -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
 file(GLOB looked_at CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
 file(GLOB_RECURSE server CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/app/*.cpp)
-list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli|http|server)/")
+list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli/|http/|server/|health/health_actor)")
 file(GLOB shards CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/shards/*.cpp)
 list(FILTER shards EXCLUDE REGEX "(shard_actor|replica_keeper).cpp$")
 add_library(troupe_looked_at STATIC ${looked_at} ${server} ${shards} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp

@@ -1,10 +1,10 @@
 // Three health monitors exchange reports on a virtual clock, and each node's diagnosis is read.
 #include "actors/peer/latency_meter.hpp"
 #include "app/cli/members/applied_watch.hpp"
-#include "app/node/diagnosis.hpp"
-#include "app/node/health_monitor.hpp"
-#include "app/node/shard_status.hpp"
-#include "app/node/status.hpp"
+#include "app/health/diagnosis.hpp"
+#include "app/health/health_monitor.hpp"
+#include "app/health/shard_status.hpp"
+#include "app/health/status.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

@@ -113,7 +113,7 @@ TEST_CASE_FIXTURE(diary_rig, "A snapshot holds the agenda apart from the state, 
   for (std::size_t size = 0; size < taken.agenda.size(); ++size)
     CHECK_FALSE(agenda::decode(taken.agenda.substr(0, size)));
 
-  snapshot_content content{encode(snapshot_head{.members = {}, .removed = {}, .agenda = taken.agenda}), taken.view};
+  snapshot_content content{encode(snapshot_head{.members = {}, .layout = {}, .agenda = taken.agenda}), taken.view};
   CHECK(state_in(read_all(content)) == machine->seen);
 
   const auto plain = std::make_shared<counter>();

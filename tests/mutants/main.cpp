@@ -10,6 +10,7 @@
 #include "stage/shards/lab_workload.hpp"
 #include "stage/shards/repair_story.hpp"
 #include "stage/simulation.hpp"
+#include "tests/library/jobs.hpp"
 #include "tests/library/leases.hpp"
 #include "tests/mutants/ended_session.hpp"
 #include "tests/mutants/known_seeds.hpp"
@@ -182,6 +183,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
   }
   if (meant >= mutant::G1 && meant <= mutant::G8)
     return library::play_leases(seed);
+  if (meant >= mutant::W1 && meant <= mutant::W8)
+    return library::play_jobs(seed);
   if (const auto kind = clients_for(meant))
     return play(seed, run_for(meant, seed), [kind](const stage_knobs&) { return served::make_workload(kind); });
   const auto path = scenario_for(meant);
@@ -206,6 +209,7 @@ bool share_runs(mutant one, mutant other) {
                       needs_lab(of),
                       needs_healing(of),
                       of >= mutant::G1 && of <= mutant::G8,
+                      of >= mutant::W1 && of <= mutant::W8,
                       of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::C4 || of == mutant::H17 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
                                                                                                      : mutant::none};

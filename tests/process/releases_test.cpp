@@ -1,5 +1,5 @@
 // What releases 0.2 and 0.3 stored and offered stays good. Their files are in tests/released.
-#include "app/node/version.hpp"
+#include "app/health/version.hpp"
 #include "tests/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>

@@ -7,7 +7,7 @@
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/status_file.hpp"
-#include "app/node/version.hpp"
+#include "app/health/version.hpp"
 
 #include <optional>
 

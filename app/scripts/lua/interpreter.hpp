@@ -2,8 +2,8 @@
 /// One Lua state: it compiles and runs scripts and libraries, within limits.
 #pragma once
 
+#include "app/health/version.hpp"
 #include "app/kv/script_catalog.hpp"
-#include "app/node/version.hpp"
 #include "app/protocol/words.hpp"
 
 #include <cstdint>

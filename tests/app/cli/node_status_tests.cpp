@@ -1,8 +1,8 @@
 // What `troupe status` makes of a node's answer.
 #include "app/cli/node_status.hpp"
 
-#include "app/node/status.hpp"
-#include "app/node/version.hpp"
+#include "app/health/status.hpp"
+#include "app/health/version.hpp"
 
 #include <doctest/doctest.h>
 

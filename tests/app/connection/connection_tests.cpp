@@ -1,6 +1,6 @@
 #include "tests/app/fake_node.hpp"
 
-#include "app/node/version.hpp"
+#include "app/health/version.hpp"
 
 #include <doctest/doctest.h>
 

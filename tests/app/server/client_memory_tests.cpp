@@ -1,6 +1,6 @@
 // The shares of the memory limit for clients, slow reads at shards, and memory that goes back to the system.
+#include "app/health/status.hpp"
 #include "app/node/heap_trimmer.hpp"
-#include "app/node/status.hpp"
 #include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>

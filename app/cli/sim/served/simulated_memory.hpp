@@ -2,8 +2,8 @@
 /// The memory of simulated nodes that have a limit.
 #pragma once
 
+#include "app/health/memory_report.hpp"
 #include "app/kv/cluster_settings.hpp"
-#include "app/node/memory_report.hpp"
 #include "app/store/store_statistics.hpp"
 #include "troupe/dice.hpp"
 #include "troupe/types.hpp"

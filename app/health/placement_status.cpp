@@ -1,4 +1,4 @@
-#include "app/node/placement_status.hpp"
+#include "app/health/placement_status.hpp"
 
 #include "actors/shards/planner.hpp"
 #include "messages/text.hpp"

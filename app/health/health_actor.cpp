@@ -1,9 +1,9 @@
-#include "app/server/health_actor.hpp"
+#include "app/health/health_actor.hpp"
 
 #include "actors/logging.hpp"
 #include "actors/loop/loop_actor.hpp"
-#include "app/node/diagnosis.hpp"
-#include "app/node/health_monitor.hpp"
+#include "app/health/diagnosis.hpp"
+#include "app/health/health_monitor.hpp"
 
 #include <filesystem>
 

@@ -1,9 +1,9 @@
-#include "app/node/shard_status.hpp"
+#include "app/health/shard_status.hpp"
 
 #include "actors/shards/placement_rules.hpp"
 #include "actors/shards/repair_entries.hpp"
-#include "app/node/group_health.hpp"
-#include "app/node/placement_status.hpp"
+#include "app/health/group_health.hpp"
+#include "app/health/placement_status.hpp"
 #include "messages/text.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-#include "app/node/group_health.hpp"
+#include "app/health/group_health.hpp"
 
 #include "actors/members/change.hpp"
 #include "messages/text.hpp"

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -31,5 +32,13 @@ struct memory_report {
   /// Returns the bytes that the node can still take; negative if it is over its limit. It must have a limit.
   [[nodiscard]] std::int64_t room() const { return most_room != 0 ? std::min(limit - used, most_room) : limit - used; }
 };
+
+namespace action {
+/// The other nodes are to receive this report, with the next of their usual ones unless it is urgent.
+struct report_memory {
+  std::shared_ptr<const memory_report> report;
+  bool is_urgent = false;
+};
+} // namespace action
 
 } // namespace troupe::resp

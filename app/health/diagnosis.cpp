@@ -1,4 +1,4 @@
-#include "app/node/diagnosis.hpp"
+#include "app/health/diagnosis.hpp"
 
 #include "actors/members/change.hpp"
 

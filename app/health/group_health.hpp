@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/shards/shard_view.hpp"
-#include "app/node/diagnosis.hpp"
+#include "app/health/diagnosis.hpp"
 
 namespace troupe::resp {
 

@@ -1,7 +1,7 @@
-#include "app/node/health_report.hpp"
+#include "app/health/health_report.hpp"
 
 #include "actors/link/hello.hpp"
-#include "app/node/version.hpp"
+#include "app/health/version.hpp"
 #include "messages/wire.hpp"
 
 #include <algorithm>
@@ -45,6 +45,7 @@ void visit_members(Visitor& visit, Part& of) {
 /// Passes the members that release 0.4 has appended.
 void visit_appended(auto& visit, auto& report) {
   visit(report.supported_level);
+  visit(report.supported_version);
   visit(report.wants_reports);
   visit(report.replicas);
   visit(report.memory);
@@ -129,6 +130,7 @@ void health_report::update(const peer_state& peer) {
   time_ahead = peer.time_ahead;
   clock_errors = peer.clock_errors;
   supported_level = peer.supported_level;
+  supported_version = peer.supported_version;
   replicas = peer.replicas;
   std::vector<follower_report> present;
   for (const auto& each : peer.followers) {

@@ -1,4 +1,4 @@
-#include "app/node/health_monitor.hpp"
+#include "app/health/health_monitor.hpp"
 
 #include "actors/peer/member_clocks.hpp"
 

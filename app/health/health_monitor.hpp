@@ -2,7 +2,7 @@
 /// Composes a node's health reports, gathers those of the other members, and decides what to log about disks.
 #pragma once
 
-#include "app/node/health_report.hpp"
+#include "app/health/health_report.hpp"
 
 #include <memory>
 

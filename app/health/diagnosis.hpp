@@ -3,7 +3,7 @@
 /// `troupe status` and the web page show these words unchanged.
 #pragma once
 
-#include "app/node/health_report.hpp"
+#include "app/health/health_report.hpp"
 
 namespace troupe::resp {
 

@@ -1,53 +1,21 @@
-// Every metric. A new row also needs its line in docs/monitoring.md, and its INFO field one in docs/operations.md.
-#include "app/admin/metric.hpp"
-#include "app/node/group_health.hpp"
-#include "app/node/shard_status.hpp"
-#include "app/node/version.hpp"
+// The metrics of every node. A new row needs a line in docs/monitoring.md, and its INFO field in docs/operations.md.
+#include "app/health/group_health.hpp"
+#include "app/health/metric.hpp"
+#include "app/health/shard_status.hpp"
+#include "app/health/version.hpp"
 
 #include <algorithm>
-#include <cmath>
-#include <numeric>
 
 namespace troupe::resp {
 
 namespace {
 
-using from = const metric_source&;
-
-/// Scripts can reply with any code, even with a stored value. So all other codes are counted together.
-constexpr std::string_view known_error_codes[] = {"BUSY",      "CLUSTERDOWN", "DENIED",   "ERR", "EXECABORT",
-                                                  "NOAUTH",    "NOPERM",      "NOSCRIPT", "OOM", "READONLY",
-                                                  "UNCERTAIN", "WRONGPASS",   "WRONGTYPE"};
-
-metric_value errors_by_code(from s) {
-  const auto& counts = s.node.statistics.errors();
-  labelled_values all{"code"};
-  auto others = s.node.statistics.total_errors();
-  for (const auto code : known_error_codes) {
-    const auto found = counts.find(code);
-    const auto count = found == counts.end() ? 0 : found->second;
-    all.values.emplace_back(code, count);
-    others -= count;
-  }
-  all.values.emplace_back("other", others);
-  return all;
-}
-
-/// Leaves out the commands that no client has sent.
-template <std::uint64_t command_count::*count>
-metric_value by_command(from s) {
-  const auto& counts = s.node.statistics.counts();
-  labelled_values all{"command"};
-  for (std::size_t i = 0; i < counts.size(); ++i)
-    if (counts[i].calls > 0 || counts[i].rejected > 0)
-      all.values.emplace_back(s.node.table.listed()[i].name, counts[i].*count);
-  return all;
-}
+using from = const node_status&;
 
 template <auto field>
 metric_value by_link(from s) {
   labelled_values all{"peer"};
-  for (const auto& each : s.status.links)
+  for (const auto& each : s.links)
     all.values.emplace_back(std::to_string(each.peer.value()), each.*field);
   return all;
 }
@@ -67,19 +35,10 @@ metric_value clock_errors_by_member(from s) {
   return all;
 }
 
-std::uint64_t over_databases(const auto& counts) {
-  return std::reduce(counts.begin(), counts.end());
-}
-
-metric_value age_of_last_backup(from s) {
-  const auto at = s.node.stores.last_backup;
-  return at == 0 ? metric_value{} : std::max<std::int64_t>(s.node.unix_time() - at, 0) / 1000;
-}
-
 /// Returns nothing on a node that is not sharded.
 template <class Read>
 metric_value of_shards(from s, Read read) {
-  return s.status.shards ? metric_value{read(*s.status.shards)} : metric_value{};
+  return s.shards ? metric_value{read(*s.shards)} : metric_value{};
 }
 
 /// Returns one value for each data group.
@@ -121,8 +80,8 @@ metric_value load_by_replica(from s) {
 
 metric_value commit_times_by_replica(from s) {
   labelled_histograms all{"group"};
-  if (s.status.shards)
-    for (const auto& [id, replica] : s.status.shards->replicas)
+  if (s.shards)
+    for (const auto& [id, replica] : s.shards->replicas)
       all.values.emplace_back(std::to_string(id.value()), &replica.commit_times);
   return all;
 }
@@ -130,10 +89,10 @@ metric_value commit_times_by_replica(from s) {
 // clang-format off
 #define READ(value) [](from s) -> metric_value { return value; }
 
-constexpr metric metric_rows[] = {
+constexpr metric_row<node_status> node_metric_rows[] = {
     {"build_info", "", "Always 1. Its label is the release.",
      [](from) -> metric_value { return labelled_values{"version", {{std::string{release_version}, 1}}}; }},
-    {"uptime_seconds", "server:uptime_in_seconds", "Time since the node started.", READ(s.status.uptime.count())},
+    {"uptime_seconds", "server:uptime_in_seconds", "Time since the node started.", READ(s.uptime.count())},
 
     {"raft_node_id", "raft:raft_node_id", "This node's id.", READ(s.peer.id.value())},
     {"raft_is_leader", "", "1 while this node leads.", READ(s.peer.is_leader)},
@@ -156,6 +115,7 @@ constexpr metric metric_rows[] = {
      READ(s.peer.promised_level)},
     {"raft_supported_level", "raft:raft_supported_level", "The highest feature level that this node supports.",
      READ(s.peer.supported_level)},
+    {"program_version", "", "The version of an embedding program that is in force.", READ(s.peer.version)},
     {"raft_elections_started_total", "raft:raft_elections_started", "Elections that this node began.",
      READ(s.peer.elections_started)},
     {"raft_leader_changes_total", "raft:raft_leader_changes", "Times that this node learned of a new leader.",
@@ -181,7 +141,7 @@ constexpr metric metric_rows[] = {
     {"disk_sync_pending_seconds", "raft:raft_sync_pending_us", "How long the sync under way has lasted.",
      READ(s.peer.sync_pending_for), metric::microseconds},
     {"disk_free_bytes", "raft:raft_disk_free_bytes", "Room in the data directory's file system.",
-     READ(s.status.disk_free_bytes)},
+     READ(s.disk_free_bytes)},
     {"disk_full", "raft:raft_disk_full", "1 while this node's disk is full.", READ(s.peer.is_disk_full)},
     // INFO's released name for this follows it.
     {"raft_can_vote", "raft:raft_can_vote", "0 while this node's damaged log waits for repair.", READ(s.peer.has_say)},
@@ -191,47 +151,8 @@ constexpr metric metric_rows[] = {
     {"link_sent_messages_total", "", "Messages sent to another node.", by_link<&link_traffic::messages>},
     {"link_sent_bytes_total", "", "Bytes sent to another node.", by_link<&link_traffic::bytes>},
 
-    {"connected_clients", "clients:connected_clients", "Connections of Redis clients.", READ(s.status.clients)},
-    {"max_clients", "clients:maxclients", "The limit for connections.", READ(s.status.max_clients)},
-    {"blocked_clients", "clients:blocked_clients", "Clients in a blocking command.", READ(s.status.blocked_clients)},
-    {"tracking_clients", "clients:tracking_clients", "Clients with CLIENT TRACKING.", READ(s.node.tracked->clients())},
-    {"connections_received_total", "stats:total_connections_received", "Connections accepted.",
-     READ(s.node.traffic.connections)},
-    {"connections_rejected_total", "stats:rejected_connections", "Connections refused over the limit.",
-     READ(s.node.traffic.refused_connections)},
-    {"client_input_bytes_total", "stats:total_net_input_bytes", "Bytes received from clients.",
-     READ(s.node.traffic.input_bytes)},
-    {"client_output_bytes_total", "stats:total_net_output_bytes", "Bytes sent to clients.",
-     READ(s.node.traffic.output_bytes)},
-    {"pubsub_channels", "stats:pubsub_channels", "Channels with subscribers at this node.",
-     READ(s.node.channels.names(channel_kind::plain))},
-    {"pubsub_patterns", "stats:pubsub_patterns", "Patterns with subscribers at this node.",
-     READ(s.node.channels.names(channel_kind::pattern))},
-    {"tls_plain_clients", "tls:tls_plain_clients", "Clients that do not use TLS.", READ(s.status.tls.plain_clients)},
     {"tls_certificate_expiry_timestamp_seconds", "tls:tls_certificate_expires_at",
-     "When this node's certificate or its CA expires.", READ(s.status.tls.expires_at)},
-
-    {"commands_processed_total", "stats:total_commands_processed", "Commands that this node has executed.",
-     READ(s.node.statistics.total_calls())},
-    {"command_calls_total", "", "Calls of a command.", by_command<&command_count::calls>},
-    {"command_duration_seconds_total", "", "Time from those calls to their replies.",
-     by_command<&command_count::microseconds>, metric::microseconds},
-    {"command_failed_total", "", "Calls that failed during execution.", by_command<&command_count::failed>},
-    {"command_rejected_total", "", "Calls that were refused before execution.", by_command<&command_count::rejected>},
-    {"error_replies_total", "", "Error replies, by their first word.", errors_by_code},
-
-    {"keys", "", "Keys in all databases.", READ(over_databases(s.node.stores.keys))},
-    {"expiring_keys", "", "Keys with a deadline.", READ(over_databases(s.node.stores.expiring))},
-    {"expired_keys_total", "stats:expired_keys", "Keys that have expired.", READ(s.node.expired_keys)},
-    {"evicted_keys_total", "stats:evicted_keys", "Keys that were evicted.", READ(s.node.evicted_keys)},
-    {"keyspace_hits_total", "stats:keyspace_hits", "Keys that this node's reads found.", READ(s.node.keyspace_hits)},
-    {"keyspace_misses_total", "stats:keyspace_misses", "Keys that they missed.", READ(s.node.keyspace_misses)},
-    {"script_limits_total", "", "Scripts that a limit has ended while this node led.", READ(s.node.scripts.limits_hit)},
-    {"last_backup_timestamp_seconds", "persistence:last_backup_time", "When the last backup was completed; 0: never.",
-     READ(s.node.stores.last_backup / 1000)},
-    {"last_backup_age_seconds", "", "Time since then; absent before the first backup.", age_of_last_backup},
-    {"importing", "persistence:importing", "1 while troupe import keeps the cluster read-only.",
-     READ(s.node.stores.is_importing)},
+     "When this node's certificate or its CA expires.", READ(s.tls.expires_at)},
 
     {"shards", "cluster:shards", "The shards of the cluster.",
      READ(of_shards(s, [](const auto& view) { return view.groups.size(); }))},
@@ -269,18 +190,6 @@ constexpr metric metric_rows[] = {
      load_by_replica<&sharding::replica_load::queries>},
     {"group_keys", "", "Keys in a data group's shards.", size_by_group<&state_size::keys>},
     {"group_bytes", "", "The size of the data in a data group's shards.", size_by_group<&state_size::bytes>},
-
-    {"memory_used_bytes", "memory:used_memory", "Allocated memory.", READ(s.memory().used)},
-    {"memory_resident_bytes", "memory:used_memory_rss", "Resident memory.", READ(s.memory().resident)},
-    {"memory_log_window_bytes", "memory:mem_not_counted_for_evict", "The log in memory, which the limit leaves out.",
-     READ(s.node.log_window_bytes)},
-    {"memory_max_bytes", "memory:maxmemory", "The memory limit; 0: none.", READ(s.node.settings.now().max_memory)},
-    {"memory_full", "", "1 while commands that take memory are refused.", 
-     READ(s.node.is_memory_full())},
-    {"cpu_system_seconds_total", "cpu:used_cpu_sys", "Processor time in the kernel.",
-     [](from) -> metric_value { return std::llround(read_process_time().system * 1e6); }, metric::cpu_time},
-    {"cpu_user_seconds_total", "cpu:used_cpu_user", "Processor time outside the kernel.",
-     [](from) -> metric_value { return std::llround(read_process_time().user * 1e6); }, metric::cpu_time},
 };
 
 #undef READ
@@ -288,8 +197,8 @@ constexpr metric metric_rows[] = {
 
 } // namespace
 
-std::span<const metric> all_metrics() {
-  return metric_rows;
+std::span<const metric_row<node_status>> node_metrics() {
+  return node_metric_rows;
 }
 
 } // namespace troupe::resp

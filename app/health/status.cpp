@@ -1,9 +1,9 @@
-#include "app/node/status.hpp"
+#include "app/health/status.hpp"
 
-#include "app/node/diagnosis.hpp"
-#include "app/node/placement_status.hpp"
-#include "app/node/shard_status.hpp"
-#include "app/node/version.hpp"
+#include "app/health/diagnosis.hpp"
+#include "app/health/placement_status.hpp"
+#include "app/health/shard_status.hpp"
+#include "app/health/version.hpp"
 #include "messages/membership.hpp"
 
 #include <nlohmann/json.hpp>
@@ -51,6 +51,8 @@ nlohmann::ordered_json member_json(const member_health& one, const node_status& 
   if (const auto after = one.member.id == status.peer.id ? status.now : one.reported_after)
     json["report_age_ms"] = std::chrono::ceil<std::chrono::milliseconds>(status.now - *after).count();
   json["supported_level"] = or_null(report.supported_level > 0 ? std::optional{report.supported_level} : std::nullopt);
+  if (report.supported_version > 1)
+    json["supported_version"] = report.supported_version;
   json["lag"] = or_null(one.lag);
   json["disk_free_bytes"] = or_null(report.disk_free_bytes);
   json["disk_full"] = or_null(one.is_disk_full);
@@ -173,6 +175,10 @@ std::string status_json(const node_status& status) {
   json["feature_level"] = peer.level;
   json["promised_level"] = peer.promised_level;
   json["supported_level"] = peer.supported_level;
+  if (peer.supported_version > 1) {
+    json["program_version"] = peer.version;
+    json["supported_version"] = peer.supported_version;
+  }
   json["time_ahead_ms"] = peer.time_ahead / 1000;
   json["clocks_off"] = nlohmann::ordered_json::array();
   for (const auto& [id, error] : peer.clock_errors)

@@ -1,8 +1,8 @@
 /// \file
-/// One row of the list of metrics.
+/// One row of a list of metrics, and its forms for Prometheus and INFO.
 #pragma once
 
-#include "app/admin/metrics.hpp"
+#include "app/health/status.hpp"
 
 #include <concepts>
 #include <cstdint>
@@ -39,7 +39,7 @@ struct metric_value {
 };
 
 struct metric {
-  /// What `read` counts. Prometheus always gets times in seconds.
+  /// What `value` counts. Prometheus always gets times in seconds.
   enum unit_kind : std::uint8_t {
     plain,
     milliseconds,
@@ -47,16 +47,42 @@ struct metric {
     cpu_time,     ///< Microseconds, which INFO shows as seconds.
   };
 
+  std::string_view name; ///< For Prometheus, or the field in INFO.
+  std::string_view help;
+  metric_value value;
+  unit_kind unit = plain;
+};
+
+template <class Source>
+struct metric_row {
   /// For Prometheus, behind `troupe_`. A counter's ends in `_total`.
   std::string_view name;
   /// `SECTION:FIELD` in INFO. Empty for labelled values: INFO has Redis's forms for those.
   /// A histogram has the fields `FIELD_count` and `FIELD_sum_us`.
   std::string_view info;
   std::string_view help;
-  metric_value (*read)(const metric_source&);
-  unit_kind unit = plain;
+  metric_value (*read)(const Source&);
+  metric::unit_kind unit = metric::plain;
 };
 
-[[nodiscard]] std::span<const metric> all_metrics();
+/// Returns the metrics that an embedded node has, too.
+[[nodiscard]] std::span<const metric_row<node_status>> node_metrics();
+
+void append_for_info(std::string& out, const metric& each);
+void append_for_prometheus(std::string& out, const metric& each);
+
+/// Appends the INFO lines of the rows in `section`.
+void append_info_rows(std::string& out, std::string_view section, const auto& rows, const auto& source) {
+  for (const auto& each : rows)
+    if (each.info.substr(0, each.info.find(':')) == section)
+      append_for_info(out, {each.info.substr(section.size() + 1), each.help, each.read(source), each.unit});
+}
+
+[[nodiscard]] std::string prometheus_text(const auto& rows, const auto& source) {
+  std::string out;
+  for (const auto& each : rows)
+    append_for_prometheus(out, {each.name, each.help, each.read(source), each.unit});
+  return out;
+}
 
 } // namespace troupe::resp

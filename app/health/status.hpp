@@ -4,8 +4,8 @@
 
 #include "actors/link/traffic.hpp"
 #include "actors/shards/shard_view.hpp"
-#include "app/node/memory_holders.hpp"
-#include "app/node/memory_report.hpp"
+#include "app/health/memory_holders.hpp"
+#include "app/health/memory_report.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <chrono>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/link/traffic.hpp"
-#include "app/node/memory_report.hpp"
+#include "app/health/memory_report.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <chrono>
@@ -71,6 +71,7 @@ struct health_report {
   std::uint64_t supported_level = 0; ///< 0 from release 0.3.
   bool wants_reports = false;        ///< Each receiver is to report at once.
   std::vector<replica_progress> replicas;
+  std::uint64_t supported_version = 1; ///< Of an embedding program.
   std::optional<memory_report> memory;
 
   /// Replaces all that the peer knows. The rest stays.

@@ -3,7 +3,8 @@
 #pragma once
 
 #include "actors/link/dialer.hpp"
-#include "app/server/server_events.hpp"
+#include "app/health/memory_report.hpp"
+#include "app/health/report.hpp"
 
 #include <caf/all.hpp>
 
@@ -43,3 +44,4 @@ TROUPE_LOCAL_MESSAGE(resp::client_limit)
 TROUPE_LOCAL_MESSAGE(resp::reports_wanted)
 TROUPE_LOCAL_MESSAGE(resp::action::report_memory)
 TROUPE_LOCAL_MESSAGE(resp::health_updated)
+TROUPE_LOCAL_MESSAGE(resp::report_order)

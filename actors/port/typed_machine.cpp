@@ -1,0 +1,92 @@
+// The part of troupe/replicated_machine.hpp that does not depend on the state.
+#include "messages/monitor_commands.hpp"
+#include "messages/program_version.hpp"
+#include "messages/text.hpp"
+#include "troupe/replicated_machine.hpp"
+
+#include <caf/make_message.hpp>
+#include <caf/sec.hpp>
+
+#include <cctype>
+
+namespace troupe::typed_parts {
+
+std::size_t typed_machine::apply(std::span<const command> commands, answer_list& answers) {
+  std::size_t done = 0;
+  do
+    apply_one(commands[done], answers);
+  while (++done < commands.size() && !answers.is_full());
+  return done;
+}
+
+void typed_machine::apply_one(const command& one, answer_list& answers) {
+  if (const auto notice = decode_down_notice(one.content)) {
+    for (std::string dropped; const auto name = agenda_.monitors().take(*notice); dropped.clear())
+      execute_command({split_tag(encode_down({*name, notice->reason, notice->text})), &one}, dropped);
+    return answers.end_answer();
+  }
+  auto content = one.content;
+  const auto sender = strip_sender(content);
+  const auto message = split_tag(content);
+  if (message.is_read) // It was logged to stay behind its sender's commands.
+    return one.is_awaited ? query(content, answers) : answers.end_answer();
+  execute_command({message, &one, sender ? &*sender : nullptr}, answers.bytes);
+  answers.end_answer();
+}
+
+void typed_machine::execute_command(const handler_call& call, std::string& answer) {
+  if (execute(call, answer))
+    return;
+  std::string name{call.message.tag};
+  std::ranges::replace_if(
+      name, [](unsigned char each) { return std::isprint(each) == 0; }, '?');
+  throw std::runtime_error{"entry " + text(call.entry->index) + " has the tag \"" + name
+                           + "\", which this program does not know. Run a program that lists it"};
+}
+
+// A read that this program does not know changes nothing. So it fails, and the node goes on.
+void typed_machine::query(std::string_view content, answer_list& answers) {
+  if (!execute({split_tag(content)}, answers.bytes))
+    answers.bytes.push_back(static_cast<char>(reply_kind::unknown_read));
+  answers.end_answer();
+}
+
+std::optional<std::uint64_t> typed_machine::state_hash() const {
+  const auto bytes = saved();
+  return std::uint64_t{bytes.size()} << 32 | crc32c(bytes);
+}
+
+void throw_from_handler(const handler_call& call) {
+  const auto handler = "the handler of \"" + std::string{call.message.tag} + "\" has thrown at ";
+  if (call.entry == nullptr)
+    throw std::runtime_error{
+        handler + "a read: " + current_exception_text()
+        + ". Nothing is lost, and a restart serves again. Let the handler return an error instead"};
+  throw std::runtime_error{
+      handler + (call.entry->is_timer ? "a timer before entry " : "entry ") + text(call.entry->index) + ": "
+      + current_exception_text()
+      + ". Nothing is lost, but every restart stops there. Let the handler return an error where it threw, keep the "
+        "version, and start the mended program on all hosts"};
+}
+
+caf::error set_monitor(agenda& in, const std::string& name, const sender_id* sender, std::int64_t silence) {
+  const auto refuse = [](const std::string& why) {
+    return caf::make_error(caf::sec::runtime_error, "no monitor is set: " + why);
+  };
+  if (sender == nullptr)
+    return refuse("no actor has sent this command, or the cluster is below feature level 3");
+  if (!in.monitors().set(name, {*sender, silence}))
+    return refuse("there are " + std::to_string(monitor_table::most_monitors) + " already");
+  return {};
+}
+
+bool has_monitors(const state_machine& machine) {
+  const auto* typed = dynamic_cast<const typed_machine*>(&machine);
+  return typed != nullptr && !typed->encode_down({}).empty();
+}
+
+bool needs_level_3(const state_machine& machine) {
+  return machine.highest_program_version() > 1 || has_monitors(machine);
+}
+
+} // namespace troupe::typed_parts

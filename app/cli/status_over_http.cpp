@@ -1,0 +1,60 @@
+#include "app/cli/status_over_http.hpp"
+
+#include "app/cli/node_status.hpp"
+#include "app/cli/real_time.hpp"
+#include "app/http/messages.hpp"
+
+#include <openssl/evp.h>
+
+namespace troupe {
+
+namespace {
+
+std::string status_request(const endpoint& at, const server_access& access) {
+  const auto head = "GET /status HTTP/1.1\r\nConnection: close\r\nHost: " + to_string(at) + "\r\n";
+  if (access.login().empty())
+    return head + "\r\n";
+  const auto login = access.user + ':' + access.password;
+  std::vector<unsigned char> text(2 * login.size() + 4);
+  text.resize(EVP_EncodeBlock(text.data(), reinterpret_cast<const unsigned char*>(login.data()),
+                              static_cast<int>(login.size())));
+  return head + "Authorization: Basic " + std::string{text.begin(), text.end()} + "\r\n\r\n";
+}
+
+std::optional<http::response> fetch_status(const endpoint& at, const server_access& access, instant deadline) {
+  constexpr std::size_t most_bytes = std::size_t{8} << 20;
+  auto connection = resp_client::connect(at, deadline - now(), access.credentials);
+  connection.send_plain(status_request(at, access), deadline);
+  for (std::string input; connection.is_open() && now() < deadline && input.size() < most_bytes;) {
+    input += connection.receive_bytes(std::max(deadline - now(), duration::zero()));
+    if (auto whole = http::read_response(input))
+      return whole;
+    if (!std::string_view{"HTTP/"}.starts_with(input.substr(0, 5)))
+      break;
+  }
+  return std::nullopt;
+}
+
+} // namespace
+
+std::optional<resp_reply> call_over_http(const endpoint& at, const server_access& access,
+                                         const std::vector<std::string>& command, instant deadline) {
+  using kind = resp_reply::kind;
+  const auto response = fetch_status(at, access, deadline);
+  if (!response)
+    return std::nullopt;
+  const auto line = response->body.substr(0, response->body.find('\n'));
+  if (const auto code = response->status; code == 401 || code == 403 || code == 503)
+    return resp_reply{kind::error, (code == 401 ? "NOAUTH " : code == 403 ? "DENIED " : "LOADING ") + line};
+  const auto status = read_status(line);
+  if (!status)
+    return std::nullopt;
+  if (command.back() == "STATUS")
+    return resp_reply{kind::bulk, line};
+  if (command.back() != "WAIT")
+    return resp_reply{kind::error, "ERR this is the node's HTTP port, which serves only troupe status"};
+  return status->leader != nobody ? resp_reply{kind::status, "OK"}
+                                  : resp_reply{kind::error, "ERR not done: no leader is known"};
+}
+
+} // namespace troupe

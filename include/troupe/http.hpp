@@ -1,0 +1,26 @@
+/// \file
+/// Lets an embedded node serve `/metrics`, `/livez`, `/readyz`, `/startupz`, `/status` and the live view at `/`.
+/// Link to `troupe::http`.
+///
+///     config.http = troupe::serve_http("127.0.0.1:9101");
+#pragma once
+
+#include "troupe/node.hpp"
+
+#include <string>
+
+namespace troupe {
+
+/// Who may read more than the probes. Without a password, those are clients on loopback and clients with a
+/// certificate. `node_config::insecure` then admits everybody.
+struct http_access {
+  std::string password = {};              ///< Of the user `default`, by Basic authentication.
+  tls_mode tls = tls_mode::off;           ///< Uses `node_config::certificates`.
+  bool wants_client_certificates = false; ///< Needs `tls_mode::require`.
+};
+
+/// Returns the value for `node_config::http`. `listen` is `HOST:PORT`. Give it to all nodes, so that each reports to
+/// the others. It adds two threads. The node's constructor throws `listen_error` or `std::invalid_argument` for it.
+[[nodiscard]] observer_maker serve_http(std::string listen, http_access access = {});
+
+} // namespace troupe

@@ -1,0 +1,110 @@
+/// \file
+/// Describes the types that a state's `inspect` passes, so that a snapshot is never read as other types.
+#pragma once
+
+#include "troupe/entry.hpp"
+#include "troupe/inspection.hpp"
+
+#include <memory>
+#include <typeindex>
+
+namespace troupe::typed_parts {
+
+/// Follows the cases of `inspector::value`. It sees no names, and one sort of container.
+/// Snapshots store checksums of its text, so that text must never change.
+class layout_inspector {
+public:
+  using result_type = caf::error;
+  static constexpr bool reads_state = true;
+  static constexpr bool writes_state = false;
+
+  /// Returns a checksum for each field of `State` at the top level.
+  template <class State>
+  [[nodiscard]] static std::vector<std::uint64_t> of() {
+    layout_inspector self;
+    self.describe<State>();
+    return self.fields_;
+  }
+
+  template <class... Ts>
+  caf::error operator()(Ts&&...) {
+    (field<std::remove_cvref_t<Ts>>(), ...);
+    return {};
+  }
+
+private:
+  template <class T>
+  void field() {
+    if constexpr (!caf::meta::is_annotation<T>::value) {
+      const auto begin = text_.size();
+      describe<T>();
+      if (open_.size() == 1)
+        fields_.push_back(crc32c(std::string_view{text_}.substr(begin)));
+    }
+  }
+
+  template <class... Ts>
+  void enclose(const std::string& kind) {
+    text_ += kind + '(';
+    (describe<std::remove_cvref_t<Ts>>(), ...);
+    text_ += ')';
+  }
+
+  template <template <class...> class List, class... Ts>
+  void enclose_parts(const std::string& kind, std::type_identity<List<Ts...>>) {
+    enclose<Ts...>(kind);
+  }
+
+  template <class T>
+  void describe() {
+    if constexpr (std::is_arithmetic_v<T>) // The sign is left out, because that of `char` differs between machines.
+      text_ += {std::is_floating_point_v<T> ? 'f' : 'i', static_cast<char>('0' + sizeof(T))};
+    else if constexpr (requires(inspector<true> & f, T & x) { inspect(f, x); })
+      describe_struct<T>();
+    else if constexpr (std::is_enum_v<T>)
+      describe<std::underlying_type_t<T>>();
+    else if constexpr (is_instance<T, std::chrono::duration> || is_instance<T, std::chrono::time_point>)
+      enclose<typename T::rep>(std::to_string(T::period::num) + '/' + std::to_string(T::period::den));
+    else if constexpr (is_instance<T, std::optional> || is_instance<T, std::variant>)
+      enclose_parts(is_instance<T, std::optional> ? "?" : "|", std::type_identity<T>{});
+    else if constexpr (is_instance<T, std::pair> || is_instance<T, std::tuple>)
+      enclose_parts("", std::type_identity<T>{});
+    else if constexpr (std::is_array_v<T>)
+      enclose<std::remove_extent_t<T>>(std::to_string(std::extent_v<T>));
+    else if constexpr (std::ranges::sized_range<T> && requires { std::tuple_size<T>::value; })
+      enclose<std::ranges::range_value_t<T>>(std::to_string(std::tuple_size_v<T>));
+    else if constexpr (std::ranges::sized_range<T>)
+      describe_once<T>([this] { this->template enclose<std::ranges::range_value_t<T>>("*"); });
+    else
+      enclose<>("");
+  }
+
+  /// A field without a default constructor stays undescribed.
+  template <class T>
+  void describe_struct() {
+    describe_once<T>([this] {
+      text_ += '(';
+      if constexpr (std::is_default_constructible_v<T>)
+        static_cast<void>(inspect(*this, *std::make_unique<T>()));
+      text_ += ')';
+    });
+  }
+
+  /// A type within itself appears as the distance to its outer place.
+  template <class T>
+  void describe_once(const auto& describe_parts) {
+    if (const auto outer = std::ranges::find(open_, std::type_index{typeid(T)}); outer != open_.end()) {
+      text_.append("^").append(std::to_string(open_.end() - outer));
+      return;
+    }
+    open_.emplace_back(typeid(T));
+    describe_parts();
+    open_.pop_back();
+  }
+
+  std::string text_;
+  std::vector<std::type_index> open_; ///< The types that are being described, the outermost first.
+  std::vector<std::uint64_t> fields_;
+};
+
+} // namespace troupe::typed_parts
