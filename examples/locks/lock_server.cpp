@@ -8,24 +8,24 @@
 #include <cstdio>
 #include <cstdlib>
 
-void print_ended_lease(std::uint64_t id, const lease_ended& m) {
+constexpr auto print_ended_lease = [](std::uint64_t id, const lease_ended& m) {
   std::printf("effect %s: the lease of %s on %s has ended\n", std::to_string(id).c_str(), m.owner.c_str(),
               m.name.c_str());
-}
+};
 
 #ifdef LOCKS_VERSION_1
 using locks = locks_1;
 constexpr troupe::feature_level feature_level = 2;
 
 troupe::effect_receiver_of<locks>::behavior_type print_effects() {
-  return {&print_ended_lease};
+  return {print_ended_lease};
 }
 #else
 using locks = locks_2;
 constexpr troupe::feature_level feature_level = 3; // For versions and monitors.
 
 troupe::effect_receiver_of<locks>::behavior_type print_effects() {
-  return {&print_ended_lease, [](std::uint64_t id, const holder_exited& m) {
+  return {print_ended_lease, [](std::uint64_t id, const holder_exited& m) {
             std::printf("effect %s: %s has exited in its lease %s on %s\n", std::to_string(id).c_str(), m.owner.c_str(),
                         std::to_string(m.leases).c_str(), m.name.c_str());
           }};
