@@ -4,7 +4,8 @@ set(actors server/gateway.cpp server/socket_gateway.cpp server/node_stores.cpp s
            health/health_actor.cpp http/embedded.cpp server/socket_actor.cpp
            cli/node_command.cpp cli/sim/clients_of.cpp cli/sim/sim_command.cpp
            cli/sim/scenario_command.cpp cli/sim/bench.cpp cli/sim/served/served_workload.cpp
-           cli/sim/served/redis_connections.cpp cli/sim/served/simulated_nodes.cpp)
+           cli/sim/served/redis_connections.cpp cli/sim/served/simulated_nodes.cpp
+           cli/play/narrator.cpp cli/play/recorder.cpp cli/play/session.cpp cli/play/play_command.cpp)
 set(program cli/main.cpp cli/large_buffers.cpp)
 # The command line's code does not run per request. Optimising it less makes the build shorter.
 file(GLOB tools CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} cli/*.cpp cli/cert/*.cpp cli/members/*.cpp
@@ -54,10 +55,19 @@ set_target_properties(troupe_app_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_link_libraries(troupe_app_cli PUBLIC troupe_client PRIVATE troupe_app_tools INTERFACE $<LINK_ONLY:troupe_stage>)
 troupe_unity_by_folder(troupe_app_cli)
 
+include(cli/play/embed.cmake)
+troupe_embed_lessons(${CMAKE_CURRENT_BINARY_DIR}/lessons.cpp)
+set(playing ${actors})
+list(FILTER playing INCLUDE REGEX "^cli/play/")
+list(REMOVE_ITEM actors ${playing})
+add_library(troupe_app_play STATIC ${playing} ${CMAKE_CURRENT_BINARY_DIR}/lessons.cpp)
+target_link_libraries(troupe_app_play PUBLIC troupe_app_cli troupe_stage PRIVATE nlohmann_json::nlohmann_json)
+target_precompile_headers(troupe_app_play REUSE_FROM troupe_actors)
+
 add_library(troupe_app STATIC ${actors})
 target_link_libraries(troupe_app PUBLIC troupe_app_cli troupe_app_reporting troupe_stage)
 target_precompile_headers(troupe_app REUSE_FROM troupe_actors)
 set_target_properties(troupe_app PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 
 add_executable(troupe ${program})
-target_link_libraries(troupe PRIVATE troupe_app)
+target_link_libraries(troupe PRIVATE troupe_app troupe_app_play)

@@ -20,8 +20,6 @@ void switch_versions(state_machine& machine, program_version from, command at) t
 }
 
 void require_layout(const state_machine& machine, program_version version, const std::vector<std::uint64_t>& saved) {
-  if (version > machine.highest_program_version())
-    return; // The applier reports that.
   const auto own = machine.saved_layout(version);
   const auto differs = std::ranges::mismatch(saved, own).in1;
   if (own.empty() || differs == saved.end())

@@ -23,6 +23,7 @@ public:
   /// Who has refused is asked again, and may grant then.
   void forget_refusals() { answered_ = granted_; }
 
+  [[nodiscard]] const std::set<peer_id>& granted() const { return granted_; }
   [[nodiscard]] bool has_answered(peer_id voter) const { return answered_.contains(voter); }
 
   [[nodiscard]] bool is_won(const configuration& members) const {

@@ -19,6 +19,8 @@ public:
   [[nodiscard]] next_role note_durable();
   [[nodiscard]] next_role tick();
   [[nodiscard]] instant deadline() const { return asks_again_at_; }
+  [[nodiscard]] bool is_pre_vote() const { return is_pre_vote_; }
+  [[nodiscard]] const ballot& votes() const { return votes_; }
 
 private:
   void ask_for_votes();

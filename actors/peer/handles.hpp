@@ -39,9 +39,10 @@ struct set_courier {
 };
 
 /// What a node's program asks of one peer.
-using governed_peer = caf::typed_actor<caf::replies_to<hand_over>::with<std::string>, caf::reacts_to<keep_operations>,
-                                       caf::reacts_to<set_courier>, caf::reacts_to<effect_done>,
-                                       caf::reacts_to<raft_event::commit_whole_log>>;
+using governed_peer =
+    caf::typed_actor<caf::replies_to<hand_over>::with<std::string>, caf::reacts_to<keep_operations>,
+                     caf::reacts_to<set_courier>, caf::reacts_to<effect_done>,
+                     caf::reacts_to<raft_event::commit_whole_log>, caf::reacts_to<raft_event::time_out>>;
 
 /// What a peer receives from its own actors, and from itself.
 using peer_internals =
@@ -60,6 +61,7 @@ using peer_actor = peer_handle::extend_with<node_requests, link_observer, govern
 TROUPE_LOCAL_MESSAGE(link_sighting)
 TROUPE_LOCAL_MESSAGE(hand_over)
 TROUPE_LOCAL_MESSAGE(raft_event::commit_whole_log)
+TROUPE_LOCAL_MESSAGE(raft_event::time_out)
 TROUPE_LOCAL_MESSAGE(kill_evaluation)
 TROUPE_LOCAL_MESSAGE(keep_operations)
 TROUPE_LOCAL_MESSAGE(set_courier)

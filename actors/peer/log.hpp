@@ -69,6 +69,8 @@ public:
   /// `keep_from`.
   void trim(std::size_t max_bytes, log_index keep_from);
 
+  /// Where each term begins, in order.
+  [[nodiscard]] const std::vector<term_run>& runs() const { return runs_; }
   [[nodiscard]] std::size_t window_bytes() const { return window_bytes_; }
 
 private:

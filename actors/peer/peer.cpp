@@ -2,6 +2,7 @@
 
 #include "actors/answering.hpp"
 #include "actors/replicator/replicator.hpp"
+#include "messages/node_events.hpp"
 
 #include <ctime>
 
@@ -62,11 +63,15 @@ public:
             on<link_sighting>(),
             on<keep_operations>(),
             on<raft_event::commit_whole_log>(),
+            on<raft_event::time_out>(),
             on<founding_news>(),
             on<kill_evaluation>(),
             [this](start& m) { return step(m).started; },
             [this](hand_over m) { return step(m).why_not; },
-            [this](ask_state) { return core_->describe(clock().now()); },
+            [this](ask_state) {
+auto state = core_->describe(clock().now());
+state.events = events_.all();
+return state; },
             [this](const begin& m) { introduce(m.others).step(raft_event::begin{}); },
             [this](stop_peer) { stop(); },
             on<ticket_shown>(),
@@ -106,6 +111,8 @@ public:
     links_ = nullptr;
     parts_ = {};
   }
+
+  [[nodiscard]] peer_insides insides() const { return {core_ ? &*core_ : nullptr, &replicators_}; }
 
 private:
   void end_turn() override { step(raft_event::flush{lease_time()}); }
@@ -180,9 +187,13 @@ private:
   void carry_out(make_promise m) { send(parts_.promises, store_promise{m.level, level_actor{this}}); }
   void carry_out(const level_reply& reply) { level_askers_.extract(reply.asker).mapped().deliver(reply.outcome); }
   void carry_out(effects_due& m) { send(courier_, std::move(m)); }
-  void carry_out(const fact& line) { log_fact(parts_.self, parts_.group, line); }
+  void carry_out(const fact& line) {
+log_fact(parts_.self, parts_.group, line);
+events_.note(line.what, clock().now());
+}
   void carry_out(const fatal_error& error) { parts_.on_fatal(error.words); }
   void carry_out(const membership& members) {
+    events_.note(members, clock().now());
     if (links_)
       send(links_, members_committed{members});
   }
@@ -238,6 +249,7 @@ private:
   std::map<std::uint64_t, caf::typed_response_promise<change_outcome>> askers_;
   std::map<std::uint64_t, caf::typed_response_promise<level_outcome>> level_askers_;
   effects_listener courier_;
+  recent_events events_;
   std::vector<peer_subscriber> subscribers_;
   peer_core::news_key notified_; ///< Of what they have received last.
   std::uint64_t last_asker_ = 0;
@@ -247,6 +259,10 @@ private:
 
 peer_actor spawn_peer(caf::actor_system& system, placement where, peer_actor_parts parts) {
   return spawn_at<peer_impl, peer_actor>(system, where, std::move(parts));
+}
+
+peer_insides look_into(const peer_actor& peer) {
+  return dynamic_cast<const peer_impl&>(*caf::actor_cast<caf::abstract_actor*>(peer)).insides();
 }
 
 } // namespace troupe

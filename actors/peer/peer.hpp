@@ -26,4 +26,12 @@ struct peer_actor_parts : peer_core_parts {
 /// The peer is silent until it hears `begin`. Applier, persister and disk worker end with it, and it with them.
 [[nodiscard]] peer_actor spawn_peer(caf::actor_system& system, placement where, peer_actor_parts parts);
 
+struct peer_insides {
+  const peer_core* core = nullptr; ///< Null once the peer has ended.
+  const std::map<peer_id, replicator_actor>* replicators = nullptr;
+};
+
+/// Only for the simulator, whose one thread runs all actors. Unlike a request, it leaves the run as it is.
+[[nodiscard]] peer_insides look_into(const peer_actor& peer);
+
 } // namespace troupe

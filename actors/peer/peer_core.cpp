@@ -450,6 +450,9 @@ peer_state peer_core::describe(instant now) const {
   told.applied = feed_.applied_index();
   told.last = state_.log.last_index();
   told.last_term = state_.log.last_position().term;
+  const auto& runs = state_.log.runs();
+  for (const auto& each : std::span{runs}.last(std::min<std::size_t>(runs.size(), 16)))
+    told.terms.emplace_back(each.first, each.term);
   told.log_window_bytes = state_.log.window_bytes();
   told.log_start = state_.log.base().index;
   told.snapshot = snapshot.at.index;

@@ -63,6 +63,7 @@ public:
   void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
   [[nodiscard]] peer_state describe(instant now) const;
+  [[nodiscard]] const raft& its_raft() const { return raft_; }
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
 
   [[nodiscard]] peer_news news(instant now) const;

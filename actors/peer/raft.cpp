@@ -124,7 +124,11 @@ void raft::handle(const request_vote& request) {
   vote_reply reply;
   reply.round = request.round;
   reply.pre_vote = request.pre_vote;
-  reply.granted = grant_vote(request);
+  last_refusal_ = grant_vote(request);
+  reply.granted = last_refusal_.empty();
+  if (!request.pre_vote)
+    peer_.info("event=vote candidate=", request.about.from, " term=", request.about.term,
+               reply.granted ? "" : " refused=\"" + std::string{last_refusal_} + '"');
   reply.about = peer_.to(request.about.from);
   reply.wall_time = peer_.wall_time;
   peer_.disk.send(reply, rests_on::term_and_vote());
@@ -134,7 +138,7 @@ void raft::handle(const request_vote& request) {
 
 // A peer that hears its leader gives no vote and adopts no term: a member that was cut off must not depose that leader.
 // Nor does one that has promised a read lease. A leader gives its lease up before it asks for a `transfer`.
-bool raft::grant_vote(const request_vote& request) {
+std::string_view raft::grant_vote(const request_vote& request) {
   const auto from = request.about.from;
   const bool would_grant =
       request.pre_vote && peer_.can_vote() && may_grant_pre_vote(peer_.vote, peer_.log.last_position(), request);
@@ -143,18 +147,20 @@ bool raft::grant_vote(const request_vote& request) {
   const bool is_loyal = is_leader() || (!is_candidate() && std::get<role::follower>(role_).is_loyal());
   // Once members change, the candidate's log may make it a voter before this one does.
   const bool may_be_voter = peer_.history.committed().version > 0 || peer_.members().is_voter(from);
-  if (!peer_.history.hears(from) || !may_be_voter || (is_loyal && !request.transfer && !TROUPE_MUTANT(E6)))
-    return false;
+  if (!peer_.history.hears(from) || !may_be_voter)
+    return "the candidate is no voter";
+  if (is_loyal && !request.transfer && !TROUPE_MUTANT(E6))
+    return "it believes that a current leader exists (§6)";
   if (peer_.promise.binds(peer_.now) && !request.transfer && !(TROUPE_MUTANT(K1) && peer_.watch.is_dead(peer_.now)))
-    return false;
+    return "it has promised a read lease";
   if (request.pre_vote)
-    return would_grant;
+    return would_grant ? "" : why_vote_is_refused(peer_.vote, peer_.log.last_position(), request);
   adopt_higher_term(request.about);
   if (!peer_.can_vote() || !may_grant_vote(peer_.vote, peer_.log.last_position(), request))
-    return false;
+    return why_vote_is_refused(peer_.vote, peer_.log.last_position(), request);
   peer_.vote.voted_for = from;
   peer_.timer.restart(peer_.now); // A refused candidate must not keep others from running.
-  return true;
+  return {};
 }
 
 void raft::handle(const vote_reply& reply) {

@@ -46,6 +46,10 @@ public:
   /// Null unless it leads.
   [[nodiscard]] const role::leader* leadership() const { return std::get_if<role::leader>(&role_); }
   [[nodiscard]] bool is_leader() const { return leadership() != nullptr; }
+  /// Null unless it is a candidate.
+  [[nodiscard]] const role::candidate* candidacy() const { return std::get_if<role::candidate>(&role_); }
+  /// Returns why it has refused the last request for a vote or pre-vote. Empty if it has granted that.
+  [[nodiscard]] std::string_view last_refusal() const { return last_refusal_; }
   [[nodiscard]] bool is_candidate() const { return std::holds_alternative<role::candidate>(role_); }
   [[nodiscard]] bool has_begun() const { return phase_ != phase::made; }
   [[nodiscard]] bool is_stopped() const { return phase_ == phase::stopped; }
@@ -87,6 +91,7 @@ private:
   void handle(const raft_event::evaluated& event);
   void handle(raft_event::committed event);
   void handle(raft_event::commit_whole_log);
+  void handle(raft_event::time_out) { peer_.timer.hasten(peer_.now); }
   void handle(raft_event::compact event);
   void handle(raft_event::restart_replicator event);
 
@@ -104,7 +109,8 @@ private:
   [[nodiscard]] raft_output finish_step();
   void become(next_role next);
   bool adopt_higher_term(const envelope& about);
-  [[nodiscard]] bool grant_vote(const request_vote& request);
+  /// Returns why the vote is refused. Empty: it is granted.
+  [[nodiscard]] std::string_view grant_vote(const request_vote& request);
   [[nodiscard]] bool accept_leader(const envelope& about, bool is_well_formed);
   void admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost);
   [[nodiscard]] instant election_deadline() const { return std::max(peer_.timer.deadline(), peer_.may_stand_at()); }
@@ -118,6 +124,7 @@ private:
   phase phase_ = phase::made;
   unsigned deferred_elections_ = 0;            ///< In a row, while the disk is full.
   std::pair<term_number, instant> last_heard_; ///< Of any leader. A pre-vote in between does not end its silence.
+  std::string_view last_refusal_;
 };
 
 } // namespace troupe

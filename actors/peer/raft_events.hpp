@@ -50,6 +50,8 @@ struct committed {
 };
 /// The group is given up, and can never have a leader again. All entries of this log count as committed.
 struct commit_whole_log {};
+/// The election timer is to fire now. Only the simulator sends it.
+struct time_out {};
 /// Drops the log up to an index that the newest snapshot stands for, and older snapshots.
 struct compact {
   log_index up_to;

@@ -21,4 +21,8 @@ namespace troupe {
 /// or two peers whose terms differ by one could refuse each other for ever.
 [[nodiscard]] bool may_grant_pre_vote(const hard_state& mine, log_position last_log, const request_vote& request);
 
+/// Returns the reason for a refused vote or pre-vote, with the section of the paper.
+[[nodiscard]] std::string_view why_vote_is_refused(const hard_state& mine, log_position last_log,
+                                                   const request_vote& request);
+
 } // namespace troupe

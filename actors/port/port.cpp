@@ -42,10 +42,8 @@ public:
       if (m.source == peer_.address())
         lose_peer();
       std::erase_if(watchers_, [&](const auto& each) { return each.owner.address() == m.source; });
-      if (senders_) {
-        senders_->note_exit(m.source.get(), m.reason ? system().render(m.reason) : "normal");
-        submit_notices();
-      }
+      if (senders_ && senders_->knows(m.source.get()))
+        note_exit(m);
     });
     if (typed_ == nullptr)
       return;
@@ -98,7 +96,7 @@ private:
 
   behavior_type own_handlers() {
     return {
-        frequent([this](call& m) { admit(m.what, m.content, std::move(m.then)); }),
+        frequent([this](call& m) { admit(current_sender(), m.what, m.content, std::move(m.then)); }),
         [this](const carry_out& m) { return promise(operation::command, m.command.view()); },
         [this](const look_up& m) { return promise(operation::query, m.query.view()); },
         frequent([this](command_list& m) { take_list(m); }),
@@ -144,7 +142,7 @@ private:
 
   response promise(operation what, std::string_view content) {
     auto later = make_response_promise<outcome>();
-    admit(what, content, later);
+    admit(nullptr, what, content, later);
     return later;
   }
 
@@ -159,13 +157,13 @@ private:
     }
     if (!request)
       return false;
-    admit(request->what, request->content, typed_caller{make_response_promise(), request->decode_reply, current_sender().get()});
+    const auto sender = current_sender(); // The promise takes it out of the message.
+    admit(sender, request->what, request->content, typed_caller{make_response_promise(), request->decode_reply, sender.get()});
     return true;
   }
 
-  /// Takes an operation of the present message, now or when its version is in force.
-  void admit(operation what, std::string_view content, caller who) {
-    const auto& sender = current_sender();
+  /// Takes an operation, now or when its version is in force. `sender` may be null.
+  void admit(const caf::strong_actor_ptr& sender, operation what, std::string_view content, caller who) {
     const auto needed = needed_version_ ? needed_version_(content) : program_version{1};
     if (!needed_version_ || gate_.admits(needed, sender.get()))
       return take_from(sender, what, content, std::move(who));
@@ -197,6 +195,15 @@ private:
       last_commands_[sender.get()] = last_operation_;
   }
 
+  // The exit waits behind those of the actor's commands that the gate holds.
+  void note_exit(const caf::down_msg& m) {
+    const auto report = [this, m](const std::optional<outcome>&) {
+      senders_->note_exit(m.source.get(), m.reason ? system().render(m.reason) : "normal");
+      submit_notices();
+    };
+    step_gate(version_gate::held_operation{1, m.source.get(), 0, report});
+  }
+
   // A notice follows its actor's commands through the node's session. So none of them runs behind it.
   void submit_notices() {
     while (senders_ && gate_.has_level() && !are_notices_paused_ && !is_lost_) {
@@ -220,7 +227,7 @@ private:
   void take_list(command_list& list) {
     if (needed_version_) { // Each command passes the gate by itself.
       for (std::size_t i = 0; i < list.commands.size(); ++i)
-        admit(operation::command, list.commands[i], std::make_shared<awaited_outcome>([all = list.then, i](outcome how) { all->set(i, std::move(how)); }));
+        admit(nullptr, operation::command, list.commands[i], std::make_shared<awaited_outcome>([all = list.then, i](outcome how) { all->set(i, std::move(how)); }));
       return;
     }
     ++last_list_;

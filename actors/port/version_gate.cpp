@@ -18,12 +18,12 @@ outcome version_not_in_force(program_version needed, const std::string& why) {
 
 void version_gate::note(const level_state& levels) {
   in_force_ = higher_of(in_force_, levels.both());
-  promised_ = levels.own.promised;
+  if (std::exchange(promised_, levels.own.promised) != levels.own.promised)
+    prevented_.reset(); // A switch has begun.
 }
 
 bool version_gate::is_prevented(program_version needed) const {
-  const auto level = with_version(versions_level, needed);
-  return prevented_ && covers(level, *prevented_) && !covers(promised_, level);
+  return prevented_ && covers(with_version(versions_level, needed), *prevented_);
 }
 
 bool version_gate::admits(program_version needed, const void* sender) const {

@@ -28,6 +28,8 @@ public:
     follower_ = nullptr;
   }
 
+  [[nodiscard]] log_index next_index() const { return core_.next(); }
+
 private:
   void carry_out(progress_output out) {
     for (auto& request : out.send)
@@ -63,6 +65,10 @@ private:
 
 replicator_actor spawn_replicator(caf::actor_system& system, placement where, replicator_parts parts) {
   return spawn_at<replicator_impl, replicator_actor>(system, where, std::move(parts));
+}
+
+log_index next_index_of(const replicator_actor& replicator) {
+  return dynamic_cast<const replicator_impl&>(*caf::actor_cast<caf::abstract_actor*>(replicator)).next_index();
 }
 
 } // namespace troupe

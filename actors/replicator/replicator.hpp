@@ -24,4 +24,7 @@ struct replicator_parts {
 /// Makes a replicator. It is silent until the leader's first news, and whenever its lease has lapsed.
 [[nodiscard]] replicator_actor spawn_replicator(caf::actor_system& system, placement where, replicator_parts parts);
 
+/// Only for the simulator, whose one thread runs all actors.
+[[nodiscard]] log_index next_index_of(const replicator_actor& replicator);
+
 } // namespace troupe

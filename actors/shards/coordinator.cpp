@@ -201,7 +201,7 @@ void coordinator::handle(shard_batch&& batch) {
 void coordinator::handle(event::called&& call) {
   submit({origin::caller,
           call.what,
-          {operation_kind::client, call.shard},
+          {call.kind, call.shard},
           call.tag,
           std::move(call.content),
           0,

@@ -87,6 +87,7 @@ struct called {
   shard_id shard;
   operation what;
   shared_bytes content;
+  operation_kind kind = operation_kind::client;
 };
 /// Ends with one of `output::results`.
 struct controller_asked : ask_controller {

@@ -38,9 +38,7 @@ std::string with_first_limits(std::string_view view_end, const memory_limits& so
 
 void take_first_limits(std::string_view view_end, memory_account& account) {
   number_reader in{view_end};
-  std::uint64_t count = 0;
-  std::int64_t time = 0;
-  in.take(count, time);
+  static_cast<void>(take_end_of_view(in));
   if (account.is_set || !in.sound() || in.rest().empty())
     return;
   if (const auto limits = take_limits(in); in.complete()) {
@@ -139,7 +137,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   if (header.kind == operation_kind::receipt && shard != nullptr) {
     shard->raise_level(header.level);
     note_level(*shard, entry);
-  } else if (header.kind != operation_kind::client) {
+  } else if (!is_routed(header)) {
     step(header, by, in.rest(), reply);
     if (header.kind == operation_kind::activate || header.kind == operation_kind::cancel)
       catch_up_time(header.shard, entry);

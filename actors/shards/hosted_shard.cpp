@@ -215,9 +215,10 @@ void hosted_shard::add_part(const move_step& part) {
     view_.add(std::string{part.bytes});
   } else if (phase_ == move_phase::copying && part.kind == part_kind::view_end) {
     number_reader in{part.bytes};
-    in.take(count_, time_);
-    if (in.sound() && !in.rest().empty())
-      set_level(in.next<versioned_level>());
+    const auto end = take_end_of_view(in);
+    count_ = end.count;
+    time_ = end.time;
+    set_level(end.level);
     phase_ = move_phase::building;
     resume();
   } else if ((phase_ == move_phase::building || phase_ == move_phase::replaying) && part.kind == part_kind::commands) {

@@ -10,6 +10,7 @@
 #pragma once
 
 #include "messages/numbers.hpp"
+#include "messages/program_version.hpp"
 #include "troupe/shard_map.hpp"
 
 #include <optional>
@@ -184,6 +185,12 @@ inline void put_report(std::string& out, const move_report& m) {
   if (!in.rest().empty())
     in.take(m.shard_bytes);
   return in.complete() ? std::optional{m} : std::nullopt;
+}
+
+/// Returns whether an operation follows its shard from group to group. A receipt does if it brings a program version.
+[[nodiscard]] inline bool is_routed(const operation_header& header) {
+  return header.kind == operation_kind::client
+      || (header.kind == operation_kind::receipt && version_in(header.level) > 1);
 }
 
 } // namespace troupe::sharding

@@ -196,7 +196,7 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, in
 }
 
 void router::answered(routed_operation&& done, verdict what, std::string_view answer, lane::shared_parts shared) {
-  if (done.header.kind != operation_kind::client)
+  if (!is_routed(done.header))
     return end(done, std::nullopt, answer);
   const auto shard = done.header.shard;
   auto& by = routes_[shard];
@@ -214,7 +214,7 @@ void router::answered(routed_operation&& done, verdict what, std::string_view an
 }
 
 void router::refused(routed_operation&& done, refusal why) {
-  if (done.header.kind != operation_kind::client)
+  if (!is_routed(done.header))
     return end(done, why);
   const auto shard = done.header.shard;
   auto& by = routes_[shard];

@@ -10,6 +10,7 @@
 #include "actors/shards/shared_disk.hpp"
 #include "messages/forwards.hpp"
 #include "messages/mutant.hpp"
+#include "messages/node_events.hpp"
 
 #include <unordered_map>
 
@@ -72,6 +73,7 @@ public:
         to_core<room_changed>(),
         to_core<transfer_order>(),
         [this](const event::map_applied& m) {
+          switched_.clear(); // A repair may bring an older copy back.
           caf::anon_send(keeper_, m);
           step(m);
         },
@@ -261,6 +263,7 @@ private:
     request(root_, caf::infinite, ask_state{})
         .then(
             [this, asker](peer_state& root) {
+              root.events.insert(root.events.end(), events_.all().begin(), events_.all().end());
               add_progress(no_group, std::make_shared<peer_state>(core_.node_state(std::move(root))), asker);
             },
             [asker](caf::error& failure) mutable { asker.deliver(std::move(failure)); });
@@ -357,19 +360,32 @@ private:
   void take_call(shard_call one) {
     const auto needed = factory_->needed_program_version(one.content.view());
     if (gate_.admits(needed, nullptr))
-      return route(std::move(one));
-    const auto resume = [this, one](std::optional<outcome> refused) {
+      return route(std::move(one), needed);
+    const auto resume = [this, one, needed](std::optional<outcome> refused) {
       if (refused)
         return one.then->tell(*std::move(refused));
       core_.raise_level(gate_.in_force()); // The peer's news of it may come behind its reply.
-      route(one);
+      route(one, needed);
     };
     execute_gate(this, root_, gate_, gate_.step({needed, nullptr, one.content.size(), resume}));
   }
 
-  void route(shard_call one) {
+  // An idle shard has not switched yet. So a receipt brings it the version that a query needs.
+  void route(shard_call one, program_version needed) {
+    if (one.what == operation::command || needed <= 1 || needed <= switched_[one.shard])
+      return submit_call(std::move(one), operation_kind::client);
+    const auto then = [this, one, needed](const outcome& how) {
+      if (how.refused)
+        return one.then->tell({refusal::not_ready, {}});
+      switched_[one.shard] = needed;
+      send(this, one);
+    };
+    submit_call({one.shard, operation::command, {}, std::make_shared<awaited_outcome>(then)}, operation_kind::receipt);
+  }
+
+  void submit_call(shard_call one, operation_kind kind) {
     calls_[++last_asker_] = std::move(one.then);
-    step(event::called{{0, last_asker_}, one.shard, one.what, std::move(one.content)});
+    step(event::called{{0, last_asker_}, one.shard, one.what, std::move(one.content), kind});
   }
 
   void take_calls(command_list& list) {
@@ -397,8 +413,10 @@ private:
     deliver_outcomes(std::move(out.outcomes));
     for (auto& [asker, result] : out.results)
       askers_.extract(asker).mapped()(std::move(result));
-    for (const auto& line : out.log)
+    for (const auto& line : out.log) {
       logs().info("{}", line);
+      events_.note(line, now);
+    }
     for (const auto& [group, to] : out.hand_overs)
       request(group == no_group ? root_ : replicas_.at(group).peer, caf::infinite, hand_over{to})
           .then([](const std::string&) {}, [](const caf::error&) {});
@@ -518,6 +536,8 @@ private:
   relay_table relayed_;
   std::shared_ptr<const shard_factory> factory_;
   version_gate gate_;
+  std::map<shard_id, program_version> switched_; ///< As far as receipts have shown.
+  recent_events events_;
   peer_actor root_;
   caf::actor keeper_;
   shard_client client_;

@@ -34,7 +34,7 @@ shard_export::shard_export(std::shared_ptr<state_machine> machine, std::uint64_t
     : machine_{std::move(machine)}, view_{machine_->save()}, part_bytes_{part_bytes} {
   put_numbers(view_end_, count, time);
   if (version_in(level) > 1)
-    put_numbers(view_end_, level);
+    put_numbers(view_end_, std::int64_t{-1}, level);
   record_level(level);
   shard_bytes_ = machine_->measure_state().bytes;
 }
@@ -132,6 +132,16 @@ std::shared_ptr<built_state> shard_build::run() const {
   result->copy.state = result->copy.machine->build(*chunks);
   result->into = into;
   return result;
+}
+
+end_of_view take_end_of_view(number_reader& in) {
+  end_of_view end;
+  in.take(end.count, end.time);
+  if (auto ahead = in; ahead.next<std::int64_t>() == -1 && ahead.sound()) {
+    ahead.take(end.level);
+    in = ahead;
+  }
+  return end;
 }
 
 } // namespace troupe::sharding

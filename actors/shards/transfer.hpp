@@ -89,4 +89,13 @@ struct shard_build {
   [[nodiscard]] std::shared_ptr<built_state> run() const;
 };
 
+/// The part that ends a view. Above program version 1, the number -1 and the level follow the time.
+/// The source's host may append memory limits, which never begin with -1.
+struct end_of_view {
+  std::uint64_t count = 0;
+  std::int64_t time = 0;
+  versioned_level level = first_shard_level;
+};
+[[nodiscard]] end_of_view take_end_of_view(number_reader& in);
+
 } // namespace troupe::sharding

@@ -11,6 +11,7 @@
 #include "app/cli/node/node_log.hpp"
 #include "app/cli/node_command.hpp"
 #include "app/cli/options/parse.hpp"
+#include "app/cli/play/play_command.hpp"
 #include "app/cli/recover/recover_command.hpp"
 #include "app/cli/sim/sim_command.hpp"
 #include "app/cli/status_command.hpp"
@@ -64,6 +65,8 @@ int main(int argc, char** argv) {
     code = run_recover(*recover);
   else if (auto sim = std::get_if<sim_settings>(&options))
     code = run_sim(*sim);
+  else if (auto play = std::get_if<play_settings>(&options))
+    code = run_play(*play);
   else if (auto bench = std::get_if<bench_settings>(&options))
     code = run_bench(*bench);
   else if (auto backup = std::get_if<backup_settings>(&options))

@@ -48,6 +48,13 @@ bool health_monitor::note(const health_frame& frame, instant now) {
     if (round_trip >= 0 && *link->echo >= 0) // Otherwise it may echo a stamp from before this machine's start.
       one.reported_after = now - std::chrono::microseconds{round_trip};
   }
+  // A report is never early, so the earliest time that any has given is the best estimate.
+  const auto before = std::exchange(one.events, {});
+  for (const auto& event : report->events) {
+    const auto at =
+        now - std::chrono::microseconds{std::clamp<std::int64_t>(report->stamp - event.first, 0, 1LL << 50)};
+    one.events[event] = before.contains(event) ? std::min(at, before.at(event)) : at;
+  }
   one.report = std::move(report);
   one.reported_at = now;
   return one.report->wants_reports;
@@ -151,6 +158,8 @@ std::shared_ptr<const health_records> health_monitor::records(instant now) const
       record.release = one.report->release;
     else if (one.inbound && one.inbound->is_of_old_release)
       record.release = "0.2 or older";
+    for (const auto& [event, at] : one.events)
+      record.events.emplace_back(at, event.second);
     record.silent_for = one.outbound.silent_for;
     if (one.inbound)
       record.silent_for = std::min(one.inbound->silent_for, record.silent_for.value_or(duration::max()));

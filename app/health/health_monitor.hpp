@@ -54,6 +54,7 @@ private:
     std::optional<instant> reported_after;  ///< See `member_record`.
     log_index must_reach;                   ///< The commit index when it last had all that was asked of it.
     instant reached_at{};
+    std::map<std::pair<std::int64_t, std::string>, instant> events; ///< Those of `report`, by this node's clock.
     disk_pace logged_pace = disk_pace::normal;
     bool is_logged_full = false;
 

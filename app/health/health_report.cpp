@@ -49,6 +49,8 @@ void visit_appended(auto& visit, auto& report) {
   visit(report.wants_reports);
   visit(report.replicas);
   visit(report.memory);
+  visit(report.terms);
+  visit(report.events);
 }
 
 struct report_writer {
@@ -132,6 +134,10 @@ void health_report::update(const peer_state& peer) {
   supported_level = peer.supported_level;
   supported_version = peer.supported_version;
   replicas = peer.replicas;
+  terms = peer.terms;
+  events.clear();
+  for (const auto& [at, line] : peer.events)
+    events.emplace_back(at.time_since_epoch() / std::chrono::microseconds{1}, line.view());
   std::vector<follower_report> present;
   for (const auto& each : peer.followers) {
     const auto* before = follower(each.id);

@@ -73,6 +73,8 @@ struct health_report {
   std::vector<replica_progress> replicas;
   std::uint64_t supported_version = 1; ///< Of an embedding program.
   std::optional<memory_report> memory;
+  std::vector<std::pair<log_index, term_number>> terms;
+  std::vector<std::pair<std::int64_t, std::string>> events; ///< Log lines, with times like `stamp`.
 
   /// Replaces all that the peer knows. The rest stays.
   void update(const peer_state& peer);
@@ -88,11 +90,12 @@ struct health_report {
 
 /// What a node knows of another member.
 struct member_record {
-  std::optional<health_report> report;     ///< Nothing unless it is recent, and its link is still up.
-  std::string release;                     ///< The last one known, or empty.
-  std::optional<duration> silent_for;      ///< Nothing without contact since this node started.
-  std::optional<std::int64_t> clock_ahead; ///< Of this node's wall clock, in microseconds.
-  std::optional<instant> reported_after;   ///< `report` is at least that new, by this node's clock.
+  std::optional<health_report> report;                      ///< Nothing unless it is recent, and its link is still up.
+  std::string release;                                      ///< The last one known, or empty.
+  std::optional<duration> silent_for;                       ///< Nothing without contact since this node started.
+  std::optional<std::int64_t> clock_ahead;                  ///< Of this node's wall clock, in microseconds.
+  std::optional<instant> reported_after;                    ///< `report` is at least that new, by this node's clock.
+  std::vector<std::pair<instant, std::string>> events = {}; ///< Of its last report, however old, by this node's clock.
 };
 
 /// What a node knows of its cluster's health, at one instant.

@@ -1,5 +1,6 @@
 #include "app/health/report.hpp"
 
+#include "app/health/live_picture.hpp"
 #include "app/health/shard_status.hpp"
 
 #include <nlohmann/json.hpp>
@@ -40,11 +41,12 @@ report startup_of(const report_source& node, const peer_state& peer) {
 
 std::string status_with_traffic(const report_source& node, const node_status& status) {
   auto json = nlohmann::ordered_json::parse(status_json(status));
+  make_live_picture(json, status);
   const auto& commits = status.peer.commit_times;
   json["traffic"] = {{"commands", node.commands},
                      {"commit_count", commits.count()},
                      {"commit_sum_us", commits.sum / std::chrono::microseconds{1}}};
-  return json.dump();
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace); // Events are other nodes' text.
 }
 
 report report_on(report_subject subject, const report_source& node) {

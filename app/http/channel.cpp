@@ -16,14 +16,14 @@ void channel::receive(std::string_view bytes) {
     input_ += bytes;
 }
 
-std::optional<request> channel::next_request() {
+std::optional<request> channel::next_request(bool allows_post) {
   if (is_over())
     return std::nullopt;
   if (is_plain() && mode_ == tls_mode::require) {
     refuse(text_response(400, "this node takes TLS only; use https://"));
     return std::nullopt;
   }
-  auto taken = take_request(input_);
+  auto taken = take_request(input_, allows_post);
   if (auto* whole = std::get_if<request>(&taken))
     return last_ = std::move(*whole);
   if (const auto* refusal = std::get_if<response>(&taken))

@@ -20,7 +20,7 @@ public:
 
   void receive(std::string_view bytes);
   /// Returns the next request, if it is complete. Responds to an invalid one itself, and ends the connection.
-  [[nodiscard]] std::optional<request> next_request();
+  [[nodiscard]] std::optional<request> next_request(bool allows_post = false);
   /// Responds to the last request.
   void respond(const response& what);
   /// Takes reloaded credentials. Ends the connection if they refuse the client's certificate.

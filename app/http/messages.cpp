@@ -11,7 +11,7 @@ namespace troupe::http {
 
 namespace beast_http = boost::beast::http;
 
-std::variant<std::monostate, request, response> take_request(std::string& input) {
+std::variant<std::monostate, request, response> take_request(std::string& input, bool allows_post) {
   using beast_http::field;
   if (input.empty())
     return {};
@@ -27,7 +27,8 @@ std::variant<std::monostate, request, response> take_request(std::string& input)
     return text_response(400, "this is no HTTP/1.1 request (" + fault.message() + "); Redis clients use another port");
 
   const auto& parsed = parser.get();
-  if (parsed.method() != beast_http::verb::get && parsed.method() != beast_http::verb::head) {
+  if (parsed.method() != beast_http::verb::get && parsed.method() != beast_http::verb::head
+      && (!allows_post || parsed.method() != beast_http::verb::post)) {
     auto refusal = text_response(405, "this server only reads; use GET or HEAD");
     refusal.headers.emplace_back("Allow", "GET, HEAD");
     return refusal;
@@ -38,9 +39,13 @@ std::variant<std::monostate, request, response> take_request(std::string& input)
     return text_response(400, "the request has several Host headers");
   input.erase(0, used);
   const std::string target{parsed.target()};
-  return request{std::string{parsed.method_string()}, target.substr(0, target.find('?')),
-                 std::string{parsed[field::host]}, std::string{parsed[field::authorization]},
-                 parsed.version() == 11 && parsed.keep_alive()};
+  const auto mark = target.find('?');
+  return request{std::string{parsed.method_string()},
+                 target.substr(0, mark),
+                 std::string{parsed[field::host]},
+                 std::string{parsed[field::authorization]},
+                 parsed.version() == 11 && parsed.keep_alive(),
+                 mark == std::string::npos ? "" : target.substr(mark + 1)};
 }
 
 std::string wire_form(const response& what, const request& to) {

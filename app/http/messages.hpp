@@ -20,6 +20,7 @@ struct request {
   std::string host;
   std::string authorization;
   bool keeps_alive = false;
+  std::string query = {}; ///< As it came, without the question mark.
 };
 
 struct response {
@@ -36,7 +37,8 @@ struct response {
 }
 
 /// Removes the first request from `input`. Returns `monostate` if that is incomplete, and a response if it is invalid.
-[[nodiscard]] std::variant<std::monostate, request, response> take_request(std::string& input);
+[[nodiscard]] std::variant<std::monostate, request, response> take_request(std::string& input,
+                                                                           bool allows_post = false);
 
 /// Returns the bytes of `what`, as the response to `to`.
 [[nodiscard]] std::string wire_form(const response& what, const request& to);

@@ -127,4 +127,11 @@ response routes::response_for(report_subject subject, report made) const {
   }
 }
 
+response routes::route_locally(const request& what, const endpoint& from,
+                               const std::function<response(const request&)>& handler) const {
+  if (!is_loopback(from) || !is_own_name(what.host))
+    return text_response(403, "this server serves only loopback clients that name it localhost or by its IP address");
+  return what.path == "/" ? response_for(report_subject::page, {}) : handler(what);
+}
+
 } // namespace troupe::http

@@ -27,6 +27,9 @@ public:
   /// Returns what to ask the node, or the response if the node is not needed for it.
   [[nodiscard]] std::variant<resp::report_request, response> route(const request& what, const caller& from) const;
   [[nodiscard]] response response_for(resp::report_subject subject, resp::report made) const;
+  /// See `service_options::handler`.
+  [[nodiscard]] response route_locally(const request& what, const endpoint& from,
+                                       const std::function<response(const request&)>& handler) const;
 
 private:
   [[nodiscard]] bool is_own_name(std::string_view host_header) const;

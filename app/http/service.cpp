@@ -170,7 +170,7 @@ private:
   void proceed(const client_ptr& one) {
     one->sending = one->bytes.take_output();
     if (one->sending.empty()) {
-      if (const auto next = one->bytes.next_request(); next && !respond_at_once(one, *next))
+      if (const auto next = one->bytes.next_request(options_.handler != nullptr); next && !respond_at_once(one, *next))
         return;
       one->sending = one->bytes.take_output();
     }
@@ -204,6 +204,10 @@ private:
 
   /// Returns false if the request waits for the node instead.
   bool respond_at_once(const client_ptr& one, const request& what) {
+    if (options_.handler) {
+      respond(one, routes_.route_locally(what, one->address, options_.handler));
+      return true;
+    }
     auto routed = routes_.route(what, {one->address, one->bytes.has_certificate(), one->bytes.lacks_certificate()});
     auto* wanted = std::get_if<resp::report_request>(&routed);
     if (wanted == nullptr) {

@@ -6,6 +6,7 @@
 #include "actors/tls/credentials.hpp"
 #include "actors/tls/names.hpp"
 #include "app/health/report.hpp"
+#include "app/http/messages.hpp"
 
 #include <functional>
 #include <memory>
@@ -21,6 +22,9 @@ struct service_options {
   tls::peer_rule clients;              ///< Probes are served also without the certificate that this asks for.
   std::string page;                    ///< The HTML of `/`.
   std::string setting = "--http";      ///< Names the address in errors.
+  /// Takes the node's place, on the service's thread. It gets all requests but those for `/`, POST included.
+  /// The service then refuses every client that is not on loopback, or that names another host.
+  std::function<response(const request&)> handler = {};
 };
 
 /// Serves `/`, `/status`, `/metrics` and the probes. Until `attach`, it reports that the node is starting.

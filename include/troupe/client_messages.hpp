@@ -204,6 +204,10 @@ struct peer_state {
   /// The program version in force at `applied`, and the highest that this node supports.
   program_version version = 1;
   program_version supported_version = 1;
+  /// The newest 16 terms of the log, each behind its first index.
+  std::vector<std::pair<log_index, term_number>> terms = {};
+  /// Its recent log lines about timeouts, votes, leaders, members, snapshots and moves, with their times.
+  std::vector<std::pair<instant, shared_bytes>> events = {};
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
                          is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,

@@ -38,7 +38,7 @@ public:
   [[nodiscard]] virtual bool is_repeatable(std::string_view /*content*/) const { return false; }
 
   /// These two take the place of `state_machine`'s for all shards. The first also holds for the node's own machine.
-  /// A shard switches ahead of its first command behind the cluster's switch. Until then, queries see its old version.
+  /// Behind the cluster's switch, a shard switches ahead of its next command, or of a query that needs the version.
   [[nodiscard]] virtual program_version highest_program_version() const { return 1; }
   [[nodiscard]] virtual program_version needed_program_version(std::string_view /*content*/) const { return 1; }
 };

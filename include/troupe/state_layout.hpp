@@ -11,12 +11,13 @@
 namespace troupe::typed_parts {
 
 /// Follows the cases of `inspector::value`. It sees no names, and one sort of container.
+/// To an `inspect`, it looks like loading empty values.
 /// Snapshots store checksums of its text, so that text must never change.
 class layout_inspector {
 public:
   using result_type = caf::error;
-  static constexpr bool reads_state = true;
-  static constexpr bool writes_state = false;
+  static constexpr bool reads_state = false;
+  static constexpr bool writes_state = true;
 
   /// Returns a checksum for each field of `State` at the top level.
   template <class State>
@@ -27,17 +28,19 @@ public:
   }
 
   template <class... Ts>
-  caf::error operator()(Ts&&...) {
-    (field<std::remove_cvref_t<Ts>>(), ...);
+  caf::error operator()(Ts&&... fields) {
+    (field(fields), ...);
     return {};
   }
 
 private:
   template <class T>
-  void field() {
-    if constexpr (!caf::meta::is_annotation<T>::value) {
+  void field([[maybe_unused]] T& x) {
+    if constexpr (std::is_scalar_v<T> && !std::is_const_v<T>)
+      x = {};
+    if constexpr (!caf::meta::is_annotation<std::remove_const_t<T>>::value) {
       const auto begin = text_.size();
-      describe<T>();
+      describe<std::remove_const_t<T>>();
       if (open_.size() == 1)
         fields_.push_back(crc32c(std::string_view{text_}.substr(begin)));
     }
@@ -84,8 +87,12 @@ private:
   void describe_struct() {
     describe_once<T>([this] {
       text_ += '(';
-      if constexpr (std::is_default_constructible_v<T>)
-        static_cast<void>(inspect(*this, *std::make_unique<T>()));
+      try {
+        if constexpr (std::is_default_constructible_v<T>)
+          static_cast<void>(inspect(*this, *std::make_unique<T>()));
+      } catch (...) {
+        text_ += '!'; // Its `inspect` refuses empty values.
+      }
       text_ += ')';
     });
   }

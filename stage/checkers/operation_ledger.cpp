@@ -477,7 +477,6 @@ public:
     return made ? std::make_unique<numbered_fork>(std::move(made), ledger_) : nullptr;
   }
   agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
-  program_version highest_program_version() const override { return inner_->highest_program_version(); }
   void switch_program_version(const command& at) override {
     inner_->switch_program_version(at);
     ledger_.changes_behind(position_, inner_->state_hash());

@@ -21,19 +21,27 @@ std::uint64_t key(log_index index, term_number term) {
 safety_checker::safety_checker(verdict& judge, std::vector<peer_id> members)
     : judge_{judge}, members_{std::move(members)} {
   configurations_[{}] = membership::of(configuration::of(members_));
-  for (const auto id : members_) {
-    auto disk = std::make_shared<durable_model>();
-    disk->on_durable = [this, id](const log_write& write) { becomes_durable(id, write); };
-    disk->on_recovered = [this, id](const hard_state& vote) { remember_vote(id, vote); };
-    disk->on_written = [this, id](const log_write& write) { is_written(id, write); };
-    disk->committed_at = [this](log_index index) -> std::optional<logged_entry> {
-      if (index == log_index{} || index > committed())
-        return std::nullopt;
-      const auto& entry = ledger_[index.value() - 1];
-      return logged_entry{entry.term, entry.checksum};
-    };
-    disks_.emplace(id, std::move(disk));
-  }
+  for (const auto id : members_)
+    add_disk(id);
+}
+
+void safety_checker::add_spare(peer_id id) {
+  members_.push_back(id);
+  add_disk(id);
+}
+
+void safety_checker::add_disk(peer_id id) {
+  auto disk = std::make_shared<durable_model>();
+  disk->on_durable = [this, id](const log_write& write) { becomes_durable(id, write); };
+  disk->on_recovered = [this, id](const hard_state& vote) { remember_vote(id, vote); };
+  disk->on_written = [this, id](const log_write& write) { is_written(id, write); };
+  disk->committed_at = [this](log_index index) -> std::optional<logged_entry> {
+    if (index == log_index{} || index > committed())
+      return std::nullopt;
+    const auto& entry = ledger_[index.value() - 1];
+    return logged_entry{entry.term, entry.checksum};
+  };
+  disks_.emplace(id, std::move(disk));
 }
 
 safety_checker::safety_checker(verdict& judge, const membership& founders)

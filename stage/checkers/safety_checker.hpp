@@ -70,8 +70,11 @@ public:
   void replace_disk(peer_id id, const uuid& disk);
   /// That node founds a new cluster alone: all of its log is committed.
   void found_anew(peer_id id, const membership& founder);
+  /// Watches a node that is no founder.
+  void add_spare(peer_id id);
 
 private:
+  void add_disk(peer_id id);
   using logged_members = std::pair<const log_position, membership>;
   struct committed_entry {
     term_number term;

@@ -151,8 +151,8 @@ std::shared_ptr<awaited_outcome> stage_clients::await(std::uint64_t number) {
   const auto end = [this, number, at = batches_.at(number).at](const outcome& result) {
     if (around_.peer_of(at) == nullptr)
       return;
-    if (result.refused)
-      return hear_refusal(number, 0, *result.refused);
+    if (result.refused) // Only a refusal for a version has words.
+      return hear_refusal(number, 0, *result.refused, !result.answer.empty());
     answer_list answers;
     answers.add(result.answer);
     hear_answer(number, 0, answers);
@@ -180,7 +180,7 @@ void stage_clients::hear_answer(std::uint64_t number, std::uint32_t offset, cons
     batches_.erase(found);
 }
 
-void stage_clients::hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why) {
+void stage_clients::hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why, bool is_early) {
   const auto found = batches_.find(number);
   if (found == batches_.end())
     return;
@@ -194,7 +194,7 @@ void stage_clients::hear_refusal(std::uint64_t number, std::uint32_t offset, ref
         trace_event::kind::tells, batch.at,
         [&] { return "refuses " + std::to_string(id.value()) + ": " + std::string{words_for(why)}; }, id);
     around_.refuse(id, why);
-    if (around_.on_refused)
+    if (around_.on_refused && !is_early)
       around_.on_refused(batch.direct(id), why);
   }
 }

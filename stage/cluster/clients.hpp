@@ -73,7 +73,8 @@ private:
   void submit(batch_draft draft, unsigned client, peer_id id);
   [[nodiscard]] std::shared_ptr<awaited_outcome> await(std::uint64_t number);
   void hear_answer(std::uint64_t number, std::uint32_t offset, const answer_list& answers);
-  void hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why);
+  /// An operation that `is_early` for its version shows no lack of progress.
+  void hear_refusal(std::uint64_t number, std::uint32_t offset, refusal why, bool is_early = false);
 
   client_surroundings around_;
   client_gate* gate_; ///< Null if they submit to peers themselves.

@@ -19,6 +19,12 @@ group_watch::group_watch(stage_world& world, group_id id, const membership& foun
   }
 }
 
+void group_watch::add_spare(peer_id id) {
+  checker_.add_spare(id);
+  disks_[id] = checker_.disk_of(id).get();
+  replicas_[id] = {};
+}
+
 // -- lives -----------------------------------------------------------------------------------------------------------
 
 void group_watch::begins(peer_id id, bool keeps_leases) {

@@ -35,6 +35,8 @@ public:
   };
 
   group_watch(stage_world& world, group_id id, const membership& founders);
+  /// Watches a node that is no founder.
+  void add_spare(peer_id id);
 
   /// A message leaves its sender, as that has made it.
   void leaves(const peer_message& message);

@@ -21,7 +21,7 @@ members_listener::behavior_type listen_for_members(std::function<void(const memb
 stage_identities::stage_identities(stage_world& world) : world_{world}, nodes_(world.nodes()) {
   for (const auto id : world.ids()) {
     of(id).members = founders_of(world.knobs());
-    for (const auto other : world.ids())
+    for (const auto other : of(id).members.ids().members())
       if (other != id)
         of(id).book.emplace(other, std::nullopt);
   }
@@ -30,11 +30,12 @@ stage_identities::stage_identities(stage_world& world) : world_{world}, nodes_(w
 // -- lives -----------------------------------------------------------------------------------------------------------
 
 void stage_identities::meet(const membership& founders) {
-  for (const auto id : world_.ids())
-    for (const auto other : world_.ids())
+  const auto all = founders.ids().members();
+  for (const auto id : all)
+    for (const auto other : all)
       if (id != other)
         of(id).book[other] = met(std::nullopt, introduce(identity(other), id));
-  for (const auto id : world_.ids()) {
+  for (const auto id : all) {
     of(id).members = of(id).identity->members = founders;
     send_members(id);
   }

@@ -19,6 +19,8 @@ struct stage_knobs {
   std::uint64_t nodes = 3;
   /// The first so many nodes vote in group 0, and the others learn. 0: all vote.
   std::uint64_t voters = 0;
+  /// The last so many nodes are no members, and stay down until a scenario adds them.
+  std::uint64_t spares = 0;
   peer_options peers;
   /// Makes the cluster sharded. The workload adds the factory (node_workload.hpp).
   std::optional<sharding::setup> shards;

@@ -17,7 +17,7 @@ constexpr auto operator_looks_every = std::chrono::milliseconds{100};
 
 membership founders_of(const stage_knobs& knobs) {
   membership founders;
-  for (peer_id id{1}; id.value() <= knobs.nodes; id = id.next()) {
+  for (peer_id id{1}; id.value() <= knobs.nodes - knobs.spares; id = id.next()) {
     const bool votes = knobs.voters == 0 || id.value() <= knobs.voters;
     founders.members[id] = {.votes = votes, .stays_learner = !votes};
   }
@@ -71,6 +71,16 @@ void stage_members::begin_operating() {
     world_.runtime().after(operator_looks_every, [this] { operate(); });
   for (const auto id : world_.ids())
     wishes_.try_emplace(id);
+}
+
+bool stage_members::is_spare(peer_id id) const {
+  return id.value() > world_.nodes() - world_.knobs().spares && !added_.contains(id);
+}
+
+void stage_members::add(peer_id id) {
+  added_.insert(id);
+  begin_operating();
+  world_.faults().end([id](const fault& f) { return f.what == fault_kind::remove && f.node == id; });
 }
 
 void stage_members::operate() {

@@ -47,7 +47,12 @@ public:
   /// Returns whether the operator has ever been asked to change members.
   [[nodiscard]] bool has_begun() const { return !wishes_.empty(); }
   /// Returns whether the operator wants the node removed.
-  [[nodiscard]] bool is_leaving(peer_id id) const { return wishes_.contains(id) && wishes_.at(id).removals > 0; }
+  [[nodiscard]] bool is_leaving(peer_id id) const {
+    return is_spare(id) || (wishes_.contains(id) && wishes_.at(id).removals > 0);
+  }
+  [[nodiscard]] bool is_spare(peer_id id) const;
+  /// The operator adds a spare or removed node, with a new disk.
+  void add(peer_id id);
 
 private:
   /// What the operator wants of a node.
@@ -67,6 +72,7 @@ private:
   void check(peer_id id);
 
   stage_world& world_;
+  std::set<peer_id> added_;
   std::map<peer_id, wish> wishes_;                ///< Empty until members are changed.
   std::map<std::uint64_t, membership> committed_; ///< By version.
   instant committed_at_{};

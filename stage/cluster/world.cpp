@@ -158,6 +158,9 @@ void stage_world::add_node(peer_id id) {
   auto disk = std::make_unique<directory_disk>(chance_.fork(), id, ids(), knobs().segment_bytes);
   auto& made = at(id);
   made.disk = disk.get();
+  made.retired = members_.is_spare(id);
+  if (made.retired)
+    group(no_group).add_spare(id);
   auto its_options = knobs().options_of(id);
   if (knobs().wall_clocks)
     its_options.wall_clock = [this, id] { return wall_time(id); };

@@ -148,9 +148,9 @@ struct stage_runtime::engine {
   }
 
   /// Picks a waiting actor by chance and lets it handle one message.
-  bool run_any(dice& chance) {
+  bool run_any(dice& chance, const stage_runtime& outer) {
     auto& jobs = scheduler.jobs;
-    if (jobs.empty())
+    if (jobs.empty() || (outer.is_divisible && std::ranges::all_of(jobs, [this](auto* job) { return is_held(job); })))
       return false;
     const auto start = static_cast<std::size_t>(chance.below(jobs.size()));
     for (std::size_t i = 0; i < jobs.size(); ++i) {
@@ -160,6 +160,9 @@ struct stage_runtime::engine {
       std::swap(jobs[pick], jobs.front());
       playing = owner_of(jobs.front());
       played = playing;
+      if (auto* actor = outer.before_message ? actor_of(jobs.front()) : nullptr)
+        if (auto* next = actor->peek_at_next_mailbox_element())
+          outer.before_message(playing, *actor, *next);
       const auto ran = run_front();
       playing = nobody;
       return ran;
@@ -220,8 +223,10 @@ void stage_runtime::at(instant when, std::function<void()> act) {
 }
 
 bool stage_runtime::step() {
-  if (!engine_->run_any(dice_))
+  if (!engine_->run_any(dice_, *this))
     return false;
+  if (after_message)
+    after_message();
   ++steps_;
   if (++steps_at_this_instant_ > too_many_steps)
     verdict_.fail("messages go round in a circle: two million at one instant");

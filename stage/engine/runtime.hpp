@@ -47,6 +47,11 @@ public:
 
   /// Called, if set, whenever no message waits. It must only read.
   std::function<void()> before_time_passes;
+  /// Called, if set, before an actor of `owner` handles a message, and behind any message. Both must only read.
+  std::function<void(peer_id owner, const caf::abstract_actor& to, caf::mailbox_element& what)> before_message;
+  std::function<void()> after_message;
+  /// Makes a run independent of how `run_for` divides it: no dice are rolled while all actors are held.
+  bool is_divisible = false;
 
   /// Calls `act` when the clock reaches `when` and no message is waiting.
   void at(instant when, std::function<void()> act);

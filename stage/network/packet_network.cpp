@@ -84,7 +84,29 @@ void packet_network::pass(peer_id from, peer_id to, std::function<void()> arrive
 }
 
 void packet_network::dispatch(const way& over, std::shared_ptr<const packet> what, std::size_t frame_bytes) {
-  runtime().at(arrival(over, frame_bytes), [this, what = std::move(what)] { arrive(*what); });
+  const auto arrives_at = arrival(over, frame_bytes);
+  flights_.emplace_hint(flights_.end(), ++last_flight_, flight{std::move(what), runtime().now(), arrives_at});
+  runtime().at(arrives_at, [this, key = last_flight_] { land(key); });
+}
+
+void packet_network::land(std::uint64_t key) {
+  if (const auto found = flights_.find(key); found != flights_.end() && found->second.arrives_at <= runtime().now())
+    arrive(*flights_.extract(found).mapped().what);
+}
+
+void packet_network::intercept(std::uint64_t key, std::optional<duration> delay) {
+  auto& one = flights_.at(key);
+  const auto& envelope = about(one.what->message);
+  one.arrives_at += delay.value_or(duration::zero());
+  note_trouble({envelope.from, envelope.to}, one.arrives_at);
+  if (delay)
+    runtime().at(one.arrives_at, [this, key] { land(key); });
+  else
+    lose(*flights_.extract(key).mapped().what);
+}
+
+bool packet_network::is_doomed(const packet& what) const {
+  return way_numbers_.at({about(what.message).from, about(what.message).to}) != what.way_number;
 }
 
 instant packet_network::arrival(const way& over, std::size_t frame_bytes) {
@@ -98,7 +120,8 @@ instant packet_network::arrival(const way& over, std::size_t frame_bytes) {
     free_at = leaves;
   }
   const auto spread = static_cast<std::uint64_t>((quality.most_delay - quality.least_delay).count());
-  auto arrives = leaves + quality.least_delay + duration{static_cast<std::int64_t>(chance_.below(spread + 1))};
+  auto arrives =
+      leaves + latency + quality.least_delay + duration{static_cast<std::int64_t>(chance_.below(spread + 1))};
   if (quality.in_order) {
     auto& last = last_after_[over];
     arrives = last = std::max(arrives, last);
@@ -112,7 +135,7 @@ void packet_network::arrive(const packet& what) {
   const auto& envelope = about(what.message);
   auto& target = at(envelope.to);
   const way over{envelope.from, envelope.to};
-  if (!target.present || way_numbers_[over] != what.way_number || (believes && !believes(over.first, over.second)))
+  if (!target.present || is_doomed(what) || (believes && !believes(over.first, over.second)))
     return lose(what);
   ++counts_.delivered;
   if (on_delivered)

@@ -37,6 +37,17 @@ struct packet_counts {
 
 class packet_network final : public switchboard {
 public:
+  struct packet {
+    std::uint64_t number = 0;
+    std::uint64_t way_number = 0; ///< That of its way when it left.
+    peer_message message;
+  };
+  struct flight {
+    std::shared_ptr<const packet> what;
+    instant sent_at;
+    instant arrives_at;
+  };
+
   packet_network(stage_runtime& runtime, dice chance) : switchboard{runtime}, chance_{chance} {}
 
   /// Of all ways from now on.
@@ -64,6 +75,15 @@ public:
   /// Decides whether `to` takes anything from `from`, as an introduction would; everybody is believed if there is none.
   std::function<bool(peer_id from, peer_id to)> believes;
 
+  /// Every message takes so much longer, whatever the quality of its way.
+  duration latency{};
+  /// Returns the messages that are under way, by a key of their own.
+  [[nodiscard]] const std::map<std::uint64_t, flight>& flights() const { return flights_; }
+  /// Returns whether its way was cut since it left.
+  [[nodiscard]] bool is_doomed(const packet& what) const;
+  /// Delays a flight, so that later ones overtake it. Without a span it is lost.
+  void intercept(std::uint64_t key, std::optional<duration> delay);
+
   // Observers.
   /// A message leaves, under a number of its own.
   std::function<void(std::uint64_t number, const peer_message&)> on_sent;
@@ -77,16 +97,11 @@ public:
 private:
   using way = std::pair<peer_id, peer_id>;
 
-  struct packet {
-    std::uint64_t number = 0;
-    std::uint64_t way_number = 0; ///< That of its way when it left.
-    peer_message message;
-  };
-
   void carry(const peer_message& decoded, std::size_t frame_bytes) override;
   void dispatch(const way& over, std::shared_ptr<const packet> what, std::size_t frame_bytes);
   /// When what is sent now arrives.
   [[nodiscard]] instant arrival(const way& over, std::size_t frame_bytes);
+  void land(std::uint64_t key);
   void arrive(const packet& what);
   void note_trouble(const way& over, instant until);
   void lose(const packet& what);
@@ -102,6 +117,8 @@ private:
   std::map<way, instant> troubled_until_;
   instant all_troubled_until_{};
   std::uint64_t numbers_ = 0;
+  std::map<std::uint64_t, flight> flights_;
+  std::uint64_t last_flight_ = 0;
   packet_counts counts_;
 };
 

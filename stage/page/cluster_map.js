@@ -11,7 +11,7 @@ class ClusterMap {
     svg.append(this.links, this.messages, this.nodes);
   }
 
-  /// nodes: [{id, role, term, trouble}]. linkOf(from, to) returns {isDown, isUnknown, label}.
+  /// nodes: [{id, role, term, trouble, timer from 0 to 1}]. linkOf(from, to) returns {isDown, isUnknown, label}.
   show(nodes, linkOf) {
     this.place(nodes.map(node => node.id));
     refresh(this.nodes, nodes.map(node => this.drawNode(node)));
@@ -19,11 +19,11 @@ class ClusterMap {
         .map(to => this.drawLink(from.id, to.id, linkOf(from.id, to.id)))));
   }
 
-  /// messages: [{from, to, progress from 0 to 1, term, letter, isReply}]
+  /// messages: [{from, to, progress from 0 to 1, term, letter, isReply, id}]
   showMessages(messages) {
     const known = messages.filter(m => m.from !== m.to && this.places.has(m.from) && this.places.has(m.to));
     this.messages.replaceChildren(...known.map(m => inTermColour(
-        shape('g', {class: m.isReply ? 'message reply' : 'message',
+        shape('g', {class: m.isReply ? 'message reply' : 'message', 'data-message': m.id ?? '',
                     transform: `translate(${this.along(m.from, m.to, m.progress)})`},
               shape('circle', {r: m.letter ? 7.5 : 3}), shape('text', {}, m.letter ?? '')), m.term)));
   }
@@ -50,7 +50,7 @@ class ClusterMap {
     return [x1 + dx * way - dy * aside, y1 + dy * way + dx * aside].map(n => n.toFixed(1));
   }
 
-  drawNode({id, role, term, trouble}) {
+  drawNode({id, role, term, trouble, timer}) {
     const {width, height} = ClusterMap.BOX, [left, level] = this.places.get(id);
     const look = role === 'leader' ? 'leader' : role.endsWith('candidate') ? 'electing'
                : role === 'down' || role === 'unreachable' ? 'gone' : 'following';
@@ -60,6 +60,7 @@ class ClusterMap {
                              'aria-label': `node ${id}: ${role}` + (term === null ? '' : ` in term ${term}`)},
                        shape('rect', {x: -width / 2, y: -height / 2, width, height, rx: 9}), name,
                        shape('text', {class: 'role', y: 10}, (look === 'leader' ? '\u2605 ' : '') + role));
+    if (timer) made.append(shape('path', {class: 'timer', d: `M${8 - width / 2} ${height / 2 - 4} h${(timer * (width - 16)).toFixed(1)}`}));
     if (trouble) made.append(shape('text', {class: 'trouble', y: (level < -1 ? -1 : 1) * (height / 2 + 10)}, '! ' + trouble));
     return inTermColour(made, term);
   }
@@ -70,6 +71,7 @@ class ClusterMap {
     const [left, level] = isDown ? at(0.7) : at(0.5, 21);
     return shape('g', {class: isDown ? 'link down' : isUnknown ? 'link unknown' : 'link', 'data-link': from + '-' + to},
                  shape('path', {d: `M${at(0)} L${at(1)} M${at(head, 4)} L${at(1)} L${at(head, 10)}`}),
+                 shape('line', {x1, y1, x2, y2}), // Wide and invisible, for clicks.
                  shape('text', {x: left, y: level}, isDown ? '\u2715' : label ?? ''));
   }
 }

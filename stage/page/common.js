@@ -30,6 +30,9 @@ function refresh(parent, children) {
   while (parent.childNodes.length > children.length) parent.lastChild.remove();
 }
 
+/// Returns an item for a list of events.
+const eventItem = (time, words) => element('li', '', element('time', '', time), element('span', '', words));
+
 /// Returns a term's hue. Red is kept for what is wrong.
 const termHue = term => Math.round(25 + (185 + term * 137.508) % 310);
 

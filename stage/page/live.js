@@ -90,6 +90,8 @@ class LiveView {
     this.showNodes(status);
     this.logs.show(status.cluster.map(row => ({...row, start: row.log_start, isGone: !row.reachable})));
     this.showMembers(status.cluster);
+    const ago = ms => (ms < 120e3 ? (ms / 1e3).toFixed(1) + ' s' : Math.floor(ms / 60e3) + ' min') + ' ago';
+    refresh($('event-list'), (status.events ?? []).map(({age_ms, text}) => eventItem(ago(age_ms), text)).reverse());
     this.showGroups(status.shards);
     this.showPlots(now);
     if (previous) this.launchDots(previous, now);

@@ -9,7 +9,7 @@ class LogTable {
   }
 
   /// logs: [{id, isGone, start, last, durable, commit, applied, terms}]. Unknown indices are null.
-  /// `terms` is [[first index, term], ...]; a live node reports none.
+  /// `terms` is [[first index, term], ...].
   show(logs) {
     const columns = this.chooseColumns(logs.filter(log => log.last !== null));
     const heading = (className, words) => element('th', className, element('span', '', words));

@@ -1,6 +1,9 @@
 'use strict';
-document.body.className = isLive ? 'live' : 'run';
-if (isLive) {
+const token = $('token').textContent;
+document.body.className = token ? 'play' : isLive ? 'live' : 'run';
+if (token) {
+  new Play(token).start();
+} else if (isLive) {
   new LiveView().start();
 } else {
   startDiagram();

@@ -1,6 +1,24 @@
 // Plays a recording forwards and backwards. Steps take equal time, so that short flights of messages are visible.
 'use strict';
 
+/// Connects the toolbar and its keys with the `turn`, `step`, `toggle` and `jump` of a player.
+function bindControls(player) {
+  const actions = {
+    'turn-back': () => player.turn(-1), 'step-back': () => player.step(-1), rewind: () => player.toggle(-1),
+    play: () => player.toggle(1), 'step-on': () => player.step(1), 'turn-on': () => player.turn(1),
+  };
+  for (const [id, action] of Object.entries(actions)) $(id).addEventListener('click', action);
+  $('position').addEventListener('input', () => player.jump(Number($('position').value)));
+  document.addEventListener('keydown', e => {
+    const id = {ArrowLeft: 'step-back', ArrowRight: 'step-on', PageUp: 'turn-back', PageDown: 'turn-on',
+                ' ': e.shiftKey ? 'rewind' : 'play'}[e.key];
+    const isTaken = e.target.closest(e.key === ' ' ? '#find, select, button, summary' : '#find, select');
+    if (!id || isTaken || e.ctrlKey || e.metaKey || e.altKey) return;
+    e.preventDefault();
+    actions[id]();
+  });
+}
+
 class Player {
   constructor() {
     this.recording = new Recording();
@@ -12,20 +30,7 @@ class Player {
   }
 
   start() {
-    const actions = {
-      'turn-back': () => this.turn(-1), 'step-back': () => this.step(-1), rewind: () => this.toggle(-1),
-      play: () => this.toggle(1), 'step-on': () => this.step(1), 'turn-on': () => this.turn(1),
-    };
-    for (const [id, action] of Object.entries(actions)) $(id).addEventListener('click', action);
-    $('position').addEventListener('input', () => this.jump(Number($('position').value)));
-    document.addEventListener('keydown', e => {
-      const id = {ArrowLeft: 'step-back', ArrowRight: 'step-on', PageUp: 'turn-back', PageDown: 'turn-on',
-                  ' ': e.shiftKey ? 'rewind' : 'play'}[e.key];
-      const isTaken = e.target.closest(e.key === ' ' ? '#find, select, button, summary' : '#find, select');
-      if (!id || isTaken || e.ctrlKey || e.metaKey || e.altKey) return;
-      e.preventDefault();
-      actions[id]();
-    });
+    bindControls(this);
     addEventListener('resize', () => this.showStep());
     diagramListener.onChoice = i => this.jump(this.recording.stepAt({events: i + 1, t: events[i].t}));
     diagramListener.onFilter = () => {

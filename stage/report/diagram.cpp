@@ -1,5 +1,6 @@
 #include "stage/report/diagram.hpp"
 
+#include "messages/node_events.hpp"
 #include "stage/page/page.hpp"
 #include "stage/report/reading.hpp"
 
@@ -168,7 +169,9 @@ private:
         number(event.node.value());
         number(event.other.value());
         number(event.term.value());
-        to_.text(of == no_event ? std::string_view{event.words} : std::string_view{note(i)});
+        const auto meaning = event.words.starts_with("event=") ? event_in_words(event.node, event.words) : "";
+        const auto& words = meaning.empty() ? event.words : meaning;
+        to_.text(of == no_event ? std::string_view{words} : std::string_view{note(i)});
         to_.number(of == no_event ? -1 : place_of_message_[of]);
       });
   }

@@ -37,6 +37,8 @@ public:
         else
           is_about = false;
         line_ = line_of_words{line.substr(0, line.find('#'))};
+        if (const auto words = line.find_first_not_of("# \t\r"); !is_about && line_.is_over() && words != line.npos)
+          caption_.append(caption_.empty() ? "" : " ").append(line.substr(words));
         if (!line_.is_over())
           read_line();
       }
@@ -59,6 +61,8 @@ private:
   void read_line() {
     static const word_list headings{"nodes",
                                     "seed",
+                                    "spares",
+                                    "latency",
                                     "heartbeat",
                                     "election-timeout",
                                     "read-lease",
@@ -68,6 +72,7 @@ private:
                                     "snapshot-every",
                                     "keep-entries",
                                     "no-op",
+                                    "state-hash",
                                     "log",
                                     "term"};
     static const word_list times{"at", "then", "after", "repeat", "end"};
@@ -81,6 +86,9 @@ private:
       if (first == "nodes" && has_heading_)
         wrong("\"nodes\" comes first");
       has_heading_ = true;
+      caption_.clear();
+      if (first != "seed")
+        story_.heading += first + ' ' + line_.peek_rest() + '\n';
       read_heading(first);
     } else {
       auto all = has_begun_ ? word_list{} : headings;
@@ -97,6 +105,10 @@ private:
       knobs.nodes = line_.need_number("how many nodes", 1, 15);
     else if (what == "seed")
       story_.seed = line_.need_number("a seed");
+    else if (what == "spares")
+      knobs.spares = line_.need_number("how many of the nodes", 0, knobs.nodes - 1);
+    else if (what == "latency")
+      story_.latency = need_delay();
     else if (what == "heartbeat")
       peers.times.heartbeat = line_.need_span();
     else if (what == "client-deadline")
@@ -118,6 +130,8 @@ private:
       peers.snapshots.trailing_entries = line_.need_number("a number of entries");
     else if (what == "no-op")
       peers.term_start_no_op = need_on_or_off();
+    else if (what == "state-hash")
+      peers.state_hash_entries = need_on_or_off() ? peer_options{}.state_hash_entries : 0;
     else
       read_past(what == "log");
   }
@@ -212,6 +226,7 @@ private:
       last_time_ = s.span;
     }
     s.words = line_.peek_rest();
+    s.caption = std::exchange(caption_, {});
     const auto verb = std::string{line_.next()};
     if (verb == "expect")
       s.what = read_expectation(line_, known(), has_asked_);
@@ -223,6 +238,12 @@ private:
                         {fault_kind::crash, fault_kind::kill, fault_kind::rot, fault_kind::wipe, fault_kind::put_back}};
     else if (verb == "heal")
       s.what = read_healing();
+    else if (verb == "wait")
+      s.what = scene_order{};
+    else if (verb == "timeout" || verb == "add")
+      s.what = scene_order{verb == "add", need_nodes(line_, known())};
+    else if (verb == "drop" || verb == "delay")
+      s.what = read_interception(verb == "delay");
     else if (verb == "call")
       s.what = read_naming();
     else
@@ -244,7 +265,8 @@ private:
   scene_fault read_fault(const std::string& verb) {
     const auto what = fault_named(verb);
     if (!what) {
-      auto all = word_list{"expect", "write", "read", "start", "heal", "call"};
+      auto all =
+          word_list{"expect", "write", "read", "start", "heal", "call", "wait", "timeout", "add", "drop", "delay"};
       for (std::size_t i = 0; i < fault_kinds; ++i)
         all.emplace_back(name_of(static_cast<fault_kind>(i)));
       wrong("nothing is done by " + in_quotes(verb) + "; " + choices(verb, all));
@@ -272,10 +294,36 @@ private:
     for (const auto* family : {"network", "disks", "processes"})
       if (line_.take(family)) {
         healing.kinds = std::get<std::set<fault_kind>>(parse_fault_kinds(family));
-        return healing;
+        break;
       }
-    healing.nodes = need_nodes(line_, known());
+    if (!line_.is_over())
+      healing.nodes = need_nodes(line_, known());
+    if (line_.take("<->"))
+      healing.others = need_nodes(line_, known());
     return healing;
+  }
+
+  duration need_delay() {
+    const auto span = line_.need_span();
+    if (span < duration::zero() || span > std::chrono::hours{1})
+      wrong("a message takes at most 1h");
+    return span;
+  }
+
+  scene_interception read_interception(bool delays) {
+    scene_interception made;
+    if (line_.take("message")) {
+      made.message = line_.need_number("the number of a message");
+    } else {
+      made.nodes = need_nodes(line_, known());
+      line_.need("->");
+      made.others = need_nodes(line_, known());
+    }
+    if (delays) {
+      line_.need("by");
+      made.delay = need_delay();
+    }
+    return made;
   }
 
   scene_question read_question(bool is_write) {
@@ -304,6 +352,7 @@ private:
   scenario story_;
   line_of_words line_{{}};
   std::size_t number_ = 0;
+  std::string caption_; ///< For the next line with a time.
   bool has_heading_ = false;
   bool has_begun_ = false;
   bool has_asked_ = false;

@@ -44,6 +44,21 @@ struct scene_fault {
 struct scene_healing {
   cast_list nodes;            ///< In which these have a part; empty: all faults.
   std::set<fault_kind> kinds; ///< Of these kinds; empty: of all.
+  cast_list others = {};      ///< If there are any: only the faults that cut them off from `nodes`.
+};
+
+/// `timeout`, `add`, or `wait`, which has no nodes.
+struct scene_order {
+  bool adds = false;
+  cast_list nodes = {};
+};
+
+/// Drops or delays messages that are under way: one by its number, or all between some nodes.
+struct scene_interception {
+  std::uint64_t message = 0;
+  cast_list nodes = {};
+  cast_list others = {};
+  std::optional<duration> delay = {};
 };
 
 struct scene_question {
@@ -94,7 +109,9 @@ struct scene {
   std::string words;
   bool is_absolute = false; ///< `span` counts from the beginning of the run, and not from the end of the line before.
   duration span{};
-  std::variant<scene_fault, scene_healing, scene_question, scene_naming, expectation> what;
+  std::variant<scene_fault, scene_healing, scene_question, scene_naming, expectation, scene_order, scene_interception>
+      what;
+  std::string caption = {}; ///< The comment above it, in one line.
 };
 
 struct scenario {
@@ -102,6 +119,8 @@ struct scenario {
   std::string about; ///< The comment it begins with.
   std::optional<std::uint64_t> seed;
   stage_knobs knobs;
+  duration latency{};
+  std::string heading;      ///< Its lines of settings, without the seed.
   bool clients_ask = false; ///< Besides what the story asks.
   struct past {
     std::optional<term_number> term;
@@ -120,6 +139,19 @@ struct scenario_error {
 [[nodiscard]] std::string to_string(const scenario_error& error);
 
 [[nodiscard]] std::variant<scenario, scenario_error> parse_scenario(std::string_view text, std::string name);
+
+/// Plays the lines of a story one by one. Looking at its world changes nothing, and neither does an expectation.
+class scenario_player {
+public:
+  virtual ~scenario_player() = default;
+  /// Waits until the line is due, and executes it. Throws `story_failed`.
+  virtual void play(const scene& line) = 0;
+};
+
+[[nodiscard]] std::unique_ptr<workload> make_scenario_workload(const stage_knobs& knobs);
+/// Starts the nodes of a new world with that workload. Both arguments must outlive the player.
+[[nodiscard]] std::unique_ptr<scenario_player> begin_scenario(const scenario& story, stage_world& world,
+                                                              std::uint64_t seed);
 
 /// Plays a story with a seed; an expectation that fails is a broken promise. Never throws for one.
 [[nodiscard]] run_result play_scenario(const scenario& story, std::uint64_t seed, bool tells = false);

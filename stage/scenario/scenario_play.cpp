@@ -1,4 +1,5 @@
 // Plays a scenario, line by line. How it is read: scenario.cpp.
+#include "actors/peer/peer.hpp"
 #include "actors/peer/quorum.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/register_workload.hpp"
@@ -16,21 +17,22 @@ using std::chrono::milliseconds;
 /// How often a cluster is looked at while something is expected of it.
 constexpr auto glance = milliseconds{5};
 
-class player {
+class player final : public scenario_player {
 public:
-  player(const scenario& story, stage_world& world, dice chance) : story_{story}, world_{world}, chance_{chance} {}
-
-  void play() {
+  player(const scenario& story, stage_world& world, dice chance) : story_{story}, world_{world}, chance_{chance} {
+    world_.runtime().is_divisible = true;
+    world_.network().latency = story_.latency;
     for (const auto& [id, past] : story_.pasts)
       world_.preload(id, {past.term.value_or(past.log.empty() ? term_number{} : past.log.back()), nobody}, past.log);
     world_.start_all();
     world_.clients().let_ask(story_.clients_ask);
-    for (const auto& each : story_.scenes) {
-      scene_ = &each;
-      wait();
-      std::visit([&](const auto& what) { carry_out(what); }, each.what);
-      last_line_ = each.line;
-    }
+  }
+
+  void play(const scene& line) override {
+    scene_ = &line;
+    wait();
+    std::visit([&](const auto& what) { carry_out(what); }, line.what);
+    last_line_ = line.line;
   }
 
 private:
@@ -82,8 +84,9 @@ private:
   [[nodiscard]] cluster look() {
     cluster seen;
     for (const auto id : ids())
-      if (auto state = world_.state(id))
-        seen.states.emplace(id, *std::move(state));
+      if (world_.is_alive(id) && world_.faults().at(id).pauses == 0)
+        if (const auto* core = look_into(world_.node(id).peer()).core)
+          seen.states.emplace(id, core->describe(world_.runtime().now()));
     for (const auto& [id, state] : seen.states) {
       if (!state.is_leader)
         continue;
@@ -187,6 +190,8 @@ private:
 
   void carry_out(const scene_healing& healing) {
     const auto nodes = find(healing.nodes);
+    if (!healing.others.empty())
+      return heal_ways(nodes, find(healing.others));
     const auto is_one = [&](peer_id id) { return std::find(nodes.begin(), nodes.end(), id) != nodes.end(); };
     world_.faults().end([&](const fault& f) {
       return (healing.kinds.empty() || healing.kinds.contains(f.what))
@@ -194,15 +199,64 @@ private:
     });
   }
 
+  // The other ways of a partition stay cut.
+  void heal_ways(const std::vector<peer_id>& nodes, const std::vector<peer_id>& others) {
+    std::set<std::pair<peer_id, peer_id>> healed;
+    for (const auto one : nodes)
+      for (const auto other : others)
+        healed.insert({{one, other}, {other, one}});
+    const auto cuts = [](const fault& f, const std::pair<peer_id, peer_id>& way) {
+      const auto side = f.what == fault_kind::isolate ? std::vector{f.node} : f.side;
+      return f.what == fault_kind::cut ? way == std::pair{f.node, f.other}
+                                       : std::ranges::count(side, way.first) != std::ranges::count(side, way.second);
+    };
+    const auto is_hit = [&](const fault& f) {
+      return std::ranges::any_of(healed, [&](const auto& way) { return cuts(f, way); });
+    };
+    for (const auto present = world_.faults().present(); const auto& [number, whole] : present) {
+      auto part = whole;
+      part.what = fault_kind::cut;
+      part.lasts = whole.lasts == for_good ? for_good : whole.at + whole.lasts - now();
+      for (const auto from : ids())
+        for (const auto to : ids())
+          if (cuts(whole, {from, to}) && !healed.contains({from, to}) && is_hit(whole))
+            strike(part, from, to);
+    }
+    world_.faults().end(is_hit);
+  }
+
+  void carry_out(const scene_order& order) {
+    for (const auto id : find(order.nodes))
+      if (order.adds)
+        world_.members().add(id);
+      else if (world_.is_alive(id))
+        world_.runtime().tell(world_.node(id).peer(), raft_event::time_out{});
+      else
+        fail("node " + text(id) + " is down");
+  }
+
+  void carry_out(const scene_interception& order) {
+    const auto senders = find(order.nodes);
+    const auto receivers = find(order.others);
+    std::vector<std::uint64_t> meant;
+    for (const auto& [key, each] : world_.network().flights())
+      if (const auto& way = about(each.what->message); key == order.message
+          || (std::ranges::count(senders, way.from) > 0 && std::ranges::count(receivers, way.to) > 0))
+        meant.push_back(key);
+    if (meant.empty())
+      fail("no such message is under way");
+    for (const auto key : meant)
+      world_.network().intercept(key, order.delay);
+  }
+
   void carry_out(const scene_question& question) {
     if (std::exchange(is_batch_over_, false))
       batch_.clear();
     for (const auto id : find(question.nodes))
       for (std::uint64_t i = 0; i < question.count; ++i) {
-        const auto asked = world_.clients().ask_once(id, next_request(question.what));
-        if (!asked)
+        if (!world_.is_alive(id))
           fail("node " + text(id) + " is down");
-        batch_.emplace_back(*asked, question.what);
+        batch_.emplace_back(world_.clients().ask_once(id, next_request(question.what)).value(), question.what);
       }
   }
 
@@ -222,7 +276,9 @@ private:
 
   void carry_out(const expectation& e) {
     is_batch_over_ = true;
+    const auto unrolled = chance_;
     expected_ = find(e.nodes);
+    chance_ = unrolled;
     changes_before_ = world_.leader_changes();
     const auto begin = now();
     if (e.what == expectation::subject::same_leader && known_leader_ == nobody)
@@ -405,14 +461,23 @@ private:
 
 } // namespace
 
+std::unique_ptr<workload> make_scenario_workload(const stage_knobs& knobs) {
+  return make_register_workload(5, knobs.read_percent, knobs.value_bytes);
+}
+
+std::unique_ptr<scenario_player> begin_scenario(const scenario& story, stage_world& world, std::uint64_t seed) {
+  return std::make_unique<player>(story, world, dice{~seed});
+}
+
 run_result play_scenario(const scenario& story, std::uint64_t seed, bool tells) {
   world_options options;
   options.knobs = story.knobs;
   options.tells = tells;
-  const auto clients = [](const stage_knobs& knobs) {
-    return make_register_workload(5, knobs.read_percent, knobs.value_bytes);
-  };
-  return play(seed, options, clients, [&](stage_world& world) { player{story, world, dice{~seed}}.play(); });
+  return play(seed, options, make_scenario_workload, [&](stage_world& world) {
+    const auto lines = begin_scenario(story, world, seed);
+    for (const auto& each : story.scenes)
+      lines->play(each);
+  });
 }
 
 } // namespace troupe

@@ -39,7 +39,7 @@ async function eventually(check) {
     }
 }
 
-/// Opens a page. The test fails if a script throws, or if the page requests anything but itself and its status.
+/// Opens a page. The test fails if a script throws, or if the page requests anything but itself and its data.
 async function openPage(t, url, options = {}) {
   const executablePath = process.env.PATH.split(':').map(folder => path.join(folder, 'chromium')).find(fs.existsSync);
   assert.ok(executablePath, 'there is no chromium on PATH: run script/setup');
@@ -51,7 +51,7 @@ async function openPage(t, url, options = {}) {
   page.on('pageerror', error => offences.push(error.stack));
   page.on('console', message => /Content Security Policy/.test(message.text()) && offences.push(message.text()));
   page.on('request', request => {
-    if (!request.isNavigationRequest() && new URL(request.url()).pathname !== '/status') offences.push(request.url());
+    if (!request.isNavigationRequest() && !/^\/(status|play)$/.test(new URL(request.url()).pathname)) offences.push(request.url());
   });
   t.after(() => assert.deepEqual(offences, []));
   await page.goto(url);

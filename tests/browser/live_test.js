@@ -20,6 +20,14 @@ test('A follower\'s page shows the roles, messages, logs and plots of a cluster 
   await shows(page, '#plots', /node\s+[1-9][\d.k]*\/s.*entries\s+[1-9][\d.k]*\/s.*latency\s+[\d.]+ m?s/is);
   await eventually(async () => assert.ok(await page.locator('.message').count() > 0));
   await eventually(async () => assert.ok(await page.locator('.entry.appended, .entry.durable').count() > 2)); // Two are the legend.
+  await shows(page, '#log-table .entry', /^\d+$/m);
+  await shows(page, '#event-list', /Node 1 becomes the leader.*becomes a candidate/s);
+  await shows(page, '#event-list', /votes for node 1/);
+  for (let poll = 0; poll < 100; ++poll) {
+    const {cluster: rows} = await page.evaluate(async () => (await fetch('status')).json());
+    const majority = rows.map(row => row.durable).sort((a, b) => a - b)[1];
+    assert.ok(rows.every(row => row.applied <= row.commit && row.commit <= majority && row.last <= rows[0].last), JSON.stringify(rows));
+  }
   await shows(page, '#plots', /last [2-9]\d s/);
   await page.setViewportSize({width: 1200, height: 760});
   await saveScreenshot(page, 'live-picture');

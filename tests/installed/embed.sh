@@ -29,7 +29,7 @@ esac
 
 # Who embeds the library has none of what only the program and the tests need.
 absent=()
-for package in doctest CLI11 tomlplusplus nlohmann_json; do
+for package in doctest CLI11 tomlplusplus nlohmann_json Boost; do
   absent+=("-DCMAKE_DISABLE_FIND_PACKAGE_$package=ON")
 done
 rm -f "$build/counter"

@@ -1,4 +1,5 @@
 // Program versions, layouts, exceptions and monitors.
+#include "actors/shards/transfer.hpp"
 #include "messages/monitor_commands.hpp"
 #include "tests/library/jobs.hpp"
 #include "tests/library/nodes.hpp"
@@ -45,6 +46,16 @@ struct state_with {
   static int handle(const put_job&, handler_context<state_with>&) { return std::map<int, int>{}.at(0); }
   friend auto inspect(auto& f, state_with& x) { return std::apply(f, x.fields); }
   std::tuple<Fields...> fields;
+};
+
+struct emptied {
+  using messages = tags<>;
+};
+struct behind_emptied {
+  using version = state_version<2, emptied>;
+  using messages = tags<tag<"put", put_job>>;
+  static behind_emptied convert(emptied) { return {}; }
+  void handle(const put_job&) {}
 };
 
 struct tree {
@@ -148,6 +159,7 @@ TEST_CASE("W2 a byte state machine switches version by version, alone and as a s
   CHECK(submit("old").answer == "old1");
   CHECK(submit("new").refused == refusal::not_ready);
   restart(3);
+  CHECK((is_sharded ? shards()->read(0, "new") : nodes[0]->read("new")).get().answer == "old1>>");
   std::string history = "old1>>new3";
   CHECK(submit("new").answer == history);
   if (is_sharded) {
@@ -160,6 +172,40 @@ TEST_CASE("W2 a byte state machine switches version by version, alone and as a s
     CHECK(submit("").answer == (history += "3"));
   restart(3);
   CHECK(submit("new").answer == history + "new3");
+}
+
+TEST_CASE("A program whose former struct is empty refuses that version's data") {
+  replicated_machine<behind_emptied> machine;
+  const auto put = job_machine::encode(put_job{});
+  CHECK(machine.needed_program_version(put) == 2);
+  CHECK_THROWS_WITH(apply_to(machine, put), Contains("does not know"));
+  CHECK_THROWS(machine.load(*job_machine{}.save()));
+}
+
+TEST_CASE("A member that fails before its promise holds up old messages only once") {
+  version_gate gate{true, 1000};
+  const auto level = with_version(3, 2);
+  gate.note({2, {level, level}});
+  REQUIRE(gate.step(version_gate::held_operation{}).ask);
+  const auto out = gate.step(level_outcome{false, peer_id{3}});
+  REQUIRE(out.released.size() == 1);
+  CHECK(!out.released[0].second);
+  CHECK(gate.admits(1, nullptr));
+  CHECK(!gate.admits(2, nullptr));
+}
+
+TEST_CASE("The end of a shard's view keeps its level and its memory limits apart") {
+  for (const auto level : {with_version(3, 1), with_version(3, 2)}) {
+    sharding::shard_export leaving{std::make_shared<history_machine>(), 5, 6, 100, level};
+    sharding::move_report part;
+    leaving.read(0, part);
+    leaving.read(1, part);
+    std::string bytes{part.bytes};
+    put_limits(bytes, {.most_growth = 1000});
+    number_reader in{bytes};
+    CHECK(version_in(sharding::take_end_of_view(in).level) == version_in(level));
+    CHECK(take_limits(in).most_growth == 1000);
+  }
 }
 
 TEST_CASE("A layout ignores names, the sort of container and appended fields, and notices all else") {

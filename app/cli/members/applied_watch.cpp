@@ -17,7 +17,8 @@ struct reported_replica {
 };
 
 reported_replica replica_in(std::uint64_t node, const nlohmann::json& figures) {
-  return {node, figures.at("last").get<std::uint64_t>(), figures.at("applied").get<std::uint64_t>()};
+  return {node, figures.at("last").get<std::uint64_t>(),
+          figures.value("reported_applied", figures.at("applied").get<std::uint64_t>())};
 }
 
 /// Release 0.3 gives no age. Its members report at least every 1.25 s.

@@ -254,4 +254,14 @@ std::vector<std::string> validate(const sim_settings& sim, const std::vector<res
   return {};
 }
 
+std::vector<setting> play_table() {
+  const std::string section = "Settings";
+  return {any_text(named("scenario", section, "Begin with this scenario, such as a saved run."), "FILE",
+                   &play_settings::scenario),
+          a_count(named("port", section, "The port at 127.0.0.1. 0 picks a free one."), 0, 0, 65'535,
+                  [](program_options& options) -> std::uint64_t& { return std::get<play_settings>(options).port; }),
+          a_toggle(named("no-browser", section, "Only print the address."),
+                   [](program_options& options) -> bool& { return std::get<play_settings>(options).has_no_browser; })};
+}
+
 } // namespace troupe

@@ -19,6 +19,7 @@ usage: troupe VERB [--SETTING VALUE]...
 verbs
   node      run one node of a cluster, until SIGTERM or SIGINT
   demo      run a whole cluster on this machine, or prove that it survives kill -9 (--once)
+  play      learn Raft by breaking it: the simulator in your browser, with lessons
   status    show the whole cluster, what is wrong with it, and what to do
   member    list, add, remove, promote, replace or move members
   shard     show where the shards of a sharded cluster are, or move them
@@ -34,7 +35,7 @@ verbs
   recover   after a disaster: tell which disk, or copy of one, has the most, and whether that is all
 
   troupe VERB --help shows the settings of a verb; troupe --version the version.
-  log, recover and sim take only flags: they read no variable and no file of settings.
+  log, play, recover and sim take only flags: they read no variable and no file of settings.
 
 examples
   troupe demo
@@ -42,6 +43,24 @@ examples
   troupe status --at 127.0.0.1:7001
   troupe node --id 1 --peers 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \
               --client 127.0.0.1:7001 --data /var/lib/troupe
+)";
+
+constexpr std::string_view play_about =
+    R"(troupe play - learn Raft by breaking it: the simulator in your browser, with lessons
+
+usage: troupe play [--SETTING VALUE]...
+
+It serves one page on loopback, prints the address, and opens it on a desktop. It runs until Ctrl-C.
+The nodes are the production actors on a virtual clock. A run has at most 9 nodes and lasts 2 virtual minutes.
+
+examples
+  troupe play
+  troupe play --scenario my-run.scenario
+
+exit codes
+  0  ended by SIGINT or SIGTERM
+  1  it cannot listen
+  2  a wrong flag or scenario
 )";
 
 constexpr std::string_view precedence = R"(
@@ -479,6 +498,7 @@ std::string_view about_verb(verb which) {
   case verb::log: return log_about;
   case verb::recover: return recover_about;
   case verb::sim: return sim_about;
+  case verb::play: return play_about;
   }
   return "";
 }

@@ -203,6 +203,12 @@ struct upgrade_settings {
   server_access access;
 };
 
+struct play_settings {
+  std::uint64_t port = 0;
+  std::string scenario; ///< Empty: the page begins with a free cluster.
+  bool has_no_browser = false;
+};
+
 /// `troupe backup`.
 struct backup_settings {
   endpoint_list at;
@@ -251,8 +257,9 @@ struct cert_settings {
 };
 
 /// What to run: one alternative per verb.
-using program_options = std::variant<node_settings, demo_settings, status_settings, log_settings, recover_settings,
-                                     sim_settings, bench_settings, backup_settings, restore_settings, transfer_settings,
-                                     cert_settings, member_settings, upgrade_settings, import_settings, shard_settings>;
+using program_options =
+    std::variant<node_settings, demo_settings, status_settings, log_settings, recover_settings, sim_settings,
+                 bench_settings, backup_settings, restore_settings, transfer_settings, cert_settings, member_settings,
+                 upgrade_settings, import_settings, shard_settings, play_settings>;
 
 } // namespace troupe

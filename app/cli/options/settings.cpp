@@ -21,6 +21,7 @@ const verb_entry& entry_of(verb which) {
       {verb::status, {"status", status_settings{}, status_table()}},
       {verb::log, {"log", log_settings{}, log_table()}},
       {verb::sim, {"sim", sim_settings{}, sim_table()}},
+      {verb::play, {"play", play_settings{}, play_table()}},
       {verb::bench, {"bench", bench_settings{}, bench_table()}},
       {verb::backup, {"backup", backup_settings{}, backup_table()}},
       {verb::restore, {"restore", restore_settings{}, restore_table()}},

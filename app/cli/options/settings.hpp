@@ -33,19 +33,20 @@ enum class verb {
   member,
   upgrade,
   import,
-  shard
+  shard,
+  play
 };
 
-inline constexpr std::array all_verbs{verb::node,  verb::demo,   verb::status,  verb::log,      verb::sim,
-                                      verb::bench, verb::backup, verb::restore, verb::transfer, verb::recover,
-                                      verb::cert,  verb::member, verb::upgrade, verb::import,   verb::shard};
+inline constexpr std::array all_verbs{
+    verb::node,     verb::demo,    verb::status, verb::log,    verb::sim,     verb::bench,  verb::backup, verb::restore,
+    verb::transfer, verb::recover, verb::cert,   verb::member, verb::upgrade, verb::import, verb::shard,  verb::play};
 
 [[nodiscard]] std::string_view name_of(verb which);
 
 /// Whether a verb ignores variables and has no `--config`. A node's `TROUPE_PEERS` must not change a simulation, and no
 /// variable may make `recover` write.
 [[nodiscard]] constexpr bool takes_only_flags(verb which) {
-  return which == verb::log || which == verb::recover || which == verb::sim;
+  return which == verb::log || which == verb::recover || which == verb::sim || which == verb::play;
 }
 
 /// One thing a user can set: as flag `--name`, as variable `TROUPE_NAME` (upper case, `_` for `-`), as key `name` of
@@ -107,6 +108,7 @@ struct setting {
 [[nodiscard]] std::vector<setting> member_table();
 [[nodiscard]] std::vector<setting> shard_table();
 [[nodiscard]] std::vector<setting> upgrade_table();
+[[nodiscard]] std::vector<setting> play_table();
 [[nodiscard]] std::vector<setting> import_table();
 [[nodiscard]] std::vector<setting> log_table();
 [[nodiscard]] std::vector<setting> recover_table();

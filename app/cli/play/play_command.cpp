@@ -1,0 +1,194 @@
+// The page sends `POST /play?RUN KNOWN VERB ...`, percent-encoded. It has KNOWN frames of the run with the number RUN.
+// Times are in nanoseconds. Each reply has the frames that the page lacks.
+//
+//     show | open LESSON | rewind LINES TIME | run TIME | step | act WORDS | save
+#include "app/cli/play/play_command.hpp"
+
+#include "actors/logging.hpp"
+#include "actors/tls/secrets.hpp"
+#include "app/cli/options/plain_text.hpp"
+#include "app/cli/play/lessons.hpp"
+#include "app/cli/play/session.hpp"
+#include "app/cli/stop_signals.hpp"
+#include "app/http/service.hpp"
+#include "stage/page/page.hpp"
+
+#include <spawn.h>
+#include <unistd.h>
+
+#include <charconv>
+#include <csignal>
+#include <iostream>
+#include <random>
+#include <sstream>
+
+namespace troupe::playing {
+
+namespace {
+
+std::string percent_decoded(std::string_view query) {
+  std::string text;
+  for (std::size_t i = 0; i < query.size(); ++i) {
+    auto byte = static_cast<unsigned char>(query[i]);
+    if (byte == '%' && i + 2 < query.size()) {
+      std::from_chars(&query[i + 1], &query[i + 1] + 2, byte, 16);
+      i += 2;
+    }
+    text += static_cast<char>(byte);
+  }
+  return text;
+}
+
+class play_server {
+public:
+  /// It begins with the first of `lessons`.
+  explicit play_server(std::vector<scenario> lessons) : lessons_{std::move(lessons)} {
+    std::random_device dice;
+    token_ = to_string(draw_uuid(dice));
+  }
+
+  /// Only this page knows the token: no other origin can read it.
+  [[nodiscard]] std::string page() const {
+    constexpr std::string_view place = R"(id="token">)";
+    std::string html{live_page()};
+    return html.insert(html.find(place) + place.size(), token_);
+  }
+
+  http::response respond(const http::request& what) {
+    if (what.path != "/play" || what.method != "POST")
+      return http::text_response(404, "there is no such page; troupe play serves /");
+    if (!tls::is_same_hash(tls::hash_of(what.authorization), tls::hash_of("Bearer " + token_)))
+      return http::text_response(403, "only the page of this troupe play may act; load it again");
+    std::istringstream words{percent_decoded(what.query)};
+    std::uint64_t run = 0;
+    std::size_t known = 0;
+    std::string verb;
+    if (!(words >> run >> known >> verb))
+      return http::text_response(400, "the request is malformed");
+    if (!session_)
+      open(lessons_.front());
+    auto reply = nlohmann::json::object();
+    if (verb == "open" || (run == run_ && known == session_->frames().size() && session_->is_loaded()))
+      execute(verb, words, reply);
+    else if (verb != "show")
+      reply["error"] = "Another tab has changed the run.";
+    for (const auto until = instant::clock::now() + std::chrono::milliseconds{80};
+         !session_->is_loaded() && instant::clock::now() < until;)
+      session_->load();
+    return describe(std::move(reply), run == run_ ? std::min(known, session_->frames().size()) : 0);
+  }
+
+private:
+  void open(scenario story) {
+    session_.reset();
+    session_ = std::make_unique<session>(std::move(story));
+    ++run_;
+  }
+
+  void execute(const std::string& verb, std::istream& words, nlohmann::json& reply) {
+    std::size_t number = 0;
+    std::int64_t time = 0;
+    if (std::string rest; verb == "act" && std::getline(words, rest, '\0'))
+      reply["error"] = session_->act(rest);
+    else if (verb == "open" && words >> number && number < lessons_.size())
+      open(lessons_[lesson_ = number]);
+    else if (verb == "rewind" && words >> number >> time)
+      open(session_->up_to(number, duration{time}));
+    else if (verb == "run" && words >> time)
+      session_->run_to(duration{time});
+    else if (verb == "step")
+      session_->step();
+    else if (verb == "save")
+      reply["saved"] = session_->save();
+    else if (verb != "show")
+      reply["error"] = "The request is malformed.";
+  }
+
+  http::response describe(nlohmann::json reply, std::size_t known) {
+    reply.update({{"run", run_},
+                  {"now", session_->now().count()},
+                  {"ending", session_->ending()},
+                  {"lesson", lesson_},
+                  {"longestTimeout", session_->story().knobs.peers.times.election_timeout_max.count()}});
+    if (!session_->is_loaded())
+      reply["progress"] = session_->progress();
+    if (known == 0)
+      for (const auto& each : lessons_)
+        reply["lessons"].push_back({{"name", each.name}, {"about", each.about}});
+    auto body = to_json_text(reply);
+    body.back() = ',';
+    body += R"("frames":[)";
+    for (auto i = known; i < session_->frames().size(); ++i)
+      body.append(i > known ? "," : "").append(session_->frames()[i]);
+    return {200, body + "]}", "application/json"};
+  }
+
+  std::vector<scenario> lessons_;
+  std::string token_;
+  std::unique_ptr<session> session_;
+  std::uint64_t run_ = 0;
+  std::size_t lesson_ = 0;
+};
+
+/// Throws `std::invalid_argument`.
+scenario read_lesson(std::string_view text, const std::string& name) {
+  auto parsed = parse_scenario(text, name);
+  if (const auto* wrong = std::get_if<scenario_error>(&parsed))
+    throw std::invalid_argument{to_string(*wrong)};
+  if (const auto why = why_unplayable(std::get<scenario>(parsed)); !why.empty())
+    throw std::invalid_argument{name + ": " + why};
+  return std::get<scenario>(std::move(parsed));
+}
+
+/// The browser outlives this program, and gets neither its blocked signals nor its Ctrl-C.
+void open_browser(std::string address) {
+  if (std::getenv("DISPLAY") == nullptr && std::getenv("WAYLAND_DISPLAY") == nullptr)
+    return;
+  posix_spawnattr_t how;
+  sigset_t none;
+  ::sigemptyset(&none);
+  ::posix_spawnattr_init(&how);
+  ::posix_spawnattr_setsigmask(&how, &none);
+  ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
+  std::string program = "xdg-open";
+  const std::array<char*, 3> arguments{program.data(), address.data(), nullptr};
+  if (pid_t child = 0; ::posix_spawnp(&child, program.c_str(), nullptr, &how, arguments.data(), environ) != 0)
+    std::cerr << "troupe play: cannot run xdg-open; open the address yourself\n";
+  ::posix_spawnattr_destroy(&how);
+}
+
+} // namespace
+
+} // namespace troupe::playing
+
+troupe::exit_code troupe::run_play(const play_settings& settings) try {
+  using namespace playing;
+  std::vector<scenario> lessons;
+  if (!settings.scenario.empty()) {
+    const auto file = read_plain_file(settings.scenario);
+    if (file.wrong)
+      throw std::invalid_argument{"--scenario: cannot read " + settings.scenario + ": " + *file.wrong};
+    lessons.push_back(read_lesson(file.text, settings.scenario));
+  }
+  for (const auto& [name, text] : built_in_lessons())
+    lessons.push_back(read_lesson(text, std::string{name}));
+  logs().set_level(spdlog::level::off);
+  stop_signals signals;
+  play_server server{std::move(lessons)};
+  http::service_options options;
+  options.listen = {"127.0.0.1", static_cast<std::uint16_t>(settings.port)};
+  options.page = server.page();
+  options.setting = "--port";
+  options.handler = [&server](const http::request& what) { return server.respond(what); };
+  const http::service web{std::move(options)};
+  const auto address = "http://" + to_string(web.bound()) + '/';
+  std::cout << "Open " << address << " in a browser. Ctrl-C ends it." << std::endl;
+  if (!settings.has_no_browser)
+    open_browser(address);
+  signals.wait();
+  signals.let_go();
+  return exit_code::ok;
+} catch (const std::exception& failure) {
+  std::cerr << "troupe play: " << failure.what() << '\n';
+  return dynamic_cast<const std::invalid_argument*>(&failure) != nullptr ? exit_code::usage : exit_code::failed;
+}

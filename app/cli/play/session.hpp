@@ -1,0 +1,57 @@
+/// \file
+/// One run of `troupe play`: a world, and the scenario that has led to it.
+#pragma once
+
+#include "app/cli/play/recorder.hpp"
+#include "stage/scenario/scenario.hpp"
+
+namespace troupe::playing {
+
+/// Returns why a scenario is too large to be shown. Empty if it is not.
+[[nodiscard]] std::string why_unplayable(const scenario& story);
+
+/// A process has at most one at a time.
+class session {
+public:
+  explicit session(scenario story);
+
+  /// Plays a little of the scenario's lines. All else waits until `is_loaded`.
+  void load();
+  [[nodiscard]] bool is_loaded() const { return next_ == story_.scenes.size() || !ending_.empty(); }
+  /// Returns how much is loaded, from 0 to 1.
+  [[nodiscard]] double progress();
+
+  /// Lets time pass, by a second at most.
+  void run_to(duration time);
+  /// Lets time pass until there is a new frame, likewise.
+  void step();
+  /// Executes one action of the scenario language. Returns what is wrong with it, or nothing.
+  [[nodiscard]] std::string act(const std::string& words);
+
+  /// Returns the scenario that ends at `time`, behind so many lines.
+  [[nodiscard]] scenario up_to(std::size_t lines, duration time);
+  /// Returns the run as the text of a scenario.
+  [[nodiscard]] std::string save();
+
+  [[nodiscard]] duration now() { return world_.runtime().now() - world_.runtime().started_at(); }
+  [[nodiscard]] const scenario& story() const { return story_; }
+  [[nodiscard]] const std::vector<std::string>& frames() const { return recorder_.frames(); }
+  /// Returns why the run cannot go on. Empty if it can.
+  [[nodiscard]] const std::string& ending() const { return ending_; }
+
+private:
+  void guarded(const std::function<void()>& work);
+  void execute(scene line);
+
+  scenario story_;
+  std::uint64_t seed_ = story_.seed.value_or(1);
+  stage_world world_{seed_, {story_.knobs, true}, make_scenario_workload(story_.knobs)};
+  recorder recorder_{world_};
+  std::unique_ptr<scenario_player> player_;
+  std::size_t next_ = 0;
+  duration last_end_{};     ///< Of the last line.
+  std::vector<scene> done_; ///< With absolute times. Expectations are left out.
+  std::string ending_;
+};
+
+} // namespace troupe::playing

@@ -1,0 +1,200 @@
+// `troupe play`, as a student uses it.
+'use strict';
+const assert = require('node:assert/strict');
+const {execFileSync, spawn, spawnSync} = require('node:child_process');
+const {once} = require('node:events');
+const fs = require('node:fs');
+const http = require('node:http');
+const path = require('node:path');
+const {test} = require('node:test');
+const {HOSTILE, checkSizes, defer, openPage, saveScreenshot, scratchDirectory, shows, showsNode, troupe} = require('./browser');
+
+async function serve(t, ...flags) {
+  const child = spawn(troupe, ['play', '--no-browser', ...flags], {cwd: scratchDirectory(t), stdio: ['ignore', 'pipe', 'inherit']});
+  const ended = once(child, 'exit');
+  defer(t, async () => {
+    child.kill();
+    assert.deepEqual(await ended, [0, null]);
+  });
+  return String(await once(child.stdout, 'data')).match(/http:\S+/)[0];
+}
+
+const settles = page => page.waitForFunction(() => document.body.ariaBusy === 'false');
+
+async function openPlay(t, ...flags) {
+  const page = await openPage(t, await serve(t, ...flags));
+  await settles(page);
+  return page;
+}
+
+async function press(page, name) {
+  await page.getByRole('button', {name, exact: true}).click();
+  await settles(page);
+}
+
+async function atNode(page, id, action) {
+  await page.click(`.node[data-node="${id}"] .name`);
+  await press(page, action);
+}
+
+async function openLesson(page, name) {
+  await page.selectOption('#lesson', name);
+  await settles(page);
+}
+
+/// Steps until the text of an element matches. Unlike playing, that does not depend on the machine's speed.
+async function stepUntil(page, pattern, selector = '#event-list') {
+  await page.focus('#step-on');
+  for (let steps = 0; !pattern.test(await page.innerText(selector)); ++steps) {
+    assert.ok(steps < 300, `${pattern} is not in: ${await page.innerText(selector)}`);
+    await page.keyboard.press('ArrowRight');
+    await settles(page);
+  }
+}
+
+function requireReplay(t, text) {
+  const file = path.join(scratchDirectory(t), 'run.scenario');
+  fs.writeFileSync(file, text);
+  assert.match(String(execFileSync(troupe, ['sim', '--scenario', file], {cwd: path.dirname(file)})), new RegExp(text.match(/trace=\w+/)[0]));
+}
+
+async function saved(page) {
+  const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Save the run')]);
+  return fs.readFileSync(await download.path(), 'utf8');
+}
+
+const logOf = async (page, id) => (await page.locator(`#log-table tr[data-node="${id}"] .entry`).allInnerTexts()).join(' ');
+
+const DECISIVE = {
+  election: /refuses its vote to node [23]: it has already voted in this term/,
+  replication: /Node 2 accepts entry 4/,
+  'figure-7': /Node 5 refuses its vote to node 1: the candidate's log is older \(§5.4.1\)/,
+  'figure-8-overwritten': /Node 3 deletes its entries from index 2 on.*does not commit entry 2/s,
+  'figure-8-committed': /pre-vote to node 5: the candidate's log is older.*commits entries 1 to 3/s,
+  'fast-backup': /term begins at index 2.*term begins at index 8/s,
+  durable: /node 3: the candidate's log is older.*Node 2 refuses its vote to node 3: it has already voted.*Node 2 starts/s,
+  snapshot: /Node 3 installs the leader's snapshot/,
+  members: /joint consensus/,
+  'stale-read': /^[^\n]*\n[^\n]*Node 1 receives a client's request: get/,
+  'old-reply': /Node 1 drops a reply from node 2: it is of term 1/,
+  'late-append': /late AppendEntries that ends at index 2. It keeps entry 3/,
+};
+
+test('Every lesson plays to its decisive moment, and hands over', async t => {
+  const page = await openPlay(t);
+  assert.deepEqual(await page.locator('#lesson option').evaluateAll(all => all.map(each => each.value)), ['free', ...Object.keys(DECISIVE)]);
+  await page.selectOption('#speed', 'very fast');
+  for (const [name, caption] of Object.entries(DECISIVE)) {
+    await openLesson(page, name);
+    assert.equal(await page.textContent('#silent'), '', name);
+    while (!/Your turn/.test(await page.innerText('#hint'))) {
+      await page.click('#play');
+      await page.waitForSelector('#play[aria-pressed="false"]');
+      await settles(page);
+    }
+    assert.match(await page.innerText('#event-list'), caption);
+    await saveScreenshot(page, 'lesson-' + name);
+    requireReplay(t, await saved(page));
+  }
+});
+
+test('Figure 8 by clicks, and the other way after a rewind', async t => {
+  const page = await openPlay(t);
+  await openLesson(page, 'figure-8-overwritten');
+  await page.click('#turn-on');
+  await shows(page, '#note', /node 5 could still win/);
+  await page.setViewportSize({width: 1200, height: 760});
+  await settles(page);
+  await saveScreenshot(page, 'play-picture');
+  await checkSizes(page, 'play');
+  await press(page, 'Start over by hand');
+  await atNode(page, 5, 'Stop');
+  await page.click('.link[data-link="1-4"] line', {force: true});
+  await press(page, 'Cut');
+  await atNode(page, 1, 'Fire its timer');
+  await stepUntil(page, /does not commit entry 2, though a majority stores it: it is of term 2/);
+  assert.equal(await logOf(page, 3), '1 2');
+  await shows(page, '#raft-table', /^3\s+4\s+1\s.*ms\s+3\s+2$/m);
+  const decisive = await page.inputValue('#position');
+  await atNode(page, 1, 'Stop');
+  await page.selectOption('#target', 'link 2-3');
+  await press(page, 'Cut');
+  await stepUntil(page, /^(1[2-9]|[2-9]\d)\d\d\./, '#clock');
+  await atNode(page, 5, 'Start');
+  await atNode(page, 5, 'Fire its timer');
+  await stepUntil(page, /Node 5 sees the higher term 4/);
+  await atNode(page, 5, 'Fire its timer');
+  await stepUntil(page, /Node 3 deletes its entries from index 2 on/);
+  assert.equal(await logOf(page, 3), '1 3');
+  requireReplay(t, await saved(page));
+
+  await page.fill('#position', decisive);
+  await showsNode(page, 1, /leader in term 4/);
+  await atNode(page, 1, 'Send a write');
+  await stepUntil(page, /Node 1 commits entries 1 to 3/);
+  assert.doesNotMatch(await saved(page), /crash 1/);
+});
+
+test('Messages, disks, members and the inside of a node, by mouse and keyboard', async t => {
+  const page = await openPlay(t);
+  for (const key of ['2', 'Tab', 'Enter']) await page.keyboard.press(key);
+  await showsNode(page, 2, /pre-candidate/);
+  for (const action of ['Drop', 'Delay by 300 ms']) {
+    await page.locator('.message').last().click({force: true});
+    await press(page, action);
+  }
+  assert.equal(await page.locator('.message').count(), 3);
+  await stepUntil(page, /Node 2 commits entry 1/);
+  await press(page, 'Add a node');
+  await stepUntil(page, /voters 1, 2, 3, 4, 5, 6/);
+  await atNode(page, 3, 'Hang its disk');
+  await press(page, 'Remove');
+  await stepUntil(page, /voters 1, 2, 4, 5, 6/);
+  await atNode(page, 2, 'Send a write');
+  await press(page, 'Look inside');
+  await shows(page, '#inside ol', /peer → replicator 6: leader_news/);
+  await checkSizes(page, 'play-inside');
+  await stepUntil(page, /persister → peer: persisted.*client → peer: submit/s, '#inside ol');
+  requireReplay(t, await saved(page));
+});
+
+test('A scenario\'s text stays text, and its limits are named', async t => {
+  const file = path.join(scratchDirectory(t), HOSTILE);
+  fs.writeFileSync(file, `# ${HOSTILE}\n# </script>${HOSTILE}\nnodes 1\n# ${HOSTILE}\nthen wait\nafter 1h wait\n`);
+  const page = await openPlay(t, '--scenario', file);
+  assert.equal(await page.innerText('#note'), HOSTILE);
+  assert.equal(await page.locator('img, marquee').count(), 0);
+  await shows(page, '#silent', /limit: 2 minutes/);
+  fs.writeFileSync(file, 'nodes 10\nthen wait\n');
+  assert.match(String(spawnSync(troupe, ['play', '--scenario', file]).stderr), /at most 9 nodes/);
+});
+
+test('Only the page may act, and any actions replay to the same trace', async t => {
+  const url = await serve(t), token = (await (await fetch(url)).text()).match(/id="token">([^<]+)/)[1];
+  const headers = {Authorization: 'Bearer ' + token};
+  const codeOf = async (target, options) => (await once(http.request(url + target, options).end(), 'response'))[0].resume().statusCode;
+  assert.equal(await codeOf('play?0%200%20show', {method: 'POST'}), 403);
+  assert.equal(await codeOf('', {headers: {Host: 'other.example'}}), 403);
+  assert.equal(await codeOf('play?%zz%', {method: 'POST', headers}), 400);
+  let last = {run: 0}, known = 0;
+  const ask = async words => {
+    const reply = await (await fetch(url + 'play?' + encodeURIComponent(`${last.run} ${known} ${words}`), {method: 'POST', headers})).json();
+    known = (reply.run === last.run ? known : 0) + reply.frames.length;
+    last = reply;
+    return reply.progress === undefined ? reply : ask('show');
+  };
+  for (let seed = 1; seed <= Number(process.env.TROUPE_SEEDS ?? 4); ++seed) {
+    let state = seed;
+    const below = count => (state = state * 48271 % 2147483647) % count;
+    await ask('open ' + (seed % 2 ? 0 : below(13)));
+    for (let i = 0; i < 80; ++i) {
+      const [a, b] = [1 + below(7), 1 + below(7)];
+      const actions = [`crash ${a}`, 'start all', `timeout ${a}`, `write at ${a}`, `read at ${a}`, `stall ${a}`, 'heal disks', `cut ${a} <-> ${b}`,
+                       `heal ${a} <-> all`, `drop ${a} -> all`, `delay all -> ${b} by 300ms`, `add ${a}`, `remove ${a}`, `pause ${a} for 1s`];
+      await ask('act ' + actions[below(actions.length)]);
+      await ask(i === 40 ? 'rewind 20 0' : below(4) ? 'run ' + (last.now + below(4e8)) : 'step');
+      assert.equal(last.ending, '', 'seed ' + seed);
+    }
+    requireReplay(t, (await ask('save')).saved);
+  }
+});
