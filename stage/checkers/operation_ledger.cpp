@@ -463,7 +463,10 @@ public:
     return shared ? std::make_unique<watched_state>(to, position_, std::move(shared)) : nullptr;
   }
 
-  std::optional<std::uint64_t> state_hash() const override { return inner_->state_hash(); }
+  // The nodes of a run compare their hashes very often. All skip the same ones: see `is_hash_due`.
+  std::optional<std::uint64_t> state_hash() const override {
+    return is_typed_ && position_ % 16 != 0 ? std::nullopt : inner_->state_hash();
+  }
   std::optional<std::int64_t> time_offset() const override { return inner_->time_offset(); }
   void set_time_back(const command& at, std::int64_t offset) override {
     inner_->set_time_back(at, offset);

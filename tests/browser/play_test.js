@@ -75,7 +75,7 @@ const DECISIVE = {
   durable: /node 3: the candidate's log is older.*Node 2 refuses its vote to node 3: it has already voted.*Node 2 starts/s,
   snapshot: /Node 3 installs the leader's snapshot/,
   members: /joint consensus/,
-  'stale-read': /^[^\n]*\n[^\n]*Node 1 receives a client's request: get/,
+  'stale-read': /^(?!.*Node 1 returns).*Node 1 receives a client's request: get/s,
   'old-reply': /Node 1 drops a reply from node 2: it is of term 1/,
   'late-append': /late AppendEntries that ends at index 2. It keeps entry 3/,
 };

@@ -122,6 +122,8 @@ std::vector<std::string> narrator::after(const raft& peer) {
   const auto last = std::exchange(last_, state.log.last_index());
   if (std::exchange(members_, state.members()) != state.members() && peer.is_leader())
     all.push_back(name_ + about_members(members_));
+  else if (last < last_ && peer.is_leader() && state.history.at(last).version != state.history.latest().version)
+    all.push_back(name_ + " appends entry " + text(last_) + ", which prepares a change of members. The voters stay.");
   else if (last < last_ && peer.is_leader())
     all.push_back(name_ + " appends " + entries(last.next(), last_)
                   + (state.options.term_start_no_op && state.log.term_at(last) < term_
