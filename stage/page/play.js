@@ -55,6 +55,7 @@ class Play {
     this.pause();
     this.enqueue(async () => {
       await this.run.ask(request);
+      this.ownFrom = Infinity; // The first frame that the student has caused.
       this.moveTo(this.run.frames.findIndex(frame => frame.note));
     });
   }
@@ -63,6 +64,7 @@ class Play {
   act(line) {
     this.enqueue(async () => {
       if (!this.isAtEnd) await this.run.ask(`rewind ${this.run.frames[this.index].lines} ${this.time}`);
+      this.ownFrom = Math.min(this.ownFrom, this.end + 1);
       await this.run.ask('act ' + line).finally(() => this.moveTo(this.end));
     });
   }
@@ -91,6 +93,7 @@ class Play {
   toggle(direction) {
     this.direction = direction === this.direction ? 0 : direction;
     $('play').setAttribute('aria-pressed', this.direction > 0);
+    $('play').textContent = this.direction > 0 ? 'pause' : 'play \u25b8';
     $('rewind').setAttribute('aria-pressed', this.direction < 0);
     if (!this.isAnimated) this.animate();
   }
@@ -132,7 +135,8 @@ class Play {
   }
 
   step(direction) {
-    this.seek(direction, frame => frame.note || frame.line || frame.captions || frame.mail?.some(([id]) => id === this.inside), true);
+    this.seek(direction, frame => frame.note || frame.line || frame.captions || frame.sendsNews
+                                  || frame.mail?.some(([id]) => id === this.inside), true);
   }
 
   turn(direction) {
@@ -187,7 +191,9 @@ class Play {
     refresh($('lesson'), lessons.map(each => new Option(each.about.split('\n')[0] || each.name, each.name)));
     if (this.waiting === 1) $('lesson').selectedIndex = lesson;
     say('about', lastNote ? about : '');
-    say('note', lastNote ?? about);
+    const isOutdated = lastNote && this.index >= this.ownFrom;
+    say('note', (isOutdated ? 'You have taken over: see the events. The last note was: ' : '') + (lastNote ?? about));
+    $('note').classList.toggle('word', Boolean(isOutdated));
     say('hint', this.isAtEnd ? 'Your turn: this is the running cluster.'
                              : 'This is the recording. Press play to go on. If you act here, the run goes your way instead.');
     const count = countBefore(captions, each => each.index <= this.index);

@@ -9,6 +9,7 @@ class ActionPanel {
     $('target').addEventListener('focus', () => play.pause());
     $('target').addEventListener('change', () => this.choose($('target').value));
     $('actions').addEventListener('click', ({target: {dataset: {line}}}) => {
+      $('actions').focus();
       if (line !== undefined) line ? play.act(line) : play.lookInside(Number(this.key.split(' ')[1]));
     });
     // A message moves on before the button is released.
@@ -20,7 +21,7 @@ class ActionPanel {
     document.addEventListener('keydown', e => {
       if (!/^[1-9]$/.test(e.key) || e.ctrlKey || e.metaKey || e.altKey) return;
       this.choose('node ' + e.key);
-      $('actions').firstChild?.focus();
+      $('actions').focus(); // Not a button, so that Space still plays.
     });
   }
 

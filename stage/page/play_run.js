@@ -35,6 +35,8 @@ class PlayRun {
   add(frame) {
     const before = this.frames.at(-1), index = this.frames.length;
     frame.state = {...before?.state, ...frame.changes};
+    const newest = before?.state.network.flights.at(-1)?.[0] ?? 0;
+    frame.sendsNews = frame.state.network.flights.some(flight => flight[0] > newest && !/heartbeat|success/.test(flight.at(-1)));
     frame.lastNote = frame.note ?? before?.lastNote;
     for (const words of [...frame.line ? ['\u25b8 ' + frame.line] : [], ...frame.captions ?? []]) this.captions.push({index, t: frame.t, words});
     this.frames.push(frame);

@@ -137,7 +137,7 @@ test('Figure 8 by clicks, and the other way after a rewind', async t => {
 
 test('Messages, disks, members and the inside of a node, by mouse and keyboard', async t => {
   const page = await openPlay(t);
-  for (const key of ['2', 'Tab', 'Enter']) await page.keyboard.press(key);
+  for (const key of ['2', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
   await showsNode(page, 2, /pre-candidate/);
   for (const action of ['Drop', 'Delay by 300 ms']) {
     await page.locator('.message').last().click({force: true});

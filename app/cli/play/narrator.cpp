@@ -75,7 +75,7 @@ std::string about_members(const configuration& members) {
   if (!members.outgoing.empty())
     return " enters joint consensus: it needs a majority of the old voters (" + listed(members.outgoing)
         + "), and one of the new (" + listed(members.incoming) + ") (§6).";
-  return " appends a configuration with the voters " + listed(members.incoming)
+  return " appends a configuration entry with the voters " + listed(members.incoming)
       + (members.learners.empty() ? "" : ". Node " + listed(members.learners) + " first catches up, without a vote")
       + " (§6).";
 }

@@ -115,7 +115,8 @@ std::string session::save() {
   const auto promise = ending_.empty()
       ? fmt::format("troupe sim --scenario replays it to trace={:016x}.", add_trace(0, world_.trace().hash()))
       : "It has ended early: " + ending_.substr(0, ending_.find('\n'));
-  auto text = fmt::format("# A run of troupe play\n# {}\n{}seed {}\n\n", promise, story_.heading, seed_);
+  auto text = fmt::format("# A saved run\n# Press play to watch it again.\n\n# {}\n{}seed {}\n\n", promise,
+                          story_.heading, seed_);
   for (const auto& each : up_to(done_.size(), now()).scenes)
     text += fmt::format("{}at {} {}\n", each.caption.empty() ? "" : "# " + each.caption + '\n', to_text(each.span),
                         each.words);
