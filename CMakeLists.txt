@@ -77,6 +77,7 @@ if(TROUPE_PROGRAM)
   find_package(LUA51 REQUIRED)
   add_subdirectory(app)
 else()
+  set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL OFF) # The outer project may bring its own of these two.
   find_package(Boost 1.74 QUIET)
   find_package(nlohmann_json QUIET)
   if(Boost_FOUND AND nlohmann_json_FOUND)

@@ -63,6 +63,20 @@ test('The page names a stopped follower, a lost quorum, and its own node\'s sile
   await isWell(page);
 });
 
+test('A frozen leader is never drawn beside its successor, and the election can be read afterwards', async t => {
+  const cluster = await Cluster.start(t), page = await openPage(t, cluster.url(2), {reducedMotion: 'reduce'});
+  await showsNode(page, 1, /leader/);
+  cluster.nodes[1].child.kill('SIGSTOP');
+  const rows = await eventually(async () => {
+    const {cluster: all} = await page.evaluate(async () => (await fetch('status')).json());
+    assert.ok(all.slice(1).some(row => row.role === 'leader'));
+    return all;
+  });
+  assert.notEqual(rows[0].role, 'leader');
+  await shows(page, '#event-list', /Node ([23]) becomes the leader.*Node \1 (reaches its election timeout|has lost its link)/s);
+  cluster.nodes[1].child.kill('SIGCONT');
+});
+
 test('The page names a full disk, a slow disk, a wrong clock and a one-way partition', async t => {
   const cluster = await Cluster.start(t), page = await openPage(t, cluster.url(1), {reducedMotion: 'reduce'});
   cluster.keepWriting();

@@ -3,18 +3,30 @@
 #include "tests/library/jobs.hpp"
 #include "tests/library/nodes.hpp"
 #include "troupe/http.hpp"
+#include "troupe/shards.hpp"
 
 namespace troupe::library {
+
+namespace {
+
+std::string http_get(const std::string& address, const std::string& path, const std::string& headers = {}) {
+  auto line = resp_client::connect(parse_endpoint(address).value(), patience);
+  line.send_plain("GET " + path + " HTTP/1.0\r\n" + headers + "\r\n", instant::clock::now() + patience);
+  std::string response;
+  while (line.is_open())
+    response += line.receive_bytes(patience);
+  return response;
+}
+
+} // namespace
 
 TEST_CASE("An embedded node's HTTP port asks for its password, and closes with the node") {
   nodes_of<replicated<jobs_1>> one{1};
   auto address = free_addresses(1).front();
   one.adjust = [&](node_config& config) { config.http = serve_http(address, {.password = "pw"}); };
   const auto code_of = [&](const std::string& path, const std::string& login) {
-    auto line = resp_client::connect(parse_endpoint(address).value(), patience);
-    const auto header = login.empty() ? "" : "Authorization: Basic " + login + "\r\n";
-    line.send_plain("GET " + path + " HTTP/1.1\r\n" + header + "\r\n", instant::clock::now() + patience);
-    return line.is_open() ? line.receive_bytes(patience).substr(9, 3) : "closed";
+    const auto response = http_get(address, path, login.empty() ? "" : "Authorization: Basic " + login + "\r\n");
+    return response.empty() ? "closed" : response.substr(9, 3);
   };
   one.start(0);
   CHECK(eventually([&] { return code_of("/readyz", "") == "200"; }));
@@ -27,6 +39,19 @@ TEST_CASE("An embedded node's HTTP port asks for its password, and closes with t
   CHECK(code_of("/livez", "") == "closed");
   address = "nowhere";
   CHECK_THROWS_AS(one.start(0), std::invalid_argument);
+}
+
+TEST_CASE("A sharded node that is embedded reports its shards over HTTP") {
+  struct job_factory final : shard_factory {
+    std::shared_ptr<state_machine> make(shard_id) override { return std::make_shared<replicated_machine<jobs_1>>(); }
+  };
+  const nodes_of<> one{1};
+  const auto address = free_addresses(1).front();
+  auto config = one.config(0);
+  config.http = serve_http(address);
+  const sharded_node node{config, {.shards = 3, .replicas = 1}, std::make_shared<job_factory>()};
+  CHECK(eventually([&] { return http_get(address, "/metrics").find("troupe_shards_held 3\n") != std::string::npos; }));
+  CHECK(eventually([&] { return http_get(address, "/readyz").ends_with("ready\n"); }));
 }
 
 } // namespace troupe::library
