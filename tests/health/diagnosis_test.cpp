@@ -18,8 +18,8 @@ namespace {
 using namespace std::chrono_literals;
 using lines = std::vector<std::string>;
 
-/// The bytes that release 0.4 appends to the report of an unsharded node.
-constexpr std::size_t appended_bytes = 96;
+/// The bytes that release 0.4 appends to the report of an unsharded node without terms and events.
+constexpr std::size_t appended_bytes = 108;
 
 struct virtual_node {
   peer_state peer;

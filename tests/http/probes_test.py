@@ -80,6 +80,7 @@ class Probes(NodesTest):
         self.assertGreaterEqual(traffic["commit_count"], 5)
         self.assertGreater(traffic["commit_sum_us"], 0)
         self.assertEqual(status["role"], "leader")
+        self.assertIn("leader", [each["kind"] for each in status.pop("events")])
         self.assertEqual(status.keys(), json.loads(node.call("TROUPE", "STATUS")).keys())
 
     def test_only_the_scripts_of_the_page_may_run(self):

@@ -110,13 +110,17 @@ TEST_CASE_FIXTURE(accounts, "Typed requests run once while the leader stops, and
   REQUIRE(call(0, deposit{0}) == 0);
   const auto old = leader();
   REQUIRE(eventually([&] { return (*this)[old + 1].state().level == 2; }));
+  // Commands run in order. But a new leader's replies may overtake those that the node's own applier has to give.
+  const auto ask = [&] { return test->request((*this)[old + 1].actor(), patience, deposit{1}); };
+  std::vector<decltype(ask())> requests;
   for (int i = 0; i < 200; ++i) {
-    test->send((*this)[old + 1].actor(), deposit{1});
+    requests.push_back(ask());
     if (i == 100)
       nodes[old].reset();
   }
-  for (std::int64_t i = 1; i <= 200; ++i)
-    CHECK(next_message<std::int64_t>(test) == i);
+  for (std::int64_t expected = 0; auto& each : requests)
+    each.receive([&](std::int64_t sum) { CHECK(sum == ++expected); },
+                 [&](const caf::error& error) { FAIL_CHECK(system.render(error)); });
   REQUIRE(eventually([&] { return (*this)[leader()].state().log_start > log_index{100}; }));
   start(old);
   REQUIRE(eventually([&] { return (*this)[old].state().applied > log_index{200}; }));
