@@ -33,6 +33,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::D5, 18},      known_seed{mutant::D6, 142},     known_seed{mutant::D7, 70},
     known_seed{mutant::D8, 2},       known_seed{mutant::D9, 2},       known_seed{mutant::T1, 2},
     known_seed{mutant::T2, 58},      known_seed{mutant::F1, 20},      known_seed{mutant::F2, 6},
+    known_seed{mutant::W5, 5},       known_seed{mutant::W7, 2},
     known_seed{mutant::F3, 16},      known_seed{mutant::G3, 6},       known_seed{mutant::V5, 7},
     known_seed{mutant::V6, 5},       known_seed{mutant::V7, 4},       known_seed{mutant::V10, 3},
     known_seed{mutant::V13, 4},      known_seed{mutant::V14, 2},      known_seed{mutant::V15, 3},
