@@ -74,7 +74,8 @@ public:
                   "troupe: set_timer needs a type that is among the state's `timers` or `messages`");
     std::string content;
     list::save(message, content);
-    agenda_.set_timer(std::move(name), agenda_.now() + microseconds_in(after), std::move(content));
+    const std::int64_t due = agenda_.now() + microseconds_in(after);
+    agenda_.set_timer(std::move(name), due, std::move(content));
   }
 
   /// Returns whether that timer was set.

@@ -1,7 +1,9 @@
 #include "stage/cluster/ports.hpp"
 
 #include "messages/monitor_commands.hpp"
+#include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
+#include "troupe/replicated_machine.hpp"
 
 namespace troupe {
 
@@ -30,7 +32,7 @@ void stage_ports::open(peer_id id) {
 void stage_ports::send(unsigned client, peer_id id, operation_id number, call what) {
   auto& from = present_[{id, client}];
   if (!from || !from->handle || from->life != world_.life(id)) {
-    from = std::make_shared<sender>(world_.runtime().system().spawn(play_sender), world_.life(id));
+    from = std::make_shared<sender>(sender{world_.runtime().system().spawn(play_sender), world_.life(id)});
     world_.runtime().adopt(caf::actor_cast<caf::strong_actor_ptr>(from->handle));
   }
   by_operation_[number] = from;

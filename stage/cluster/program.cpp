@@ -1,5 +1,6 @@
 #include "stage/cluster/program.hpp"
 
+#include "messages/text.hpp"
 #include "stage/cluster/node_workload.hpp"
 #include "stage/cluster/world.hpp"
 #include "troupe/replicated_machine.hpp"
