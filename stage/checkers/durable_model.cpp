@@ -135,7 +135,12 @@ std::optional<std::string> durable_model::recovered(const recovered_group& group
   gone_unnoticed_ = is_doubted_ && !is_forgiven_ ? std::exchange(loss, std::nullopt) : std::nullopt;
   if (on_recovered && !is_forgiven_ && !gone_unnoticed_)
     on_recovered(found.vote);
-  if (is_forgiven_ || declares || gone_unnoticed_)
+  // A disk that is lost before it has caught up must not hide what the one before it has acknowledged.
+  const auto end_of = [](const view& log) {
+    const auto* entry = log.at(log.last());
+    return log_position{entry != nullptr ? entry->term : term_number{}, log.last()};
+  };
+  if ((is_forgiven_ || declares || gone_unnoticed_) && end_of(durable_) >= end_of(taken_))
     taken_ = durable_;
   newest_loss_ = is_forgiven_ ? found.vote.lost : std::max(newest_loss_, found.vote.lost);
   durable_ = found;
