@@ -26,11 +26,10 @@ test('A follower\'s page shows the roles, messages, logs and plots of a cluster 
   for (let poll = 0; poll < 100; ++poll) {
     const {cluster: rows} = await page.evaluate(async () => (await fetch('status')).json());
     const majority = rows.map(row => row.durable).sort((a, b) => a - b)[1];
-    assert.ok(rows.every(row => row.applied <= row.commit && row.commit <= majority && row.last <= rows[0].last), JSON.stringify(rows));
+    const isBehindLeader = row => rows.every(other => other.role !== 'leader' || other.term !== row.terms.at(-1)?.[1] || row.last <= other.last);
+    assert.ok(rows.every(row => row.applied <= row.commit && row.commit <= majority && isBehindLeader(row)), JSON.stringify(rows));
   }
   await shows(page, '#plots', /last [2-9]\d s/);
-  await page.setViewportSize({width: 1200, height: 760});
-  await saveScreenshot(page, 'live-picture');
   await checkSizes(page, 'live');
   await load.kill();
   await eventually(async () => {
