@@ -1,6 +1,7 @@
 # Floor 3. These are CAF actors; every other file here includes no CAF, and all but client/ belong to cores.
 # cmake/check_layers.cmake reads this list too.
 set(actors
+    local_message.cpp
     logging.cpp
     node.cpp
     running_node.cpp
@@ -40,11 +41,13 @@ target_link_libraries(troupe_actors PUBLIC troupe_cores troupe_persistence CAF::
 target_compile_definitions(troupe_actors PUBLIC CAF_ENABLE_TYPE_ID_CHECKS SPDLOG_FMT_EXTERNAL)
 target_precompile_headers(troupe_actors PRIVATE <caf/all.hpp> <spdlog/spdlog.h>
                           ${PROJECT_SOURCE_DIR}/messages/protocol.hpp)
-# All files of each target share templates, and are compiled as one text.
-set_target_properties(troupe_client troupe_actors PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
-# The cores are two texts, so that a change of shards does not compile Raft again.
-set(shard_cores ${cores})
-list(FILTER shard_cores INCLUDE REGEX "^shards/")
-set_target_properties(troupe_cores PROPERTIES UNITY_BUILD_MODE GROUP)
-set_source_files_properties(${cores} PROPERTIES UNITY_GROUP raft)
-set_source_files_properties(${shard_cores} PROPERTIES UNITY_GROUP shards)
+
+troupe_unity_by_folder(troupe_client)
+troupe_unit(troupe_cores raft_cores .)
+troupe_unit(troupe_cores link_cores "^(founding|link|loop|members|tls)/")
+troupe_unit(troupe_cores shard_cores "^shards/")
+troupe_unit(troupe_actors node .)
+troupe_unit(troupe_actors raft "^(local_message|logging|peer/|replicator/|persister/|applier/)")
+troupe_unit(troupe_actors links "^(link|loop)/")
+troupe_unit(troupe_actors ports "^(port/|shards/shard_actor|managed_node)")
+troupe_cold(troupe_actors node)

@@ -4,6 +4,10 @@
 
 #include <utility>
 
+#if FMT_VERSION / 100 == 901
+template void fmt::detail::vformat_to(buffer<char>&, string_view, format_args, locale_ref);
+#endif
+
 namespace troupe {
 
 namespace {

@@ -6,6 +6,11 @@
 
 #include <spdlog/spdlog.h>
 
+#if FMT_VERSION / 100 == 901
+// Otherwise each unit that logs compiles all of fmt. logging.cpp has the one copy.
+extern template void fmt::detail::vformat_to(buffer<char>&, string_view, format_args, locale_ref);
+#endif
+
 namespace troupe {
 
 /// Logs there from now on, and returns where it was until now.

@@ -21,7 +21,7 @@ set(actor_headers actors/placement.hpp actors/answering.hpp actors/members/messa
                   include/troupe/actors.hpp include/troupe/peer.hpp include/troupe/node_port.hpp actors/loop/event_loop.hpp actors/loop/loop_actor.hpp actors/loop/turns.hpp
                   include/troupe/inspection.hpp include/troupe/tags.hpp include/troupe/replicated_machine.hpp
                   include/troupe/replicated.hpp include/troupe/handler_context.hpp
-                  include/troupe/state_layout.hpp include/troupe/state_version.hpp)
+                  include/troupe/state_layout.hpp include/troupe/state_version.hpp include/troupe/local_message.hpp)
 
 set(offences 0)
 function(offend text)

@@ -14,7 +14,7 @@ using resolver_actor = caf::typed_actor<caf::reacts_to<resolve>>;
 
 } // namespace troupe
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::resolve)
+TROUPE_LOCAL_MESSAGE(resolve)
 
 namespace troupe {
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "troupe/client_messages.hpp"
+#include "troupe/local_message.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/released_fields.hpp"
 
@@ -65,8 +66,6 @@ using leadership_actor = caf::typed_actor<caf::reacts_to<leadership_change>>;
 } // namespace troupe
 
 TROUPE_BIND_RELEASED_FIELDS(submit);
-
-#define TROUPE_LOCAL_MESSAGE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::type)
 
 TROUPE_LOCAL_MESSAGE(request_vote)
 TROUPE_LOCAL_MESSAGE(vote_reply)
