@@ -56,8 +56,12 @@ void raise_levels(std::uint64_t seed, const simulation_options& options, run_opt
   if (options.faults_per_second > 0 && std::any_of(options.faults.begin(), options.faults.end(), is_of_levels)
       && (options.faults.size() < fault_kinds || chance.chance(run.world.knobs.wall_clocks ? 75 : 25)))
     add_level_faults(run.plan, chance, run.world.knobs.nodes, options.lasts, options.faults);
-  if (!options.sharded)
-    run.world.knobs.supported_level = 2 + static_cast<feature_level>(chance.below(highest_feature_level - 1));
+  auto& supported = run.world.knobs.supported_level;
+  if (!options.sharded && chance.below(2) == 0)
+    supported = 2;
+  else if (chance.chance(25))
+    supported = 3;
+  run.world.knobs.wanted_level = std::min(run.world.knobs.wanted_level, supported);
 }
 
 /// In two of three runs that raise the level. Rolled apart, too. The leaders' clocks drift as far as leases allow.

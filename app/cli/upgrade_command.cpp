@@ -1,11 +1,23 @@
 #include "app/cli/upgrade_command.hpp"
 
 #include "app/cli/tool_client.hpp"
+#include "app/health/version.hpp"
 
+#include <cstring>
 #include <iostream>
 #include <string>
 
 namespace troupe {
+
+namespace {
+
+/// Returns whether `version` is below this program's, apart from its last number.
+bool is_older_release(const std::string& version) {
+  const std::string own{release_version.substr(0, release_version.rfind('.'))};
+  return ::strverscmp(version.c_str(), own.c_str()) < 0;
+}
+
+} // namespace
 
 exit_code run_upgrade(const upgrade_settings& settings) {
   tool_client client{settings.at, settings.access, settings.timeout};
@@ -17,8 +29,8 @@ exit_code run_upgrade(const upgrade_settings& settings) {
   if (const auto* none = std::get_if<no_status>(&status); none != nullptr && !none->is_forbidden())
     return fail(exit_code_of(*none), server_error(none->why));
   const std::string older = "this node runs an older release; upgrade every member first";
-  if (const auto* node = std::get_if<node_status>(&status); node != nullptr && node->version.starts_with("0.3."))
-    return fail(exit_code::failed, older); // It would stop at level 2, and call that done.
+  if (const auto* node = std::get_if<node_status>(&status); node != nullptr && is_older_release(node->version))
+    return fail(exit_code::failed, older); // It would stop at its own level, and call that done.
   const auto reply = client.call({"TROUPE", "FINISH-UPGRADE"});
   if (reply.is_lost())
     return fail(exit_code::unknown,

@@ -58,7 +58,11 @@ std::string_view type_of(const kv::record* found) {
 }
 
 bool call::knows_newer() const {
-  return all.context().level >= newer_commands_level;
+  return has_level(newer_commands_level);
+}
+
+bool call::has_level(feature_level level) const {
+  return all.context().level >= level;
 }
 
 std::int64_t call::integer(std::size_t i, std::string_view error) const {

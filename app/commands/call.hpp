@@ -6,6 +6,7 @@
 #include "app/kv/field_map.hpp"
 #include "app/protocol/reply_writer.hpp"
 #include "app/protocol/words.hpp"
+#include "troupe/types.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -71,6 +72,8 @@ public:
 
   /// Returns whether the entry has `newer_commands_level`. A query goes by the last entry.
   [[nodiscard]] bool knows_newer() const;
+  /// Returns the same for what needs `level`.
+  [[nodiscard]] bool has_level(feature_level level) const;
 
   /// Throws `refused` with Redis's words, or with `error`.
   [[nodiscard]] std::int64_t integer(std::size_t i, std::string_view error = not_an_integer) const;

@@ -169,7 +169,8 @@ struct command {
   }
   /// Returns the feature level that the command needs with these arguments, which it must take.
   [[nodiscard]] feature_level level_for(command_words arguments) const {
-    return has_newer_option != nullptr && has_newer_option(arguments) ? newer_commands_level : since;
+    const bool has_option = has_newer_option != nullptr && has_newer_option(arguments);
+    return has_option && since < newer_commands_level ? newer_commands_level : since;
   }
   /// Returns the name by which ACL and statistics know the command.
   [[nodiscard]] std::string_view listed_name() const { return has(unlisted) ? container->name : name; }

@@ -80,8 +80,10 @@ std::string script_commands::why_refused(const commands::command& row, command_w
   const bool returns_at_once = outer_.knows_newer() && (row.has(blocking) || row.name.starts_with("wait"));
   if (row.has(noscript | audited | alone) && !returns_at_once)
     return std::string{not_from_script};
-  if (row.level_for(arguments) >= commands::newer_commands_level && !outer_.knows_newer())
-    return "ERR this command needs feature level 3; upgrade every member, and run troupe upgrade finish";
+  if (const auto needed = row.level_for(arguments);
+      needed >= commands::newer_commands_level && !outer_.has_level(needed))
+    return "ERR this command needs feature level " + std::to_string(needed)
+        + "; upgrade every member, and run troupe upgrade finish";
   if (const auto denied = user_.check(row, arguments)) {
     request_.effects.note_denial({denied->reason, denied->object});
     return std::string{"ERR The user executing the script "}.append(denial_words(denied->reason));

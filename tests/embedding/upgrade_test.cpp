@@ -117,6 +117,19 @@ TEST_CASE_FIXTURE(embedded_pair, "Embedded nodes keep the old formats until all 
   CHECK(eventually([&] { return nodes[1]->state().level == 2; }));
 }
 
+TEST_CASE_FIXTURE(embedded_pair, "Embedded nodes stay at level 3 until all of them allow level 4") {
+  start(0, 3);
+  start(1, 3);
+  REQUIRE(applies_at(0, "3"));
+  start(0, 4);
+  REQUIRE(applies_at(0, "3"));
+  CHECK(nodes[0]->state().promised_level == 3);
+
+  start(1, 4);
+  REQUIRE(applies_at(1, "4"));
+  CHECK_THROWS_WITH(start(1, 3), doctest::Contains("needs feature level 4, and this node supports only level 3"));
+}
+
 TEST_CASE_FIXTURE(embedded_pair, "A new member promises the level before it joins") {
   start(0, config_of(0, {addresses[0]}, disk), 2);
   REQUIRE(applies_at(0, "2"));

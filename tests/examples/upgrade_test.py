@@ -1,17 +1,13 @@
 """The lock service in its two versions, as real processes: the upgrade, its monitors, and its HTTP port."""
 import itertools
 import json
-import os
-import pathlib
 import subprocess
 import threading
 import unittest
 import urllib.error
 import urllib.request
 
-from servers import PATIENCE, Case, Process, free_port, wait_for
-
-PROGRAMS = pathlib.Path(os.environ["TROUPE_PROGRAM"]).parent
+from servers import PATIENCE, PROGRAMS, Case, Process, free_port, wait_for
 
 
 class Locks(Case):

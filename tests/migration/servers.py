@@ -14,7 +14,8 @@ import unittest
 
 import redis
 
-PROGRAM = os.path.abspath(os.environ["TROUPE_PROGRAM"])
+PROGRAM = os.path.abspath(os.environ.get("TROUPE_BIN") or os.environ["TROUPE_PROGRAM"])
+PROGRAMS = pathlib.Path(os.environ["TROUPE_PROGRAM"]).resolve().parent
 SOURCE = os.environ.get("TROUPE_SOURCE", "redis-server")
 PATIENCE = 180
 PORT_LOCKS = os.open(f"/tmp/troupe-test-ports-{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)

@@ -16,9 +16,9 @@ TEST_CASE("A new cluster reaches the highest feature level by itself") {
   real_cluster three{3, {}};
   three.start_all();
   for (const auto& each : three.cluster.members())
-    CHECK(comes_true([&] { return has_level(three, each.id, 3); }));
+    CHECK(comes_true([&] { return has_level(three, each.id, 4); }));
   const auto finished = run_to_end({"upgrade", "finish", "--at", to_string(three.cluster.at(peer_id{2}).client)});
-  CHECK(finished.out == "done: the cluster is at feature level 3\n");
+  CHECK(finished.out == "done: the cluster is at feature level 4\n");
 }
 
 TEST_CASE("--max-feature-level keeps a cluster at level 1, and upgrade finish names the reason") {

@@ -31,6 +31,8 @@ public:
     for (const auto& each : nodes.cluster.members())
       REQUIRE_MESSAGE(starts(each.id, program), nodes.log_tails());
     await_all(nodes.await_leader());
+    for (const auto& each : nodes.cluster.members())
+      REQUIRE(comes_true([&] { return nodes.await_status(each.id).promised_level == old.level; }));
     load.emplace(nodes.doors(), 4, dice.seed);
   }
 
@@ -89,6 +91,8 @@ public:
       static_cast<void>(reply_to(id, each)); // `check_data` finds a write that failed.
     if (old_.level >= 2)
       static_cast<void>(reply_to(id, {"EVAL", "redis.call('SADD', KEYS[1], ARGV[1])", "1", "{k}scripted", round}));
+    if (old_.level >= 3)
+      static_cast<void>(reply_to(id, {"HPEXPIREAT", "{k}hash", "4102444800000", "FIELDS", "1", round}));
     if (old_.is_sharded)
       return move_and_await_snapshot(id, std::to_string(1 + rounds_ % 3));
     const auto written = nodes.await_status(id).applied;
@@ -110,6 +114,10 @@ public:
       CHECK(std::ssize(reply_to(each.id, {"ACL", "USERS"}).elements) == rounds_ + 1);
       if (old_.level >= 2)
         CHECK(reply_to(each.id, {"SCARD", "{k}scripted"}).number == rounds_);
+      if (old_.level >= 3)
+        CHECK(
+            reply_to(each.id, {"HPEXPIRETIME", "{k}hash", "FIELDS", "1", std::to_string(rounds_)}).elements.at(0).number
+            == 4'102'444'800'000);
     }
   }
 
@@ -193,8 +201,8 @@ void upgrade_and_go_back(const old_cluster& old) {
   three.restart_with(peer_id{2}, troupe_program);
   three.restart_with(peer_id{3}, troupe_program);
   CHECK(three.nodes.await_status(first).promised_level == old.level);
-  REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at feature level 3\n"; }));
-  CHECK(three.nodes.await_status(first).promised_level == 3);
+  REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at feature level 4\n"; }));
+  CHECK(three.nodes.await_status(first).promised_level == 4);
   three.lead_and_write(peer_id{2});
   three.check_data();
 
@@ -215,12 +223,21 @@ TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes b
 }
 
 TEST_CASE("A cluster of release 0.3 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.3.0", 2, "needs feature level 3"});
+  upgrade_and_go_back({"0.3.0", 2, "needs feature level 4"});
 }
 
 TEST_CASE("A sharded cluster with TLS of release 0.3 upgrades node by node under load, and goes back"
           * doctest::skip()) {
-  upgrade_and_go_back({"0.3.0", 2, "needs feature level 3", true});
+  upgrade_and_go_back({"0.3.0", 2, "needs feature level 4", true});
+}
+
+TEST_CASE("A cluster of release 0.4 upgrades node by node under load, and goes back" * doctest::skip()) {
+  upgrade_and_go_back({"0.4.0", 3, "needs feature level 4"});
+}
+
+TEST_CASE("A sharded cluster with TLS of release 0.4 upgrades node by node under load, and goes back"
+          * doctest::skip()) {
+  upgrade_and_go_back({"0.4.0", 3, "needs feature level 4", true});
 }
 
 } // namespace troupe

@@ -88,7 +88,8 @@ exit_code restore_new_cluster(const restore_settings& settings) {
                     ? "It starts at feature level 1. Unless it is to run release 0.2, raise that with troupe upgrade "
                       "finish.\n"
                     : loaded.level() == 3
-                    ? "It starts at feature level 3, which fields that expire need. Release 0.3 cannot run it.\n"
+                    ? "It starts at feature level 3, which fields that expire need. Release 0.3 cannot run it. Unless "
+                      "it is to run release 0.4, raise the level with troupe upgrade finish.\n"
                     : "It starts at feature level 2, which functions need. Release 0.2 cannot run it. Unless it is to "
                       "run release 0.3, raise the level with troupe upgrade finish.\n");
   return exit_code::ok;

@@ -1,0 +1,74 @@
+"""Logs and snapshots of release 0.4 replay to the state that it had.
+
+The logs hold that release's state hashes, and a node stops if its own differ. That also covers what no command shows.
+"""
+import pathlib
+import subprocess
+import time
+import unittest
+
+from servers import PROGRAMS, Case, wait_for
+from stored_clusters import listing, start_locks, start_servers
+
+ARCHIVE = pathlib.Path(__file__).resolve().parent.parent / "released/b1b3121b/replays.tar.gz"
+
+
+def unpack(case, name):
+    subprocess.run(["tar", "-xzf", ARCHIVE, "-C", case.folder, name], check=True)
+    return case.folder / name
+
+
+def replay_servers(case, name):
+    """The nodes get no limit, so all refusals and evictions come from the log."""
+    stored = (unpack(case, name) / "contents.txt").read_text().splitlines()
+    nodes = start_servers(case, name)
+    for each in nodes:
+        case.assertEqual(listing(each), stored)
+        if name.startswith("evicting"):
+            wait_for(lambda: int(each.info("evicted_keys")) > 0, "replayed evictions")
+    wait_for(lambda: nodes[0]("SET", "written", "today"), "room")
+    code = case.troupe("status", "--wait", "--timeout", "100s", "--at", nodes[0].address).child.wait()
+    case.assertIn(code, (0, 3))  # Code 3 only means that an election has begun since.
+    case.assertEqual([each("GET", "written") for each in nodes], [b"today"] * 3)
+
+
+def replay_locks(case, name, program):
+    """The servers' clocks go back to the day of the data, when its leases still held."""
+    offset = int((unpack(case, name) / "time.txt").read_text()) + 60 - int(time.time())
+    servers, ask = start_locks(case, name, PROGRAMS / program, f"FAKETIME={offset:+d}",
+                               "FAKETIME_DONT_FAKE_MONOTONIC=1", "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1")
+    for number in range(1, 701):
+        case.assertEqual(ask(f"holder {number}"), "ada" if number % 3 else "nobody", number)
+    case.assertEqual([ask(f"acquire {lock} 60000") for lock in (1, 700, "new")], ["token 1", "token 700", "token 701"])
+    case.assertEqual([each.child.poll() for each in servers], [None] * 3)
+
+
+class ReplayOfRefusals(Case):
+    def test_plain(self):
+        replay_servers(self, "refusing")
+
+    def test_sharded(self):
+        replay_servers(self, "refusing-sharded")
+
+
+class ReplayOfEvictions(Case):
+    def test_plain(self):
+        replay_servers(self, "evicting")
+
+    def test_sharded(self):
+        replay_servers(self, "evicting-sharded")
+
+
+class ReplayOfLocks(Case):
+    def test_version_1(self):
+        replay_locks(self, "locks-1", "lock_server_1")
+
+    def test_version_1_in_the_program_of_version_2(self):
+        replay_locks(self, "locks-1", "lock_server")
+
+    def test_version_2(self):
+        replay_locks(self, "locks-2", "lock_server")
+
+
+if __name__ == "__main__":
+    unittest.main()
