@@ -60,7 +60,8 @@ endif()
 # GCC limits inlining for each translation unit. A unity build reaches that limit, and then calls even tiny functions.
 # With more inlining, GCC 12 warns wrongly about code of std::string. Other builds keep those warnings.
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  add_compile_options("$<$<CONFIG:Release>:--param=inline-unit-growth=100;-fno-plt;-Wno-array-bounds;-Wno-free-nonheap-object>")
+  add_compile_options("$<$<CONFIG:Release>:--param=inline-unit-growth=100;-fno-plt;-Wno-array-bounds;-Wno-free-nonheap-object>"
+                      "$<$<CONFIG:Release>:-Wno-stringop-overflow;-Wno-stringop-overread>")
 endif()
 
 # Floors from the bottom up; cmake/check_layers.cmake holds includes to them.

@@ -7,7 +7,7 @@ set(actors server/gateway.cpp server/socket_gateway.cpp server/node_stores.cpp s
            cli/sim/served/redis_connections.cpp cli/sim/served/simulated_nodes.cpp
            cli/play/narrator.cpp cli/play/recorder.cpp cli/play/session.cpp cli/play/play_command.cpp)
 set(program cli/main.cpp cli/large_buffers.cpp)
-# The command line's code does not run per request. Optimising it less makes the build shorter.
+# The command line.
 file(GLOB tools CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} cli/*.cpp cli/cert/*.cpp cli/members/*.cpp
      cli/options/*.cpp cli/recover/*.cpp)
 list(REMOVE_ITEM tools ${program} ${actors})
@@ -40,6 +40,9 @@ list(REMOVE_ITEM actors ${reporting})
 add_library(troupe_app_reporting STATIC ${reporting})
 target_link_libraries(troupe_app_reporting PUBLIC troupe_app_http troupe_actors troupe_page)
 target_precompile_headers(troupe_app_reporting REUSE_FROM troupe_actors)
+foreach(part health http reporting)
+  troupe_cold(troupe_app_${part})
+endforeach()
 if(NOT TROUPE_PROGRAM)
   return()
 endif()
@@ -48,7 +51,6 @@ target_link_libraries(troupe_app_scripts PUBLIC LUA51::lua)
 
 add_library(troupe_app_tools OBJECT ${tools})
 troupe_plain_app_target(troupe_app_tools)
-target_compile_options(troupe_app_tools PRIVATE $<$<CONFIG:Release>:-O1>)
 target_link_libraries(troupe_app_tools PRIVATE CLI11::CLI11 tomlplusplus::tomlplusplus)
 set_target_properties(troupe_app_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 # Who links one file of a folder links all of them, and so needs what any of them needs.
@@ -67,7 +69,22 @@ target_precompile_headers(troupe_app_play REUSE_FROM troupe_actors)
 add_library(troupe_app STATIC ${actors})
 target_link_libraries(troupe_app PUBLIC troupe_app_cli troupe_app_reporting troupe_stage)
 target_precompile_headers(troupe_app REUSE_FROM troupe_actors)
-set_target_properties(troupe_app PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+troupe_unit(troupe_app server .)
+troupe_unit(troupe_app commands "^cli/(.*_command|sim/bench)")
+
+foreach(part admin tools play)
+  troupe_cold(troupe_app_${part})
+endforeach()
+troupe_cold(troupe_app_cli node play)
+troupe_cold(troupe_app commands)
 
 add_executable(troupe ${program})
 target_link_libraries(troupe PRIVATE troupe_app troupe_app_play)
+# The linker keeps the first copy of each template that it meets. So the optimised objects come first.
+foreach(part messages persistence cores app_protocol app_kv app_commands app_store app_node app_scripts app_connection
+             app_server)
+  target_sources(troupe PRIVATE $<TARGET_OBJECTS:troupe_${part}>)
+endforeach()
+foreach(part actors app stage)
+  target_sources(troupe PRIVATE "$<FILTER:$<TARGET_OBJECTS:troupe_${part}>,EXCLUDE,unity_(node|commands|reports)_cxx>")
+endforeach()

@@ -8,6 +8,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   add_compile_options(--param=ggc-min-heapsize=1048576 $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
 endif()
 
+# gold comes with binutils, and links the many test programs several times as fast.
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=gold TROUPE_HAS_GOLD)
+if(TROUPE_QUICK_BUILD AND TROUPE_HAS_GOLD AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  add_link_options(-fuse-ld=gold)
+endif()
+
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_SOURCE_DIR}/cmake/compile_through_ccache.sh ${CCACHE_PROGRAM})

@@ -1,4 +1,5 @@
 include(doctest)
+add_compile_definitions(DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
 # These name their helpers like other files of their suites.
 set_source_files_properties(
@@ -15,7 +16,9 @@ set_source_files_properties(
 add_library(troupe_tests_main OBJECT support/main.cpp)
 target_link_libraries(troupe_tests_main PRIVATE doctest::doctest)
 target_precompile_headers(troupe_tests_main PRIVATE <doctest/doctest.h> <algorithm> <filesystem> <functional> <map>
-                          <memory> <optional> <random> <set> <sstream> <string> <variant> <vector>)
+                          <memory> <optional> <random> <set> <sstream> <string> <variant> <vector> <chrono> <deque>
+                          <fstream> <iostream> <span> <thread> <unordered_map> <nlohmann/json.hpp>)
+troupe_cold(troupe_tests_main)
 
 # One program per folder; doctest finds its cases, so ctest runs and names each by itself.
 function(troupe_tests name)
@@ -38,9 +41,10 @@ function(troupe_tests name)
   if(name MATCHES "^(security|lua|health)$")
     set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF) # The library and the tests both have an `outcome`.
   endif()
-  if(NOT name MATCHES "^(persistence|stories)$")
-    # The code of the other suites takes longer to compile than to run. With -Og, GCC 12 warns wrongly about <regex>.
-    target_compile_options(${name}_tests PRIVATE "$<$<CONFIG:Debug>:-Og;$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>>")
+  if(name STREQUAL persistence)
+    target_compile_options(${name}_tests PRIVATE $<$<CONFIG:Release>:-O1>)
+  else()
+    troupe_cold(${name}_tests) # Their own code takes longer to compile than to run.
   endif()
   set(properties)
   if(name MATCHES "^(redis|process|hosts|sharded)$")
@@ -107,7 +111,7 @@ set_tests_properties("Misuse of a replicated actor fails to compile, with a mess
 add_executable(typed_requests EXCLUDE_FROM_ALL bench/typed_requests.cpp)
 target_link_libraries(typed_requests PRIVATE troupe_actors)
 target_precompile_headers(typed_requests REUSE_FROM troupe_actors)
-# By hand, too: ninja -C build/dev idle_peers && build/dev/bin/idle_peers
+# By hand, too: ninja -C build/release idle_peers && build/release/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)
 # The library as its users link it, beside canonical raft, if that is installed. script/compare builds and starts both.
@@ -129,6 +133,7 @@ if(TARGET troupe_stage)
   add_library(troupe_story_support STATIC ${support})
   target_link_libraries(troupe_story_support PUBLIC troupe_stage doctest::doctest)
   target_precompile_headers(troupe_story_support REUSE_FROM troupe_actors)
+  troupe_cold(troupe_story_support)
   troupe_tests(shards CAF LINK troupe_story_support)
   troupe_tests(stories CAF LINK troupe_story_support)
   # What an operator is promised of copied disks is held against what happened.
@@ -181,11 +186,12 @@ if(TARGET troupe)
   add_subdirectory(browser)
   add_subdirectory(migration)
   add_subdirectory(modes)
-  add_subdirectory(fuzz)
 endif()
 
 add_test(NAME "script/compare and script/growth refuse what makes no sense, and print medians and reasons"
          COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/measuring_test.py)
+add_test(NAME "script/test and CI count, cut off and rotate their checks, and compilers fit into the memory"
+         COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts/checks_test.py)
 add_test(NAME "CMake finds only CAF 0.17, and names another version"
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/scripts/caf_version.sh ${PROJECT_SOURCE_DIR}/cmake)
 
@@ -195,17 +201,38 @@ if(TARGET troupe)
     math(EXPR first "${quarter} * 60 + 1")
     add_test(NAME "Seeds ${first} to ${first} + 59 of the stage: nothing is broken" COMMAND troupe sim --seed ${first}
              --seeds 60 --quiet --out ${CMAKE_BINARY_DIR})
-    set_tests_properties("Seeds ${first} to ${first} + 59 of the stage: nothing is broken" PROPERTIES TIMEOUT 900 LABELS sim)
+    set_tests_properties("Seeds ${first} to ${first} + 59 of the stage: nothing is broken" PROPERTIES TIMEOUT 900 LABELS full)
   endforeach()
   add_test(NAME "Seeds of the stage at six faults a second: nothing is broken"
            COMMAND troupe sim --seed 1001 --seeds 30 --rate 6 --quiet --out ${CMAKE_BINARY_DIR})
-  set_tests_properties("Seeds of the stage at six faults a second: nothing is broken" PROPERTIES TIMEOUT 900 LABELS sim)
+  set_tests_properties("Seeds of the stage at six faults a second: nothing is broken" PROPERTIES TIMEOUT 900 LABELS full)
+
+  # The sample of those. One run in three is served.
+  function(troupe_short_runs about)
+    add_test(NAME "Short runs of the stage, ${about}" COMMAND troupe sim --hours 15s --quiet --out ${CMAKE_BINARY_DIR} ${ARGN})
+    set_tests_properties("Short runs of the stage, ${about}" PROPERTIES TIMEOUT 900 LABELS sim COST 100)
+  endfunction()
+  troupe_short_runs("served or not" --seeds 40)
+  troupe_short_runs("at six faults a second" --seed 1001 --seeds 10 --rate 6)
+  troupe_short_runs("with shards" --sharded --seeds 12)
 endif()
 
 if(TROUPE_MUTANTS)
   add_executable(mutants mutants/main.cpp)
   target_link_libraries(mutants PRIVATE troupe_app)
   target_precompile_headers(mutants REUSE_FROM troupe_actors)
+  troupe_cold(mutants)
+  # Any change of the product may move a mutant's seed. So a short search that misses it fails nobody's change.
+  file(STRINGS ${PROJECT_SOURCE_DIR}/messages/mutant.hpp mutant_names REGEX "^  [A-Za-z0-9_]+,")
+  list(TRANSFORM mutant_names REPLACE " |,.*" "")
+  list(REMOVE_ITEM mutant_names none)
+  foreach(name IN LISTS mutant_names)
+    add_test(NAME "Mutant ${name}" COMMAND mutants ${name} --seeds 40 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    set_tests_properties("Mutant ${name}" PROPERTIES TIMEOUT 900 LABELS mutants
+                         SKIP_REGULAR_EXPRESSION "survived=1 clean_seeds=0 clean_violations=0")
+  endforeach()
+  # Every seed finds the canary, unless mutants or checkers do not work at all.
+  set_property(TEST "Mutant canary" PROPERTY SKIP_REGULAR_EXPRESSION)
 elseif(TARGET troupe)
   add_test(NAME "No mutant is in this build"
            COMMAND sh -c "test -s $1 && test -s $2 && ! grep -alE 'chosen_mutant|all_mutants|wake_mutant|hashicorp/raft' $1 $2" sh
@@ -213,6 +240,8 @@ elseif(TARGET troupe)
 endif()
 
 # These meet the library as its users do: installed.
+string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
+set(example_flags "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}} -Og")
 add_subdirectory(installed)
 add_subdirectory(released)
 

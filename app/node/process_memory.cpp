@@ -21,6 +21,10 @@
 #include <malloc.h>
 #endif
 
+#ifdef __SANITIZE_ADDRESS__
+extern "C" std::size_t __sanitizer_get_current_allocated_bytes();
+#endif
+
 namespace troupe::resp {
 
 mapped_memory read_mapped_memory() {
@@ -75,7 +79,11 @@ std::uint64_t limit_of_resources() {
   return least;
 }
 
-#ifdef __GLIBC__
+#ifdef __SANITIZE_ADDRESS__
+std::uint64_t allocated_by(const struct mallinfo2&) {
+  return __sanitizer_get_current_allocated_bytes(); // The sanitizer replaces malloc.
+}
+#elif defined(__GLIBC__)
 std::uint64_t allocated_by(const struct mallinfo2& figures) {
   const std::uint64_t all = figures.uordblks + figures.hblkhd;
   return all - std::min(all, heap_trimmer::borrowed_bytes());

@@ -24,6 +24,9 @@ target_link_libraries(examples_tests PRIVATE doctest::doctest troupe_messages SQ
 target_compile_definitions(examples_tests PRIVATE TROUPE_EXAMPLES="$<TARGET_FILE_DIR:sql_node>"
                                                   TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
 add_dependencies(examples_tests replicated_counter troupe lock_server lock_server_1 lock_client sql_node bank_branches disk_shim)
+foreach(name replicated_counter lock_server lock_server_1 lock_client sql_node bank_branches examples_tests)
+  troupe_cold(${name})
+endforeach()
 doctest_discover_tests(examples_tests PROPERTIES TIMEOUT 900 LABELS examples
                        SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 

@@ -1,20 +1,4 @@
-# The fuzz targets. The preset `fuzz` builds them alone, with clang and libFuzzer. Other builds replay the corpus.
-if(NOT TROUPE_FUZZ)
-  add_library(troupe_replay OBJECT replay.cpp)
-  file(GLOB corpora CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/corpus corpus/*)
-  foreach(name ${corpora})
-    add_executable(fuzz_${name} ${name}.cpp)
-    target_link_libraries(fuzz_${name} PRIVATE troupe_replay troupe_app_cli)
-    target_precompile_headers(fuzz_${name} REUSE_FROM troupe_messages)
-    add_test(NAME "Fuzz corpus: ${name}" COMMAND fuzz_${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-    set_tests_properties("Fuzz corpus: ${name}" PROPERTIES TIMEOUT 300 LABELS corpus)
-  endforeach()
-  return()
-endif()
-
-# TROUPE_FUZZ_SECONDS is how long ctest lets each look for something new; script/fuzz lets them look longer.
-set(TROUPE_FUZZ_SECONDS 6 CACHE STRING "Seconds ctest gives each fuzz target")
-
+# The fuzz targets. The preset `fuzz` builds them alone, with clang and libFuzzer.
 find_package(fmt REQUIRED)
 
 # Only what the targets look at is built, with coverage.
@@ -47,9 +31,8 @@ function(troupe_fuzz name)
   set(options -timeout=10 -rss_limit_mb=1024 -malloc_limit_mb=8 -artifact_prefix=${crashes}/${name}- ${ARGN})
   list(JOIN options "\n" lines)
   file(WRITE ${found}/${name}.options "${lines}\n")
-  add_test(NAME "Fuzz: ${name}"
-           COMMAND fuzz_${name} ${options} -max_total_time=${TROUPE_FUZZ_SECONDS} -verbosity=0 -print_final_stats=1
-                   ${found}/${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+  add_test(NAME "Fuzz corpus: ${name}"
+           COMMAND fuzz_${name} ${options} -runs=0 -seed=1 -timeout=120 ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
 endfunction()
 
 set(words -dict=${CMAKE_CURRENT_SOURCE_DIR}/resp.dict)

@@ -96,14 +96,14 @@ std::string asked(kv::store& machine, std::string_view content) {
 /// Entries come with rising indexes and times.
 class entry_log {
 public:
-  explicit entry_log(std::uint8_t how) : step_{1 + (how >> 4) * std::int64_t{50'000}} {}
+  entry_log(std::uint8_t how, feature_level level) : step_{1 + (how >> 4) * std::int64_t{50'000}}, level_{level} {}
 
   void begin_next() {
     ++index_;
     time_ += step_;
   }
   std::string apply(kv::store& machine, std::string_view content) const try {
-    const command one{log_index{index_}, term_number{1}, time_, 0, content};
+    const command one{log_index{index_}, term_number{1}, time_, 0, content, level_};
     answer_list answers;
     TROUPE_ASSERT(machine.apply({&one, 1}, answers) == 1 && answers.count() == 1, "one entry, one answer");
     return answers.bytes;
@@ -116,6 +116,7 @@ private:
   std::uint64_t index_ = 0;
   std::int64_t time_ = 1'700'000'000'000'000; ///< Microseconds.
   std::int64_t step_;
+  feature_level level_;
 };
 
 /// RESTORE of these bytes, with the end that goes with them: the sum in there would be all that was ever tried.
@@ -140,13 +141,13 @@ void check_damage(kv::store& machine, const std::string& snapshot, std::uint8_t 
   TROUPE_ASSERT(saved(machine) == snapshot, "whole: the state stays");
 }
 
-void check_entries(fuzz::input& in, std::uint8_t how, bool restores) {
+void check_entries(fuzz::input in, std::uint8_t how, bool restores, feature_level level) {
   kv::store machine;
   kv::store twin;
   kv::store late; // Begins with a snapshot, behind so many entries.
   auto until_late = how % 8;
   std::vector<std::pair<std::unique_ptr<state_view>, std::string>> views;
-  entry_log log{how};
+  entry_log log{how, level};
   auto before = saved(machine);
   while (!in.empty()) {
     const auto bytes = in.bytes(in.byte());
@@ -213,7 +214,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   const auto which = in.byte();
   const auto how = in.byte();
   if (which % 2 == 0) {
-    check_entries(in, how, which % 4 == 2);
+    check_entries(in, how, which % 4 == 2, highest_feature_level);
+    check_entries(in, how, which % 4 == 2, 1 + which / 64 % (highest_feature_level - 1)); // Old logs still replay.
     return 0;
   }
   // A snapshot; or one without its opening, which is put before it: or the sum in there would be all that was ever

@@ -5,5 +5,5 @@ foreach(file ${http_tests})
   # Debian's Python, since that has python3-redis.
   add_test(NAME "HTTP: ${subject}" COMMAND /usr/bin/python3 -B ${file} -v)
   set_tests_properties("HTTP: ${subject}" PROPERTIES TIMEOUT 900 LABELS http ENVIRONMENT
-                       "TROUPE_BIN=$<TARGET_FILE:troupe>;DISK_SHIM=$<TARGET_FILE:disk_shim>")
+                       "TROUPE_PROGRAM=$<TARGET_FILE:troupe>;DISK_SHIM=$<TARGET_FILE:disk_shim>")
 endforeach()

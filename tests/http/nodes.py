@@ -15,7 +15,7 @@ import unittest
 import redis
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-PROGRAM = os.path.abspath(os.environ.pop("TROUPE_BIN"))
+PROGRAM = os.path.abspath(os.environ.pop("TROUPE_BIN", os.environ.pop("TROUPE_PROGRAM", "")))
 PATIENCE = 60
 
 Response = collections.namedtuple("Response", "status text headers")

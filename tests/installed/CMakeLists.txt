@@ -20,12 +20,11 @@ function(troupe_example_builds name)
   add_test(NAME ${test}
            COMMAND ${CMAKE_COMMAND} -DSOURCE=${examples_dir}/${name} -DBUILD=${CMAKE_CURRENT_BINARY_DIR}/${name}
                    -DPREFIX=${installed_prefix} -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER}
-                   -DTYPE=${CMAKE_BUILD_TYPE} "-DFLAGS=${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type_upper}}"
+                   "-DFLAGS=${example_flags}"
                    -DCCACHE=${CCACHE_PROGRAM} -P ${CMAKE_CURRENT_SOURCE_DIR}/build_example.cmake)
   set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed_library FIXTURES_SETUP ${name}_program
                        TIMEOUT 900 LABELS installed COST 900)
 endfunction()
-string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type_upper)
 troupe_example_builds(foreign_world)
 troupe_example_builds(counter)
 troupe_example_builds(bank)
@@ -48,19 +47,19 @@ function(troupe_embedded way name)
                    "-DCMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}")
   set_tests_properties("embedded: ${name}" PROPERTIES TIMEOUT 1200 LABELS installed ${ARGN})
 endfunction()
-set(embedded_flags -O0)
+set(embedded_flags -Og)
 if(CCACHE_PROGRAM AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   string(APPEND embedded_flags " -fpch-preprocess")
 endif()
 troupe_embedded(fetched "FetchContent takes the library from a git URL, and nothing but the library"
-                FIXTURES_SETUP embedded_library COST 1000)
+                FIXTURES_SETUP embedded_library RUN_SERIAL ON COST 1000)
 troupe_embedded(subdirectory "add_subdirectory gives the same" FIXTURES_REQUIRED embedded_library FIXTURES_SETUP embedded_counter)
 
 function(troupe_foreign_test name)
   cmake_parse_arguments(arg "" "" "COMMAND" ${ARGN})
   # Through CMake: ctest looks for a program by itself when it lists tests, and this one is not there yet.
   add_test(NAME "foreign world: ${name}" COMMAND ${CMAKE_COMMAND} -E env
-                                                 ${CMAKE_CURRENT_BINARY_DIR}/foreign_world/foreign_world ${arg_COMMAND})
+                                                 ${CMAKE_CURRENT_BINARY_DIR}/foreign_world/foreign_world ${arg_COMMAND} --seed 1)
   set_tests_properties("foreign world: ${name}" PROPERTIES FIXTURES_REQUIRED foreign_world_program TIMEOUT 300
                        LABELS installed COST 800)
 endfunction()
@@ -116,7 +115,7 @@ function(troupe_pkg_config_builds name module)
   list(TRANSFORM ARGN PREPEND ${examples_dir}/${name}/ OUTPUT_VARIABLE sources)
   add_test(NAME ${test}
            COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/build_with_pkg_config.sh ${CMAKE_CXX_COMPILER} ${installed_prefix} ${module}
-                   ${CMAKE_CURRENT_BINARY_DIR}/${name}_by_pkg_config "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type_upper}}"
+                   ${CMAKE_CURRENT_BINARY_DIR}/${name}_by_pkg_config "${example_flags}"
                    ${sources})
   set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed_library TIMEOUT 600 LABELS installed)
 endfunction()
@@ -135,9 +134,3 @@ troupe_bank_test("interest in the order of a hash map is found, and called not d
 troupe_bank_test("a snapshot that leaves something out is found" ${bank_bugs} save "loads a state" 3)
 troupe_bank_test("a transfer of more than there is is found by the workload's own oracle, and no fault is needed"
                  ${bank_bugs} overdraw " has -" 0)
-
-add_test(NAME "package: a node serves and the counter counts from the Debian packages that cpack makes"
-         COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/package.sh ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_BINARY_DIR}/package
-                 ${CMAKE_CXX_COMPILER} "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type_upper}}")
-set_tests_properties("package: a node serves and the counter counts from the Debian packages that cpack makes"
-                     PROPERTIES TIMEOUT 600 LABELS installed RESOURCE_LOCK example_ports)

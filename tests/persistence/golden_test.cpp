@@ -1,7 +1,7 @@
 // A data directory that was written in format version 1 and committed: it must stay readable. It is written anew, when
 // the format is meant to change, by
 //
-//     TROUPE_WRITE_GOLDEN=1 build/dev/bin/persistence_tests -tc='a data directory of format version 1*'
+//     TROUPE_WRITE_GOLDEN=1 build/release/bin/persistence_tests -tc='a data directory of format version 1*'
 #include "persistence/data_directory.hpp"
 #include "support.hpp"
 

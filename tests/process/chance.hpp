@@ -2,6 +2,9 @@
 /// How long a test of faults is to go on, and the seed of what it does.
 #pragma once
 
+#include "tests/support/sample.hpp"
+
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <iostream>
@@ -22,10 +25,10 @@ namespace troupe {
   return number_in_environment("TROUPE_CYCLES").has_value();
 }
 
-/// How many rounds to play: `usual` in the short form; in the long one a part of what was asked for.
+/// How many rounds to play: `usual` or a sample in the short form; in the long one a part of what was asked for.
 [[nodiscard]] inline int rounds(int usual, int part = 1) {
   const auto asked = number_in_environment("TROUPE_CYCLES");
-  return asked ? std::max(1, static_cast<int>(*asked) / part) : usual;
+  return asked ? std::max(1, static_cast<int>(*asked) / part) : testing::sample_or_full(std::max(std::min(usual, 5), usual / 3), usual);
 }
 
 /// A test that needs a lucky or an undisturbed round plays on until it has one, up to this many rounds.
@@ -35,7 +38,8 @@ inline constexpr int most_rounds = 20;
 /// processes and the machine take it: the same seed makes the same fault likely again, not certain.
 class seeded_dice {
 public:
-  seeded_dice() : seeded_dice{std::random_device{}() % 1'000'000} {}
+  /// Only the long form draws a new seed.
+  seeded_dice() : seeded_dice{is_long_form() ? std::random_device{}() % 1'000'000 : 1} {}
   /// Throws the same each time, with no TROUPE_SEED.
   explicit seeded_dice(std::uint64_t usual) : seed{number_in_environment("TROUPE_SEED").value_or(usual)} {}
 

@@ -2,6 +2,7 @@
 #include "app/protocol/slots.hpp"
 #include "tests/process/growing_cluster.hpp"
 #include "tests/programs/running_program.hpp"
+#include "tests/support/sample.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -51,12 +52,12 @@ struct sharded_four : real_cluster {
   }
 };
 
-/// A quarter of the shards get another master meanwhile.
+/// Up to a quarter of the shards get another master meanwhile.
 void work_through_moves(const user_program& program) {
   sharded_four nodes;
   running_program running{program, nodes, nodes.door()};
   running.await_opening();
-  for (int shard = 0; shard < shard_count; shard += 4)
+  for (int shard = 0; shard < shard_count; shard += testing::sample_or_full(32, 4))
     nodes.run_tool({"shard", "move", std::to_string(shard), std::to_string(1 + (shard / 64 + 1) % 4)});
   running.close();
   running.await_success();

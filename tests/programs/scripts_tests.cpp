@@ -20,7 +20,7 @@ void work_through_kills(const user_program& program) {
     const auto before = applied();
     return comes_true([&] { return applied() > before + 1000; });
   };
-  for (int kills = 0; kills < rounds(4) && await_work(); ++kills) {
+  for (int kills = 0; kills < rounds(testing::sample_or_full(2, 4)) && await_work(); ++kills) {
     const auto leader = nodes.await_leader();
     nodes.cluster.kill_hard(leader);
     nodes.await_leader(leader);

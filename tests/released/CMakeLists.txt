@@ -1,6 +1,5 @@
 # Programs written against the headers of a release, built against today's library as tests/installed installs it.
 set(installed_prefix ${PROJECT_BINARY_DIR}/tests/installed/prefix)
-string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type_upper)
 
 function(troupe_released_test name fixture)
   add_test(NAME "released: ${name}" COMMAND ${ARGN})
@@ -37,7 +36,7 @@ function(troupe_released_example name release commit)
   add_test(NAME ${test}
            COMMAND ${CMAKE_COMMAND} -DSOURCE=${source} -DBUILD=${bin}
                    -DPREFIX=${installed_prefix} -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER}
-                   -DTYPE=${CMAKE_BUILD_TYPE} "-DFLAGS=${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type_upper}}"
+                   "-DFLAGS=${example_flags}"
                    -DCCACHE=${CCACHE_PROGRAM} -P ${PROJECT_SOURCE_DIR}/tests/installed/build_example.cmake)
   set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed_library FIXTURES_SETUP released_${fixture}
                        TIMEOUT 900 LABELS released COST 900)
@@ -57,7 +56,7 @@ function(troupe_released_example name release commit)
     # An election, agreement without a node, the worst network, and a snapshot that is installed.
     foreach(scenario 2A-2 2B-5 2C-6 2D-2)
       troupe_released_test("foreign world of ${release}, ${scenario}" ${fixture}
-                           ${CMAKE_COMMAND} -E env ${bin}/foreign_world --scenario ${scenario})
+                           ${CMAKE_COMMAND} -E env ${bin}/foreign_world --scenario ${scenario} --seed 1)
     endforeach()
   endif()
 endfunction()
@@ -70,6 +69,8 @@ endforeach()
 foreach(name bank client locks replicated_counter sqlite)
   troupe_released_example(${name} 0.3 530e518f)
 endforeach()
+# Release 0.4 changed only this one.
+troupe_released_example(locks 0.4 b1b3121b)
 
 # A rolling upgrade needs the old program itself. These tests skip in a clone without history.
 function(troupe_released_upgrades release commit)
@@ -91,3 +92,4 @@ endfunction()
 
 troupe_released_upgrades(0.2 c60195c cluster)
 troupe_released_upgrades(0.3 530e518f cluster "sharded cluster with TLS")
+troupe_released_upgrades(0.4 b1b3121b cluster "sharded cluster with TLS")

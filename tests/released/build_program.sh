@@ -16,10 +16,10 @@ if ! git -C "$repository" cat-file -e "$commit^{commit}" 2>/dev/null; then
 fi
 mkdir -p "$dir/source"
 git -C "$repository" archive "$commit" | tar -x -C "$dir/source"
-# The program need not be fast, so it is compiled without optimisation and warnings.
+# The program need not be fast, and -Og compiles most quickly.
 cmake -S "$dir/source" -B "$dir/build" -DCMAKE_UNITY_BUILD=ON -DTROUPE_TESTS=OFF -DCMAKE_BUILD_TYPE=Debug \
-  "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w" "$@"
-cmake --build "$dir/build" --target troupe
+  "-DCMAKE_CXX_FLAGS_DEBUG=-Og -w" "$@"
+cmake --build "$dir/build" --target troupe --parallel "$("$repository/script/build" --jobs)"
 strip -o "$kept.$$" "$dir/build/bin/troupe"
 mv "$kept.$$" "$kept"
 rm -rf "$dir/source" "$dir/build"

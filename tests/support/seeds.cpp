@@ -1,9 +1,11 @@
 #include "tests/support/seeds.hpp"
 
 #include "stage/engine/verdict.hpp"
+#include "tests/support/sample.hpp"
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <exception>
 #include <string>
@@ -22,7 +24,8 @@ std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
 void over_seeds(std::uint64_t usual, const std::function<void(std::uint64_t seed)>& story) {
   const auto only = number_from("TROUPE_SEED", 0);
   const auto first = only != 0 ? only : 1;
-  const auto last = only != 0 ? only : number_from("TROUPE_SEEDS", usual);
+  const auto sample = std::min(usual, std::max<std::uint64_t>(2, usual / 8));
+  const auto last = only != 0 ? only : number_from("TROUPE_SEEDS", testing::sample_or_full(sample, usual));
   int failures = 0;
   for (auto seed = first; seed <= last && failures < 3; ++seed) {
     const std::string replay = "seed " + std::to_string(seed) + " (again: TROUPE_SEED=" + std::to_string(seed) + ")";

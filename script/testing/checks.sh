@@ -1,0 +1,66 @@
+# shellcheck shell=bash
+# The suites and the deeper checks. It needs report.sh.
+# A deeper check builds what it needs, uses fixed seeds, and takes under 20 minutes on two cores.
+# Add one to `deeper_checks` only after `script/test NAME` has passed, because CI runs that list.
+
+# The suites by their labels. Whatever has none of these labels runs with the suites in virtual time.
+with_server='clients|process|programs|hosts|redis|security|health|http|browser|native_client|sharded'
+with_sockets="$with_server|loop|links|embedding|library|examples|packaging"
+only_deeper='installed|released|full'
+
+cores=$(nproc)
+side_by_side=$((4 * cores > 16 ? 16 : 4 * cores)) # Tests of real nodes mostly wait.
+
+virtual_time() { run release "$cores" -LE "^($with_sockets|$only_deeper)\$"; }
+real_processes() { run release "$side_by_side" -L "^($with_sockets)\$"; }
+
+deeper_checks() {
+  cat <<'END'
+mutants      the simulator finds each planted bug
+asan-sim     served and sharded runs of the simulator, under the address and undefined-behaviour sanitizers
+asan-store   the suites of store, commands and Lua, under the same
+asan-raft    the suites of the log and of simulated clusters, under the same
+seeds        all seeds and sizes of the tests that script/test samples, in virtual time
+cycles       the same with real processes: all their kills, stalls and moves
+installed    the examples, against the installed and the embedded library
+released     the examples of earlier releases, against today's library
+package      the Debian packages
+upgrade-0.2  a cluster of that release upgrades node by node, and goes back
+upgrade-0.3  the same, also with shards and TLS
+upgrade-0.4  the same
+epoll        the suites with real processes, without io_uring
+tsan         data that threads share, under the thread sanitizer
+fuzz-corpus  each committed input through its fuzz target, under the sanitizers
+END
+}
+
+build_installable() { build release troupe troupe_library troupe_stage_library troupe_http_library; }
+
+# run_check NAME
+run_check() {
+  case $1 in
+    lint) as_test script/check ;;
+    mutants) build mutants mutants && run mutants "$cores" -L '^mutants$' ;;
+    asan-sim) build asan troupe && run asan "$cores" -R '^Short runs' ;;
+    asan-store) build asan app_tests lua_tests redis_tests && run asan "$cores" -L '^(app|lua|redis)$' -E '^migration' ;;
+    asan-raft)
+      # The excluded tests play the same runs dozens of times, to shrink plans and to describe runs.
+      build asan persistence_tests stories_tests && TROUPE_SEEDS=8 run asan "$cores" -L '^(persistence|stories)$' \
+        -E '^A plan of dozens of faults|^Telling a run in words|^How nodes stand when|^What a node decides is told' ;;
+    seeds) build release && FULL_TESTS=1 run release "$cores" -L "^($(sampling_suites)full)\$" -LE "^($with_server)\$" ;;
+    cycles) build release && FULL_TESTS=1 run release "$side_by_side" -L "^($(sampling_suites)full)\$" -L "^($with_server)\$" ;;
+    installed) build_installable && run release "$(script/build --jobs)" -L '^installed$' ;;
+    released) build_installable && run release "$(script/build --jobs)" -L '^released$' -E 'upgrades|the program of' ;;
+    package) build package && as_test bash "$PWD/tests/installed/package.sh" "$PWD"/build/package{,/trial} g++ -Og ;;
+    upgrade-*) build release process_tests && run release "$cores" -R "^released: .* of ${1#*-} upgrades" ;;
+    epoll) build release && TROUPE_IO=epoll real_processes ;;
+    tsan) build tsan && TROUPE_SEEDS=2 run tsan "$cores" ;;
+    fuzz-corpus) build fuzz && run fuzz "$cores" ;;
+    *) fail "run_check does not know $1" ;;
+  esac
+}
+
+# Prints the suites whose tests play samples, each with a `|` behind it.
+sampling_suites() {
+  grep -rlE 'over_seeds|sample_or_full' tests --include='*pp' | cut -d / -f 2 | sort -u | tr '\n' '|'
+}

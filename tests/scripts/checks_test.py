@@ -1,0 +1,125 @@
+"""Tests .ci/run, script/test and script/build: the real scripts and ctest, on a project that compiles nothing."""
+import json
+import os
+import pathlib
+import re
+import select
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+PROJECT = """cmake_minimum_required(VERSION 3.25)
+project(tiny NONE)
+enable_testing()
+foreach(label cores loop process installed full)
+  add_test(NAME ${label} COMMAND test ! -e ${PROJECT_SOURCE_DIR}/broken-${label})
+  set_tests_properties(${label} PROPERTIES LABELS ${label})
+endforeach()
+"""
+
+
+class Scripts(unittest.TestCase):
+    def setUp(self):
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in "script", ".ci":
+            shutil.copytree(ROOT / folder, self.tree / folder)
+        for name in "setup", "lint", "check":
+            self.write(f"script/{name}", f"#!/bin/sh\ntest ! -e broken-{name}\n")
+        self.write("CMakeLists.txt", PROJECT)
+        uses = [{"name": "release", "configurePreset": "release"}]
+        self.write("CMakePresets.json", json.dumps({
+            "version": 6, "buildPresets": uses, "testPresets": uses,
+            "configurePresets": [{"name": "release", "generator": "Ninja", "binaryDir": "build/release"}]}))
+
+    def write(self, name, text=""):
+        (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.tree / name).write_text(text)
+
+    def set_checks(self, **commands):
+        cases = "".join(f"{name}) {command} ;; " for name, command in commands.items())
+        with open(self.tree / "script/testing/checks.sh", "a") as file:
+            print(f"deeper_checks() {{ printf '%s about\\n' {' '.join(commands)}; }}", file=file)
+            print(f"run_check() {{ case $1 in lint) as_test script/check ;; {cases} esac; }}", file=file)
+
+    def call(self, *words, code=0, **variables):
+        done = subprocess.run(words, cwd=self.tree, env={"PATH": os.environ["PATH"], **variables}, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300)
+        self.assertIn(code, (None, done.returncode), done.stdout)
+        return done.stdout
+
+    def require_count(self, output, line):
+        self.assertEqual(re.findall(r"\d+ passed, \d+ failed", output), [line], output)
+        self.assertEqual(output.splitlines()[-1], line)
+
+    def test_script_test_needs_no_linter_and_no_deeper_check(self):
+        for name in "lint", "check", "installed", "full":
+            self.write(f"broken-{name}")
+        output = self.call("script/test")
+        self.assertIn("minutes", output.splitlines()[0])
+        self.require_count(output, "4 passed, 0 failed")
+
+    def test_checks_run_by_name_or_all_together(self):
+        self.set_checks(one="as_test true", two="as_test false")
+        self.require_count(self.call("script/test", "one"), "1 passed, 0 failed")
+        self.require_count(self.call("script/test", "--all", code=1), "6 passed, 1 failed")
+        self.assertIn("no check 'three'", self.call("script/test", "one", "three", code=2))
+
+    def test_ci_counts_each_kind_of_failure_once(self):
+        self.set_checks(fails="as_test false", crashes="kill -KILL $$", passes="as_test true")
+        self.write("broken-process")
+        self.write("broken-check")
+        self.require_count(self.call(".ci/run", code=1), "4 passed, 4 failed")
+
+    def test_ci_cuts_a_check_off_with_its_processes(self):
+        os.mkfifo(self.tree / "held")
+        held = os.open(self.tree / "held", os.O_RDONLY | os.O_NONBLOCK)
+        self.addCleanup(os.close, held)
+        self.set_checks(endless="as_test sleep 1000 >held", late="as_test false")
+        for seconds in 4, 16, 64:  # On a busy machine, the time may be over before the check begins.
+            output = self.call(".ci/run", CI_SECONDS=str(seconds))
+            if "== endless" in output and select.select([held], [], [], 10)[0]:
+                break
+        self.assertIn("skipped: endless, which was cut off\n== skipped: late, for which no time was left", output)
+        self.require_count(output, "5 passed, 0 failed")
+        self.assertEqual(os.read(held, 1), b"")  # This raises while a writer is left.
+
+    def test_a_failure_before_the_cut_counts(self):
+        self.write("broken-full")
+        self.write("CMakeLists.txt", PROJECT + "add_test(endless sleep 1000)\n"
+                   "set_tests_properties(endless PROPERTIES LABELS full DEPENDS full)\n")
+        self.set_checks(slow="run release 1 -L full")
+        for seconds in 4, 16, 64:
+            if ": endless" in (output := self.call(".ci/run", code=None, CI_SECONDS=str(seconds))):
+                break
+        self.assertIn("slow, which was cut off\n== failed in slow: full", output)
+        self.require_count(output, "5 passed, 1 failed")
+
+    def test_each_commit_begins_with_another_check(self):
+        self.set_checks(a=":", b=":", c=":")
+        self.call("git", "init")
+        for order in "bca", "cab", "abc":
+            self.call("git", "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--allow-empty",
+                      "-m", order)
+            self.assertEqual("".join(re.findall(r"^== ([abc])$", self.call(".ci/run"), re.MULTILINE)), order)
+
+    def test_compilers_fit_into_the_memory(self):
+        def jobs():
+            return int(self.call("script/build", "--jobs", SYSTEM_FILES=str(self.tree), OMP_NUM_THREADS="16"))
+        self.write("proc/meminfo", f"MemAvailable: {64 << 20} kB\n")
+        self.assertEqual(jobs(), 16)
+        self.write("proc/meminfo", f"MemAvailable: {21 << 20} kB\n")
+        self.write("proc/self/cgroup", "0::/outer/inner\n")
+        self.write("sys/fs/cgroup/outer/inner/memory.max", "max\n")
+        self.assertEqual(jobs(), 10)
+        self.write("sys/fs/cgroup/outer/memory.max", f"{8 << 30}\n")
+        self.write("sys/fs/cgroup/outer/memory.stat", f"anon {2 << 30}\nfile {5 << 30}\n")
+        self.assertEqual(jobs(), 3)
+        self.write("proc/self/cgroup", "5:cpu:/\n4:memory:/\n")
+        self.write("sys/fs/cgroup/memory/memory.limit_in_bytes", f"{1 << 30}\n")
+        self.assertEqual(jobs(), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
