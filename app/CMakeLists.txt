@@ -75,16 +75,11 @@ troupe_unit(troupe_app commands "^cli/(.*_command|sim/bench)")
 foreach(part admin tools play)
   troupe_cold(troupe_app_${part})
 endforeach()
-troupe_cold(troupe_app_cli node play)
-troupe_cold(troupe_app commands)
 
 add_executable(troupe ${program})
 target_link_libraries(troupe PRIVATE troupe_app troupe_app_play)
 # The linker keeps the first copy of each template that it meets. So the optimised objects come first.
 foreach(part messages persistence cores app_protocol app_kv app_commands app_store app_node app_scripts app_connection
-             app_server)
+             app_server actors app stage)
   target_sources(troupe PRIVATE $<TARGET_OBJECTS:troupe_${part}>)
-endforeach()
-foreach(part actors app stage)
-  target_sources(troupe PRIVATE "$<FILTER:$<TARGET_OBJECTS:troupe_${part}>,EXCLUDE,unity_(node|commands|reports)_cxx>")
 endforeach()

@@ -28,20 +28,31 @@ endfunction()
 
 option(TROUPE_QUICK_BUILD "Hardly optimise code that does not run for each request" OFF)
 
-# -Og compiles twice as fast as -O2, and faster than -O0. With it, GCC 12 warns wrongly about <regex> and <optional>.
-set(troupe_quick_options -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-
-# troupe_cold(TARGET [UNIT...]): marks a target, or these units of it, as code that does not run for each request.
+# Marks a target as code that does not run for each request. -Og compiles twice as fast as -O2, and faster than -O0.
+# GCC optimises as the precompiled header was optimised, whatever the flags say. So cold targets share a twin of it.
 function(troupe_cold target)
   if(NOT TROUPE_QUICK_BUILD)
     return()
   endif()
-  if(NOT ARGN)
-    target_compile_options(${target} PRIVATE ${troupe_quick_options})
+  # With -Og, GCC 12 warns wrongly about <regex> and <optional>.
+  target_compile_options(${target} PRIVATE -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  set_target_properties(${target} PROPERTIES TROUPE_IS_COLD ON)
+  get_target_property(owner ${target} PRECOMPILE_HEADERS_REUSE_FROM)
+  if(NOT owner)
+    return()
   endif()
-  foreach(unit IN LISTS ARGN)
-    # Options on the sources themselves would take them out of their unit.
-    set_property(SOURCE ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${unit}_cxx.cxx APPEND
-                 PROPERTY COMPILE_OPTIONS ${troupe_quick_options})
-  endforeach()
+  get_target_property(is_owner_cold ${owner} TROUPE_IS_COLD)
+  if(is_owner_cold)
+    return()
+  endif()
+  if(NOT TARGET ${owner}_cold)
+    file(CONFIGURE OUTPUT ${owner}_cold.cpp CONTENT "")
+    add_library(${owner}_cold OBJECT ${CMAKE_CURRENT_BINARY_DIR}/${owner}_cold.cpp)
+    foreach(property PRECOMPILE_HEADERS COMPILE_DEFINITIONS COMPILE_OPTIONS INCLUDE_DIRECTORIES LINK_LIBRARIES)
+      get_property(value TARGET ${owner} PROPERTY ${property})
+      set_property(TARGET ${owner}_cold PROPERTY ${property} ${value})
+    endforeach()
+    troupe_cold(${owner}_cold)
+  endif()
+  set_target_properties(${target} PROPERTIES PRECOMPILE_HEADERS_REUSE_FROM ${owner}_cold)
 endfunction()

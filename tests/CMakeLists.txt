@@ -41,11 +41,7 @@ function(troupe_tests name)
   if(name MATCHES "^(security|lua|health)$")
     set_target_properties(${name}_tests PROPERTIES UNITY_BUILD OFF) # The library and the tests both have an `outcome`.
   endif()
-  if(name STREQUAL persistence)
-    target_compile_options(${name}_tests PRIVATE $<$<CONFIG:Release>:-O1>)
-  else()
-    troupe_cold(${name}_tests) # Their own code takes longer to compile than to run.
-  endif()
+  troupe_cold(${name}_tests) # Their own code takes longer to compile than to run.
   set(properties)
   if(name MATCHES "^(redis|process|hosts|sharded)$")
     set(properties COST 1000) # These have the longest tests, so they start first.

@@ -4,6 +4,7 @@
 
 #include "tests/clients/clients.hpp"
 #include "tests/support/leader_probe.hpp"
+#include "tests/support/sanitized.hpp"
 
 #include <sys/resource.h>
 
@@ -46,8 +47,9 @@ public:
       : log_{in.cluster.at(id).log}, process_{"/proc/" + std::to_string(in.cluster.at(id).process->id())} {}
 
   /// Memory it holds now, and the most it has ever held, in bytes.
-  [[nodiscard]] std::size_t resident_bytes() const { return status_kilobytes("VmRSS:") << 10; }
-  [[nodiscard]] std::size_t most_resident_bytes() const { return status_kilobytes("VmHWM:") << 10; }
+  /// Both are 0 for a node with a sanitizer.
+  [[nodiscard]] std::size_t resident_bytes() const { return testing::is_sanitized() ? 0 : status_kilobytes("VmRSS:") << 10; }
+  [[nodiscard]] std::size_t most_resident_bytes() const { return testing::is_sanitized() ? 0 : status_kilobytes("VmHWM:") << 10; }
 
   [[nodiscard]] std::size_t open_files() const {
     const std::filesystem::directory_iterator files{process_ + "/fd"};

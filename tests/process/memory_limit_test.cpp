@@ -1,5 +1,6 @@
 // Real nodes under a resource limit, and commands with large effects.
 #include "tests/process/growing_cluster.hpp"
+#include "tests/support/sanitized.hpp"
 #include "troupe/dice.hpp"
 
 #include <sys/resource.h>
@@ -16,10 +17,9 @@ using words = std::vector<std::string>;
 void start_under_limit(real_cluster& three) {
   rlimit before{};
   REQUIRE(::getrlimit(RLIMIT_DATA, &before) == 0);
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) // Sanitizers map far more.
   const rlimit limit{std::min(rlim_t{512} << 20, before.rlim_max), before.rlim_max};
-  REQUIRE(::setrlimit(RLIMIT_DATA, &limit) == 0);
-#endif
+  if (!testing::is_sanitized())
+    REQUIRE(::setrlimit(RLIMIT_DATA, &limit) == 0);
   const auto wrong = three.cluster.start_all(fault_patience);
   REQUIRE(::setrlimit(RLIMIT_DATA, &before) == 0);
   REQUIRE_MESSAGE(!wrong, *wrong, three.log_tails());

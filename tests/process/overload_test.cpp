@@ -1,6 +1,7 @@
 #include "tests/process/freeze.hpp"
 #include "tests/process/overload.hpp"
 #include "tests/process/real_cluster.hpp"
+#include "tests/support/sanitized.hpp"
 
 #include <csignal>
 
@@ -80,19 +81,10 @@ void expect_recovered(real_cluster& three) {
   CHECK_MESSAGE(comes_true([&] { return is_at_rest(three); }, 60s), three.log_tails());
 }
 
-/// Memory is counted by the kernel, and a sanitizer's own is no concern of ours.
-bool is_memory_ours() {
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-  return false;
-#else
-  return true;
-#endif
-}
-
 void expect_memory_below(real_cluster& three, peer_id id, std::uint64_t most, const crowd& who) {
   const auto peak = memory_of(*three.cluster.at(id).process, "VmHWM");
   MESSAGE("peak " << in_mebi(peak) << ", allowed " << in_mebi(most) << "; " << who.words());
-  if (is_memory_ours())
+  if (!testing::is_sanitized())
     CHECK_MESSAGE(peak < most, "memory grew to ", in_mebi(peak), three.log_tails());
 }
 

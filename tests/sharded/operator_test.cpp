@@ -1,4 +1,5 @@
 #include "tests/sharded/sharded_nodes.hpp"
+#include "tests/support/sanitized.hpp"
 
 #include <array>
 #include <fstream>
@@ -94,9 +95,9 @@ TEST_CASE("shards: a node in both groups of a move keeps no second copy of the s
   // A log holds what its disk has not synced. Only one node can lag at a time, so two lag by half the shard at most.
   std::ranges::sort(grown_kib);
   MESSAGE("the peaks have grown by ", grown_kib[0], ", ", grown_kib[1], " and ", grown_kib[2], " KiB");
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-  CHECK(grown_kib[1] < keys * value_kib);
-#endif
+  if (!testing::is_sanitized()) {
+    CHECK(grown_kib[1] < keys * value_kib);
+  }
   CHECK(client({"APPEND", "{large}0", "y"}) == std::to_string(value_kib * 1024 + 2));
 }
 
