@@ -222,7 +222,8 @@ events_.note(line.what, clock().now());
     std::erase_if(owned_, is_it);
     if (!core_->is_stopped() && (m.reason != caf::exit_reason::user_shutdown || !parts_.may_be_closed)) {
       parts_.on_fatal("an actor that a peer cannot live without has ended");
-      return quit(m.reason);
+      end_reason_ = m.reason;
+      return stop();
     }
     if (!core_->is_stopped())
       carry_out(fact{fact::weight::warn, "event=stopped why=\"its service or its disk was closed\""});
@@ -237,7 +238,7 @@ events_.note(line.what, clock().now());
         send_exit(part, caf::exit_reason::user_shutdown);
     }
     if (owned_.empty())
-      quit(caf::exit_reason::user_shutdown);
+      quit(end_reason_);
   }
 
   peer_actor_parts parts_;
@@ -253,6 +254,7 @@ events_.note(line.what, clock().now());
   std::vector<peer_subscriber> subscribers_;
   peer_core::news_key notified_; ///< Of what they have received last.
   std::uint64_t last_asker_ = 0;
+  caf::error end_reason_ = caf::exit_reason::user_shutdown;
 };
 
 } // namespace

@@ -192,6 +192,24 @@ SCENARIO("a peer whose applier, persister or archivist dies ends its node") {
   CHECK(world.last_words.size() == 1);
 }
 
+// Its owner frees the file system once the peer has ended.
+SCENARIO("a peer that fails ends only after the actors that use its disk") {
+  little_world world;
+  const auto is_gone = [](const auto& actor) {
+    return stage_runtime::is_gone(caf::actor_cast<caf::strong_actor_ptr>(actor));
+  };
+  bool was_last = false;
+  caf::error reason;
+  caf::actor_cast<caf::abstract_actor*>(world.troupe.peer)->attach_functor([&](const caf::error& why) {
+    was_last = is_gone(world.troupe.persister) && is_gone(world.troupe.disk_worker);
+    reason = why;
+  });
+  caf::anon_send_exit(world.troupe.applier, caf::exit_reason::kill);
+  CHECK(world.is_peer_gone());
+  CHECK(was_last);
+  CHECK((reason == caf::exit_reason::kill));
+}
+
 SCENARIO("P6 a sync that fails is not retried: the node ends, in words that name the file") {
   little_world world;
   world.disk.fail(simulated_disk::operation::sync, 1, 5 /* EIO */);
