@@ -101,7 +101,8 @@ void eviction_watch::begin_round(group_record& group) {
     return;
   const auto& account = group.account;
   const auto reserve = account.limits.reserve;
-  if (reserve <= 0 || account.room() >= reserve) {
+  // After a restart, the account has the former flags' policy until the leader renews it.
+  if (reserve <= 0 || account.room() >= reserve || node_.settings.now().policy == kv::eviction_policy::noeviction) {
     group.is_exhausted = false;
     return;
   }

@@ -94,6 +94,15 @@ TEST_CASE("A leader evicts from 95 to 90 percent of the limit") {
   CHECK(one.core.node().evicted_keys + one.store.size() == static_cast<std::uint64_t>(one.written));
 }
 
+TEST_CASE("A leader without a policy chooses no keys by the one that its log still has") {
+  evicting_leader one{"allkeys-lru"};
+  one.fill(85);
+  one.measure();
+  one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory", "2000000"}}};
+  one.fill(10);
+  CHECK(one.store.size() == 95);
+}
+
 TEST_CASE("Memory that a view keeps evicts nothing, and other memory does") {
   evicting_leader one{"allkeys-random"};
   one.fill(80);
