@@ -8,7 +8,6 @@ const {setTimeout: pause} = require('node:timers/promises');
 const {chromium} = require('playwright-core');
 
 const [troupe, diskShim] = [process.env.TROUPE_BIN ?? process.argv[2], process.argv[3]].map(file => file && path.resolve(file));
-delete process.env.TROUPE_BIN; // Nodes would warn of it.
 const repository = path.resolve(__dirname, '../..');
 const PATIENCE_MS = 90e3;
 
