@@ -169,7 +169,7 @@ std::optional<std::int64_t> stream_value::added_up_to(stream_id id) const {
   const auto first = at(0).id;
   if (id > first || has_gap_from(first))
     return std::nullopt;
-  return all - static_cast<std::int64_t>(size()) + (id == first ? 1 : 0);
+  return static_cast<std::int64_t>(added - size() + (id == first ? 1 : 0));
 }
 
 // -- blocks: as many entries as Redis packs into one piece with its default settings ----------------------------------

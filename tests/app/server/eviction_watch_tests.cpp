@@ -445,6 +445,7 @@ TEST_CASE("A data group leaves a large write's overdraft to the next renewal, fo
     const sharded_mode mode;
     fake_gateway one;
     one.core.node().level = 3;
+    one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory-policy", "allkeys-lru"}}};
     one.leads();
     auto map = std::make_shared<shard_map>();
     map->owners.assign(shard_count, group_id{2});
