@@ -184,12 +184,16 @@ if(TARGET troupe)
   add_subdirectory(modes)
 endif()
 
-add_test(NAME "script/compare and script/growth refuse what makes no sense, and print medians and reasons"
-         COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/measuring_test.py)
-add_test(NAME "script/test and CI count, cut off and rotate their checks, and compilers fit into the memory"
-         COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts/checks_test.py)
-add_test(NAME "CMake finds only CAF 0.17, and names another version"
-         COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/scripts/caf_version.sh ${PROJECT_SOURCE_DIR}/cmake)
+function(troupe_script_test name)
+  add_test(NAME ${name} COMMAND ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS scripts)
+endfunction()
+troupe_script_test("script/compare and script/growth refuse what makes no sense, and print medians and reasons"
+                   python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/measuring_test.py)
+troupe_script_test("script/test and CI count, cut off and rotate their checks, and compilers fit into the memory"
+                   /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts/checks_test.py)
+troupe_script_test("CMake finds only CAF 0.17, and names another version"
+                   bash ${CMAKE_CURRENT_SOURCE_DIR}/scripts/caf_version.sh ${PROJECT_SOURCE_DIR}/cmake)
 
 if(TARGET troupe)
   # Whole clusters with everything going wrong. Each is a minute or so of real time, and an hour and a half of virtual.

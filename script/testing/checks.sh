@@ -4,7 +4,7 @@
 # Add one to `deeper_checks` only after `script/test NAME` has passed, because CI runs that list.
 
 # The suites by their labels. Whatever has none of these labels runs with the suites in virtual time.
-with_server='clients|process|programs|hosts|redis|security|health|http|browser|native_client|sharded'
+with_server='clients|process|programs|hosts|redis|migration|modes|security|health|http|browser|native_client|sharded'
 with_sockets="$with_server|loop|links|embedding|library|examples|packaging"
 only_deeper='installed|released|full'
 
@@ -42,7 +42,7 @@ run_check() {
     lint) as_test script/check ;;
     mutants) build mutants mutants && run mutants "$cores" -L '^mutants$' ;;
     asan-sim) build asan troupe && run asan "$cores" -R '^Short runs' ;;
-    asan-store) build asan app_tests lua_tests redis_tests && run asan "$cores" -L '^(app|lua|redis)$' -E '^migration' ;;
+    asan-store) build asan app_tests lua_tests redis_tests && run asan "$cores" -L '^(app|lua|redis)$' ;;
     asan-raft)
       # The excluded tests play the same runs dozens of times, to shrink plans and to describe runs.
       build asan persistence_tests stories_tests && TROUPE_SEEDS=8 run asan "$cores" -L '^(persistence|stories)$' \

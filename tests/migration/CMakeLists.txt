@@ -6,6 +6,6 @@ foreach(file import_test.py backup_test.py replay_test.py)
     string(REGEX REPLACE "^class ([A-Za-z]+).*" "\\1" class "${class}")
     add_test(NAME "migration: ${class}" COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
              /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${class})
-    set_tests_properties("migration: ${class}" PROPERTIES TIMEOUT 900 LABELS redis SKIP_REGULAR_EXPRESSION "OK .skipped")
+    set_tests_properties("migration: ${class}" PROPERTIES TIMEOUT 900 LABELS migration SKIP_REGULAR_EXPRESSION "OK .skipped")
   endforeach()
 endforeach()

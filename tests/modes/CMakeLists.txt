@@ -5,7 +5,7 @@ foreach(file ports_test.py shards_test.py)
   foreach(class ${classes})
     add_test(NAME "modes: ${class}" COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
              PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${class})
-    set_tests_properties("modes: ${class}" PROPERTIES TIMEOUT 900 LABELS programs SKIP_REGULAR_EXPRESSION "OK .skipped")
+    set_tests_properties("modes: ${class}" PROPERTIES TIMEOUT 900 LABELS modes SKIP_REGULAR_EXPRESSION "OK .skipped")
   endforeach()
 endforeach()
 set_tests_properties("modes: Libraries" PROPERTIES FIXTURES_REQUIRED npm_packages)
