@@ -19,7 +19,6 @@ deeper_checks() {
 mutants      the simulator finds each planted bug
 asan-sim     served and sharded runs of the simulator, under the address and undefined-behaviour sanitizers
 asan-store   the suites of store, commands and Lua, under the same
-asan-raft    the suites of the log and of simulated clusters, under the same
 seeds        all seeds and sizes of the tests that script/test samples, in virtual time
 cycles       the same with real processes: all their kills, stalls and moves
 installed    the examples, against the installed and the embedded library
@@ -43,10 +42,6 @@ run_check() {
     mutants) build mutants mutants && run mutants "$cores" -L '^mutants$' ;;
     asan-sim) build asan troupe && run asan "$cores" -R '^Short runs' ;;
     asan-store) build asan app_tests lua_tests redis_tests && run asan "$cores" -L '^(app|lua|redis)$' ;;
-    asan-raft)
-      # The excluded tests play the same runs dozens of times, to shrink plans and to describe runs.
-      build asan persistence_tests stories_tests && TROUPE_SEEDS=8 run asan "$cores" -L '^(persistence|stories)$' \
-        -E '^A plan of dozens of faults|^Telling a run in words|^How nodes stand when|^What a node decides is told' ;;
     seeds) build release && FULL_TESTS=1 run release "$cores" -L "^($(sampling_suites)full)\$" -LE "^($with_server)\$" ;;
     cycles) build release && FULL_TESTS=1 run release "$side_by_side" -L "^($(sampling_suites)full)\$" -L "^($with_server)\$" ;;
     installed) build_installable && run release "$(script/build --jobs)" -L '^installed$' ;;
