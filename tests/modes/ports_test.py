@@ -5,7 +5,7 @@ import unittest
 
 import redis
 
-from servers import PATIENCE, PROGRAM, Case, Process, wait_for
+from servers import PATIENCE, PROGRAMS, Case, Process, wait_for
 from writes import LIBRARY
 
 CLUSTER, SENTINEL = "--cluster-client", "--sentinel-client"
@@ -109,7 +109,7 @@ class ClusterPort(Case):
 
 class Libraries(Case):
     def test_they_find_the_next_leader(self):
-        packages = pathlib.Path(PROGRAM).parent / "programs/node_modules"
+        packages = PROGRAMS / "programs/node_modules"
         if not (packages / "installed.json").exists():
             self.skipTest("it needs packages from npm")
         nodes = leader_first(self.cluster(3, level=3, more_ports=[CLUSTER, SENTINEL]))
