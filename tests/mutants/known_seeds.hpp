@@ -23,7 +23,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::R12, 2},      known_seed{mutant::R14, 7},      known_seed{mutant::P3, 30},
     known_seed{mutant::P4, 30},      known_seed{mutant::P6, 4},       known_seed{mutant::P11, 89},
     known_seed{mutant::P12, 2},      known_seed{mutant::S4, 8},       known_seed{mutant::M2, 28},
-    known_seed{mutant::M3, 87},      known_seed{mutant::M7, 31},      known_seed{mutant::M11, 6},
+    known_seed{mutant::M3, 324},     known_seed{mutant::M7, 31},      known_seed{mutant::M11, 6},
     known_seed{mutant::Q1, 4},       known_seed{mutant::Q2, 5},       known_seed{mutant::Q3, 7},
     known_seed{mutant::Q5, 3},       known_seed{mutant::C2, 3},       known_seed{mutant::C3, 2},
     known_seed{mutant::C3_open, 16}, known_seed{mutant::C5, 16},      known_seed{mutant::C6, 2},
