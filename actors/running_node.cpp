@@ -2,6 +2,7 @@
 #include "actors/link/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/loop/escaped_exception.hpp"
 #include "actors/tls/names.hpp"
 #include "persistence/first_start.hpp"
 #include "persistence/loss.hpp"
@@ -32,7 +33,9 @@ using keeper_actor =
 class identity_keeper : public keeper_actor::base {
 public:
   identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end)
-      : keeper_actor::base{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)} {}
+      : keeper_actor::base{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)} {
+    watch_exceptions(*this);
+  }
 
   behavior_type make_behavior() override {
     return {
@@ -142,6 +145,7 @@ private:
 
 /// A node without its peer would go on listening and refuse everything: it ends.
 caf::behavior watch_over(caf::event_based_actor* self, const peer_actor& peer, const node_end_handler& on_end) {
+  watch_exceptions(*self);
   self->monitor(peer);
   self->set_down_handler([on_end](const caf::down_msg&) {
     on_end({node_end::reason::failed, "the peer has ended unasked"});

@@ -8,6 +8,7 @@
 #     include/, messages/ (protocol.hpp apart), persistence/, actors/ and app/, except those whose name is in the list
 #     `actors` of actors/CMakeLists.txt or app/CMakeLists.txt, and the headers in `actor_headers` below.
 #  3. Each folder has a README.md.
+#  4. Only the files in `sharing` below have a lock or an atomic. Tests and examples may, too.
 cmake_minimum_required(VERSION 3.25)
 
 if(NOT ROOT)
@@ -19,9 +20,28 @@ set(floors include 0 messages 1 persistence 2 actors 3 stage 4 app 5 tests 6 exa
 # Headers made for actors, and for CAF programs that use the library.
 set(actor_headers actors/placement.hpp actors/answering.hpp actors/members/messages.hpp actors/peer/handles.hpp
                   include/troupe/actors.hpp include/troupe/peer.hpp include/troupe/node_port.hpp actors/loop/event_loop.hpp actors/loop/loop_actor.hpp actors/loop/turns.hpp
+                  actors/loop/escaped_exception.hpp
                   include/troupe/inspection.hpp include/troupe/tags.hpp include/troupe/replicated_machine.hpp
                   include/troupe/replicated.hpp include/troupe/handler_context.hpp
                   include/troupe/state_layout.hpp include/troupe/state_version.hpp include/troupe/local_message.hpp)
+
+# Actors exchange messages. These files, named without their extension, share memory between threads instead.
+set(sharing
+    actors/loop/event_loop          # It is how messages reach a loop's thread.
+    actors/loop/stand_in            # It hands a loop to another thread during long work.
+    actors/node                     # Several actors may fail at once, and only the first one reports.
+    actors/running_node             # Likewise.
+    actors/managed_node             # Any thread of an embedding program may stop its node.
+    app/cli/large_buffers           # Any thread allocates.
+    app/cli/node_command            # The last line of the process must not mix with the log's.
+    app/kv/counted                  # The disk worker frees the values of a snapshot's view.
+    app/kv/record                   # Likewise. It also reads them while the applier notes their use.
+    app/node/heap_trimmer           # A statistic of the process.
+    include/troupe/evaluation_watch # A running script receives no message.
+    persistence/conformance/bench)  # A store under test may answer from any thread.
+set(sharing_words "std::(atomic|[a-z_]*mutex|condition_variable|[a-z]*_semaphore|latch|barrier|call_once)"
+                  "pthread_(mutex|rwlock|spin|cond)" "__atomic_" "__sync_" "spinlock" "flockfile")
+list(JOIN sharing_words "|" sharing_words)
 
 set(offences 0)
 function(offend text)
@@ -167,6 +187,16 @@ foreach(file ${tainted})
      AND NOT stem IN_LIST actors AND NOT file IN_LIST actor_headers)
     line_of(${file} "${why_${file}}" number)
     offend("${file}:${number}: a core includes CAF: ${why_${file}}")
+  endif()
+endforeach()
+
+foreach(file ${files})
+  string(REGEX REPLACE "\\.[ch]pp$" "" stem "${file}")
+  file(READ ${ROOT}/${file} contents)
+  if(NOT file MATCHES "^(tests|examples)/" AND NOT stem IN_LIST sharing AND contents MATCHES "(${sharing_words})")
+    set(word ${CMAKE_MATCH_1})
+    line_of(${file} "${word}" number)
+    offend("${file}:${number}: ${word}: use messages, or name the file and its reason in cmake/check_layers.cmake")
   endif()
 endforeach()
 

@@ -60,3 +60,7 @@ expect("app/attic/box.hpp:1: its folder is not in the list")
 build_house()
 file(REMOVE ${house}/app/cli/README.md)
 expect("app/cli:1: no README.md")
+
+build_house()
+file(WRITE ${house}/actors/peer/vote.hpp "\nstd::shared_mutex lock;\n")
+expect("actors/peer/vote.hpp:2: std::shared_mutex: use messages")

@@ -144,6 +144,9 @@ using applier_request = std::variant<apply_entries, answer_queries, load_snapsho
 
 /// An applier's timers: its next turn has come, or a query or the tip has waited long.
 struct apply_due {};
+
+/// The disk worker has freed the view of an abandoned snapshot.
+struct view_released {};
 struct held_due {};
 
 } // namespace troupe

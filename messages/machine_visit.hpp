@@ -2,6 +2,7 @@
 /// How a node's program reaches the state machines of its own node, without shared state.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 namespace troupe {
@@ -14,6 +15,8 @@ class machine_visitor {
 public:
   virtual ~machine_visitor() = default;
   virtual void visit(state_machine& machine) = 0;
+
+  std::uint64_t applied_index = 0; ///< Of the replica that is being visited. Its applier sets it.
 };
 
 /// A state machine that is made of others.
@@ -27,6 +30,7 @@ public:
 /// The reply is this message.
 struct visit_machines {
   std::shared_ptr<machine_visitor> visitor;
+  bool sheds_log_window = false; ///< Memory is short, so each peer on the way keeps little of its log in memory.
 };
 
 } // namespace troupe

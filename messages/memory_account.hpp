@@ -11,6 +11,9 @@
 
 namespace troupe {
 
+/// Eviction begins when less than this part of the limit is free, and ends at twice as much.
+inline constexpr std::int64_t reserve_part = 20;
+
 /// What a group's leader has derived from its voters' measurements. All sizes are in bytes.
 struct memory_limits {
   /// No size exceeds this, so sums of a few cannot overflow.
@@ -63,6 +66,15 @@ struct memory_account {
   }
 };
 
+/// The data of one replica at one index.
+struct replica_size {
+  std::uint64_t group = 0;
+  std::int64_t growth = 0;   ///< Of its account.
+  std::uint64_t applied = 0; ///< 0 from release 0.4, which reports no `bytes` either.
+  std::int64_t bytes = 0;
+  friend bool operator==(const replica_size&, const replica_size&) = default;
+};
+
 inline void put_limits(std::string& out, const memory_limits& limits) {
   std::apply([&](auto... each) { put_numbers(out, each...); }, memory_limits::fields(limits));
 }
@@ -98,13 +110,6 @@ public:
   virtual ~account_user() = default;
   /// The next call of `apply` or `evaluate` reads and changes `account`.
   virtual void use_account(memory_account& account) = 0;
-};
-
-/// A data group's state machine.
-class account_holder {
-public:
-  virtual ~account_holder() = default;
-  [[nodiscard]] virtual const memory_account& account() const = 0;
 };
 
 } // namespace troupe

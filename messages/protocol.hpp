@@ -93,6 +93,7 @@ struct recover_log {
 /// Something large is not needed any more: let it go where nobody waits.
 struct let_go {
   std::shared_ptr<const void> what;
+  chore release = {}; ///< Frees what only the disk worker may touch. May be empty.
 };
 
 /// The peer of a shared disk's group writes no more.
@@ -163,7 +164,7 @@ using disk_worker_actor =
 using applier_actor =
     caf::typed_actor<caf::reacts_to<apply_entries>, caf::reacts_to<answer_queries>, caf::reacts_to<load_snapshot>,
                      caf::reacts_to<take_state_view>, caf::reacts_to<state_built>, caf::reacts_to<apply_due>,
-                     caf::reacts_to<held_due>, caf::reacts_to<evaluate_entries>,
+                     caf::reacts_to<held_due>, caf::reacts_to<evaluate_entries>, caf::reacts_to<view_released>,
                      caf::replies_to<visit_machines>::with<visit_machines>>;
 
 using founding_watcher = caf::typed_actor<caf::reacts_to<founding_news>>;
@@ -229,6 +230,7 @@ TROUPE_LOCAL_MESSAGE(carry_out_chore)
 TROUPE_LOCAL_MESSAGE(apply_entries)
 TROUPE_LOCAL_MESSAGE(answer_queries)
 TROUPE_LOCAL_MESSAGE(apply_due)
+TROUPE_LOCAL_MESSAGE(view_released)
 TROUPE_LOCAL_MESSAGE(held_due)
 TROUPE_LOCAL_MESSAGE(evaluate_entries)
 TROUPE_LOCAL_MESSAGE(evaluation_begun)

@@ -2,6 +2,8 @@
 /// For a state machine whose views keep the old values that commands replace.
 #pragma once
 
+#include "messages/memory_shortage.hpp"
+
 #include <cstdint>
 
 namespace troupe {
@@ -19,8 +21,10 @@ class view_holder : public view_keeper {
 public:
   /// Returns false if it has no view, or cannot measure memory.
   [[nodiscard]] virtual bool has_guarded_views() const = 0;
-  /// Returns the bytes that the process may still allocate. This may be slow. Call it only with guarded views.
-  [[nodiscard]] virtual std::uint64_t memory_left() const = 0;
+  /// See `memory_gauge`. Call it only with guarded views.
+  [[nodiscard]] virtual std::uint64_t memory_before(shortage stage) const = 0;
+  /// The applier has abandoned the replica's snapshot.
+  virtual void note_abandoned_snapshot() = 0;
 };
 
 } // namespace troupe

@@ -26,6 +26,12 @@ public:
       : on_loop{config}, core_{parts.self, parts.group, parts.machine, parts.options.limits.waiting_reads, supported,
                                std::move(on_disk)},
         service_{parts.service}, persister_{std::move(persister)}, on_fatal_{parts.on_fatal} {
+    core_.set_release_sender([this](std::function<void()> release) {
+      caf::anon_send(persister_, let_go{nullptr, [release = std::move(release), self = applier_actor{this}] {
+                                          release();
+                                          caf::anon_send(self, view_released{});
+                                        }});
+    });
     if (service_)
       monitor(service_);
     set_down_handler([this](const caf::down_msg& m) {
@@ -43,6 +49,7 @@ public:
             from_peer<evaluate_entries>(),
             [this](state_built& m) { step(std::move(m)); },
             [this](apply_due m) { step(m); },
+            [this](view_released m) { step(m); },
             [this](held_due m) { step(m); },
             [this](visit_machines& m) {
               auto visitor = visitors_.emplace_back(make_response_promise<visit_machines>());

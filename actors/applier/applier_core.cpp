@@ -370,6 +370,7 @@ void applier_core::advance(queries& batch) {
 // Visits come regularly. So they also measure the state, which would cost too much behind each entry.
 void applier_core::advance(visit_machines& request) {
   constexpr std::uint64_t least_change_bytes = std::uint64_t{1} << 20;
+  request.visitor->applied_index = applied_.value();
   request.visitor->visit(*machine_);
   const auto bytes = machine_->measure_state().bytes;
   const auto change = std::max(bytes, state_bytes_) - std::min(bytes, state_bytes_);

@@ -57,7 +57,10 @@ public:
   void note_end(applier_output& out, instant now);
 
   /// Whether `work_on` is due.
-  [[nodiscard]] bool has_work() const { return !work_.empty() && !waits_; }
+  [[nodiscard]] bool has_work() const { return !work_.empty() && !waits_ && !views_.awaits_release(); }
+
+  /// See `view_guard::set_sender`. `view_released` is to follow each call.
+  void set_release_sender(view_guard::release_sender send) { views_.set_sender(std::move(send)); }
 
 private:
   class service_machine;
@@ -79,6 +82,7 @@ private:
   void receive_part(std::shared_ptr<built_state> part);
   void handle(service_done);
   void handle(apply_due) { waits_ = waits_for_turn_ = false; }
+  void handle(view_released) { views_.note_released(); }
   void handle(held_due);
   void handle(work_on);
   void handle(stop_peer);

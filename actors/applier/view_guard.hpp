@@ -10,8 +10,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,10 +21,20 @@ namespace troupe {
 /// Replicas take views at different times, so no replicated room can count their copies.
 class view_guard {
 public:
+  /// Sends work to the actor that reads snapshots' views. `note_released` is to follow once it is done.
+  using release_sender = std::function<void(std::function<void()>)>;
+
+  /// Without a sender, no snapshot is abandoned. It is called within a command, since one may copy any amount.
+  void set_sender(release_sender send) { send_ = std::move(send); }
+  /// Returns whether commands must wait, because an abandoned view still holds its memory.
+  [[nodiscard]] bool awaits_release() const { return awaits_release_; }
+  void note_released() { awaits_release_ = false; }
+
   /// Returns a snapshot's view. Once it is abandoned it throws `out_of_space`, and the peer tries again later.
   [[nodiscard]] std::shared_ptr<state_view> guard_snapshot(std::unique_ptr<state_view> view) {
     auto guarded = std::make_shared<guarded_view>(std::move(view));
     snapshot_ = guarded;
+    is_retry_ = std::exchange(has_abandoned_, false);
     return guarded;
   }
 
@@ -38,26 +48,19 @@ public:
   }
 
 private:
-  // The disk worker reads the view, and the applier abandons it. A message would free it too late.
-  // The mutex guards `view_` alone. Its holder takes no other lock of ours, and keeps it for one chunk at most.
+  /// Only the disk worker calls it.
   class guarded_view final : public state_view {
   public:
     explicit guarded_view(std::unique_ptr<state_view> view) : view_{std::move(view)} {}
 
     std::string next_chunk() override {
-      const std::lock_guard lock{mutex_};
       if (!view_)
         throw out_of_space{"the process has no memory left for the values that change during the snapshot"};
       return view_->next_chunk();
     }
-    void abandon() {
-      std::unique_ptr<state_view> freed; // After the lock is released.
-      const std::lock_guard lock{mutex_};
-      freed.swap(view_);
-    }
+    void abandon() { view_.reset(); }
 
   private:
-    std::mutex mutex_;
     std::unique_ptr<state_view> view_;
   };
 
@@ -82,17 +85,29 @@ private:
     search.visit(machine);
     if (search.guarded == nullptr)
       return;
-    if (const auto left = search.guarded->memory_left(); left > 0) {
+    if (const auto left = search.guarded->memory_before(shortage::backups); left > 0) {
       unchecked_bytes_ = std::max(unchecked_bytes_, left / parts);
       return;
     }
     for (auto* each : search.keepers)
       each->drop_views();
-    if (const auto snapshot = snapshot_.lock())
-      snapshot->abandon();
+    // Writes are refused during a retry. It may use the reserve, or deletions at a full node would end each snapshot.
+    if (!send_ || snapshot_.expired()
+        || search.guarded->memory_before(is_retry_ ? shortage::critical : shortage::snapshot) > 0)
+      return;
+    search.guarded->note_abandoned_snapshot();
+    awaits_release_ = has_abandoned_ = true;
+    send_([abandoned = std::exchange(snapshot_, {})] {
+      if (const auto view = abandoned.lock())
+        view->abandon();
+    });
   }
 
+  release_sender send_;
   std::weak_ptr<guarded_view> snapshot_;
+  bool has_abandoned_ = false; ///< The last snapshot.
+  bool is_retry_ = false;      ///< The one before it was abandoned.
+  bool awaits_release_ = false;
   std::uint64_t unchecked_bytes_ = allocation_meter::portion_bytes; ///< May be allocated before the next check.
 };
 

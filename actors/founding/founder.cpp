@@ -3,6 +3,7 @@
 #include "actors/link/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/loop/escaped_exception.hpp"
 #include "persistence/errors.hpp"
 
 #include <utility>
@@ -21,7 +22,9 @@ class founder final : public founder_actor::base {
 public:
   founder(caf::actor_config& config, founder_parts parts)
       : founder_actor::base{config}, parts_{std::move(parts)}, founding_{parts_.me, parts_.members,
-                                                                         parts_.directory->standing()} {}
+                                                                         parts_.directory->standing()} {
+    watch_exceptions(*this);
+  }
 
 private:
   behavior_type make_behavior() override {

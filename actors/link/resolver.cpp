@@ -1,5 +1,7 @@
 #include "actors/link/resolver.hpp"
 
+#include "actors/loop/escaped_exception.hpp"
+
 #include <utility>
 
 namespace troupe {
@@ -23,7 +25,9 @@ namespace {
 class resolver : public resolver_actor::base {
 public:
   resolver(caf::actor_config& config, endpoint where, std::uint64_t attempt, dialer_actor asker)
-      : resolver_actor::base{config}, where_{std::move(where)}, attempt_{attempt}, asker_{std::move(asker)} {}
+      : resolver_actor::base{config}, where_{std::move(where)}, attempt_{attempt}, asker_{std::move(asker)} {
+    watch_exceptions(*this);
+  }
 
 private:
   behavior_type make_behavior() override {

@@ -2,6 +2,7 @@
 /// Actors that run on the event loop, and those of them that have sockets.
 #pragma once
 
+#include "actors/loop/escaped_exception.hpp"
 #include "actors/loop/event_loop.hpp"
 #include "actors/loop/turns.hpp"
 #include "messages/timer_slack.hpp"
@@ -24,6 +25,7 @@ template <class Base>
 class on_loop : public with_turns<Base> {
 public:
   explicit on_loop(caf::actor_config& config) : with_turns<Base>{config} {
+    watch_exceptions(*this);
     if (auto* host = dynamic_cast<event_loop*>(config.host))
       loop_ = place_.emplace(host->another_place()).loop();
   }
@@ -147,7 +149,7 @@ private:
       handle();
     } catch (...) {
       auto thrown = std::current_exception();
-      this->quit(caf::scheduled_actor::default_exception_handler(this, thrown));
+      this->quit(handle_escaped_exception(this, thrown));
     }
     if (!this->finalize() && this->is_end_of_turn_due())
       end_turn_behind_sockets();

@@ -78,7 +78,11 @@ return state; },
             on<level_report>(),
             on<level_promised>(),
             [this](const watch_peer& m) { add_subscriber(m.subscriber); },
-            [this](visit_machines& m) { return delegate(parts_.applier, std::move(m)); },
+            [this](visit_machines& m) {
+              if (m.sheds_log_window)
+                core_->shed_log_window();
+              return delegate(parts_.applier, std::move(m));
+            },
             [this](const set_courier& m) { courier_ = m.courier, step(courier_ready{}); },
             [this](want_level m) {
               auto asker = level_askers_[++last_asker_] = make_response_promise<level_outcome>();

@@ -62,6 +62,9 @@ public:
   /// The wall clock for the next steps, in microseconds since 1970. It must have been read before `now`.
   void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
+  /// Keeps only the newest MiB of the durable log in memory. The window then grows again.
+  void shed_log_window() { raft_.trim_log(std::size_t{1} << 20); }
+
   [[nodiscard]] peer_state describe(instant now) const;
   [[nodiscard]] const raft& its_raft() const { return raft_; }
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }

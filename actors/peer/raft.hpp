@@ -68,7 +68,8 @@ public:
   /// When `raft_event::tick` has something to do next.
   [[nodiscard]] instant next_deadline() const;
   /// Frees entries in memory that can be read back from the disk.
-  void trim_log() { peer_.log.trim(peer_.options.limits.log_window_bytes, peer_.disk.durable_last().next()); }
+  void trim_log() { trim_log(peer_.options.limits.log_window_bytes); }
+  void trim_log(std::size_t most_bytes) { peer_.log.trim(most_bytes, peer_.disk.durable_last().next()); }
 
 private:
   enum class phase { made, active, stopped };

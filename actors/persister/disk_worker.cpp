@@ -109,6 +109,8 @@ private:
     snapshot_checked report{what.group, what.index, {}};
     try {
       jobs_.push_back(checking{m.job.from, report, snapshot_state{m.read()}});
+    } catch (const std::bad_alloc&) {
+      throw; // That is no damage.
     } catch (const std::exception& failure) {
       report.trouble = failure.what();
       send(m.job.from, std::move(report));
@@ -175,6 +177,8 @@ private:
     try {
       if (!job.content.next_chunk().empty())
         return true;
+    } catch (const std::bad_alloc&) {
+      throw; // That is no damage.
     } catch (const std::exception& failure) {
       job.report.trouble = failure.what();
     }
@@ -216,6 +220,8 @@ private:
     piece_read report{what, {}, {}};
     try {
       report.bytes = shared_bytes{m.read()->read(what.offset, what.max_bytes)};
+    } catch (const std::bad_alloc&) {
+      throw; // That is no damage.
     } catch (const std::exception& failure) {
       report.trouble = failure.what();
     }

@@ -66,7 +66,12 @@ public:
         [this](const idle_due& m) { guarded([&] { use_pause(m.epoch); }); },
         [this](snapshot_job& m) { guarded([&] { find_way(m); }); },
         [this](build_job& m) { guarded([&] { find_way(m); }); },
-        [this](let_go& m) { send(disk_worker_, carry_out_quietly{[what = std::move(m.what)] {}}); },
+        [this](let_go& m) {
+          send(disk_worker_, carry_out_quietly{[unneeded = std::move(m)] {
+                 if (unneeded.release)
+                   unneeded.release();
+               }});
+        },
     };
   }
 

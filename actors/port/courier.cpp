@@ -3,6 +3,7 @@
 #include "actors/link/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/loop/escaped_exception.hpp"
 
 #include <deque>
 
@@ -14,7 +15,9 @@ namespace {
 class courier_impl : public caf::event_based_actor {
 public:
   courier_impl(caf::actor_config& config, governed_peer peer, duration timeout)
-      : event_based_actor{config}, peer_{std::move(peer)}, timeout_{timeout} {}
+      : event_based_actor{config}, peer_{std::move(peer)}, timeout_{timeout} {
+    watch_exceptions(*this);
+  }
 
   caf::behavior make_behavior() override {
     monitor(peer_);

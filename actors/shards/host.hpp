@@ -43,7 +43,6 @@ class host final : public state_machine,
                    public part_builder,
                    public request_namer,
                    public composite_machine,
-                   public account_holder,
                    public view_keeper {
 public:
   struct parts {
@@ -63,7 +62,7 @@ public:
 
   [[nodiscard]] const std::vector<hosted_shard>& shards() const { return shards_; }
   [[nodiscard]] host_figures figures() const;
-  [[nodiscard]] const memory_account& account() const override { return account_; }
+  [[nodiscard]] const memory_account& account() const { return account_; }
 
   /// Sets the share of memory for kept replies. It is local to this replica: see `reply_table`.
   void limit_replies(std::size_t most_bytes) { most_reply_bytes_ = most_bytes; }

@@ -3,6 +3,7 @@
 #include "actors/link/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/loop/escaped_exception.hpp"
 #include "messages/mutant.hpp"
 #include "persistence/replica_directory.hpp"
 
@@ -64,7 +65,9 @@ replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, 
 class replica_keeper final : public caf::event_based_actor {
 public:
   replica_keeper(caf::actor_config& config, keeper_parts parts)
-      : caf::event_based_actor{config}, parts_{std::move(parts)} {}
+      : caf::event_based_actor{config}, parts_{std::move(parts)} {
+    watch_exceptions(*this);
+  }
 
   caf::behavior make_behavior() override {
     set_down_handler([this](const caf::down_msg& m) { note_end(m); });

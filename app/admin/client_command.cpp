@@ -39,7 +39,7 @@ constexpr std::string_view client_help_lines[] = {
     "NO-EVICT (ON|OFF)",
     "    Kept and shown; clients are not evicted.",
     "NO-TOUCH (ON|OFF)",
-    "    Reads leave no trace anyway.",
+    "    While it is on, reads other than TOUCH are no use of their keys.",
     "PAUSE <timeout> [WRITE|ALL]",
     "    Suspend all, or just write, clients of this node for <timeout> milliseconds.",
     "REPLY (ON|OFF|SKIP)",
@@ -125,6 +125,7 @@ void no_evict(node_call& c) {
 void no_touch(node_call& c) {
   if (!c.is(2, "on") && !c.is(2, "off"))
     return c.reply.error(syntax_error);
+  c.client.no_touch = c.is(2, "on");
   c.reply.ok();
 }
 

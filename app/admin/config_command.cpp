@@ -10,7 +10,7 @@ constexpr std::string_view config_help_lines[] = {
     "GET <pattern> [<pattern> ...]",
     "    Return parameters matching the glob-like <pattern> and their values.",
     "SET <directive> <value> [<directive> <value> ...]",
-    "    Set configuration <directive> to <value>, until the node ends.",
+    "    Set configuration <directive> to <value>. Most settings last until the node ends.",
     "RESETSTAT",
     "    Reset statistics reported by the INFO command.",
     "REWRITE",
@@ -101,8 +101,8 @@ void reset_statistics(node_call& c) {
 
 void rewrite(node_call& c) {
   c.reply.error(
-      "ERR CONFIG REWRITE is not supported: what CONFIG SET changes lasts until the node ends; write what is to "
-      "last into the file that the node was started with");
+      "ERR CONFIG REWRITE is not supported: most of what CONFIG SET changes lasts until the node ends; write what "
+      "is to last into the file that the node was started with");
 }
 
 void config_help(node_call& c) {

@@ -99,6 +99,7 @@ void memory(const info_writer& to) {
   to.bytes("total_system_memory", seen.machine);
   to.none({"used_memory_lua"});
   const auto& stores = to.node.stores;
+  to.line("mem_not_counted_for_evict", seen.used - stores.live_bytes);
   to.line("used_memory_scripts", stores.script_bytes);
   to.line("number_of_cached_scripts", stores.scripts);
   to.line("number_of_functions", stores.functions);

@@ -98,7 +98,9 @@ constexpr metric_row<metric_source> metric_rows[] = {
 
     {"memory_used_bytes", "memory:used_memory", "Allocated memory.", READ(s.memory().used)},
     {"memory_resident_bytes", "memory:used_memory_rss", "Resident memory.", READ(s.memory().resident)},
-    {"memory_log_window_bytes", "memory:mem_not_counted_for_evict", "The log in memory, which the limit leaves out.",
+    {"memory_data_bytes", "memory:used_memory_dataset", "The data, which the limit counts.",
+     READ(s.node.stores.live_bytes)},
+    {"memory_log_window_bytes", "", "The log in memory, which the limit leaves out.",
      READ(s.node.log_window_bytes)},
     {"memory_max_bytes", "memory:maxmemory", "The memory limit; 0: none.", READ(s.node.settings.now().max_memory)},
     {"memory_full", "", "1 while commands that take memory are refused.", 

@@ -6,6 +6,7 @@
 #include "app/node/node_state.hpp"
 #include "app/node/process_memory.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,8 +21,10 @@ public:
 
   /// Measures at the first call only: that takes longer the more memory is used.
   [[nodiscard]] const process_memory& memory() const {
-    if (!memory_)
+    if (!memory_) {
       memory_ = read_process_memory();
+      memory_->used = std::max(memory_->used, node.stores.live_bytes); // Tools subtract these, which are an estimate.
+    }
     return *memory_;
   }
 

@@ -177,7 +177,7 @@ void memory_stats(node_call& c) {
       {"aof.buffer", 0},
       {"keys.count", keys},
       {"keys.bytes-per-key", keys == 0 ? 0 : memory.used / keys},
-      {"dataset.bytes", memory.used},
+      {"dataset.bytes", c.node.stores.live_bytes},
       {"allocator.allocated", memory.used},
       {"allocator.active", memory.held},
       {"allocator.resident", memory.resident},

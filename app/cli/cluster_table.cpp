@@ -7,7 +7,6 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <array>
 #include <iomanip>
 #include <sstream>
 
@@ -15,7 +14,7 @@ namespace troupe {
 
 namespace {
 
-using cluster_row = std::array<std::string, 9>;
+using cluster_row = std::vector<std::string>;
 
 /// Returns the value at `key` as `format` writes it, or a dash if the node does not know it.
 template <class T, class Format>
@@ -55,7 +54,7 @@ cluster_row row_of_member(const nlohmann::json& member, const node_status& asked
 }
 
 std::string aligned_rows(const std::vector<cluster_row>& rows) {
-  std::array<std::size_t, std::tuple_size_v<cluster_row>> widths{};
+  std::vector<std::size_t> widths(rows.front().size());
   for (const auto& row : rows)
     for (std::size_t i = 0; i < row.size(); ++i)
       widths[i] = std::max(widths[i], row[i].size());
@@ -66,7 +65,32 @@ std::string aligned_rows(const std::vector<cluster_row>& rows) {
   return text;
 }
 
+/// Returns nothing if no member reports its memory.
+std::string memory_table_text(const nlohmann::json& members) {
+  const auto count = [](std::uint64_t number) { return std::to_string(number); };
+  const auto limit = [](std::uint64_t bytes) { return bytes == 0 ? "none" : size_in_words(bytes); };
+  std::vector<cluster_row> rows{{"memory", "data", "limit", "resident", "keys", "evicted"}};
+  for (const auto& each : members)
+    if (const auto memory = each.value("memory", nlohmann::json{}); memory.is_object())
+      rows.push_back({"node " + count(each.at("id").get<std::uint64_t>()),
+                      cluster_cell<std::uint64_t>(memory, "data_bytes", size_in_words),
+                      cluster_cell<std::uint64_t>(memory, "limit_bytes", limit),
+                      cluster_cell<std::uint64_t>(memory, "resident_bytes", size_in_words),
+                      cluster_cell<std::uint64_t>(memory, "keys", count),
+                      cluster_cell<std::uint64_t>(memory, "evicted_keys", count)});
+  return rows.size() > 1 ? '\n' + aligned_rows(rows) : "";
+}
+
 } // namespace
+
+std::string notes_text(const node_status& status) try {
+  std::string text;
+  for (const auto& each : nlohmann::json::parse(status.json).value("notes", nlohmann::json::array()))
+    text += "note      " + without_controls(each.at("text").get<std::string>()) + '\n';
+  return text;
+} catch (const nlohmann::json::exception&) {
+  return {};
+}
 
 std::vector<reported_problem> problems_in(const node_status& status) try {
   std::vector<reported_problem> problems;
@@ -93,7 +117,9 @@ std::string cluster_table_text(const node_status& status) try {
   std::vector<cluster_row> rows{{"node", "role", "release", "lag", "contact", "disk_free", "sync", "clock", "address"}};
   for (const auto& each : json.at("cluster"))
     rows.push_back(row_of_member(each, status));
-  return '\n' + aligned_rows(rows) + shard_table_text(status) + problems_text(status);
+  const auto notes = notes_text(status);
+  return '\n' + aligned_rows(rows) + memory_table_text(json.at("cluster")) + shard_table_text(status)
+      + (notes.empty() ? "" : '\n' + notes) + problems_text(status);
 } catch (const nlohmann::json::exception&) {
   return "\nthis program cannot read the node's list of members: see --output json\n";
 }

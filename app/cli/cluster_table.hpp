@@ -25,4 +25,7 @@ struct reported_problem {
 /// Returns the table and the problems, each after an empty line. It is empty for a node of release 0.2 or older.
 [[nodiscard]] std::string cluster_table_text(const node_status& status);
 
+/// Returns one line for each of the node's notes on settings.
+[[nodiscard]] std::string notes_text(const node_status& status);
+
 } // namespace troupe

@@ -1,6 +1,7 @@
 #include "app/cli/node_command.hpp"
 
 #include "actors/logging.hpp"
+#include "actors/loop/escaped_exception.hpp"
 #include "actors/loop/event_loop.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/running_node.hpp"
@@ -8,6 +9,7 @@
 #include "app/cli/node/node_log.hpp"
 #include "app/cli/node/pod.hpp"
 #include "app/cli/node/reloader.hpp"
+#include "app/cli/node/stored_limit.hpp"
 #include "app/cli/stop_signals.hpp"
 #include "app/http/service.hpp"
 #include "app/node/process_memory.hpp"
@@ -66,8 +68,26 @@ void end_soon() {
   // The log's thread writes through this stream, so it can add no line now. The lock is never given back, and the alarm
   // bounds the wait for it.
   ::flockfile(stderr);
-  write_message(format, "critical", "troupe node: " + end.words);
+  const bool lacks_memory = end.words.find("bad_alloc") != std::string::npos;
+  write_message(format, "critical",
+                "troupe node: " + end.words + (lacks_memory ? "; it is out of memory, so give it more" : ""));
   ::_exit(static_cast<int>(bad_data ? exit_code::bad_data : exit_code::failed));
+}
+
+// Ends the process for an exception that has escaped an actor or a thread. No memory may be left to describe it.
+template <log_format format>
+[[noreturn]] void end_for_exception() try {
+  std::string words = "an exception has ended the node";
+  try {
+    if (const auto thrown = std::current_exception())
+      std::rethrow_exception(thrown);
+  } catch (const std::exception& fault) {
+    words.append(": ").append(fault.what());
+  }
+  end_at_once({node_end::reason::failed, words}, format);
+} catch (...) {
+  (void)std::fputs("troupe node: out of memory, or an unknown exception\n", stderr);
+  ::_exit(static_cast<int>(exit_code::failed));
 }
 
 // A removed node answers its clients first: the main thread, which waits for signals, does that.
@@ -257,13 +277,13 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   return options;
 }
 
-// Each group keeps a window, and nothing frees it. So the default shrinks on a small node.
+// Each group keeps a window. So the default shrinks on a small node.
 std::size_t log_window_of(const node_settings& settings) {
   constexpr std::uint64_t least_bytes = std::uint64_t{4} << 20;
   const std::uint64_t wanted = settings.peer.limits.log_window_bytes;
   if (settings.is_log_window_given)
     return wanted;
-  auto for_all = resp::memory_allowed() / 8;
+  auto for_all = static_cast<std::uint64_t>(resp::read_system_memory().allowed) / 8;
   if (settings.max_memory != 0)
     for_all = std::min(for_all, settings.max_memory / 2);
   return std::clamp(for_all / (settings.is_sharded ? 4 : 1), least_bytes, wanted);
@@ -299,6 +319,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
                         reloader& changes) {
   node_system_config config;
   caf::put(config.content, std::string{event_loop::io_setting}, settings.io);
+  caf::put(config.content, terminate_setting, true);
   auto files = real_file_system(); // Outlives every actor that writes.
   caf::actor_system system{config};
   auto options = options_of(settings);
@@ -309,7 +330,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
       system,
       placement::io,
       {.log = log_for_script, .processor_time = scripts::thread_processor_time, .is_sharded = settings.is_sharded},
-      settings.has_memory_backstop ? &resp::memory_left : nullptr};
+      settings.has_memory_backstop ? &resp::memory_before : nullptr};
   if (settings.is_sharded)
     options.shards = sharding::setup{{.shards = shard_count,
                                       .replicas = static_cast<std::uint32_t>(settings.replicas),
@@ -324,6 +345,9 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   for_clients.links = node.acceptor();
   for_clients.shards = node.shards();
   for_clients.home = {settings.id.value(), options.peer.seed};
+  const stored_limit limit{*files, options.data_directory, settings.max_memory};
+  for_clients.stored_limit = limit.load();
+  for_clients.store_limit = [limit](std::uint64_t bytes) { return limit.store(bytes); };
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
   if (auto words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
@@ -371,6 +395,9 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
 } // namespace
 
 exit_code run_node(node_settings settings, const configuration_reader& read_again) {
+  resp::fit_allocator_to_limits();
+  std::set_terminate(settings.logs_as == log_format::json ? end_for_exception<log_format::json>
+                                                          : end_for_exception<log_format::text>);
   stop_signals stop{SIGHUP, SIGUSR1};
   reloader changes{settings, read_again};
   set_up_logging(settings);

@@ -1,5 +1,6 @@
 #include "app/cli/upgrade_command.hpp"
 
+#include "app/cli/cluster_table.hpp"
 #include "app/cli/tool_client.hpp"
 #include "app/health/version.hpp"
 
@@ -44,6 +45,8 @@ exit_code run_upgrade(const upgrade_settings& settings) {
   if (reply.number < std::int64_t{highest_feature_level})
     std::cerr << "troupe upgrade: " << to_string(client.address()) << " runs an older release, or has a lower "
               << "--max-feature-level; so it does not rise to level " << highest_feature_level << '\n';
+  if (const auto* node = std::get_if<node_status>(&status))
+    std::cerr << notes_text(*node);
   std::cout << "done: the cluster is at feature level " << reply.number << '\n';
   return exit_code::ok;
 }

@@ -101,6 +101,16 @@ void call::require_memory(std::uint64_t bytes, const kv::record* replaced) const
     refuse(cannot_fit(all, added));
 }
 
+void call::require_growth(std::uint64_t bytes) const {
+  if (has_level(strict_room_level) && !TROUPE_MUTANT(N17))
+    require_memory(bytes);
+}
+
+void call::require_room_for_deadline(std::string_view key) const {
+  if (db.find(key)->deadline() == 0)
+    require_growth(kv::record::bytes_of_deadline + key.size());
+}
+
 void call::spend_on(const kv::record& whole) const {
   spend(1); // A refusal must come before the walk.
   spend(work_of(whole));

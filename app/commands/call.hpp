@@ -85,6 +85,10 @@ public:
   /// Throws `refused` unless the entry has room for `bytes` more, in the place of `replaced` if that is not null.
   /// A handler whose effect can be far larger than its arguments calls this, before it changes anything.
   void require_memory(std::uint64_t bytes, const kv::record* replaced = nullptr) const;
+  /// Does the same from `strict_room_level` on, for a command that Redis allows with full memory.
+  void require_growth(std::uint64_t bytes) const;
+  /// Does that for a deadline of `key`, which must be there.
+  void require_room_for_deadline(std::string_view key) const;
 
   /// A string's bytes; nothing if there is no such key. Throws `refused` if it is of another type. Valid until the next
   /// change.

@@ -45,6 +45,27 @@ bool adds_field_deadlines(std::string_view name) {
   return name.starts_with("hexpire") || name.starts_with("hpexpire") || name == "hgetex";
 }
 
+/// Returns whether such a command calls `call::require_growth`.
+bool may_grow_a_key(std::string_view name) {
+  return name.starts_with("expire") || name.starts_with("pexpire") || name.starts_with("rename") || name == "getex"
+      || name == "smove";
+}
+
+/// Returns the most live bytes that the arguments of a write become. A sorted set holds each member twice.
+std::uint64_t most_stored_of(std::string_view name, command_words arguments) {
+  const bool is_sorted = name.starts_with('z') || name.starts_with("geo");
+  const bool has_deadlines = name == "hsetex" || name == "msetex";
+  const std::uint64_t beside_each = name.starts_with("mset") ? 48 : is_sorted || has_deadlines ? 32 : 16;
+  std::uint64_t sum = most_bytes_of_new_key + arguments[1].size();
+  for (const auto each : arguments)
+    sum += beside_each
+        + (name == "hsetex"                 ? 3
+               : is_sorted || has_deadlines ? 2
+                                            : 1)
+            * (each.size() + std::min<std::uint64_t>(each.size() / 8, 128));
+  return sum;
+}
+
 bool copies_values(std::string_view name) {
   return (name.ends_with("store") && name != "restore") || name == "copy" || name == "bitop"
       || name.starts_with("georadius") || name == "troupe|merge-from" || adds_deliveries(name);
@@ -159,7 +180,7 @@ std::uint64_t room_left_in(kv::databases& all) {
 bool has_room_for(kv::databases& all, std::uint64_t bytes) {
   if (bytes <= room_left_in(all))
     return true;
-  all.context().lacks_room = true;
+  all.context().lacks_room = all.context().is_refused = true;
   return false;
 }
 
@@ -180,11 +201,15 @@ bool may_add_more(const planned_write& write, std::uint64_t bytes) {
   return copies_values(write.row->name) || highest_offset_of(write) + most_added_by(write) > bytes;
 }
 
-std::uint64_t room_to_begin(const command& row, command_words arguments) {
+std::uint64_t room_to_begin(const command& row, command_words arguments, feature_level level) {
   constexpr std::uint64_t negligible_bytes = std::uint64_t{16} << 10;
+  constexpr std::size_t negligible_arguments = 256;
   const auto bytes = bytes_of_arguments(arguments);
-  if (bytes <= negligible_bytes && row.name.front() != 'x') [[likely]]
+  const bool is_small = bytes <= negligible_bytes && arguments.size() <= negligible_arguments;
+  if (is_small && row.name.front() != 'x') [[likely]]
     return 0;
+  if (level >= strict_room_level && (adds_deliveries(row.name) || (!is_small && row.takes_memory())))
+    return most_stored_of(row.name, arguments);
   if (bytes > negligible_bytes && (row.takes_memory() || row.name.starts_with("rename")))
     return bytes;
   return adds_deliveries(row.name) ? bytes : 0;
@@ -204,9 +229,10 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   if (surely_fit(all, writes, room))
     return true;
   // Deletions run whatever the room, and trying them would only cost memory.
-  if (std::ranges::none_of(writes, [](const planned_write& each) {
+  if (std::ranges::none_of(writes, [&](const planned_write& each) {
         return each.row->takes_memory() || adds_field_deadlines(each.row->name)
-            || room_to_begin(*each.row, each.arguments) != 0;
+            || room_to_begin(*each.row, each.arguments, context.level) != 0
+            || (context.level >= strict_room_level && may_grow_a_key(each.row->name));
       }))
     return true;
   auto trial = all.fork(kv::fork_kind::trial);

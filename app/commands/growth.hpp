@@ -13,10 +13,17 @@
 
 namespace troupe::commands {
 
+/// From this level on, every write that grows must fit room and margin, and a session stores no refusal.
+inline constexpr feature_level strict_room_level = 4;
+
+/// No empty value takes more, beside its key.
+inline constexpr std::uint64_t most_bytes_of_new_key = 256;
+
 /// A transaction's or script's copies may pass its room by so much.
 inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 
-/// Returns whether the present entry may add `bytes` to the live bytes. If not, it sets `apply_context::lacks_room`.
+/// Returns whether the present entry may add `bytes` to the live bytes. If not, it sets `apply_context::lacks_room`
+/// and `is_refused`.
 [[nodiscard]] bool has_room_for(kv::databases& all, std::uint64_t bytes);
 
 /// Returns the error for a write of `bytes` that does not fit.
@@ -26,7 +33,7 @@ inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 
 /// Returns the bytes that a write must have room for before it begins; 0 if the margin covers it.
 /// A handler whose effect can be far larger than its arguments calls `call::require_memory`, too.
-[[nodiscard]] std::uint64_t room_to_begin(const command& row, command_words arguments);
+[[nodiscard]] std::uint64_t room_to_begin(const command& row, command_words arguments, feature_level level);
 
 /// A write whose arguments its row accepts.
 struct planned_write {

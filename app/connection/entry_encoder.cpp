@@ -64,6 +64,7 @@ commands::call_header entry_encoder::header_for(const commands::command& row, st
   commands::call_header header;
   header.database = database;
   header.resp3 = client_.resp3;
+  header.is_no_touch = is_no_touch();
   if (const auto& limits = node_.settings.now().encodings; row.is_write() && limits != kv::encoding_limits{})
     header.limits = limits; // All replicas go by the limits of this node.
   if (row.has(commands::seeded))

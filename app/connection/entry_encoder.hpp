@@ -24,7 +24,7 @@ public:
 
   /// Returns whether a command of the store goes as a short entry. At level 0 there is no other form.
   [[nodiscard]] bool is_short(const commands::command& row, command_words arguments) const {
-    if (!row.has_short_form() || client_.database != 0)
+    if (!row.has_short_form() || client_.database != 0 || is_no_touch())
       return false;
     // A short entry has no deadline, and only a short GET carries the time that a read needs.
     const bool is_complete =
@@ -73,6 +73,8 @@ public:
   }
 
 private:
+  [[nodiscard]] bool is_no_touch() const { return client_.no_touch && node_.level >= commands::no_touch_level; }
+
   const node_state& node_;
   const client_state& client_;
   std::string attachment_;

@@ -225,8 +225,7 @@ void diagnosis::check_store(bool is_importing, bool is_memory_full) {
   if (is_memory_full)
     problems_.push_back(
         {"memory_full", nobody, "writes that need memory are refused: a voter has reached its memory limit",
-         "delete keys, or raise maxmemory on every node; without maxmemory, give the nodes more memory. "
-         "A cache needs its maxmemory-policy on every node"});
+         "delete keys, or raise maxmemory on every node; without maxmemory, give the nodes more memory"});
 }
 
 // The leader knows the error of each clock, and a follower only that of its own.

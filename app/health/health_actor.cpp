@@ -35,7 +35,8 @@ constexpr auto between_disk_measurements = std::chrono::seconds{2};
 using disk_gauge = caf::typed_actor<caf::replies_to<measure_disk_room>::with<measured_disk_room>>;
 
 /// Runs in a thread of its own, because a file system may hang.
-disk_gauge::behavior_type measure_disk(const std::string& directory) {
+disk_gauge::behavior_type measure_disk(disk_gauge::pointer self, const std::string& directory) {
+  watch_exceptions(*self);
   return {[directory](measure_disk_room) {
     std::error_code failure;
     const auto space = std::filesystem::space(directory, failure);

@@ -19,6 +19,19 @@ constexpr std::size_t longest_report_text = 300;
 /// A report's times must be within this bound, so that their sums cannot overflow.
 constexpr std::int64_t largest_report_time = std::int64_t{1} << 60;
 
+/// Passes the members of a memory report that release 0.4 has, with two that only its leaders need.
+/// Those evict for a low `most_room`, unless a view seems to hold the memory.
+template <class Report>
+void visit_memory(const auto& all, Report& of) {
+  bool is_view_held = of.is_guard_first();
+  std::int64_t used_without_views = of.used - (is_view_held ? 1 : 0);
+  all(of.limit, of.is_backstop, of.used, used_without_views, of.live_bytes, of.needed, is_view_held, of.margin,
+      of.most_room, of.groups, of.replicas, of.wanted, of.wanting_group);
+  if constexpr (!std::is_const_v<Report>)
+    if (!of.is_backstop && used_without_views < of.used - 1)
+      of.used = used_without_views;
+}
+
 /// Passes the members of a report, or of one of its parts, in their order on the wire.
 template <class Visitor, class Part>
 void visit_members(Visitor& visit, Part& of) {
@@ -34,8 +47,9 @@ void visit_members(Visitor& visit, Part& of) {
   else if constexpr (std::is_same_v<plain, replica_progress>)
     all(of.group, of.last, of.applied);
   else if constexpr (std::is_same_v<plain, memory_report>)
-    all(of.limit, of.is_backstop, of.used, of.used_without_views, of.live_bytes, of.needed, of.is_view_held, of.margin,
-        of.most_room, of.groups, of.growth, of.wanted, of.wanting_group);
+    visit_memory(all, of);
+  else if constexpr (std::is_same_v<plain, replica_size>)
+    all(of.group, of.growth);
   else if constexpr (std::is_same_v<plain, follower_report>)
     all(of.id, of.match, of.is_connected, of.behind_for);
   else
@@ -51,6 +65,15 @@ void visit_appended(auto& visit, auto& report) {
   visit(report.memory);
   visit(report.terms);
   visit(report.events);
+}
+
+/// Passes the members of a memory report that follow those of release 0.4.
+void visit_memory_details(auto& visit, auto& of) {
+  const auto all = [&](auto&... members) { (visit(members), ...); };
+  for (auto& each : of.replicas)
+    all(each.applied, each.bytes);
+  all(of.resident, of.allowed, of.keys, of.expiring_keys, of.evicted_keys, of.max_memory, of.max_memory_flag,
+      of.policy_flag, of.policy, of.is_policy_set);
 }
 
 struct report_writer {
@@ -166,6 +189,8 @@ std::string encode(const health_report& report) {
   report_writer write{wire_writer{bytes}};
   write(report);
   visit_appended(write, report);
+  if (report.memory && !report.memory->counts_process)
+    visit_memory_details(write, *report.memory);
   return bytes;
 }
 
@@ -175,6 +200,10 @@ std::optional<health_report> decode_health_report(std::string_view bytes) {
   read(report);
   if (!read.in.complete())
     visit_appended(read, report);
+  if (report.memory && read.in.complete())
+    report.memory->counts_process = true;
+  else if (report.memory)
+    visit_memory_details(read, *report.memory);
   return read.in.sound() ? std::optional{std::move(report)} : std::nullopt;
 }
 

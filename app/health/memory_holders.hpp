@@ -29,9 +29,7 @@ struct memory_holders {
              {"client_output", "unread replies", output},
              {"client_input", "unexecuted commands", input}}};
   }
-  /// Returns what takes no room from the keys. Its own shares bound it.
-  [[nodiscard]] std::uint64_t buffers() const { return kept_replies + output + input; }
-  [[nodiscard]] std::uint64_t sum() const { return keys + sessions + buffers(); }
+  [[nodiscard]] std::uint64_t sum() const { return keys + sessions + kept_replies + output + input; }
 };
 
 /// Returns the share for the output of all clients, and that for their input. `limit` is not 0.
@@ -47,5 +45,13 @@ inline constexpr std::uint64_t buffer_margin_bytes = std::uint64_t{64} << 20;
   constexpr std::uint64_t most = std::uint64_t{256} << 20;
   return limit == 0 ? most : std::clamp(limit / 16, std::uint64_t{16} << 20, most);
 }
+
+/// Returns the share for a cache that takes `most` bytes without a limit: tracked keys, or scripts.
+[[nodiscard]] constexpr std::uint64_t cache_share(std::uint64_t limit, std::uint64_t most) {
+  return limit == 0 ? most : std::clamp(limit / 8, std::uint64_t{8} << 20, most);
+}
+
+/// A node that is short of memory keeps so much of each such cache.
+inline constexpr std::uint64_t least_cache_bytes = std::uint64_t{1} << 20;
 
 } // namespace troupe::resp

@@ -1,6 +1,7 @@
 #include "app/health/status.hpp"
 
 #include "app/health/diagnosis.hpp"
+#include "app/health/memory_status.hpp"
 #include "app/health/placement_status.hpp"
 #include "app/health/shard_status.hpp"
 #include "app/health/version.hpp"
@@ -22,6 +23,15 @@ std::uint64_t microseconds(duration span) {
 template <class T>
 nlohmann::ordered_json or_null(const std::optional<T>& value) {
   return value ? nlohmann::ordered_json(*value) : nlohmann::ordered_json{};
+}
+
+nlohmann::ordered_json memory_json(const memory_report& of) {
+  const auto if_known = [&](auto value) { return or_null(of.counts_process ? std::nullopt : std::optional{value}); };
+  return {{"data_bytes", of.live_bytes},
+          {"limit_bytes", of.is_backstop ? 0 : of.limit},
+          {"resident_bytes", if_known(of.resident)},
+          {"keys", if_known(of.keys)},
+          {"evicted_keys", if_known(of.evicted_keys)}};
 }
 
 nlohmann::ordered_json member_json(const member_health& one, const node_status& status) {
@@ -56,6 +66,9 @@ nlohmann::ordered_json member_json(const member_health& one, const node_status& 
   json["lag"] = or_null(one.lag);
   json["disk_free_bytes"] = or_null(report.disk_free_bytes);
   json["disk_full"] = or_null(one.is_disk_full);
+  const auto newest = status.memory.find(one.member.id);
+  const auto memory = newest != status.memory.end() ? std::optional{newest->second} : report.memory;
+  json["memory"] = memory ? memory_json(*memory) : nlohmann::ordered_json{};
   json["sync_us"] = or_null(report.recent_sync ? std::optional{microseconds(*report.recent_sync)} : std::nullopt);
   json["sync_pending_ms"] = reported(microseconds(report.sync_pending_for) / 1000);
   json["clock_offset_ms"] = or_null(one.clock_offset ? std::optional{*one.clock_offset / 1000} : std::nullopt);
@@ -98,14 +111,15 @@ void explain_full_memory(cluster_problem& full, const diagnosis& found, const no
     return std::ranges::any_of(found.members(),
                                [id](const member_health& one) { return one.member.id == id && one.role == "learner"; });
   };
-  for (const auto& [id, report] : status.memory) {
-    if (!report.is_limit_too_low() || (full.node == nobody ? is_learner(id) : full.node != id))
-      continue;
-    const auto node = node_names(std::vector<peer_id>{id});
-    full.text.append("; ").append(node).append(" has a maxmemory of ").append(std::to_string(report.limit));
-    full.text.append(" bytes, but needs ").append(std::to_string(report.needed)).append(" bytes without any keys");
-    full.remedy = "raise maxmemory at " + node + " with CONFIG SET or --max-memory; deleting keys does not help";
-    return;
+  auto voters = status.memory;
+  std::erase_if(voters,
+                [&](const auto& each) { return full.node == nobody ? is_learner(each.first) : full.node != each.first; });
+  if (const auto cause = find_memory_cause(voters)) {
+    full.text += "; " + cause->text;
+    if (!status.shards || !cause->is_obvious || voters.at(cause->node).is_limit_too_low())
+      full.remedy = cause->remedy;
+    if (const auto& policy = voters.at(cause->node).policy; status.peer.level < 3 && !policy.empty() && policy != "noeviction")
+      full.remedy = "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish";
   }
   if (!status.shards || full.node == status.peer.id)
     full.text += name_holders(status);
@@ -198,6 +212,9 @@ std::string status_json(const node_status& status) {
   diagnosis found{peer, status.health ? *status.health : health_records{}};
   found.check_store(status.is_importing, status.is_memory_full);
   add_diagnosis(json, found, status);
+  json["notes"] = nlohmann::ordered_json::array();
+  for (const auto& each : memory_notes(status.memory, peer.id, peer.level))
+    json["notes"].push_back({{"code", each.code}, {"text", each.text}});
   if (status.shards)
     json["shards"] = shards_json(*status.shards);
   return json.dump();

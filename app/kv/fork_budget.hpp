@@ -5,6 +5,7 @@
 #include "messages/fork_abandoned.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <unordered_map>
 #include <utility>
 
@@ -44,10 +45,13 @@ public:
   /// Replaces it, and returns the old one.
   static fork_budget* activate(fork_budget* next) { return std::exchange(active_, next); }
 
-  [[nodiscard]] bool is_spent() const { return has_thrown_ || bytes_ > most_bytes_; }
+  /// Lets `grant` raise the budget by the bytes that it is asked for. The verdict is then this replica's alone.
+  void extend_by(std::function<bool(std::uint64_t)> grant) { grant_ = std::move(grant); }
+
+  [[nodiscard]] bool is_spent() { return has_thrown_ || !fits(0); }
   /// Throws `fork_abandoned` unless `bytes` more would fit.
   void require(std::uint64_t bytes = 0) {
-    if (!is_enforced_ || bytes_ + bytes <= most_bytes_)
+    if (!is_enforced_ || fits(bytes))
       return;
     has_thrown_ = true;
     throw fork_abandoned{};
@@ -69,11 +73,18 @@ public:
   }
 
 private:
+  [[nodiscard]] bool fits(std::uint64_t bytes) {
+    if (bytes_ + bytes > most_bytes_ && grant_ && grant_(bytes_ + bytes - most_bytes_))
+      most_bytes_ = bytes_ + bytes;
+    return bytes_ + bytes <= most_bytes_;
+  }
+
   // Only its own thread reads or writes it, so actors share nothing.
   static inline thread_local fork_budget* active_ = nullptr;
 
   std::uint64_t most_bytes_;
   fork_budget* outer_;
+  std::function<bool(std::uint64_t)> grant_;
   std::uint64_t bytes_ = 0;
   std::unordered_map<const void*, std::uint64_t> parts_; ///< Never iterated.
   bool is_enforced_ = true;

@@ -85,6 +85,8 @@ struct apply_context {
   static constexpr std::uint64_t no_bound = ~std::uint64_t{};
   std::uint64_t most_live_bytes = no_bound;
   bool lacks_room = false; ///< That bound has refused a command of the entry.
+  /// The last command was refused for memory or for an import, and has changed nothing. Its caller resets this.
+  bool is_refused = false;
   /// Takes the hits and misses of reads. Null: nobody counts them.
   read_log* reads = nullptr;
   bool is_tip = false;            ///< A tip counts only the reads of scripts. The replica counts the others.
@@ -92,6 +94,7 @@ struct apply_context {
   /// The arguments of a read that `keyspace::find` has yet to count as keys, and whether that uses them.
   std::span<const std::string_view> uncounted = {};
   bool is_read_a_use = false;
+  bool is_no_touch = false; ///< The command is of a client with CLIENT NO-TOUCH.
 
   [[nodiscard]] bool needs_reply() const { return is_awaited || is_reply_replicated; }
 };

@@ -168,7 +168,7 @@ void record::set_deadline(generation now, std::int64_t deadline) {
 }
 
 void record::assign(generation now, std::string_view value) {
-  const auto fits = [&](std::size_t room) { return value.size() <= room && value.size() + 64 >= room / 2; };
+  const auto fits = [&](std::size_t room) { return value.size() <= room && value.size() / 4 * 5 + 24 >= room; };
   if (what() != kind::string || !is_value_writable(now) || !fits(string().value_room)) {
     *this = record{now, key(), value};
     return;

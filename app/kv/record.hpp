@@ -70,6 +70,9 @@ public:
         + (what() == kind::string ? string().value_bytes : live_bytes_of_elements());
   }
 
+  static constexpr std::uint64_t bytes_beside_key = 76;
+  static constexpr std::uint64_t bytes_of_deadline = 20;
+
   [[nodiscard]] use_stamp use() const {
     return use_stamp{block_->use_high.load(std::memory_order_relaxed)} << 16
         | block_->use_low.load(std::memory_order_relaxed);
@@ -141,9 +144,6 @@ private:
     std::uint32_t value_bytes;
     std::uint32_t value_room;
   };
-
-  static constexpr std::uint64_t bytes_beside_key = 76;
-  static constexpr std::uint64_t bytes_of_deadline = 20;
 
   [[nodiscard]] std::uint64_t live_bytes_of_elements() const;
   [[nodiscard]] static std::size_t part_bytes(kind what);

@@ -62,6 +62,8 @@ public:
   [[nodiscard]] bool has_completed(std::string_view digest) const;
   /// Returns whether only EVAL has cached the script.
   [[nodiscard]] bool is_evictable(std::string_view digest) const;
+  /// Returns the part of `room` that the sources of SCRIPT LOAD take.
+  [[nodiscard]] std::uint64_t loaded_bytes() const { return loaded_bytes_; }
   /// Returns whether `cache` can make room for a source of that size.
   [[nodiscard]] bool has_room(std::size_t bytes, std::uint64_t room) const;
   /// Adds a source, and evicts the oldest ones of EVAL as far as `room` demands. SCRIPT LOAD keeps a known one for

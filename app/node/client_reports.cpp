@@ -53,6 +53,7 @@ std::string describe_client(const node_state& node, const client_state& client) 
   flags += client.caching && client.caching->mode().is_broadcast ? "B" : "";
   flags += who.origin.is_unix_socket ? "U" : "";
   flags += client.no_evict ? "e" : "";
+  flags += client.no_touch ? "T" : "";
   auto text = "id=" + std::to_string(who.id) + " addr=" + who.address + " laddr=" + who.local_address;
   text += " fd=" + std::to_string(who.id) + " name=" + client.name + " age=" + seconds_since(who.since);
   text += " idle=" + seconds_since(client.last_active) + " flags=" + (flags.empty() ? "N" : flags);

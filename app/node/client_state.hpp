@@ -48,6 +48,7 @@ struct client_options {
   bool is_muted = false;       ///< CLIENT REPLY OFF.
   unsigned skip_countdown = 0; ///< CLIENT REPLY SKIP: 2 during that command, 1 during the next, which gets no reply.
   bool no_evict = false;
+  bool no_touch = false;
   bool reads_replicas = false; ///< READONLY.
   bool wants_only_rdb = false; ///< REPLCONF RDB-ONLY.
   login as;

@@ -1,6 +1,5 @@
 #include "app/node/memory_plan.hpp"
 
-#include "app/store/room_request.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -17,130 +16,136 @@ constexpr std::int64_t least_renewal_bytes = std::int64_t{64} << 10;
 /// A leader that runs scripts holds new data twice, and the log may hold it once more.
 constexpr std::int64_t most_copies_of_new_data = 3;
 
+bool has_limit(const memory_report& node) {
+  return node.limit > 0 && node.groups > 0;
+}
+
+/// What one voter grants one of its groups.
+struct voter_grant {
+  std::int64_t room = 0;
+  std::int64_t margin = 0;
+  std::int64_t capacity = 0;
+};
+
 // An even share would stop the writers of one busy group early. So the groups together get half the margin on top.
-std::int64_t share_of_room(const memory_report& of) {
-  return TROUPE_MUTANT(N4) ? of.room() + of.limit : std::min(of.room(), (of.room() + of.margin / 2) / of.groups);
+voter_grant grant_of_store(const memory_report& of, std::int64_t usual_margin) {
+  const auto margin = std::min(of.margin, usual_margin);
+  return {TROUPE_MUTANT(N4) ? of.room() + of.limit : std::min(of.room(), (of.room() + margin / 2) / of.groups),
+          margin / of.groups, of.limit - of.used + of.live_bytes};
 }
 
-using commands::reserve_part;
-
-/// Returns the most room that the system's limit bears at once in a cache.
-std::int64_t most_room_of_cache(const memory_report& of) {
-  return of.most_room != 0 && !of.is_view_held ? of.most_room : memory_limits::unbounded;
+/// Returns a group's share of what a cache has free. All groups evict for a waiting write.
+std::int64_t share_of_free(const memory_report& of) {
+  return ((TROUPE_MUTANT(N16) ? of.room() : of.limit - of.used) - of.wanted) / of.groups;
 }
 
-// Evicting frees nothing while a view holds the keys, so the measured memory would empty the store.
-std::int64_t share_of_evicting(const memory_report& of) {
-  return std::min(of.limit - of.used_without_views - of.wanted, most_room_of_cache(of)) / of.groups;
+std::int64_t share_of_reserve(const memory_report& of) {
+  return std::max<std::int64_t>(of.limit / reserve_part / of.groups, 1);
 }
 
-// All groups evict for a waiting write. Its own group gets that room once all of it is free.
-std::int64_t room_of_evicting(const memory_report& of, std::uint64_t group) {
-  const auto share = share_of_evicting(of);
-  const auto used = of.is_view_held ? std::max(of.used_without_views, of.used - of.margin / 4) : of.used_without_views;
-  const bool is_granted = of.wanted > 0 && of.wanting_group == group && used + of.wanted <= of.limit;
-  return is_granted ? std::max(share, std::min(share + of.wanted, most_room_of_cache(of))) : share;
+voter_grant grant_of_cache(const memory_report& of, std::uint64_t group, std::int64_t usual_margin) {
+  // Evicting groups get no room on top. They take that half of the margin here instead, so that larger values fit.
+  voter_grant grant{of.is_backstop ? memory_limits::unbounded : share_of_free(of),
+                    std::min({of.margin, (of.margin + of.margin / 2) / of.groups, cache_margin_factor * usual_margin}),
+                    of.limit - of.used + of.live_bytes};
+  if (of.wanting_group == group && of.used + of.wanted <= of.limit) // All that the waiting write needs is free.
+    grant.room += of.wanted;
+  if (of.most_room != 0) // Eviction must promise no room that the system would not bear.
+    grant.capacity = std::min(grant.capacity, std::max<std::int64_t>(of.most_room, 0) + grant.margin);
+  return grant;
 }
 
-// Evicting groups get no room on top. They take that half of the margin here instead, so that larger values fit.
-std::int64_t share_of_margin(const memory_report& of, bool evicts) {
-  return std::min(of.margin, (evicts ? of.margin + of.margin / 2 : of.margin) / of.groups);
+/// Returns the voter for whose data a cache evicts. Returns null while some guard would refuse writes before that:
+/// the room is then the guard's, and must cost no key.
+const memory_report* find_fullest_cache(std::span<const memory_report> voters) {
+  const memory_report* fullest = nullptr;
+  auto guarded_room = memory_limits::unbounded;
+  for (const auto& each : voters) {
+    if (each.is_limit_too_low())
+      return nullptr;
+    if (has_limit(each) && (each.is_backstop || each.most_room != 0))
+      guarded_room = std::min(guarded_room, (each.is_backstop ? each.room() : each.most_room) / each.groups);
+    if (has_limit(each) && !each.is_backstop && (fullest == nullptr || share_of_free(each) < share_of_free(*fullest)))
+      fullest = &each;
+  }
+  if (fullest == nullptr || share_of_free(*fullest) < 0 || TROUPE_MUTANT(N16))
+    return fullest;
+  const auto until_eviction = share_of_free(*fullest) - share_of_reserve(*fullest);
+  return guarded_room >= std::max<std::int64_t>(until_eviction, 1) ? fullest : nullptr;
 }
 
-/// Returns whether nothing may be evicted for the room that the node has.
-bool forbids_eviction(const memory_report& node) {
-  if (node.is_backstop)
-    return node.room() < node.limit / reserve_part;
-  return node.is_limit_too_low() || is_strained(node, 2);
-}
-
-/// Returns whether the node would have its reserve if all its groups evicted all their keys.
-bool can_regain_reserve(const memory_report& node) {
-  return node.limit <= 0 || node.groups <= 0
-      || share_of_evicting(node) + node.live_bytes / node.groups > 2 * node.limit / reserve_part / node.groups;
+/// Returns whether the node's groups together can evict for one that has no key to evict.
+bool can_others_evict(const memory_report& node, kv::eviction_policy policy) {
+  if (kv::is_volatile(policy))
+    return node.expiring_keys > 0 && !TROUPE_MUTANT(N20);
+  return share_of_free(node) + node.live_bytes / node.groups > 2 * share_of_reserve(node);
 }
 
 } // namespace
 
-bool is_strained(const memory_report& node, std::int64_t part) {
-  const bool nears_system_limit = node.most_room != 0 && node.most_room < node.margin / (2 * part);
-  return node.is_view_held && node.limit > 0 && node.used > node.used_without_views
-      && (node.used > node.limit + node.margin / part || nears_system_limit);
+std::int64_t most_room_within(std::int64_t headroom) {
+  if (headroom >= memory_limits::unbounded)
+    return 0;
+  return headroom > 0 ? headroom / most_copies_of_new_data + 1 : headroom - 1; // Never 0.
 }
 
-std::int64_t backstop_within(std::int64_t allowed) {
-  return std::max(std::min(allowed / 10 * 9, allowed - 2 * usual_memory_margin), allowed / 2);
-}
-
-std::int64_t margin_within(std::int64_t allowed, std::int64_t limit) {
-  return allowed == 0 ? usual_memory_margin : std::clamp((allowed - limit) / 4, least_entry_room, usual_memory_margin);
-}
-
-// The allocator cannot use the last bytes, and reads and deletions need some.
-std::int64_t most_room_within(std::int64_t allowed, std::int64_t used) {
-  const auto usable = allowed - std::min(allowed / 16, usual_memory_margin);
-  return allowed == 0 ? 0 : ((usable - used) / most_copies_of_new_data) | 1; // Never 0.
-}
-
-memory_report with_more_used(memory_report node, std::int64_t bytes) {
-  node.used += bytes;
-  node.used_without_views += bytes;
-  if (node.most_room != 0)
-    node.most_room = (node.most_room - bytes / most_copies_of_new_data) | 1;
+memory_report with_more_used(memory_report node, std::int64_t data_bytes, std::int64_t process_bytes) {
+  node.used += data_bytes;
+  if (node.most_room != 0 && process_bytes > 0)
+    node.most_room =
+        most_room_within(node.most_room * (node.most_room > 0 ? most_copies_of_new_data : 1) - process_bytes);
   return node;
 }
 
-void add_later_growth(memory_report& voter, std::span<const memory_account> accounts) {
-  auto later = voter;
+void take_newer_sizes(memory_report& voter, std::span<const replica_size> others, bool may_grow) {
   std::int64_t added = 0;
-  for (auto& [group, growth] : later.growth) {
-    const auto known = std::ranges::find(accounts, group, &memory_account::group);
-    if (known == accounts.end() || (!known->is_set && group != 0))
-      return;
-    if (known->growth <= growth)
+  for (auto& each : voter.replicas) {
+    const auto newer = std::ranges::find(others, each.group, &replica_size::group);
+    if (newer == others.end() || newer->applied <= each.applied)
       continue;
-    const auto grown = known->growth - std::exchange(growth, known->growth);
-    added += grown;
-    if (group == later.wanting_group) // The waiting write may have run, and must not count twice.
-      later.wanted -= std::min(later.wanted, grown);
+    // A move changes the bytes, but no growth. A shard that has come was reserved, or has left another group.
+    const auto grown = newer->growth - each.growth;
+    const auto change = each.applied == 0 ? grown : std::min(grown, newer->bytes - each.bytes);
+    if (change > 0 ? !may_grow : TROUPE_MUTANT(N19))
+      continue;
+    added += change;
+    if (each.group == voter.wanting_group) // The waiting write may have run, and must not count twice.
+      voter.wanted -= std::min(voter.wanted, std::max<std::int64_t>(grown, 0));
+    each = *newer;
   }
-  later.live_bytes += added;
-  voter = with_more_used(std::move(later), added);
+  voter.live_bytes += added;
+  voter = with_more_used(std::move(voter), added, added);
+}
+
+// A leader knows its own growth first. If it lacks the other groups', each leader could take the voter's whole room.
+void take_own_sizes(memory_report& voter, std::span<const replica_size> own) {
+  take_newer_sizes(voter, own, std::ranges::all_of(voter.replicas, [&](const replica_size& each) {
+                     return std::ranges::count(own, each.group, &replica_size::group) > 0;
+                   }));
 }
 
 // Each voter's room is added to its own growth at that time. So an old report grants nothing twice.
 memory_limits plan_limits(const memory_account& own, std::span<const memory_report> voters,
                           const eviction_facts& eviction) {
-  const bool evicts =
-      eviction.policy != kv::eviction_policy::noeviction && std::ranges::none_of(voters, forbids_eviction);
+  const auto* cache = eviction.policy != kv::eviction_policy::noeviction ? find_fullest_cache(voters) : nullptr;
   memory_limits planned;
-  auto lowest_limit = memory_limits::unbounded;
   for (const auto& each : voters) {
-    if (each.limit <= 0 || each.groups <= 0)
+    if (!has_limit(each))
       continue;
-    const auto its = std::ranges::find(each.growth, own.group, &std::pair<std::uint64_t, std::int64_t>::first);
-    const auto growth = its != each.growth.end() ? its->second : own.growth;
-    const bool has_policy = evicts && !each.is_backstop;
-    const auto margin = share_of_margin(each, has_policy);
+    const auto its = std::ranges::find(each.replicas, own.group, &replica_size::group);
+    const auto grant = cache != nullptr ? grant_of_cache(each, own.group, eviction.usual_margin)
+                                        : grant_of_store(each, eviction.usual_margin);
     const bool is_first = planned.limit == 0;
     planned.most_growth =
-        std::min(planned.most_growth, growth + (has_policy ? room_of_evicting(each, own.group) : share_of_room(each)));
-    if (has_policy && each.limit <= lowest_limit) {
-      lowest_limit = each.limit;
-      planned.reserve = std::max<std::int64_t>(each.limit / reserve_part / each.groups, 1);
-    }
-    planned.margin = is_first ? margin : std::min(planned.margin, margin);
-    auto capacity = each.limit - each.used_without_views + each.live_bytes;
-    if (has_policy) // Eviction must promise no room that the system's limit would not bear.
-      capacity = std::min(capacity, std::max<std::int64_t>(most_room_of_cache(each), 0) + margin);
-    planned.capacity = std::min(planned.capacity, std::max(capacity, least_entry_room));
+        std::min(planned.most_growth, (its != each.replicas.end() ? its->growth : own.growth) + grant.room);
+    planned.margin = is_first ? grant.margin : std::min(planned.margin, grant.margin);
+    planned.capacity = std::min(planned.capacity, std::max(grant.capacity, least_entry_room));
     planned.limit = is_first ? each.limit : std::min(planned.limit, each.limit);
   }
-  if (planned.reserve > 0) {
+  if (cache != nullptr) {
     planned.policy = static_cast<std::uint64_t>(eviction.policy);
-    // A data group without keys goes on while the others evict for it.
-    const bool others_evict =
-        own.group != 0 && !kv::is_volatile(eviction.policy) && std::ranges::all_of(voters, can_regain_reserve);
+    planned.reserve = share_of_reserve(*cache);
+    const bool others_evict = own.group != 0 && can_others_evict(*cache, eviction.policy);
     planned.overdraft = eviction.is_exhausted && !others_evict ? 0 : planned.margin;
   }
   return planned;
@@ -169,10 +174,10 @@ bool needs_renewal(const memory_account& account, const memory_limits& planned) 
     return true;
   const auto before = account.room();
   const auto after = planned.most_growth - account.growth;
-  // A full group opens only when a 64th of the limit is free, or its whole margin. Otherwise it would flip all the
-  // time.
+  // A full group opens only when a 64th of the limit is free, or a quarter of its margin.
+  // Otherwise it would flip all the time.
   if ((before > 0) != (after > 0))
-    return after <= 0 || after >= std::min(planned.limit / 64, planned.margin) || planned.overdraft > 0;
+    return after <= 0 || after >= std::min(planned.limit / 64, planned.margin / 4) || planned.overdraft > 0;
   const auto tolerance = std::min(std::min(std::abs(before), std::abs(after)) / 8, planned.margin / 4);
   return std::abs(after - before) > std::max(tolerance, std::min(least_renewal_bytes, planned.limit / 64));
 }

@@ -14,29 +14,29 @@ namespace troupe::resp {
 /// By so many bytes a node's data may pass its room, if the system allows that much.
 inline constexpr std::int64_t usual_memory_margin = std::int64_t{64} << 20;
 
-/// Returns the limit of a node without `maxmemory`, if the system allows it `allowed` bytes.
-[[nodiscard]] std::int64_t backstop_within(std::int64_t allowed);
-/// Returns the margin of a node with that limit. `allowed` is 0 if the system sets no limit.
-[[nodiscard]] std::int64_t margin_within(std::int64_t allowed, std::int64_t limit);
+/// A cache's group has a margin so many times as large. Within one usual margin, its leader evicts by use.
+inline constexpr std::int64_t cache_margin_factor = 4;
 
-/// Returns `memory_report::most_room` of a node that has allocated `used` bytes.
-[[nodiscard]] std::int64_t most_room_within(std::int64_t allowed, std::int64_t used);
+/// Returns `memory_report::most_room` for `memory_guard::headroom`.
+[[nodiscard]] std::int64_t most_room_within(std::int64_t headroom);
 
-/// Returns the report of a node that uses `bytes` more beside its keys.
-[[nodiscard]] memory_report with_more_used(memory_report node, std::int64_t bytes);
+/// Returns the report of a node that counts `data_bytes` more, and has `process_bytes` less headroom.
+[[nodiscard]] memory_report with_more_used(memory_report node, std::int64_t data_bytes, std::int64_t process_bytes);
 
-/// Adds to a voter's report what its groups have grown since, as the leader's node knows from its own `accounts`.
-/// So neither a late report nor a lagging voter stops writers early. It changes nothing unless all groups are known.
-void add_later_growth(memory_report& voter, std::span<const memory_account> accounts);
+/// Brings a voter's report up to those of another node's replicas that have applied more.
+/// So neither a late report nor a lagging voter stops writers early, or evicts keys.
+/// Unless `may_grow`, it takes only replicas that have shrunk.
+void take_newer_sizes(memory_report& voter, std::span<const replica_size> others, bool may_grow = true);
+
+/// Does the same with the replicas of the leader's own node.
+void take_own_sizes(memory_report& voter, std::span<const replica_size> own);
 
 /// What a leader knows of eviction in a group.
 struct eviction_facts {
   kv::eviction_policy policy = kv::eviction_policy::noeviction;
   bool is_exhausted = false; ///< The group has no key that the policy could evict.
+  std::int64_t usual_margin = usual_memory_margin;
 };
-
-/// Returns whether a view keeps so many evicted keys that the node has used `1 / part` of its margin.
-[[nodiscard]] bool is_strained(const memory_report& node, std::int64_t part);
 
 /// Returns the limits that the fullest of `voters` sets for a group. `own` is the account of the leader's replica.
 [[nodiscard]] memory_limits plan_limits(const memory_account& own, std::span<const memory_report> voters,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/commands/table.hpp"
+#include "app/health/memory_holders.hpp"
 #include "app/node/access_control.hpp"
 #include "app/node/channel_hub.hpp"
 #include "app/node/client_state.hpp"
@@ -10,6 +11,7 @@
 #include "app/node/denial_log.hpp"
 #include "app/node/latency_events.hpp"
 #include "app/node/long_scripts.hpp"
+#include "app/node/memory_guard.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/node/recent_requests.hpp"
 #include "app/node/release_queue.hpp"
@@ -68,9 +70,8 @@ struct node_state {
   [[nodiscard]] bool is_memory_full() const { return shards ? shards->is_memory_full : is_marked_full; }
   /// Returns `maxmemory`, or else the backstop; 0 if there is neither.
   [[nodiscard]] std::uint64_t memory_limit() const {
-    const auto own = memory.find(peer_id{home.node});
-    const bool has_backstop = settings.now().max_memory == 0 && own != memory.end() && own->second.is_backstop;
-    return has_backstop ? static_cast<std::uint64_t>(own->second.limit) : settings.now().max_memory;
+    const auto limit = settings.now().max_memory;
+    return limit != 0 ? limit : static_cast<std::uint64_t>(backstop_within(guard.measured().allowed));
   }
   /// Returns whether large values may go in pieces. Release 0.1 cannot read those, so a cluster that could still go
   /// back to it writes none. A value waits in its client's input meanwhile, which must leave room for others.
@@ -104,7 +105,8 @@ struct node_state {
   /// Returns what the node's stores are to go by.
   [[nodiscard]] commands::replica_options replica_options() const {
     const bool wants_changes = tracked->wants_changes() && !shards; // Shards go by their `kv::shard_reports`.
-    return {settings.now().encodings, wants_changes, wants_changes ? home.node : 0, kv::is_lfu(settings.now().policy)};
+    return {settings.now().encodings, wants_changes, wants_changes ? home.node : 0, kv::is_lfu(settings.now().policy),
+            cache_share(memory_limit(), kv::script_catalog::most_bytes)};
   }
 
   const commands::command_table& table;
@@ -159,10 +161,11 @@ struct node_state {
   bool is_marked_full = false;                      ///< Group 0 refuses commands that may take memory, or is about to.
   std::map<peer_id, memory_report> memory;          ///< The recent reports, this node's included.
   std::int64_t memory_margin = usual_memory_margin; ///< The simulator's is smaller.
+  std::int64_t least_memory_limit = std::int64_t{4} << 20; ///< Likewise. A lower limit refuses all writes.
+  memory_guard guard;
   release_queue dropped;
   repeated_output repeated;
-  std::int64_t upload_bytes = 0;      ///< Of large values under way, in all stores.
-  std::uint64_t log_window_bytes = 0; ///< Of all its logs, as last reported. It does not count as used memory.
+  std::uint64_t log_window_bytes = 0; ///< Of all its logs, as last reported.
 
   // Statistics.
   command_statistics statistics{table.listed().size()};

@@ -1,7 +1,6 @@
 #include "app/node/process_memory.hpp"
 
 #include "app/node/heap_trimmer.hpp"
-#include "app/node/spare_memory.hpp"
 
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -14,6 +13,8 @@
 #include <fstream>
 #include <limits>
 #include <memory>
+#include <optional>
+#include <sstream>
 #include <utility>
 
 #ifdef __GLIBC__
@@ -33,7 +34,8 @@ mapped_memory read_mapped_memory() {
   for (auto& each : pages)
     figures >> each;
   const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  return {.all = pages[0] * page, .resident = pages[1] * page, .writable = pages[5] * page};
+  return {
+      .all = pages[0] * page, .resident = pages[1] * page, .of_files = pages[2] * page, .writable = pages[5] * page};
 }
 
 std::uint64_t resident_bytes() {
@@ -59,7 +61,8 @@ std::uint64_t limit_of_cgroups() {
   std::ifstream own{"/proc/self/cgroup"};
   for (std::string line; std::getline(own, line);)
     if (line.starts_with("0::"))
-      least = std::min(least, limit_of_cgroups("/sys/fs/cgroup", line.substr(3), "memory.max"));
+      least = std::min({least, limit_of_cgroups("/sys/fs/cgroup", line.substr(3), "memory.max"),
+                        limit_of_cgroups("/sys/fs/cgroup", line.substr(3), "memory.high")});
     else if (const auto at = line.find(version_1); at != std::string::npos)
       least = std::min(
           least,
@@ -67,16 +70,33 @@ std::uint64_t limit_of_cgroups() {
   return least;
 }
 
-/// Returns what the resource limits leave for malloc. They count whole stacks and other mappings, too.
-std::uint64_t limit_of_resources() {
-  const auto memory = read_mapped_memory();
-  auto least = std::numeric_limits<std::uint64_t>::max();
-  for (const auto& [resource, mapped] : {std::pair{RLIMIT_AS, memory.all}, std::pair{RLIMIT_DATA, memory.writable}})
-    if (rlimit limit{}; ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-      const auto others = mapped - std::min(mapped, read_process_memory().held);
-      least = std::min<std::uint64_t>(least, limit.rlim_cur - std::min<std::uint64_t>(limit.rlim_cur, others));
-    }
-  return least;
+/// Returns nothing if the resource has no limit.
+std::optional<std::int64_t> limit_of_resource(decltype(RLIMIT_AS) resource) {
+  rlimit limit{};
+  const bool is_set = ::getrlimit(resource, &limit) == 0 && limit.rlim_cur < rlim_t{1} << 60;
+  return is_set ? std::optional{static_cast<std::int64_t>(limit.rlim_cur)} : std::nullopt;
+}
+
+/// Returns the free bytes that malloc keeps mapped in large blocks, as far as writes can rely on them.
+/// A value may fit into none but the largest. So the others count only beside `unmapped` bytes.
+std::int64_t reusable_bytes(std::int64_t unmapped) {
+  constexpr std::int64_t large_bytes = std::int64_t{512} << 10;
+  std::int64_t sum = 0;
+  std::int64_t largest = 0;
+  std::istringstream report{allocator_report()};
+  for (std::string line; std::getline(report, line);) {
+    const auto number = [&line](std::string_view name) -> std::int64_t {
+      const auto at = line.find(name);
+      return at == std::string::npos ? 0 : std::strtoll(line.c_str() + at + name.size(), nullptr, 10);
+    };
+    const auto most = number(" to=\""); // Each line has the blocks from one size to another.
+    if (most < large_bytes)
+      continue;
+    const auto small_blocks = number(" from=\"") >= large_bytes ? 0 : number(" count=\"");
+    sum += std::max(most, number(" total=\"") - small_blocks * large_bytes);
+    largest = std::max(largest, most);
+  }
+  return std::min(sum, largest + 2 * std::max<std::int64_t>(unmapped, 0));
 }
 
 #ifdef __SANITIZE_ADDRESS__
@@ -100,32 +120,36 @@ void advise_whole_pages(std::string_view within, int advice) {
 
 } // namespace
 
-std::uint64_t memory_in_use(std::uint64_t bound) {
-  constexpr std::uint64_t small_heap_bytes = std::uint64_t{64} << 20; // It is measured quickly.
-  const auto resident = resident_bytes();
-  if (resident < bound / 2 && resident > small_heap_bytes)
-    return resident;
-  if (free_spare_buffers != nullptr) // They would take the room of keys.
-    free_spare_buffers();
-#ifdef __GLIBC__
-  const auto figures = ::mallinfo2();
-  return allocated_by(figures);
-#else
-  return resident;
-#endif
-}
-
-std::uint64_t memory_allowed() {
-  constexpr std::uint64_t step = std::uint64_t{8} << 20;
+std::uint64_t read_resident_bound() {
   const auto machine =
       static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  return std::max(std::min({machine, limit_of_cgroups(), limit_of_resources()}) / step * step, step);
+  return std::min(machine, limit_of_cgroups());
 }
 
-std::uint64_t memory_left() {
-  const auto allowed = memory_allowed();
-  const auto usable = allowed - std::min(allowed / 16, std::uint64_t{64} << 20);
-  return usable - std::min(usable, read_process_memory().used);
+system_memory read_system_memory(std::uint64_t resident_bound) {
+  const auto mapped = read_mapped_memory();
+  system_memory memory{.allowed = static_cast<std::int64_t>(resident_bound),
+                       .resident = static_cast<std::int64_t>(mapped.resident)};
+  memory.left = memory.allowed - memory.resident + static_cast<std::int64_t>(mapped.of_files);
+  for (const auto& [resource, bytes] : {std::pair{RLIMIT_AS, mapped.all}, std::pair{RLIMIT_DATA, mapped.writable}})
+    if (const auto limit = limit_of_resource(resource)) {
+      const auto unmapped = *limit - static_cast<std::int64_t>(bytes);
+      memory.allowed = std::min(memory.allowed, *limit);
+      // Asking malloc takes longer the more memory is used.
+      memory.left = std::min(memory.left, unmapped + (unmapped < *limit / 2 ? reusable_bytes(unmapped) : 0));
+    }
+  return memory;
+}
+
+std::uint64_t memory_before(shortage stage) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(read_system_memory().before(stage), 0));
+}
+
+void fit_allocator_to_limits() {
+#ifdef __GLIBC__
+  if (limit_of_resource(RLIMIT_AS) || limit_of_resource(RLIMIT_DATA))
+    (void)::mallopt(M_ARENA_MAX, 1);
+#endif
 }
 
 process_memory read_process_memory() {
@@ -140,18 +164,18 @@ process_memory read_process_memory() {
   const auto figures = ::mallinfo2();
   memory.used = allocated_by(figures);
   memory.held = figures.arena + figures.hblkhd;
-#else
-  memory.used = memory.held = memory.resident;
 #endif
+  if (memory.used == 0)
+    memory.used = memory.held = memory.resident;
   return memory;
 }
 
 std::string allocator_name() {
 #ifdef __GLIBC__
-  return std::string{"glibc-"} + ::gnu_get_libc_version();
-#else
-  return "libc";
+  if (static const bool is_in_use = allocated_by(::mallinfo2()) != 0; is_in_use)
+    return std::string{"glibc-"} + ::gnu_get_libc_version();
 #endif
+  return "libc";
 }
 
 void give_back_memory() {

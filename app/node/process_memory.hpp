@@ -2,6 +2,8 @@
 /// The memory and processor time of the process, as the system and the allocator report them.
 #pragma once
 
+#include "app/node/memory_guard.hpp"
+
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -10,7 +12,7 @@ namespace troupe::resp {
 
 /// All sizes are in bytes.
 struct process_memory {
-  std::uint64_t used = 0;     ///< Allocated by malloc and not yet freed.
+  std::uint64_t used = 0;     ///< Allocated and not yet freed. With another allocator than glibc's: `resident`.
   std::uint64_t held = 0;     ///< What malloc has obtained from the system.
   std::uint64_t resident = 0; ///< In memory, code and stacks included.
   std::uint64_t peak = 0;     ///< The highest resident size so far.
@@ -23,6 +25,7 @@ struct process_memory {
 struct mapped_memory {
   std::uint64_t all = 0; ///< `RLIMIT_AS` counts this.
   std::uint64_t resident = 0;
+  std::uint64_t of_files = 0; ///< The part of `resident` that is page cache.
   std::uint64_t writable = 0; ///< Data and stacks, for comparison with `RLIMIT_DATA`.
 };
 
@@ -30,16 +33,18 @@ struct mapped_memory {
 
 [[nodiscard]] std::uint64_t resident_bytes();
 
-/// Returns the bytes that malloc has allocated, for comparison with `bound`. If a large resident size is below half
-/// of `bound`, returns that size instead, which is faster.
-[[nodiscard]] std::uint64_t memory_in_use(std::uint64_t bound);
+/// Returns the most resident bytes that the machine and the process's cgroups allow.
+[[nodiscard]] std::uint64_t read_resident_bound();
 
-/// Returns the bytes that malloc may allocate before the system ends the process or refuses.
-/// That is the least of what its cgroups, its resource limits and the machine allow, in steps of 8 MiB.
-[[nodiscard]] std::uint64_t memory_allowed();
+/// Compares the resident size with `resident_bound`, and the mapped size with the resource limits.
+[[nodiscard]] system_memory read_system_memory(std::uint64_t resident_bound = read_resident_bound());
 
-/// Returns the bytes that malloc may still allocate, less a reserve: a 16th of `memory_allowed`, at most 64 MiB.
-[[nodiscard]] std::uint64_t memory_left();
+/// The process's `memory_gauge`.
+[[nodiscard]] std::uint64_t memory_before(shortage stage);
+
+/// Under a resource limit, makes all threads share one arena. The limit counts each arena's free memory, too.
+/// Call it before any thread starts.
+void fit_allocator_to_limits();
 
 /// Returns a name such as `glibc-2.36`, or `libc` for other allocators.
 [[nodiscard]] std::string allocator_name();

@@ -37,7 +37,8 @@ server_settings::server_settings(const pairs& of_this_node, std::uint64_t most_c
     if (const auto at = place_of(name))
       texts_[*at] = text;
   take_over();
-  own_policy_ = now_.policy;
+  flags_ = now_;
+  leader_policy_ = now_.policy;
 }
 
 server_settings::pairs server_settings::matching(std::span<const std::string_view> patterns) const {
@@ -103,7 +104,17 @@ std::string server_settings::set(std::span<const std::string_view> names_and_val
 void server_settings::show(const kv::cluster_settings& replicated) {
   texts_[*place_of(kv::cluster_settings::events_name)] = kv::letters_of(replicated.events);
   texts_[*place_of(kv::cluster_settings::block_entries_name)] = std::to_string(replicated.block_entries);
-  now_.policy = replicated.policy.value_or(own_policy_);
+  set_policy_ = replicated.policy;
+  show_policy();
+}
+
+void server_settings::follow_policy(kv::eviction_policy of_leader) {
+  if (std::exchange(leader_policy_, of_leader) != of_leader && !set_policy_)
+    show_policy();
+}
+
+void server_settings::show_policy() {
+  now_.policy = set_policy_.value_or(leader_policy_);
   texts_[*place_of(kv::cluster_settings::policy_name)] = kv::name_of(now_.policy);
 }
 

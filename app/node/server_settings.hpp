@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -80,7 +81,7 @@ public:
     std::uint64_t max_clients = 10'000; ///< Connections at a time.
     std::chrono::seconds idle_time{0};  ///< A client that is idle this long is closed; 0: never.
     std::string password;               ///< Empty: there is none.
-    std::uint64_t max_memory = 0;       ///< Bytes that the process may use; 0: no limit.
+    std::uint64_t max_memory = 0;       ///< Bytes of data that the node may hold; 0: no limit.
     kv::eviction_policy policy = kv::eviction_policy::noeviction;
     kv::encoding_limits encodings; ///< The limits that decide OBJECT ENCODING.
     /// Commands get BUSY once a script has run for this long; 0: never.
@@ -98,18 +99,26 @@ public:
 
   /// Takes the values that the cluster has.
   void show(const kv::cluster_settings& replicated);
+  /// Takes the leader's flag, which is the policy in force until CONFIG SET has chosen one.
+  void follow_policy(kv::eviction_policy of_leader);
+  [[nodiscard]] bool is_policy_set() const { return set_policy_.has_value(); }
 
   /// Returns the current value of a parameter.
   [[nodiscard]] std::string_view value_of(std::string_view name) const;
 
   [[nodiscard]] const values& now() const { return now_; }
+  /// Returns the values that the node was started with.
+  [[nodiscard]] const values& flags() const { return flags_; }
 
 private:
   void take_over();
+  void show_policy();
 
   std::vector<std::string> texts_; ///< In the order of `all_parameters()`.
   std::uint64_t most_clients_;
-  kv::eviction_policy own_policy_{}; ///< The one that the node was started with.
+  kv::eviction_policy leader_policy_{};
+  std::optional<kv::eviction_policy> set_policy_; ///< The replicated one.
+  values flags_;
   values now_;
 };
 

@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t item_work = 64;
 constexpr std::size_t most_invalidation_work = std::size_t{8} << 20;
 constexpr std::size_t most_shrink_work = std::size_t{128} << 10;
+constexpr std::size_t most_keys_freed_at_once = 2000;
 
 } // namespace
 
@@ -126,7 +127,8 @@ void tracking_table::follow(const kv::key_event& event, const kv::key_user& by, 
 }
 
 void tracking_table::forget_keys() {
-  reader_map{}.swap(readers_);
+  if (auto old = std::exchange(readers_, {}); old.size() > most_keys_freed_at_once)
+    forgotten_.push_back(std::move(old));
   items_ = key_bytes_ = 0;
 }
 
@@ -199,6 +201,11 @@ void tracking_table::broadcast(const changes_by_prefix& changed) {
 }
 
 tracking_table::client_list tracking_table::shrink() {
+  for (std::size_t freed = 0; freed < most_keys_freed_at_once && !forgotten_.empty(); ++freed) {
+    forgotten_.back().erase(forgotten_.back().begin());
+    if (forgotten_.back().empty())
+      forgotten_.pop_back();
+  }
   for (work_ = 0; is_over_limit() && work_ < most_shrink_work; ++work_) {
     hand_ = (hand_ + 1) % readers_.bucket_count();
     if (readers_.bucket_size(hand_) > 0)

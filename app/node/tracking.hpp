@@ -29,7 +29,7 @@ public:
   /// The clients that have new invalidations, or a newly placed operation.
   using client_list = std::vector<std::uint64_t>;
 
-  /// Beyond this size, keys are invalidated and forgotten as beyond `limit_keys`.
+  /// The default of `limit_bytes`.
   static constexpr std::size_t most_bytes = std::size_t{256} << 20;
 
   /// `is_sharded`: the changes come from the leaders of shards, in no order with the replies.
@@ -61,8 +61,11 @@ public:
   [[nodiscard]] client_list receive(std::span<const kv::key_event> events, std::uint64_t start);
   /// Sets `tracking-table-max-keys`; 0: no limit.
   void limit_keys(std::uint64_t most) { most_keys_ = most; }
-  [[nodiscard]] bool is_over_limit() const { return (most_keys_ != 0 && keys() > most_keys_) || bytes() > most_bytes; }
-  /// Invalidates and forgets some keys, about a millisecond's worth. Call it again while `is_over_limit`.
+  /// Beyond this size, keys are invalidated and forgotten as beyond `limit_keys`.
+  void limit_bytes(std::size_t most) { most_bytes_ = most; }
+  [[nodiscard]] bool is_over_limit() const { return (most_keys_ != 0 && keys() > most_keys_) || bytes() > most_bytes_; }
+  [[nodiscard]] bool needs_shrinking() const { return !forgotten_.empty() || is_over_limit(); }
+  /// Invalidates and frees some keys, about a millisecond's worth. Call it again while `needs_shrinking`.
   [[nodiscard]] client_list shrink();
 
   [[nodiscard]] std::size_t clients() const { return clients_.size(); }
@@ -107,13 +110,15 @@ private:
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, subscriber> clients_;
   std::multiset<std::uint64_t> targets_;
-  reader_map readers_; ///< By key; sorted by client id.
+  reader_map readers_;                ///< By key; sorted by client id.
+  std::vector<reader_map> forgotten_; ///< Former `readers_`, which `shrink` frees.
   prefix_map prefixes_;
   client_list listed_;
   std::size_t key_bytes_ = 0;
   std::size_t work_ = 0; ///< Of the present call, in bytes of messages or their equal.
   std::size_t items_ = 0;
   std::uint64_t most_keys_ = 1'000'000;
+  std::size_t most_bytes_ = most_bytes;
   std::size_t hand_ = 0; ///< The bucket of `readers_` that `shrink` visited last.
 };
 

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <ctime>
 #include <map>
+#include <new>
 #include <set>
 
 namespace troupe::scripts {
@@ -104,10 +105,13 @@ private:
         request_.effects.cache_source(script.digest, {}, origin, cache_bytes_);
       return true;
     }
-    const bool has_room = is_long_level_ ? catalog_.has_room(script.source.size(), cache_bytes_)
+    const auto room = origin == kv::source_origin::eval
+        ? std::min(cache_bytes_, catalog_.loaded_bytes() + request_.cache_bytes + script.source.size())
+        : cache_bytes_;
+    const bool has_room = is_long_level_ ? catalog_.has_room(script.source.size(), room)
                                          : catalog_.source_bytes() + script.source.size() <= cache_bytes_;
     if (has_room && is_long_level_)
-      request_.effects.cache_source(script.digest, script.source, origin, cache_bytes_);
+      request_.effects.cache_source(script.digest, script.source, origin, room);
     else if (has_room)
       request_.effects.add_source(script.digest, script.source);
     return has_room;
@@ -135,8 +139,10 @@ private:
     const auto with = invocation_with(c_.integer(2));
     const auto digest = by_digest ? lower_case(c_[1]) : digest_of(c_[1]);
     const auto source = by_digest ? catalog_.source(digest) : c_[1];
-    if (!source)
+    if (!source) {
+      request_.is_refused = true;
       commands::call::refuse(no_such_script);
+    }
     const lua_code script{digest, *source};
     const auto flags = flags_of_script(script.source);
     const bool is_marked = catalog_.has_completed(digest);
@@ -293,11 +299,15 @@ public:
       reply::append_error(reply, why.text);
     } catch (const script_stopped& why) {
       stopped = why.error;
+    } catch (const std::bad_alloc&) {
+      user.lua.reset();
+      stopped = commands::script_lacks_memory;
     }
     if (watch != nullptr && watch->end())
       stopped = script_killed;
     if (user.lua && !user.lua->is_reusable())
       user.lua.reset();
+    trim(request.cache_bytes);
     request.times->taken = options_.clock() - request.times->began;
     if (!stopped.empty())
       throw commands::script_aborted{stopped, stopped != script_killed && stopped != not_repeated};
@@ -327,6 +337,18 @@ public:
   void report_limit(const commands::script_request& request, std::string_view error) override {
     if (options_.on_limit)
       options_.on_limit(request.user, request.last_script, error);
+  }
+
+  void trim(std::uint64_t most_bytes) override {
+    const auto bytes_of = [](const auto& user) { return user.second.lua ? user.second.lua->bytes() : 0; };
+    std::uint64_t sum = 0;
+    for (const auto& each : users_)
+      sum += bytes_of(each);
+    while (sum > most_bytes) {
+      auto& largest = *std::ranges::max_element(users_, {}, bytes_of);
+      sum -= bytes_of(largest);
+      largest.second.lua.reset();
+    }
   }
 
 private:

@@ -7,6 +7,7 @@
 #include "troupe/evaluation_watch.hpp"
 
 #include <algorithm>
+#include <bit>
 
 namespace troupe::scripts {
 
@@ -62,8 +63,10 @@ void script_commands::begin(std::optional<kv::script_flags> flags, bool is_read_
     return;
   if (is_read_only_command)
     commands::call::refuse("ERR Can not execute a script with write flag using *_ro command.");
-  if (outer_.all.shared().is_full && (*flags & kv::allow_oom) == 0)
+  if (outer_.all.shared().is_full && (*flags & kv::allow_oom) == 0) {
+    request_.is_refused = true;
     commands::call::refuse(commands::out_of_memory);
+  }
 }
 
 const commands::command* script_commands::row_of(command_words arguments) const {
@@ -90,8 +93,10 @@ std::string script_commands::why_refused(const commands::command& row, command_w
   }
   if (only_reads_ && (row.has(write | logged) || row.name == "pfcount"))
     return "ERR Write commands are not allowed from read-only scripts.";
-  if (outer_.all.shared().is_full && row.has(denyoom) && !ignores_full_memory_)
+  if (outer_.all.shared().is_full && row.has(denyoom) && !ignores_full_memory_) {
+    request_.is_refused = true;
     return std::string{commands::out_of_memory};
+  }
   if (row.name.starts_with("xread") && commands::may_wait(arguments) && !returns_at_once)
     return std::string{"ERR "}.append(arguments.front()) + " command is not allowed with BLOCK option from scripts";
   return options_.is_sharded ? std::string{why_not_in_shard(row, arguments)} : std::string{};
@@ -154,8 +159,15 @@ void script_commands::execute_in_store(const commands::command& row, command_wor
     header.seed = draw_seed(outer_, request_);
   const auto began = row.is_write() ? options_.clock() : instant{};
   rest();
+  auto& context = outer_.all.context();
+  const auto effects_before = request_.effects.steps().size();
+  context.is_refused = false;
   request_.effects.execute(row, header, arguments, reply);
-  if (outer_.all.context().account != nullptr && outer_.all.is_past_room())
+  request_.is_refused = request_.is_refused || context.is_refused;
+  request_.has_written = request_.has_written || (!context.is_refused && !row.is_pure_read());
+  if (const auto effects = request_.effects.steps().size(); std::bit_width(effects) > std::bit_width(effects_before))
+    static_cast<void>(take_memory(2 * effects)); // Their buffer doubles.
+  if (context.lacks_room || (context.account != nullptr && outer_.all.is_past_room()))
     size_error_ = commands::script_lacks_room;
   pulse();
   if (row.is_write())
@@ -220,6 +232,13 @@ bool script_commands::is_time_over() {
   const auto used = options_.processor_time ? options_.processor_time() - times.processor_before : now - times.began;
   times.next_look = now + (request_.limits.time - used);
   return used >= request_.limits.time;
+}
+
+bool script_commands::take_memory(std::size_t bytes) {
+  const bool fits = request_.memory.take(bytes);
+  if (!fits && size_error_.empty())
+    size_error_ = commands::script_lacks_memory;
+  return fits;
 }
 
 std::string script_commands::why_to_stop() {

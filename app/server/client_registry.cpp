@@ -10,7 +10,7 @@ namespace troupe::resp {
 
 namespace {
 
-/// Returns the room that is allocated for the rest of a large value. It would otherwise take the room of keys.
+/// Returns the room that is allocated for the rest of a large value.
 std::size_t reserved_input_of(const connection& client) {
   constexpr std::size_t negligible_bytes = std::size_t{1} << 20;
   return client.input_room().size() > negligible_bytes ? client.input_room().size() : 0;
@@ -135,11 +135,21 @@ void client_registry::evict(client_connection& victim) {
 
 // One reply may exceed the share. So a client that reads is evicted only at the margin.
 void client_registry::check_shares(std::uint64_t memory_limit) {
-  const auto share = buffer_share(memory_limit);
+  const auto& system = node_.guard.measured();
+  const auto within = [](std::uint64_t most, std::uint64_t held, std::int64_t more) {
+    const auto fitting = std::max<std::int64_t>(static_cast<std::int64_t>(held) + more, 0);
+    return std::clamp(static_cast<std::uint64_t>(fitting), buffer_share(1), most);
+  };
+  const auto share = within(buffer_share(memory_limit), output_bytes(), system.before(shortage::clients));
   bounds_ = limits_.together;
-  if (memory_limit != 0)
-    for (auto* each : {&bounds_.input_bytes, &bounds_.output_bytes})
-      *each = std::min<std::uint64_t>(*each, share + buffer_margin_bytes);
+  if (memory_limit != 0) {
+    bounds_.output_bytes = std::min<std::uint64_t>(bounds_.output_bytes, share + buffer_margin_bytes);
+    // A full node still reads large deletions.
+    const auto spare = std::max(system.before(shortage::clients),
+                                system.before(shortage::critical) / 2 - static_cast<std::int64_t>(input_.sum()));
+    bounds_.input_bytes = std::min<std::uint64_t>(
+        bounds_.input_bytes, within(buffer_share(memory_limit) + buffer_margin_bytes, input_.sum(), spare));
+  }
   if (memory_limit == 0 || output_bytes() <= share)
     return over_share_since_.reset();
   over_share_since_ = over_share_since_.value_or(node_.now);

@@ -88,8 +88,8 @@ public:
   /// Counts what the connection holds now. Evicts the clients with the most output while all output is over its bound.
   /// Their output is freed at once. They stay until their flush or `close_evicted`, so callers' references hold.
   void recount(client_connection& one);
-  /// Bounds input and output by the node's memory limit; 0 is none. Evicts stalled clients while output is over its
-  /// share. Call it regularly.
+  /// Bounds input and output by the node's guard, and its memory limit; 0 is none.
+  /// Evicts stalled clients while output is over its share. Call it regularly.
   void check_shares(std::uint64_t memory_limit);
   [[nodiscard]] bool has_evicted() const { return !evicted_.empty(); }
   void close_evicted();

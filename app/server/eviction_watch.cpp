@@ -26,7 +26,6 @@ constexpr auto pause_behind_empty_round = std::chrono::milliseconds{500};
 constexpr auto patience_with_renewal = std::chrono::seconds{1};
 /// Writers go on if eviction stands still for so long. So they get their errors if the group has lost its quorum.
 constexpr auto patience_with_eviction = std::chrono::seconds{2};
-/// A backup's client may hold its view for any time.
 constexpr auto longest_hold_of_writers = std::chrono::seconds{30};
 /// Writers go on after this long, since a group that is down never shows its limits.
 constexpr auto patience_with_first_limits = std::chrono::seconds{5};
@@ -35,7 +34,7 @@ constexpr auto patience_with_first_limits = std::chrono::seconds{5};
 bool is_known_to_have_limits(const node_state& node, std::uint64_t group) {
   const auto is_set = [group](const memory_account& each) { return each.group == group && each.is_set; };
   const auto names_group = [group](const auto& reported) {
-    return std::ranges::any_of(reported.second.growth, [group](const auto& each) { return each.first == group; });
+    return std::ranges::count(reported.second.replicas, group, &replica_size::group) > 0;
   };
   return std::ranges::any_of(node.stores.accounts, is_set) || std::ranges::any_of(node.memory, names_group);
 }
@@ -89,11 +88,15 @@ std::int64_t eviction_watch::data_groups() const {
 
 // A renewal spreads a large write's overdraft over the node's groups. One group alone might have to evict that value.
 bool eviction_watch::awaits_renewal(group_record& group) const {
-  if (data_groups() == 1 || group.account.room() >= -group.account.limits.margin / 2)
+  const auto& limits = group.account.limits;
+  if (data_groups() == 1 || group.account.room() >= -std::max(limits.margin / 16, limits.reserve)) {
     group.overdrawn_since.reset();
-  else if (!group.overdrawn_since)
+  } else if (!group.overdrawn_since) {
     group.overdrawn_since = node_.now;
-  return group.overdrawn_since && node_.now < *group.overdrawn_since + patience_with_renewal;
+    group.overdrawn_ceiling = limits.most_growth;
+  }
+  return group.overdrawn_since && limits.most_growth == group.overdrawn_ceiling
+      && node_.now < *group.overdrawn_since + patience_with_renewal;
 }
 
 void eviction_watch::begin_round(group_record& group) {
@@ -110,7 +113,7 @@ void eviction_watch::begin_round(group_record& group) {
     return;
   const auto stores = led_stores(account.group);
   if (stores.empty()) {
-    group.is_exhausted = false;
+    group.is_exhausted = group.is_room_confirmed = false;
     return;
   }
   // The node's last statistics only size the sample.
@@ -133,6 +136,9 @@ void eviction_watch::begin_round(group_record& group) {
   group.has_failed = false;
   for (const auto store : stores)
     submit(group, store, operation::query, query);
+  // A new leader may still replay its log. An entry without victims returns the present room.
+  if (!group.is_room_confirmed)
+    submit(group, stores.front(), operation::command, commands::evict_entry(0, {}));
 }
 
 void eviction_watch::submit(group_record& group, store_id store, operation way, std::string_view content) {
@@ -153,6 +159,7 @@ void eviction_watch::receive(const operation_outcome& ended) {
   } else if (ended.answer.starts_with(':')) { // The replica's own report may come later.
     const auto room = strict_integer(ended.answer.substr(1, ended.answer.size() - 3));
     group.account.growth = group.account.limits.most_growth - room.value_or(group.account.room());
+    group.is_room_confirmed = true;
   } else {
     group.has_failed = true;
   }
@@ -182,6 +189,8 @@ std::int64_t eviction_watch::wanted_room(const group_record& group) const {
 void eviction_watch::choose(group_record& group) {
   auto candidates = std::exchange(group.candidates, {});
   group.is_exhausted = candidates.empty() && !group.has_failed;
+  if (!group.is_room_confirmed || group.account.room() >= group.account.limits.reserve)
+    return;
   const auto wanted = wanted_room(group);
   std::ranges::stable_sort(candidates, std::greater{}, [](const stored_candidate& each) { return each.key.score; });
   // A small shard names even its best keys. So only the worse half may go, and a further round takes the rest.
@@ -249,22 +258,14 @@ bool eviction_watch::awaits_first_limits() {
 
 void eviction_watch::limit_writers() {
   auto room = memory_limits::unbounded;
-  bool awaits_policy = false; // A strained node has had eviction turned off, and new limits will turn it on.
-  for (const auto& [id, group] : groups_) {
-    const auto& account = group.account;
-    if (account.limits.overdraft > 0 && !group.is_exhausted && takes_writes(id))
-      room = std::min(room, account.room());
-    awaits_policy = awaits_policy || (hold_ && account.limits.policy == 0 && account.room() <= 0);
-  }
-  const bool has_policy =
-      node_.settings.now().policy != kv::eviction_policy::noeviction && node_.level >= kv::eviction_level;
-  const bool awaits_view = std::ranges::any_of(
-      node_.memory, [](const auto& each) { return !each.second.is_backstop && is_strained(each.second, 4); });
-  if (room > 0 && !(has_policy && (awaits_view || awaits_policy)))
+  for (const auto& [id, group] : groups_)
+    if (group.account.limits.overdraft > 0 && !group.is_exhausted && takes_writes(id))
+      room = std::min(room, group.account.room());
+  if (room > 0)
     hold_.reset();
   else if (!hold_)
     hold_ = writer_hold{node_.now, node_.now, room};
-  else if (std::exchange(hold_->room, room) < room || awaits_view)
+  else if (std::exchange(hold_->room, room) < room)
     hold_->last_progress = node_.now;
   const bool is_outrun = hold_ && node_.now < hold_->last_progress + patience_with_eviction
       && node_.now < hold_->began + longest_hold_of_writers;

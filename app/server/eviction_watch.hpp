@@ -49,11 +49,13 @@ private:
     bool is_sampling = false;
     bool has_failed = false; ///< Some operation of the round has, or it has chosen no key.
     bool is_exhausted = false;
+    bool is_room_confirmed = false;      ///< By an entry of this leader.
     instant next_round = instant::min(); ///< No round begins earlier. One that lasts until then is given up.
     std::uint64_t victims = 0;           ///< The most that the round is to choose.
     std::uint64_t live_bytes = 0;        ///< Of the stores that have answered.
     std::vector<stored_candidate> candidates;
-    std::optional<instant> overdrawn_since; ///< Set while it has used more than half of its margin.
+    std::optional<instant> overdrawn_since; ///< Set while it is far past its room.
+    std::int64_t overdrawn_ceiling = 0;     ///< Its `most_growth` then.
   };
 
   /// A time in which writers have outrun eviction.

@@ -2,11 +2,9 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
-#include "actors/shards/host.hpp"
 #include "app/health/health_report.hpp"
 #include "app/health/placement_status.hpp"
-#include "app/store/store.hpp"
-#include "messages/machine_visit.hpp"
+#include "app/server/store_visitor.hpp"
 
 #include <algorithm>
 
@@ -16,65 +14,6 @@ namespace {
 
 /// A status waits so long for the stores' statistics. An applier may be running a script, or loading a snapshot.
 constexpr auto patience_with_stores = std::chrono::milliseconds{100};
-
-/// Adds the keys of a moving shard's copy. Its other figures would double those of the shard itself.
-class copy_key_counter final : public machine_visitor {
-public:
-  explicit copy_key_counter(commands::store_statistics& to) : to_{to} {}
-
-  void visit(state_machine& machine) override {
-    commands::store_statistics own;
-    if (auto* store = dynamic_cast<kv::store*>(&machine))
-      store->add_statistics(own);
-    else if (auto* composite = dynamic_cast<composite_machine*>(&machine))
-      composite->visit_parts(*this);
-    for (std::size_t database = 0; database < own.keys.size(); ++database) {
-      to_.keys.at(database) += own.keys.at(database);
-      to_.expiring.at(database) += own.expiring.at(database);
-      to_.deadline_sums.at(database) += own.deadline_sums.at(database);
-    }
-  }
-
-private:
-  commands::store_statistics& to_;
-};
-
-/// Sets the options of a node's stores, and sums up their statistics.
-class store_visitor final : public machine_visitor {
-public:
-  store_visitor(const commands::replica_options& options, commands::event_listener notify_keys)
-      : options_{options}, notify_keys_{std::move(notify_keys)} {}
-
-  void visit(state_machine& machine) override {
-    if (auto* store = dynamic_cast<kv::store*>(&machine)) {
-      store->set_options(options_, notify_keys_);
-      store->add_statistics(found);
-    } else if (auto* composite = dynamic_cast<composite_machine*>(&machine)) {
-      if (const auto* holder = dynamic_cast<const account_holder*>(&machine))
-        found.accounts.push_back(holder->account());
-      if (auto* group = dynamic_cast<sharding::host*>(&machine)) {
-        group->limit_replies(kept_reply_share(memory_limit));
-        found.kept_reply_bytes += group->reply_bytes();
-        copy_key_counter copies{found};
-        for (shard_id id = 0; id < group->shards().size(); ++id) {
-          const auto& shard = group->shards()[id];
-          if (shard.machine() && !shard.is_owned())
-            copies.visit(*shard.machine());
-          if (const auto bytes = shard.arrived_bytes(); bytes >= std::uint64_t{1} << 20)
-            found.arrived_bytes[id] = std::max(found.arrived_bytes[id], bytes);
-        }
-      }
-      composite->visit_parts(*this);
-    }
-  }
-
-  std::uint64_t memory_limit = 0;
-  commands::store_statistics found;
-
-private:
-  commands::replica_options options_;
-  commands::event_listener notify_keys_;
-};
 
 /// Returns what puts a store's events into the gateway's mailbox. The relay would let the store's answers pass them.
 commands::event_listener direct_listener(const caf::actor_addr& gateway) {
@@ -119,6 +58,10 @@ gateway::gateway(caf::actor_config& config, peer_actor peer, gateway_options opt
       peer_{std::move(peer)} {
   auto& node = server_.node();
   node.settings = server_settings{shown_settings(options_), options_.most_clients};
+  if (options_.stored_limit) {
+    const auto limit = std::to_string(*options_.stored_limit);
+    static_cast<void>(node.settings.set(std::array<std::string_view, 2>{"maxmemory", limit}));
+  }
   node.access.start(!options_.insecure);
   node.home = options_.home;
   node.level = 0;
@@ -226,6 +169,19 @@ void gateway::execute(action::apply_settings) {
                                               : spdlog::level::warn);
   if (options_.make_room)
     options_.make_room(settings.now().max_clients);
+  store_limit();
+}
+
+// This precedes the reply to CONFIG SET. Release 0.4 would ignore the file, so it is written only once there is no
+// way back.
+void gateway::store_limit() {
+  const auto& node = server_.node();
+  const auto limit = node.settings.now().max_memory;
+  if (!options_.store_limit || std::max(node.level, node.promised) < 4
+      || limit == options_.stored_limit.value_or(node.settings.flags().max_memory))
+    return;
+  if (options_.store_limit(limit))
+    options_.stored_limit = limit;
 }
 
 void gateway::execute(const action::log& line) {
@@ -278,13 +234,18 @@ void gateway::visit_stores(std::function<void()> then) {
   const auto visitor =
       std::make_shared<store_visitor>(options, options.reports_changes ? direct_listener(address()) : nullptr);
   visitor->memory_limit = server_.node().memory_limit();
+  const auto& guard = server_.node().guard;
+  visitor->sheds_caches = guard.has_reached(shortage::caches);
+  // The appliers end the backups whose copies grow. One that began at a full node holds nothing yet, and may go on.
+  const bool was_short = std::exchange(is_short_of_memory_, guard.has_reached(is_short_of_memory_ ? shortage::snapshot : shortage::writes));
+  visitor->sheds_backups = is_short_of_memory_ && !was_short;
   const auto end = [this, visit] {
     end_wait(visit);
     visits_.erase(visit);
   };
   visits_[visit] = std::move(then);
   delayed_send(this, patience_with_stores, visit_due{visit}, {.late = patience_with_stores});
-  request(whole_node_, caf::infinite, visit_machines{visitor})
+  request(whole_node_, caf::infinite, visit_machines{visitor, visitor->sheds_caches})
       .then(
           [this, visitor, end](const visit_machines&) {
             run(visitor->found);
@@ -403,6 +364,7 @@ void gateway::note_news(const peer_news& news) {
   node.promised = news.levels.own.promised;
   node.supported = news.levels.own.supported;
   node.level = std::max(node.level, news.levels.in_force);
+  store_limit();
   note_members(news.members);
   run(news.evaluation);
   run(event::leader_changed{news.leadership.leader, news.leadership.term});

@@ -49,7 +49,11 @@ struct gateway_options {
   std::size_t most_clients = 10000;
   /// Has the system make room for so many; may be empty.
   std::function<void(std::size_t)> make_room;
-  bool has_memory_backstop = true; ///< See `gauges::memory_allowed`.
+  bool has_memory_backstop = true; ///< Without it, there is no `memory_guard`.
+  /// The `maxmemory` that CONFIG SET has stored. It overrides the one in `settings`.
+  std::optional<std::uint64_t> stored_limit;
+  /// Makes another one durable, or returns false. May be empty.
+  std::function<bool(std::uint64_t)> store_limit;
   std::string cluster; ///< Its name, for tickets.
   std::string sentinel_name = "mymaster";
   endpoint announced;   ///< Where Sentinel clients are sent. Without a host: the address that is bound.
@@ -140,6 +144,7 @@ private:
   behavior_type make_behavior() override;
   [[nodiscard]] announcement own_announcement() const;
   void announce_changes();
+  void store_limit();
 
   void execute_all(server_output& out);
   void execute(action::write part) { write(part.line, output_->bytes_of(part)); }
@@ -186,6 +191,7 @@ private:
   bool is_submit_due_ = false; ///< Until the end of the turn is over.
   std::map<std::uint64_t, std::function<void()>> visits_; ///< Those under way, with what still waits for each.
   std::uint64_t last_visit_ = 0;
+  bool is_short_of_memory_ = false; ///< Backups were shed for the present shortage.
   const server_output* output_ = nullptr; ///< Of the present step.
 };
 

@@ -1,6 +1,7 @@
 #include "app/server/memory_watch.hpp"
 
 #include "actors/shards/cluster_picture.hpp"
+#include "app/commands/call.hpp"
 #include "app/health/group_health.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/store/memory_entry.hpp"
@@ -16,25 +17,29 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr auto between_system_limits = std::chrono::seconds{5};
 /// Limits that the replica has not applied after this long count as lost.
 constexpr auto patience_with_limits = std::chrono::milliseconds{500};
 /// For this long after a node's start, a voter without a report may still send one.
 constexpr auto patience_with_reports = std::chrono::seconds{3};
-/// An abandoned snapshot begins anew within this time.
-constexpr auto patience_with_next_view = std::chrono::seconds{3};
-/// A backup's client may hold its view for any time.
-constexpr auto longest_pause_for_view = std::chrono::minutes{2};
 
 std::int64_t as_memory_size(std::uint64_t bytes) {
   return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, memory_limits::unbounded));
 }
 
+std::uint64_t sum_of_counts(const auto& counts) {
+  return std::accumulate(counts.begin(), counts.end(), std::uint64_t{});
+}
+
 /// Returns an estimate, which takes all keys to be of one size.
-std::int64_t evictable_bytes(const commands::store_statistics& stores, kv::eviction_policy policy) {
-  const auto sum = [](const auto& counts) { return std::accumulate(counts.begin(), counts.end(), std::uint64_t{}); };
-  const auto key_bytes = stores.live_bytes / std::max<std::uint64_t>(sum(stores.keys), 1);
-  return as_memory_size(key_bytes * sum(kv::is_volatile(policy) ? stores.expiring : stores.keys));
+std::int64_t evictable_bytes(const memory_report& node, kv::eviction_policy policy) {
+  const auto key_bytes = static_cast<std::uint64_t>(node.live_bytes) / std::max<std::uint64_t>(node.keys, 1);
+  return as_memory_size(key_bytes * (kv::is_volatile(policy) ? node.expiring_keys : node.keys));
+}
+
+bool gets_any_copy(const node_state& node, peer_id target) {
+  return node.shards && std::ranges::any_of(node.shards->view->map->moves, [&](const auto& each) {
+           return sharding::gets_copy(*node.shards->view->map, each.second, target);
+         });
 }
 
 bool has_member(const data_group& group, peer_id node) {
@@ -61,91 +66,81 @@ bool can_send(const sharding::shard_view& view, group_id source) {
 
 // -- measuring -------------------------------------------------------------------------------------------------------
 
-void memory_watch::begin_check(std::size_t buffer_bytes) {
+void memory_watch::begin_check() {
   is_limit_new_ = is_limit_new_ || has_new_limit();
   limit_ = node_.settings.now().max_memory;
-  if (node_.now >= asks_system_at_) {
-    allowed_ = as_memory_size(gauges_.memory_allowed());
-    asks_system_at_ = node_.now + std::max<duration>(between_system_limits, 50 * took_);
-  }
   const bool is_first = !began_at_;
   began_at_ = began_at_.value_or(node_.now);
+  const bool is_under_way = awaits_statistics_ || awaits_status_; // On a busy node, until the next check is due.
   if (is_limit_new_ || is_first)
-    measure(buffer_bytes);                    // By the last status, so that a new limit counts for the next command.
-  if (!awaits_statistics_ && !awaits_status_) // On a busy node, one check may last until the next is due.
+    measure(); // By the last status, so that a new limit counts for the next command.
+  else if (is_under_way)
+    update_guard();
+  if (!is_under_way)
     awaits_statistics_ = awaits_status_ = true;
   // A node without a limit checks for a mark that an earlier leader has left.
-  const auto own = node_.memory.find(peer_id{node_.home.node});
-  const bool nears_backstop = own != node_.memory.end() && own->second.limit != 0
-      && own->second.limit - own->second.used < (1 << 30) && own->second.live_bytes > own->second.limit / 16;
-  const bool is_awaited = allowed_ != 0 && (node_.paused.awaits_room || !arrivals().empty());
+  const auto& system = node_.guard.measured();
+  const bool nears_backstop = node_.guard.has_reached(shortage::caches)
+      || (node_.guard.headroom() < (1 << 30) && node_.stores.live_bytes > node_.memory_limit() / 16);
+  const bool is_awaited = system.allowed != 0 && (node_.paused.awaits_room || !arrivals().empty());
   const duration usual =
       std::chrono::milliseconds{limit_ != 0 || nears_backstop || is_awaited || node_.is_memory_full() ? 100 : 1000};
-  // Measuring takes longer the more memory is used. It must not take much of the node's time.
-  const auto after = std::max(usual, 50 * took_);
+  // Measuring must not take much of the node's time. But it also seems slow whenever the thread was preempted.
+  const auto after = std::max(usual, std::min<duration>(20 * system.took, std::chrono::seconds{1}));
   timers_.set(timer_kind::memory, node_.now + after);
   out_.add(action::set_timer{{server_due::alarm}, after, {.late = after / 4}});
 }
 
-void memory_watch::note_statistics(std::size_t buffer_bytes) {
-  if (node_.stores.has_dropped_views) {
-    views_dropped_at_ = node_.now;
-    is_report_urgent_ = true;
-  } else if (views_dropped_at_) {
-    const duration pause =
-        node_.stores.is_view_held ? duration{longest_pause_for_view} : duration{patience_with_next_view};
-    if (node_.now >= *views_dropped_at_ + pause)
-      views_dropped_at_.reset();
-  }
+void memory_watch::note_statistics() {
+  node_.guard.note_snapshots(node_.stores.has_abandoned_snapshot, node_.stores.is_saving, node_.now);
   if (std::exchange(awaits_statistics_, false) && !awaits_status_)
-    measure(buffer_bytes);
+    measure();
 }
 
-// Room needs the growth that goes with the measurement. A mark does not, so it does not wait for a busy applier.
-void memory_watch::note_status(std::size_t buffer_bytes) {
-  awaits_statistics_ = awaits_statistics_ && node_.level >= commands::memory_room_level;
+void memory_watch::note_status() {
   if (std::exchange(awaits_status_, false) && !awaits_statistics_)
-    measure(buffer_bytes);
+    measure();
 }
 
 // Writers set the pace of renewals, so they cannot outrun them on a slow machine.
 bool memory_watch::note_shrinking(const memory_account& account) {
   const auto own = node_.memory.find(peer_id{node_.home.node});
-  const auto has_grown = [&](const auto& measured) {
-    return measured.first == account.group && account.growth - measured.second > account.room() / 8;
+  const auto has_grown = [&](const replica_size& measured) {
+    return measured.group == account.group && account.growth - measured.growth > account.room() / 8;
   };
-  const bool is_due = own != node_.memory.end() && std::ranges::any_of(own->second.growth, has_grown);
+  const bool is_due = own != node_.memory.end() && std::ranges::any_of(own->second.replicas, has_grown);
   is_report_urgent_ = is_report_urgent_ || is_due;
   return is_due;
 }
 
-void memory_watch::measure(std::size_t buffer_bytes) {
-  const peer_id self{node_.home.node};
+void memory_watch::update_guard() {
+  auto& guard = node_.guard;
+  guard.note(gauges_.measure_memory(), as_memory_size(node_.stores.live_bytes));
+  if (is_short_ == guard.has_reached(is_short_ ? shortage::caches : shortage::backups))
+    return;
+  is_short_ = !is_short_;
+  out_.add(action::log{is_short_ ? action::log::warn : action::log::info,
+                       std::string{is_short_ ? "event=memory_short" : "event=memory_shortage_ended"}
+                           + " left_bytes=" + std::to_string(guard.measured().left)
+                           + " allowed_bytes=" + std::to_string(guard.measured().allowed)});
+}
+
+void memory_watch::measure() {
   const bool is_limit_new = std::exchange(is_limit_new_, false);
-  const auto limit = limit_ != 0 ? as_memory_size(limit_) : backstop_within(allowed_);
-  auto own = limit != 0 ? make_report(limit, buffer_bytes) : memory_report{};
-  if (is_limit_new && own.is_limit_too_low())
-    out_.add(action::log{action::log::warn,
-                         "event=memory_limit_too_low max_bytes=" + std::to_string(limit)
-                             + " needed_bytes=" + std::to_string(own.needed)
-                             + " why=\"the node needs more without any keys, so writes get OOM and nothing is "
-                               "evicted; raise maxmemory\""});
-  if (limit_ != 0 && is_full_ && node_.level < kv::eviction_level
-      && node_.settings.now().policy != kv::eviction_policy::noeviction && !std::exchange(has_warned_of_level_, true))
-    out_.add(action::log{action::log::warn,
-                         "event=eviction_needs_level why=\"eviction needs feature level 3; upgrade every member, and "
-                         "run troupe upgrade finish\""});
+  update_guard();
+  auto own = make_report();
   const bool was_full = is_full_;
   update_fullness(own, is_limit_new);
   reserve_for_moves(own);
-  if (limit != 0 || node_.memory.contains(self)) {
-    const auto last = std::exchange(node_.memory[self], own);
-    // Writers may be waiting for that group's first limits.
-    const bool has_new_group = node_.shards && own.is_backstop && own.growth.size() > last.growth.size();
-    const bool is_urgent = std::exchange(is_report_urgent_, false) || is_limit_new || is_full_ != was_full
-        || is_strained(own, 4) != is_strained(last, 4) || own.wanted != 0 || last.wanted != 0 || has_new_group;
-    out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_urgent});
-  }
+  const auto last = std::exchange(node_.memory[peer_id{node_.home.node}], own);
+  cause_.reset();
+  log_settings(own, is_limit_new);
+  // Writers may be waiting for that group's first limits.
+  const bool has_new_group = node_.shards && own.is_backstop && own.replicas.size() > last.replicas.size();
+  const bool is_urgent = std::exchange(is_report_urgent_, false) || is_limit_new || is_full_ != was_full
+      || own.is_guard_first() != last.is_guard_first() || own.wanted != 0 || last.wanted != 0 || has_new_group
+      || own.margin != last.margin || own.limit != last.limit;
+  out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_urgent});
   if (node_.level < commands::memory_room_level)
     return;
   renew();
@@ -154,48 +149,58 @@ void memory_watch::measure(std::size_t buffer_bytes) {
     upkeep_.note_mark(root_store, root.is_full());
 }
 
-memory_report memory_watch::make_report(std::int64_t limit, std::size_t buffer_bytes) {
-  const auto [all, took] = gauges_.memory_in_use(static_cast<std::uint64_t>(limit));
-  took_ = took;
-  // A large value counts once its command has run. Before that it is held twice, and would keep itself out.
-  // The backstop guards the system's limit, which makes no exceptions.
-  const auto not_counted = limit_ == 0 || !gauges_.measures_buffers()
-      ? 0
-      : node_.log_window_bytes + buffer_bytes + static_cast<std::uint64_t>(node_.upload_bytes) + node_.dropped.bytes();
-  memory_report own;
-  own.limit = limit;
-  own.is_backstop = limit_ == 0;
-  own.used = as_memory_size(all - std::min<std::uint64_t>(all, not_counted));
-  own.live_bytes = as_memory_size(node_.stores.live_bytes);
-  own.is_view_held = node_.stores.is_view_held;
-  // No key is evicted for a brief peak, or for a large value that may yet be refused.
-  const bool evicts = node_.settings.now().policy != kv::eviction_policy::noeviction;
-  const auto measured = own.used - own.live_bytes;
-  const auto before = std::exchange(last_other_bytes_, measured);
-  const auto other = evicts ? std::min(measured, before.value_or(measured)) : measured;
-  const bool has_large_value = node_.upload_bytes != 0 || as_memory_size(buffer_bytes) > limit / 2;
-  if (!before || other < other_bytes_ || !(own.is_view_held || (evicts && has_large_value)))
-    other_bytes_ = other;
-  // Some of the other memory goes with the keys, whose sizes are estimates. So only its least amount is needed.
-  if (other_bytes_ > 0)
-    least_other_bytes_ =
-        own.live_bytes == 0 ? other_bytes_ : std::min(least_other_bytes_.value_or(other_bytes_), other_bytes_);
-  own.needed = least_other_bytes_.value_or(0);
-  own.used_without_views = own.live_bytes + other_bytes_;
-  own.margin = std::min(node_.memory_margin, margin_within(allowed_, limit));
-  own.most_room = most_room_within(allowed_, as_memory_size(all));
-  // The next burst could abandon the next snapshot, too, and the log would never shrink. So until that one has ended,
-  // the node stays as strained as the abandoned view had left it: it has no room, and nothing is evicted for that.
-  if (views_dropped_at_) {
-    own.is_view_held = true;
-    own.used = std::max(own.used, own.used_without_views + 1);
-    own.most_room = -1;
+void memory_watch::log_settings(const memory_report& own, bool is_limit_new) {
+  const auto warn = [this](const std::string& fields, const std::string& why) {
+    out_.add(action::log{action::log::warn, fields + " why=\"" + why + '"'});
+  };
+  if (is_limit_new && own.is_limit_too_low())
+    warn("event=memory_limit_too_low max_bytes=" + std::to_string(own.limit)
+             + " needed_bytes=" + std::to_string(own.needed),
+         "all writes get OOM, and nothing is evicted; raise maxmemory");
+  if (is_limit_new && own.allowed != 0 && own.allowed / 2 < own.max_memory)
+    warn("event=memory_limit_too_high max_bytes=" + std::to_string(own.max_memory)
+             + " allowed_bytes=" + std::to_string(own.allowed),
+         "the process needs twice its maxmemory; give it more memory, or lower maxmemory");
+  if (limit_ != 0 && is_full_ && node_.level < kv::eviction_level
+      && node_.settings.now().policy != kv::eviction_policy::noeviction && !std::exchange(has_warned_of_level_, true))
+    warn("event=eviction_needs_level",
+         "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish");
+  const auto known = std::exchange(notes_, memory_notes(node_.memory, peer_id{node_.home.node}, node_.level));
+  for (const auto& each : notes_)
+    if (std::ranges::count(known, each) == 0)
+      warn("event=memory_setting code=" + each.code, each.text);
+}
+
+memory_report memory_watch::make_report() const {
+  const auto& stores = node_.stores;
+  const auto& settings = node_.settings;
+  const auto& system = node_.guard.measured();
+  memory_report own{.limit = as_memory_size(node_.memory_limit()),
+                    .is_backstop = limit_ == 0 && system.allowed != 0,
+                    .live_bytes = as_memory_size(stores.live_bytes),
+                    .most_room = most_room_within(node_.guard.headroom()),
+                    .groups = std::max<std::int64_t>(std::ranges::count_if(stores.accounts, &memory_account::group), 1),
+                    .replicas = stores.replicas,
+                    .resident = system.resident,
+                    .allowed = system.allowed,
+                    .keys = sum_of_counts(stores.keys),
+                    .expiring_keys = sum_of_counts(stores.expiring),
+                    .evicted_keys = node_.evicted_keys,
+                    .max_memory = as_memory_size(limit_),
+                    .max_memory_flag = as_memory_size(settings.flags().max_memory),
+                    .policy_flag = std::string{kv::name_of(settings.flags().policy)},
+                    .policy = std::string{kv::name_of(settings.now().policy)},
+                    .is_policy_set = settings.is_policy_set()};
+  own.used = TROUPE_MUTANT(N15) ? std::max(own.live_bytes, own.resident) : own.live_bytes;
+  const bool is_cache = settings.now().policy != kv::eviction_policy::noeviction;
+  if (limit_ != 0 && own.limit < node_.least_memory_limit) { // Such a limit is a slip, or meant to stop all writes.
+    own.needed = node_.least_memory_limit;
+    own.used += own.limit + 1;
+  } else if (limit_ != 0 && is_cache && own.allowed != 0 && node_.level >= cache_limit_level) {
+    own.limit = std::min(own.limit, std::max(cache_limit_within(own.allowed), node_.least_memory_limit));
   }
-  const auto& accounts = node_.stores.accounts;
-  own.groups = std::max<std::int64_t>(std::ranges::count_if(accounts, &memory_account::group), 1);
-  for (const auto& each : accounts)
-    if (each.is_set || each.group == 0) // A new replica of a data group knows nothing of its growth yet.
-      own.growth.emplace_back(each.group, each.growth);
+  const auto margins = is_cache ? cache_margin_factor * (node_.shards ? 2 : 1) : 1;
+  own.margin = node_.guard.margin_beside(own.room(), margins * node_.memory_margin);
   // Waiting writes take turns, in the same order at all nodes. Together they might not fit.
   for (const auto& each : node_.stores.room_requests)
     if (node_.store_time < each.until && std::pair{each.bytes, each.group} > std::pair{own.wanted, own.wanting_group}) {
@@ -217,14 +222,15 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
   const auto kept_free = !is_limit_new && (was_full || is_refusing) ? own.limit / 64 : 0;
   const bool evicts =
       std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.overdraft > 0; });
-  is_full_ = is_limited && (own.used > own.limit - kept_free || own.most_room < 0) && (is_refusing || !evicts);
+  const bool is_short = own.most_room != 0 && own.most_room < std::min(kept_free, own.margin / 4);
+  is_full_ = is_limited && (own.used > own.limit - kept_free || is_short) && (is_refusing || !evicts);
   if (sets_mark || (!node_.shards && !is_limited && !account_of(0).is_set))
     upkeep_.set_full(root_store, is_full_);
   if (is_full_ != was_full)
     out_.add(action::log{is_full_ ? action::log::warn : action::log::info,
-                         std::string{is_full_ ? "event=memory_full" : "event=memory_has_room"}
-                             + " used_bytes=" + std::to_string(own.used) + " max_bytes=" + std::to_string(own.limit)
-                             + (own.is_backstop ? " limit=backstop" : "")});
+                         std::string{is_full_ ? "event=memory_full" : "event=memory_has_room"} + " used_bytes="
+                             + std::to_string(own.live_bytes) + " max_bytes=" + std::to_string(own.limit)
+                             + (own.is_backstop || is_short ? " limit=backstop" : "")});
   if (!node_.shards)
     return;
   node_.shards->is_memory_full = is_full_;
@@ -233,9 +239,9 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
   };
   sharding::room_changed next{is_full_};
   if (is_limited)
-    next.room = in_whole_mib(own.limit - own.used);
+    next.room = in_whole_mib(std::min(own.limit - own.used, node_.guard.headroom()));
   if (is_limited && evicts && !own.is_backstop)
-    next.evictable = in_whole_mib(evictable_bytes(node_.stores, node_.settings.now().policy));
+    next.evictable = in_whole_mib(evictable_bytes(own, node_.settings.now().policy));
   next.reserved = shards_room_.reserved;
   if (std::exchange(shards_room_, next) != next)
     out_.add(next);
@@ -279,14 +285,18 @@ std::int64_t memory_watch::granted_room() const {
   return sum;
 }
 
-// What a copy still needs counts as used, so the leaders take it from their groups' room.
+// A shard that the node lacks counts whole from its reservation on, so the leaders take it from their groups' room.
 // Movers learn of a reservation only once this node's replicas have applied such limits.
 // A reservation may grow into the margin. Only a replaced disk or a cache may begin a move without room.
 void memory_watch::reserve_for_moves(memory_report& own) {
   const bool evicts =
       std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.policy != 0; });
   const auto left_in = [evicts](const memory_report& node) {
-    return node.margin + (evicts ? node.limit - node.used_without_views : node.room());
+    return node.margin + (evicts && node.most_room >= 0 ? node.limit - node.used : node.room());
+  };
+  const auto data_of = [this](shard_id shard, std::uint64_t bytes) {
+    const auto& owned = node_.stores.shard_bytes;
+    return as_memory_size(bytes - std::min<std::uint64_t>(bytes, shard < owned.size() ? owned[shard] : 0));
   };
   const auto need_of = [this](shard_id shard, std::uint64_t bytes) {
     const auto& arrived = node_.stores.arrived_bytes;
@@ -297,16 +307,17 @@ void memory_watch::reserve_for_moves(memory_report& own) {
   auto kept = shards_room_.reserved;
   std::erase_if(kept, [&](const auto& each) { return !open.contains(each.first); });
   for (const auto& [move, bytes] : kept)
-    own = with_more_used(own, need_of(open.at(move), bytes));
+    own = with_more_used(own, data_of(open.at(move), bytes), need_of(open.at(move), bytes));
   auto wanted = kept;
   for (const auto& [move, shard] : open) {
     const std::uint64_t before = kept.contains(move) ? kept.at(move) : 0;
     const std::uint64_t bytes = node_.shards->view->sizes.at(shard).bytes >> 20 << 20;
-    const auto more = with_more_used(own, need_of(shard, bytes) - need_of(shard, before));
+    const auto more = with_more_used(own, data_of(shard, bytes) - data_of(shard, before),
+                                     need_of(shard, bytes) - need_of(shard, before));
     const auto& map = *node_.shards->view->map;
     const bool is_new_disk = has_member(map.groups.at(map.moves.at(shard).from), peer_id{node_.home.node});
     const bool may_use_margin = before != 0 || evicts || is_new_disk;
-    if (bytes > before && left_in(more) >= 0 && (may_use_margin || more.used <= more.limit)) {
+    if (bytes > before && left_in(more) >= 0 && (may_use_margin || more.room() >= 0)) {
       own = more;
       wanted[move] = bytes;
     }
@@ -322,7 +333,42 @@ void memory_watch::reserve_for_moves(memory_report& own) {
 void memory_watch::receive(const event::memory_reported& others) {
   std::erase_if(node_.memory, [this](const auto& each) { return each.first.value() != node_.home.node; });
   node_.memory.insert(others.reports.begin(), others.reports.end());
+  cause_.reset();
+  follow_policy();
   renew();
+}
+
+void memory_watch::note_leader(peer_id leader) {
+  leader_ = leader;
+  follow_policy();
+  renew();
+}
+
+// A leader of release 0.4 does not report its flag, but its limits show it.
+void memory_watch::follow_policy() {
+  const auto leader = node_.memory.find(leader_);
+  if (leader == node_.memory.end())
+    return;
+  auto policy = kv::eviction_policy_of(leader->second.policy_flag);
+  if (leader->second.counts_process)
+    for (const auto& each : node_.stores.accounts)
+      if (each.limits.policy != 0 && each.limits.policy < kv::eviction_policy_names.size())
+        policy = static_cast<kv::eviction_policy>(each.limits.policy);
+  node_.settings.follow_policy(policy.value_or(node_.settings.flags().policy));
+}
+
+std::string memory_watch::explain(std::string_view error) {
+  if ((!error.starts_with("-OOM") && !error.starts_with("-EXECABORT"))
+      || error.find(commands::out_of_memory) == std::string_view::npos)
+    return {};
+  if (!cause_) {
+    auto voters = node_.memory;
+    if (const auto ids = node_.members.ids().incoming; !node_.shards && !ids.empty())
+      std::erase_if(voters, [&](const auto& each) { return std::ranges::count(ids, each.first) == 0; });
+    const auto found = find_memory_cause(voters);
+    cause_ = found && !found->is_obvious ? found->text : "";
+  }
+  return cause_->empty() ? "" : std::string{error.substr(0, error.size() - 2)} + " (" + *cause_ + ")\r\n";
 }
 
 void memory_watch::renew() {
@@ -383,7 +429,7 @@ bool memory_watch::has_measured(std::uint64_t group) const {
     return false;
   const auto own = node_.memory.find(peer_id{node_.home.node});
   return !account->is_set || own == node_.memory.end() || own->second.limit == 0
-      || std::ranges::any_of(own->second.growth, [group](const auto& each) { return each.first == group; });
+      || std::ranges::count(own->second.replicas, group, &replica_size::group) > 0;
 }
 
 /// Returns the reports of the group's voters, with what this node has learned since.
@@ -394,7 +440,13 @@ std::vector<memory_report> memory_watch::reports_of(const known_group& group) co
     if (found == node_.memory.end())
       continue;
     auto& report = reports.emplace_back(found->second);
-    add_later_growth(report, node_.stores.accounts);
+    // The target of a move waits until the leaders have counted its reservation, which is part of `used`.
+    if (report.counts_process && !report.is_backstop && !report.is_limit_too_low() && !gets_any_copy(node_, voter))
+      report.used = report.live_bytes;
+    for (const auto& [id, other] : node_.memory)
+      if (id.value() != node_.home.node)
+        take_newer_sizes(report, other.replicas);
+    take_own_sizes(report, node_.stores.replicas);
     if (node_.shards) { // The report may be older than some of the voter's groups.
       const auto has_voter = [voter](const auto& each) { return has_member(each.second, voter); };
       const auto count = std::ranges::count_if(node_.shards->view->map->groups, has_voter);
@@ -414,7 +466,8 @@ void memory_watch::renew(const known_group& group) {
           || std::ranges::count(group.voters, peer_id{node_.home.node}) == 0))
     return;
   const auto reports = reports_of(group);
-  auto planned = plan_limits(account, reports, {node_.settings.now().policy, eviction_.is_exhausted(group.id)});
+  auto planned = plan_limits(account, reports,
+                             {node_.settings.now().policy, eviction_.is_exhausted(group.id), node_.memory_margin});
   planned.most_session_growth = plan_session_growth(
       account, planned, as_memory_size(node_.stores.session_bytes),
       std::max<std::int64_t>(std::ranges::count_if(node_.stores.accounts, &memory_account::group), 1));

@@ -2,6 +2,7 @@
 /// Measures a node's memory, and renews the room of the groups that it leads.
 #pragma once
 
+#include "app/health/memory_status.hpp"
 #include "app/node/node_state.hpp"
 #include "app/server/eviction_watch.hpp"
 #include "app/server/server_events.hpp"
@@ -12,6 +13,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace troupe::resp {
@@ -27,11 +30,11 @@ public:
 
   /// Returns whether `maxmemory` has changed since the last `begin_check`.
   [[nodiscard]] bool has_new_limit() const { return node_.settings.now().max_memory != limit_; }
-  /// Sets the timer for the next check. `buffer_bytes` is `memory_holders::buffers`.
+  /// Sets the timer for the next check.
   /// The check ends once the stores' statistics and the peer's status have both arrived.
-  void begin_check(std::size_t buffer_bytes);
-  void note_statistics(std::size_t buffer_bytes);
-  void note_status(std::size_t buffer_bytes);
+  void begin_check();
+  void note_statistics();
+  void note_status();
   /// Returns whether a check is due at once, because writers have taken much of the room since the last one.
   [[nodiscard]] bool note_shrinking(const memory_account& account);
 
@@ -40,8 +43,13 @@ public:
 
   /// Replaces the other nodes' reports.
   void receive(const event::memory_reported& others);
+  /// Takes group 0's leader, and renews.
+  void note_leader(peer_id leader);
   /// Logs new limits for each group that needs them. Call it when leaders, the level or reports have changed.
   void renew();
+
+  /// Returns an `OOM` reply with the node whose limit decides. Returns nothing if `error` needs no more words.
+  [[nodiscard]] std::string explain(std::string_view error);
 
 private:
   struct known_group {
@@ -55,8 +63,11 @@ private:
     instant at;
   };
 
-  void measure(std::size_t buffer_bytes);
-  [[nodiscard]] memory_report make_report(std::int64_t limit, std::size_t buffer_bytes);
+  void measure();
+  [[nodiscard]] memory_report make_report() const;
+  void update_guard();
+  void log_settings(const memory_report& own, bool is_limit_new);
+  void follow_policy();
   void update_fullness(const memory_report& own, bool is_limit_new);
   /// Returns the large shards of which this node gets a copy, by the numbers of their moves.
   [[nodiscard]] std::map<std::uint64_t, shard_id> arrivals() const;
@@ -77,23 +88,20 @@ private:
 
   std::uint64_t limit_ = 0;   ///< `maxmemory`, in bytes; 0: none.
   bool is_limit_new_ = false; ///< Nothing was measured against it yet.
-  std::int64_t allowed_ = 0;  ///< See `gauges::memory_allowed`.
-  instant asks_system_at_ = instant::min();
+  peer_id leader_ = nobody;
   std::optional<instant> began_at_; ///< The first check.
 
   bool awaits_statistics_ = false;
   bool awaits_status_ = false;
   bool is_report_urgent_ = false;
-  duration took_{};                              ///< How long the last measurement took.
-  std::int64_t other_bytes_ = 0;                 ///< Used beside the keys, as last measured without a view.
-  std::optional<std::int64_t> last_other_bytes_; ///< The same at the last measurement, with or without a view.
-  std::optional<instant> views_dropped_at_;      ///< Set until the next view has ended.
   bool has_warned_of_level_ = false;
-  std::optional<std::int64_t> least_other_bytes_; ///< What the node needs without keys.
-  bool is_full_ = false;                          ///< By its own memory.
-  sharding::room_changed shards_room_;            ///< The last one.
-  std::uint64_t last_arrival_ = 0;                ///< The highest move that `note_moves` has seen.
-  std::map<std::uint64_t, sent_limits> sent_;     ///< By group.
+  bool is_short_ = false;                     ///< As last logged.
+  std::vector<memory_note> notes_;            ///< Likewise.
+  std::optional<std::string> cause_;          ///< For `explain`, until the next report.
+  bool is_full_ = false;                      ///< By its own memory.
+  sharding::room_changed shards_room_;        ///< The last one.
+  std::uint64_t last_arrival_ = 0;            ///< The highest move that `note_moves` has seen.
+  std::map<std::uint64_t, sent_limits> sent_; ///< By group.
 };
 
 } // namespace troupe::resp

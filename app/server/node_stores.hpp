@@ -7,8 +7,6 @@
 #include "app/store/store.hpp"
 #include "troupe/shards.hpp"
 
-#include <cstdint>
-#include <functional>
 #include <memory>
 
 namespace troupe::resp {
@@ -17,9 +15,9 @@ namespace troupe::resp {
 class node_stores {
 public:
   /// Fills in `lua.on_limit` itself. `lua.is_sharded` says whether the node is sharded.
-  /// For `memory_left`, see `kv::store_listeners`.
+  /// For `memory_before`, see `kv::store_listeners`.
   node_stores(caf::actor_system& system, placement gateway_at, scripts::engine_options lua,
-              const std::function<std::uint64_t()>& memory_left = {});
+              const memory_gauge& memory_before = {});
   node_stores(const node_stores&) = delete;
   node_stores& operator=(const node_stores&) = delete;
   ~node_stores();

@@ -16,8 +16,6 @@ private:
         [this](replica_report& m) {
           if (to_)
             return send(to_, std::move(m));
-          if (const auto* uploads = commands::find_event<commands::uploads_changed>(m.events))
-            uploads_.bytes += uploads->bytes;
           if (m.events.store != root_store) // A shard's leader finds out by itself.
             return;
           if (const auto* marks = commands::find_event<commands::marks_changed>(m.events))
@@ -31,7 +29,7 @@ private:
         },
         [this](const listen_to_replica& m) {
           to_ = m.who;
-          send(to_, replica_report{{marks_, uploads_, users_, commands::state_replaced{}, due_, settings_}});
+          send(to_, replica_report{{marks_, users_, commands::state_replaced{}, due_, settings_}});
         },
     };
   }
@@ -39,7 +37,6 @@ private:
   void on_exit() override { to_ = nullptr; }
 
   replica_listener to_;
-  commands::uploads_changed uploads_; ///< Their sum, until there is a listener.
   // The last ones that came before the listener.
   commands::marks_changed marks_;
   commands::users_changed users_;

@@ -54,7 +54,7 @@ void server::end_step() {
       submit_next_changes(); // It precedes the commands that other clients send from now on.
     submit_soon();
   }
-  if (clients_.has_touched() || node_.tracked->is_over_limit())
+  if (clients_.has_touched() || node_.tracked->needs_shrinking())
     submit_soon();
   if ((node_.slice.is_over() || !turns_.empty() || sweeps_.is_unfinished() || are_channels_sliced_)
       && !std::exchange(is_turn_due_, true))
@@ -227,13 +227,17 @@ void server::handle(const event::memory_reported& others) {
 }
 
 void server::check_memory() {
+  if (node_.has_peer) {
+    memory_.begin_check();
+    group_.request_status();
+  }
   const auto limit = node_.memory_limit();
+  const bool is_short = node_.guard.has_reached(shortage::caches);
+  node_.tracked->limit_bytes(is_short ? least_cache_bytes : cache_share(limit, tracking_table::most_bytes));
+  if (const auto due = is_short ? trims_.begin_anew(node_.now) : std::nullopt)
+    timers_.set(timer_kind::trim, *due);
   clients_.check_shares(limit);
   submissions_.limit_silent(limit != 0 ? buffer_share(limit) + buffer_margin_bytes : SIZE_MAX);
-  if (!node_.has_peer)
-    return;
-  memory_.begin_check(holders().buffers());
-  group_.request_status();
 }
 
 memory_holders server::holders() const {
@@ -270,7 +274,7 @@ void server::handle(event::stop) {
 void server::handle(server_due due) {
   if (due.what == server_due::submit) {
     is_submit_due_ = false;
-    if (node_.tracked->is_over_limit())
+    if (node_.tracked->needs_shrinking())
       send_invalidations(node_.tracked->shrink());
   } else if (due.what == server_due::next_turn) {
     take_turns();
@@ -376,8 +380,19 @@ inline void server::receive(const operation_outcome& ended) {
       return client <= own_probe ? group_.receive(ended) : upkeep_.receive(ended);
     receiver_ = clients_.touch(client);
   }
-  if (receiver_ != nullptr)
-    receiver_->core.receive(ended);
+  if (receiver_ == nullptr)
+    return;
+  if (ended.answer.starts_with('-')) [[unlikely]]
+    return receive_error(ended);
+  receiver_->core.receive(ended);
+}
+
+// All replicas give the same answer. So the node adds what only the reports show.
+void server::receive_error(operation_outcome ended) {
+  const auto explained = memory_.explain(ended.answer);
+  if (!explained.empty())
+    ended.answer = explained;
+  receiver_->core.receive(ended);
 }
 
 void server::receive_follow_up(const operation_outcome& ended) {
@@ -409,7 +424,7 @@ void server::handle(const commands::store_statistics& found) {
   node_.keyspace_hits += found.hits;
   node_.keyspace_misses += found.misses;
   eviction_.note_statistics();
-  memory_.note_statistics(holders().buffers());
+  memory_.note_statistics();
   if (submissions_.holds_any() || node_.paused.has_writers)
     submit_soon();
   if (const auto due = trims_.note(holders().sum(), node_.now))
@@ -423,7 +438,7 @@ void server::deliver_status(const node_status* status) {
       upkeep_.submit_ticks();
     }
     node_.log_window_bytes = status->peer.log_window_bytes;
-    memory_.note_status(holders().buffers());
+    memory_.note_status();
   }
   std::shared_ptr<const node_status> kept;
   for (const auto id : group_.end_status_request()) {

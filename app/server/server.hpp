@@ -107,6 +107,7 @@ private:
   void handle(const sharding::shard_outcomes& m);
   void receive_outcomes(const auto& message);
   void receive(const operation_outcome& ended);
+  void receive_error(operation_outcome ended);
   void receive_follow_up(const operation_outcome& ended);
   void receive_with_commands(operation_outcome ended);
   void resume_receiver();
@@ -122,7 +123,6 @@ private:
   void handle(event::peer_lost);
   void handle(const commands::replica_events& events);
   void handle(store_id store, commands::marks_changed marks);
-  void handle(store_id /*store*/, commands::uploads_changed change) { node_.upload_bytes += change.bytes; }
   void handle(store_id, const commands::users_changed& change);
   void handle(store_id store, commands::state_replaced);
   void handle(store_id, const commands::keys_changed& change);

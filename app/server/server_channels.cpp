@@ -101,7 +101,7 @@ void server::end_subscribers() {
 
 void server::handle(event::leader_changed change) {
   upkeep_.set_leading(root_store, change.leader != nobody && change.leader.value() == node_.home.node);
-  memory_.renew();
+  memory_.note_leader(change.leader);
   if (node_.shards) // This event also follows each new level, and precedes the first client.
     eviction_.limit_writers();
   if (node_.shards && node_.paused.awaits_room && node_.memory_limit() != node_.settings.now().max_memory)

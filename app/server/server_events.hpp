@@ -8,6 +8,7 @@
 #include "actors/shards/shard_view.hpp"
 #include "app/health/memory_report.hpp"
 #include "app/node/client_state.hpp"
+#include "app/node/memory_guard.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/store/replica_events.hpp"
 #include "messages/feature_level.hpp"
@@ -199,13 +200,7 @@ public:
   [[nodiscard]] virtual bool has_unread_input(std::uint64_t line) const = 0;
   /// Returns how long the event loop's turn has lasted.
   [[nodiscard]] virtual duration turn_time() const { return {}; }
-  /// Returns the bytes that the process takes up, to be compared with `bound`, and how long the measurement took.
-  /// Leaves out the sockets and TLS sessions of clients that have not logged in.
-  [[nodiscard]] virtual std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const { return {}; }
-  /// Returns how many such bytes the system allows; 0 if there is to be no backstop.
-  [[nodiscard]] virtual std::uint64_t memory_allowed() const { return 0; }
-  /// Returns whether `memory_in_use` includes the log and the clients' buffers. A simulated node's does not.
-  [[nodiscard]] virtual bool measures_buffers() const { return true; }
+  [[nodiscard]] virtual system_memory measure_memory() const { return {}; }
   /// Does one `heap_trimmer::step`. Returns nothing while more steps follow, and then how long the last one took.
   [[nodiscard]] virtual std::optional<duration> trim_heap(std::uint64_t /*needed_bytes*/) const { return duration{}; }
 };

@@ -3,6 +3,7 @@
 #include "actors/link/socket.hpp"
 #include "app/node/heap_trimmer.hpp"
 #include "app/node/process_memory.hpp"
+#include "app/node/spare_memory.hpp"
 #include "app/server/socket_actor.hpp"
 #include "app/server/unix_socket.hpp"
 
@@ -273,17 +274,23 @@ private:
 
   [[nodiscard]] duration turn_time() const override { return loop().its_sockets().turn_time(); }
 
-  [[nodiscard]] std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t bound) const override {
+  [[nodiscard]] system_memory measure_memory() const override {
     const auto begin = now();
-    const auto all = resp::memory_in_use(bound);
-    auto of_strangers = loop().its_sockets().stranger_bytes();
-    for (const auto& each : threads_)
-      of_strangers += each.usage.stranger_bytes;
-    return {all - std::min<std::uint64_t>(all, of_strangers), now() - begin};
-  }
-
-  [[nodiscard]] std::uint64_t memory_allowed() const override {
-    return options_.has_memory_backstop ? resp::memory_allowed() : 0;
+    if (begin >= reads_bound_at_) {
+      resident_bound_ = read_resident_bound();
+      reads_bound_at_ = begin + std::chrono::seconds{5};
+    }
+    const auto& node = server_.node();
+    const auto& last = node.guard.measured();
+    const bool is_tight = last.left < last.allowed / 2
+        || (node.memory_limit() != 0 && std::cmp_greater(last.resident, node.memory_limit() / 2));
+    if (is_tight && free_spare_buffers != nullptr)
+      free_spare_buffers();
+    auto memory = read_system_memory(resident_bound_);
+    memory.took = now() - begin;
+    if (!options_.has_memory_backstop)
+      memory.allowed = 0;
+    return memory;
   }
 
   [[nodiscard]] std::optional<duration> trim_heap(std::uint64_t needed_bytes) const override {
@@ -337,6 +344,8 @@ private:
   instant parts_until_;
   std::unordered_map<std::uint64_t, line> lines_;
   mutable heap_trimmer trimmer_;
+  mutable std::uint64_t resident_bound_ = 0;
+  mutable instant reads_bound_at_ = instant::min();
   std::size_t tls_lines_ = 0;
   std::uint64_t last_client_ = 0;
 };

@@ -23,6 +23,11 @@ public:
     if (peak_bytes_ - needed_bytes < std::max(least_fall_bytes, peak_bytes_ / 8))
       return std::nullopt;
     peak_bytes_ = needed_bytes;
+    return begin_anew(now);
+  }
+
+  /// Returns when a round is due, unless one is due soon anyway.
+  [[nodiscard]] std::optional<instant> begin_anew(instant now) {
     const bool is_due_soon = rounds_ < quick_rounds;
     rounds_ = 0;
     return is_due_soon ? std::nullopt : std::optional{now};

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <new>
 #include <optional>
 #include <utility>
 
@@ -23,6 +24,8 @@ constexpr std::string_view guard_failed =
 constexpr std::string_view waited_too_long =
     "BUSY this script has waited too long behind other scripts; nothing was done, try again later";
 constexpr std::size_t step_number_bytes = 8;
+/// So many more copies are made on the way through the log.
+constexpr std::size_t copies_of_effects = 3;
 
 /// Sets a variable until the end of the scope.
 template <class T>
@@ -193,7 +196,7 @@ void write_script_reply(call& c, std::string_view reply) {
 }
 
 bool is_budget_spent() {
-  const auto* budget = kv::fork_budget::active();
+  auto* budget = kv::fork_budget::active();
   return budget != nullptr && budget->is_spent();
 }
 
@@ -365,6 +368,8 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   script_request request{*asked.user, fork.users,           microseconds,
                          limits,      effect_log{fork.all}, {asked.wishes, limits.bytes}};
   request.accepts_repeats = asked.wishes.accepts_repeats;
+  request.memory = script_memory{fork.memory_before};
+  request.cache_bytes = fork.cache_bytes;
   request.most_bytes = is_long_level ? std::max(limits.bytes, limits.split_bytes) : limits.bytes;
   if (is_long_level && limits.mark != request_mark::impossible)
     request.limits.is_resent = limits.mark == request_mark::earlier;
@@ -375,9 +380,11 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
                                    TROUPE_MUTANT(N6)        ? kv::apply_context::no_bound
                                        : account != nullptr ? most_live_bytes - account->entry_room() / 2
                                                             : most_live_bytes};
-  // The store also keeps what the script changes or deletes. So its copies may take the other half, and a little more.
+  // The store also keeps what the script changes or deletes. Without a guard, the room bounds those copies.
   std::optional<kv::fork_budget> budget;
-  if (account != nullptr)
+  if (request.memory.has_gauge())
+    budget.emplace(spare_copied_bytes).extend_by([&](std::uint64_t bytes) { return request.memory.take(bytes); });
+  else if (account != nullptr)
     budget.emplace(account->entry_room() + spare_copied_bytes);
   recording_runner runner{engine, request};
   const scoped_value in_use{fork.all.context().scripts, &runner};
@@ -386,6 +393,12 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     fork.execute(entry, answer);
     if (fork.all.is_past_room() || is_budget_spent())
       throw script_aborted{std::string{script_lacks_room}};
+    // A refusal is no result, so the session must not store it.
+    if (starts_with_code(entry, kv::opcode::once) && request.is_refused && !request.has_written
+        && answer.starts_with('-') && !TROUPE_MUTANT(N18))
+      throw script_aborted{answer.substr(1, answer.size() - 3)};
+    if (!request.memory.take(copies_of_effects * request.effects.steps().size()))
+      throw script_aborted{std::string{script_lacks_memory}, true};
     // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.
     const bool keeps_entry = is_wrapper(entry) || request.effects.steps().empty();
     const auto held_up = is_long_level ? time_held_up(request, true) : 0;
@@ -403,6 +416,8 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     return aborted(fork.all, why.error, is_long_level ? time_held_up(request, false) : 0);
   } catch (const fork_abandoned&) {
     return aborted(fork.all, script_lacks_room, is_long_level ? time_held_up(request, false) : 0);
+  } catch (const std::bad_alloc&) {
+    return aborted(fork.all, script_lacks_memory, is_long_level ? time_held_up(request, false) : 0);
   } catch (const unknown_entry&) {
     return aborted(fork.all, "ERR the leader does not know a command of this request; nothing was done");
   }

@@ -24,6 +24,7 @@
 #include "app/commands/call.hpp"
 #include "app/kv/key_log.hpp"
 #include "app/store/execute.hpp"
+#include "app/store/script_memory.hpp"
 #include "app/store/script_report.hpp"
 #include "app/store/shard_scripts.hpp"
 #include "app/users/user_table.hpp"
@@ -128,6 +129,10 @@ struct script_request {
   std::optional<script_times> times = {};      ///< The engine sets them at the first script.
   const script_attachment* attached = nullptr; ///< In a shard, this stands for the store's scripts and users.
   bool accepts_repeats = false;                ///< See `script_wishes`.
+  script_memory memory{};
+  std::uint64_t cache_bytes = kv::script_catalog::most_bytes; ///< See `replica_options::script_cache_bytes`.
+  bool is_refused = false;  ///< A script, or one of its commands, was refused for now. A retry may run.
+  bool has_written = false; ///< A command has run that may have changed something.
 
   /// Returns the error for more than `most_bytes`.
   [[nodiscard]] std::string too_large() const;
@@ -145,6 +150,8 @@ public:
                                            const script_attachment* attached) = 0;
   /// A limit has ended the request with this error.
   virtual void report_limit(const script_request& request, std::string_view error) = 0;
+  /// Frees compiled scripts and garbage, until at most `most_bytes` are left.
+  virtual void trim(std::uint64_t /*most_bytes*/) {}
 };
 
 /// What effects need of their store.
@@ -157,6 +164,9 @@ struct effect_target {
   kv::key_log* keys = nullptr; ///< Takes the keys that scripts have read, if the node has caching clients.
   /// Takes the milliseconds for which a long request holds up the log. No lease is to end for them.
   std::int64_t* held_up = nullptr;
+  // For `script_request`.
+  const memory_gauge* memory_before = nullptr;
+  std::uint64_t cache_bytes = kv::script_catalog::most_bytes;
 };
 
 /// Returns whether the content of `opcode::request` has a first call. Changes nothing.

@@ -3,6 +3,7 @@
 #include "app/commands/call.hpp"
 #include "app/commands/growth.hpp"
 #include "app/kv/command.hpp"
+#include "app/kv/hash.hpp"
 #include "app/kv/sequence.hpp"
 
 #include <algorithm>
@@ -12,12 +13,13 @@ namespace troupe::commands {
 
 namespace {
 
-enum header_flags : std::uint8_t { in_resp3 = 1, has_seed = 2, has_time = 4, has_limits = 8 };
+enum header_flags : std::uint8_t { in_resp3 = 1, has_seed = 2, has_time = 4, has_limits = 8, has_no_touch = 16 };
 
 std::string words_of(const call_header& header) {
   std::string words;
-  words += static_cast<char>((header.resp3 ? in_resp3 : 0) | (header.seed ? has_seed : 0)
-                             | (header.asked_at ? has_time : 0) | (header.limits ? has_limits : 0));
+  words +=
+      static_cast<char>((header.resp3 ? in_resp3 : 0) | (header.seed ? has_seed : 0) | (header.asked_at ? has_time : 0)
+                        | (header.limits ? has_limits : 0) | (header.is_no_touch ? has_no_touch : 0));
   words += static_cast<char>(header.database);
   if (header.seed)
     kv::append_ordered(words, *header.seed);
@@ -54,6 +56,17 @@ void note_reads(kv::databases& all, const command& row, command_words arguments)
       log->note_read(each.key);
 }
 
+/// Call behind a write that has changed nothing, such as SET NX of a key that is there.
+void note_use_of_keys(const kv::keyspace& in, const command& row, command_words arguments) {
+  for (const auto& each : find_keys(row.key_specs(), arguments).value_or(std::vector<found_key>{}))
+    in.note_use(kv::key_hash(each.key));
+}
+
+void refuse_for_now(kv::databases& all, std::string& out, std::string_view error) {
+  all.context().is_refused = true;
+  reply::append_error(out, error);
+}
+
 /// Has `keyspace::find` count one command's hits and misses, at the one replica that answers it.
 class counted_reads {
 public:
@@ -66,7 +79,7 @@ public:
     hits_ = context_.reads->hits;
     misses_ = context_.reads->misses;
     is_counting_ = true;
-    context_.is_read_a_use = row.reading != key_reading::inspects;
+    context_.is_read_a_use = row.reading != key_reading::inspects && (!context_.is_no_touch || row.name == "touch");
     if (row.reading == key_reading::sources) [[unlikely]]
       count_sources(all.at(database), row, arguments);
     else
@@ -78,6 +91,8 @@ public:
     if (is_counting_)
       context_.uncounted = {};
   }
+
+  [[nodiscard]] bool is_counting() const { return is_counting_; }
 
   /// The query goes through the log, and counts there.
   void take_back() const {
@@ -111,10 +126,11 @@ std::optional<call_header> header_of(std::string_view words) {
   const auto flags = static_cast<std::uint8_t>(words[0]);
   call_header header;
   header.resp3 = flags & in_resp3;
+  header.is_no_touch = flags & has_no_touch;
   header.database = static_cast<std::uint8_t>(words[1]);
   words.remove_prefix(2);
   const std::size_t numbers = (flags & has_seed ? 1 : 0) + (flags & has_time ? 1 : 0) + (flags & has_limits ? 5 : 0);
-  if (flags > (in_resp3 | has_seed | has_time | has_limits) || header.database >= kv::databases::count
+  if (flags > (in_resp3 | has_seed | has_time | has_limits | has_no_touch) || header.database >= kv::databases::count
       || words.size() != 8 * numbers)
     return std::nullopt;
   const auto next = [&] {
@@ -178,20 +194,25 @@ void execute(kv::databases& all, const call_header& header, command_words argume
   if (row.is_write() && !is_entry)
     return reply::append_error(out, "ERR a write cannot run as a query; nothing was done");
   const auto own_limits = std::exchange(all.context().limits, header.limits.value_or(all.context().limits));
+  const bool was_no_touch = std::exchange(all.context().is_no_touch, header.is_no_touch);
   execute(all, row, header, arguments, is_entry, out, most_bytes, may_wait);
+  all.context().is_no_touch = was_no_touch;
+  if (row.has(evaluated)) // The leader alone judges a script's refusals: see `script_request::is_refused`.
+    all.context().is_refused = false;
   all.context().limits = own_limits;
 }
 
 void execute(kv::databases& all, const command& row, const call_header& header, command_words arguments, bool is_entry,
              std::string& out, std::size_t most_bytes, bool may_wait) {
   if (is_entry && all.shared().is_full && row.takes_memory())
-    return reply::append_error(out, out_of_memory);
+    return refuse_for_now(all, out, out_of_memory);
   if (is_entry && all.context().account != nullptr)
-    if (const auto bytes = room_to_begin(row, arguments); bytes != 0 && !has_room_for(all, bytes)) [[unlikely]]
+    if (const auto bytes = room_to_begin(row, arguments, all.context().level); bytes != 0 && !has_room_for(all, bytes))
+        [[unlikely]]
       return reply::append_error(out, cannot_fit(all, bytes));
   if (const auto& is_current = all.context().importer_is_current;
       row.has(write) && (is_current ? !*is_current : all.shared().notes.is_importing())) [[unlikely]]
-    return reply::append_error(out, kv::import_refuses_writes);
+    return refuse_for_now(all, out, kv::import_refuses_writes);
   if (!is_entry) {
     all.begin_query(header.asked_at);
   } else if (!all.context().needs_reply() && row.is_pure_read() && !may_wait) { // A wait's reply is part of the state.
@@ -200,6 +221,7 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
   }
   const counted_reads counted{all, row, header.database, arguments, is_entry};
   const auto before = out.size();
+  const auto changes_before = all.shared().changes;
   try {
     call present{arguments, all, header.database, reply_writer{out, header.resp3, most_bytes}, header.seed.value_or(0),
                  may_wait};
@@ -213,6 +235,9 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
       run_in_transaction(row, present, *work);
     else
       std::get<store_handler>(row.run)(present);
+    if (all.shared().changes == changes_before && row.has(write) && !counted.is_counting() && !all.context().is_tip
+        && !all.context().is_no_touch)
+      note_use_of_keys(present.db, row, arguments);
     if (const auto timeout = present.blocks_for())
       out.append(still_waits).append(std::to_string(*timeout)).append("\r\n");
   } catch (const refused& why) {

@@ -25,7 +25,11 @@ struct call_header {
   std::int64_t asked_at = 0;         ///< For queries: milliseconds since 1970 by the asking node's clock.
   /// For writes: the limits that decide OBJECT ENCODING. If unset, the executing replica uses its own limits.
   std::optional<kv::encoding_limits> limits;
+  bool is_no_touch = false; ///< The command is no use of the keys that it only reads.
 };
+
+/// Older releases cannot decode `call_header::is_no_touch`.
+inline constexpr feature_level no_touch_level = 4;
 
 /// From this feature level on, entries are subject to `call::spend`, and only one node runs the reads of a transaction.
 inline constexpr feature_level limited_work_level = 2;

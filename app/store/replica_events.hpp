@@ -27,11 +27,6 @@ struct marks_changed {
   friend bool operator==(const marks_changed&, const marks_changed&) = default;
 };
 
-/// The memory of large values that are under way (uploads.hpp) has grown by so many bytes, or shrunk.
-struct uploads_changed {
-  std::int64_t bytes = 0;
-};
-
 struct users_changed {
   users::shared_table table;
 };
@@ -92,13 +87,12 @@ struct script_limit_hit {
   std::string error;
 };
 
-using replica_event = std::variant<marks_changed, uploads_changed, users_changed, state_replaced, keys_changed,
-                                   waiters_changed, strings_dropped, entry_due, settings_changed, messages_published,
-                                   scripts_changed, script_limit_hit, account_changed, shard_reported>;
+using replica_event = std::variant<marks_changed, users_changed, state_replaced, keys_changed, waiters_changed,
+                                   strings_dropped, entry_due, settings_changed, messages_published, scripts_changed,
+                                   script_limit_hit, account_changed, shard_reported>;
 
 /// The events of the entries that one store has applied together, in the order of `replica_event`.
-/// A shard reports only `uploads_changed`, `waiters_changed`, `strings_dropped`, `entry_due`, `account_changed`
-/// and `shard_reported`.
+/// A shard reports only `waiters_changed`, `strings_dropped`, `entry_due`, `account_changed` and `shard_reported`.
 struct replica_events : std::vector<replica_event> {
   using vector::vector;
   store_id store = root_store;

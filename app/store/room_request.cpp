@@ -60,7 +60,7 @@ bool apply_want_room(kv::databases& all, std::string_view argument, room_request
     return false;
   if (!all.shared().is_full && has_room_for(all, bytes)) {
     out += room_is_free;
-  } else if (account->limits.policy == 0) { // Eviction pauses while a view keeps too much.
+  } else if (account->limits.policy == 0) { // Eviction pauses while a node is short of memory.
     out += std::cmp_greater(bytes, account->limits.capacity) ? room_is_impossible : room_is_awaited;
   } else if (bytes + room_taken_by(key_bytes, account->limits) > room_by_eviction(all)) {
     out += room_is_impossible;

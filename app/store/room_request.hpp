@@ -15,9 +15,6 @@
 
 namespace troupe::commands {
 
-/// Eviction begins when less than this part of the limit is free, and ends at twice as much.
-inline constexpr std::int64_t reserve_part = 20;
-
 /// The answers to the entry.
 inline constexpr std::string_view room_is_free = ":1\r\n";
 inline constexpr std::string_view room_is_awaited = ":0\r\n";

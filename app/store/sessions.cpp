@@ -1,6 +1,7 @@
 #include "app/store/sessions.hpp"
 
 #include "app/commands/call.hpp"
+#include "app/commands/growth.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/message_feed.hpp"
 #include "app/kv/sequence.hpp"
@@ -248,8 +249,11 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
     return refuse(session_share_is_used);
   const auto before = out.size();
   message_recorder recorder{all.context()};
+  all.context().is_refused = false;
   wrapped->execute(all, out);
   const auto messages = recorder.finish();
+  if (all.context().is_refused && all.context().level >= strict_room_level && !TROUPE_MUTANT(N18))
+    return true;
   if (const auto bytes = out.size() - before; wrapped->is_pure_read() && bytes > small_reply_bytes
       && bytes <= most_reply_bytes && static_cast<std::int64_t>(bytes) > room) {
     out.resize(before);

@@ -47,6 +47,8 @@ public:
     listeners_->scripts().report_limit(request, error);
   }
 
+  void trim(std::uint64_t most_bytes) override { listeners_->scripts().trim(most_bytes); }
+
   const commands::script_attachment* attached = nullptr;
 
 private:
@@ -60,7 +62,8 @@ public:
         listeners_{listeners}, engine_{listeners->scripts ? std::make_shared<attaching_engine>(listeners) : nullptr},
         store_{
             std::make_unique<store>(store_listeners{[this](const commands::replica_events& events) { report(events); },
-                                                    true, engine_, store_listeners::shard, listeners->memory_left})} {}
+                                                    true, engine_, store_listeners::shard, listeners->memory_before})} {
+  }
 
   /// A fork, which reports nothing.
   shard_store(std::unique_ptr<state_machine> forked, std::shared_ptr<attaching_engine> engine)
@@ -68,11 +71,6 @@ public:
 
   shard_store(const shard_store&) = delete;
   shard_store& operator=(const shard_store&) = delete;
-
-  ~shard_store() override {
-    if (upload_bytes_ != 0)
-      report({commands::uploads_changed{-upload_bytes_}});
-  }
 
   [[nodiscard]] store& contents() const { return *store_; }
   void visit_parts(machine_visitor& by) override { by.visit(*store_); }
@@ -135,10 +133,6 @@ private:
     for (const auto& each : events) {
       if (std::holds_alternative<commands::state_replaced>(each))
         break;
-      if (const auto* uploads = std::get_if<commands::uploads_changed>(&each)) {
-        upload_bytes_ += uploads->bytes;
-        own.push_back(each);
-      }
       const auto* changed = std::get_if<commands::account_changed>(&each);
       const bool is_for_all = std::holds_alternative<commands::strings_dropped>(each)
           || (changed != nullptr && changed->account.limits.reserve == 0); // Each voter measures its memory.
@@ -163,9 +157,8 @@ private:
   std::shared_ptr<const shard_listeners> listeners_;
   std::shared_ptr<attaching_engine> engine_;
   std::unique_ptr<store> store_;
-  std::string messages_;          ///< Of the present command.
-  std::int64_t upload_bytes_ = 0; ///< As reported.
-  bool is_inherited_ = false;     ///< Another leader may have reported the present command, even before a restart.
+  std::string messages_;      ///< Of the present command.
+  bool is_inherited_ = false; ///< Another leader may have reported the present command, even before a restart.
   bool is_replaying_ = false;
 };
 

@@ -12,7 +12,7 @@ struct shard_listeners {
   std::function<void(const commands::replica_events&)> notify = {};
   /// Returns an engine that only the calling thread uses. Several groups may evaluate at a time.
   std::function<commands::script_engine&()> scripts = {};
-  std::function<std::uint64_t()> memory_left = {}; ///< See `store_listeners`.
+  memory_gauge memory_before = {}; ///< See `store_listeners`.
 };
 
 [[nodiscard]] std::shared_ptr<shard_factory> make_shard_factory(shard_listeners listeners);

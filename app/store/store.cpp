@@ -215,7 +215,8 @@ void store::separate_from_forks() {
 }
 
 std::unique_ptr<state_machine> store::fork() {
-  auto made = std::make_unique<store>(store_listeners{{}, false, listeners_.scripts, listeners_.role});
+  auto made = std::make_unique<store>(store_listeners{{}, false, listeners_.scripts, listeners_.role, listeners_.memory_before});
+  made->options_.script_cache_bytes = options_.script_cache_bytes;
   made->state_ = state_.fork(TROUPE_MUTANT(V1) ? fork_kind::lasting : fork_kind::trial);
   was_forked_ = true;
   made->is_fork_ = true;
@@ -255,7 +256,9 @@ commands::effect_target store::as_effect_target() {
           state_.state_hash(),
           [this](std::string_view entry, std::string& out) { execute(entry, true, out); },
           all_.context().keys,
-          &held_up_};
+          &held_up_,
+          &listeners_.memory_before,
+          options_.script_cache_bytes};
 }
 
 void store::end_entries() {
@@ -326,11 +329,13 @@ void store::add_statistics(commands::store_statistics& to) {
   to.live_bytes += all_.live_bytes();
   if (room_request_.bytes != 0 && all_.clock().now < room_request_.until)
     to.room_requests.push_back(room_request_);
-  if (std::exchange(has_dropped_views_, false))
-    to.has_dropped_views = true;
-  to.is_view_held = to.is_view_held || is_view_held();
-  if (listeners_.role != store_listeners::shard)
-    to.accounts.push_back(state_.account);
+  if (std::exchange(has_abandoned_snapshot_, false))
+    to.has_abandoned_snapshot = true;
+  to.is_saving = to.is_saving || is_saving();
+  if (listeners_.role == store_listeners::shard)
+    return;
+  to.accounts.push_back(state_.account);
+  to.replicas.push_back({0, state_.account.growth, last_index(), static_cast<std::int64_t>(all_.live_bytes())});
 }
 
 void store::report_new_state() {
@@ -364,8 +369,6 @@ void store::report_events(bool is_new_state) {
   commands::replica_events events;
   if (const commands::marks_changed marks{all_.shared().is_full, all_.has_new_forms()}; marks != reported_marks_)
     events.emplace_back(reported_marks_ = marks);
-  if (const auto bytes = static_cast<std::int64_t>(state_.uploads.bytes()); bytes != reported_upload_bytes_)
-    events.emplace_back(commands::uploads_changed{bytes - std::exchange(reported_upload_bytes_, bytes)});
   if (std::exchange(reported_users_, state_.users->version()) != state_.users->version())
     events.emplace_back(commands::users_changed{state_.users});
   if (is_new_state)

@@ -58,8 +58,8 @@ struct store_listeners {
   std::shared_ptr<commands::script_engine> scripts = {};
   /// What the store is to a sharded cluster.
   enum role_kind : std::uint8_t { whole, root, shard } role = whole;
-  /// See `view_holder::memory_left`. Any thread may call it. Without it, no view is ended for lack of memory.
-  std::function<std::uint64_t()> memory_left = {};
+  /// Without it, no view or script is ended for lack of memory.
+  memory_gauge memory_before = {};
 };
 
 /// The databases that clients see. Takes the commands of command.hpp, answers with the bytes of replies that Redis 7.0
@@ -110,11 +110,16 @@ public:
 
   void use_account(memory_account& account) override { account_ = &account; }
 
-  [[nodiscard]] bool has_guarded_views() const override { return listeners_.memory_left && is_view_held(); }
-  [[nodiscard]] std::uint64_t memory_left() const override { return listeners_.memory_left(); }
-  void drop_views() override {
-    backups_.drop_all();
-    has_dropped_views_ = true;
+  [[nodiscard]] bool has_guarded_views() const override {
+    return listeners_.memory_before && (is_saving() || !backups_.is_empty());
+  }
+  [[nodiscard]] std::uint64_t memory_before(shortage stage) const override { return listeners_.memory_before(stage); }
+  void drop_views() override { backups_.drop_all(); }
+  void note_abandoned_snapshot() override { has_abandoned_snapshot_ = true; }
+  /// See `script_engine::trim`.
+  void trim_scripts(std::uint64_t most_bytes) const {
+    if (listeners_.scripts)
+      listeners_.scripts->trim(most_bytes);
   }
 
   /// All three are for the same thread as `apply`. No `build` may be under way when options change.
@@ -130,7 +135,7 @@ public:
   [[nodiscard]] std::size_t size() const { return all_.at(0).size(); }
 
 private:
-  [[nodiscard]] bool is_view_held() const { return view_token_.use_count() > 1 || !backups_.is_empty(); }
+  [[nodiscard]] bool is_saving() const { return view_token_.use_count() > 1; }
   void separate_from_forks();
   void begin_entries();
   void begin_entry(const command& entry);
@@ -169,7 +174,6 @@ private:
   commands::replica_options options_;
   commands::event_listener notify_keys_; ///< Empty unless the node has caching clients.
   commands::marks_changed reported_marks_;
-  std::int64_t reported_upload_bytes_ = 0;
   std::uint64_t reported_expired_ = 0;
   std::int64_t reported_due_ = 0;
   std::uint64_t reported_users_ = 0;                               ///< Their version.
@@ -186,7 +190,7 @@ private:
   commands::open_backups backups_;
   users::confirmations confirmations_;
   std::int64_t held_up_ = 0;       ///< See `effect_target`. Only within an entry.
-  bool has_dropped_views_ = false; ///< Not reported yet.
+  bool has_abandoned_snapshot_ = false; ///< Not reported yet.
   bool is_fork_ = false;
   bool was_forked_ = false;   ///< Since the last entry.
   bool is_reloading_ = false; ///< DEBUG RELOAD replaces the state by an equal one.

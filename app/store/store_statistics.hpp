@@ -29,9 +29,10 @@ struct store_statistics {
   std::uint64_t scripts = 0;
   std::uint64_t functions = 0;
   std::uint64_t libraries = 0;
-  std::uint64_t live_bytes = 0;              ///< See `kv::record::live_bytes`.
-  bool is_view_held = false;                 ///< A snapshot, backup or move shares the values of some store.
-  std::vector<memory_account> accounts = {}; ///< Of each of the node's replicas.
+  std::uint64_t live_bytes = 0;                             ///< See `kv::record::live_bytes`.
+  bool is_saving = false;                                   ///< A snapshot or move shares the values of some store.
+  std::vector<memory_account> accounts = {};                ///< Of each of the node's replicas.
+  std::vector<replica_size> replicas = {};                  ///< Without those of data groups that have no limits yet.
   std::array<double, kv::databases::count> deadline_sums{}; ///< In milliseconds since 1970.
   std::vector<room_request> room_requests = {};             ///< Some may have lapsed.
   // Since the stores were last asked:
@@ -39,9 +40,10 @@ struct store_statistics {
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
   std::vector<kv::read_sample> read_samples = {}; ///< Group 0's.
-  bool has_dropped_views = false;                 ///< For lack of memory.
+  bool has_abandoned_snapshot = false;            ///< For lack of memory.
 
   std::map<std::uint32_t, std::uint64_t> arrived_bytes = {}; ///< By shard: see `hosted_shard::arrived_bytes`.
+  std::vector<std::uint64_t> shard_bytes = {};               ///< By shard: its part of `live_bytes`.
 };
 
 /// Nothing that is replicated depends on these.
@@ -53,6 +55,8 @@ struct replica_options {
   bool reports_changes = false;  ///< Whether the store is to report `keys_changed`,
   std::uint64_t node = 0;        ///< and for which node's clients.
   bool counts_frequency = false; ///< See `kv::use_meter`.
+  /// The share for the sources of EVAL, and that for Lua's states. It counts while the node leads.
+  std::uint64_t script_cache_bytes = kv::script_catalog::most_bytes;
   friend bool operator==(const replica_options&, const replica_options&) = default;
 };
 

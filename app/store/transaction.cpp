@@ -177,6 +177,7 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
   if ((all.shared().is_full && std::any_of(commands, steps.end(), needs_memory))
       || !transaction_fits(all, std::span<const std::string_view>{commands, steps.end()})) {
     reply.error(std::string{"EXECABORT Transaction discarded because of: "}.append(out_of_memory));
+    all.context().is_refused = true;
     return true;
   }
   // Below the level, a read's reply takes room from later writes. So every replica has to build it.
@@ -187,6 +188,8 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
   all.context().transaction_work = runs_reads_apart ? &work : nullptr;
   const auto begin = out.size();
   read_replies reads;
+  bool has_refusal = false;
+  bool has_written = false;
   reply.array(static_cast<std::uint64_t>(steps.end() - commands));
   for (auto each = commands; each != steps.end(); ++each) {
     const auto call = each->front() == of_call ? call_of(each->substr(1)) : std::nullopt;
@@ -194,15 +197,20 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
       reply.raw(each->substr(1));
       continue;
     }
-    const bool is_apart = runs_reads_apart && command_of(call->arguments).is_pure_read();
+    const bool is_read = command_of(call->arguments).is_pure_read();
+    const bool is_apart = runs_reads_apart && is_read;
     const auto at = out.size();
     if (auto* log = all.context().keys)
       log->set_position(static_cast<std::size_t>(each - commands));
+    all.context().is_refused = false;
     execute(all, call->header, call->arguments, !TROUPE_MUTANT(D2) || each == commands, out,
             room_beside(at - begin - (is_apart ? 0 : reads.bytes())));
     if (is_apart)
       reads.add(at, out.size() - at);
+    has_refusal = has_refusal || all.context().is_refused;
+    has_written = has_written || (!is_read && !all.context().is_refused);
   }
+  all.context().is_refused = has_refusal && !has_written;
   all.context().is_reply_replicated = is_reply_replicated;
   all.context().transaction_work = nullptr;
   reads.fit(out, room_beside(out.size() - begin - reads.bytes()));

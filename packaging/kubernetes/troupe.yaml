@@ -206,8 +206,8 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 4
           resources:
-            requests: {cpu: 500m, memory: 2Gi}
-            limits: {memory: 2Gi} # Keep it well above --max-memory.
+            requests: {cpu: 500m, memory: 2560Mi}
+            limits: {memory: 2560Mi} # Twice --max-memory and its margin, and the log: see docs/memory.md.
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

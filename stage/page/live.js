@@ -154,6 +154,11 @@ class LiveView {
       'disk room': row => row.disk_full ? 'full' : known(row.disk_free_bytes, bytesInWords),
       'sync time': row => known(row.sync_us, spanInWords),
       'clock offset': row => known(row.clock_offset_ms, span => spanInWords(span * 1000)),
+      data: row => known(row.memory?.data_bytes, bytesInWords),
+      limit: row => known(row.memory?.limit_bytes, bytes => bytes ? bytesInWords(bytes) : 'none'),
+      resident: row => known(row.memory?.resident_bytes, bytesInWords),
+      keys: row => known(row.memory?.keys, String),
+      evicted: row => known(row.memory?.evicted_keys, String),
     };
     refresh($('member-table'), [
       element('thead', '', element('tr', '', ...['node', ...Object.keys(columns)].map(name => element('th', '', name)))),

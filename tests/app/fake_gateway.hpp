@@ -48,6 +48,7 @@ public:
   };
 
   explicit fake_gateway(server_limits limits = {}) : core{(limits.is_sharded |= sharded_mode::is_on, limits), *this} {
+    core.node().least_memory_limit = 0;
     if (limits.is_sharded)
       core.node().level = 2;
   }
@@ -144,16 +145,15 @@ public:
   }
   commands::store_statistics figures() {
     commands::store_statistics sums;
+    sums.live_bytes = more_data;
     store.add_statistics(sums);
     for (const auto& [id, each] : shards)
       kv::store_of(*each).add_statistics(sums);
     return sums;
   }
-  /// Marks and uploads reach the server at once. A test says when the other events do.
+  /// Marks reach the server at once. A test says when the other events do.
   void note_events(commands::replica_events events) {
-    while (!events.empty()
-           && (std::holds_alternative<commands::marks_changed>(events.front())
-               || std::holds_alternative<commands::uploads_changed>(events.front()))) {
+    if (!events.empty() && std::holds_alternative<commands::marks_changed>(events.front())) {
       step(commands::replica_events{events.front()});
       events.erase(events.begin());
     }
@@ -193,7 +193,7 @@ public:
   [[nodiscard]] std::int64_t unix_time() const { return now().time_since_epoch() / std::chrono::milliseconds{1}; }
   std::int64_t unix_microseconds() const override { return 1000 * unix_time(); }
   bool has_unread_input(std::uint64_t line) const override { return connections.at(line).has_unread_input; }
-  std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const override { return {memory, {}}; }
+  system_memory measure_memory() const override { return {allowed, allowed - memory, memory}; }
 
   template <class Event>
   void step(const Event& what) {
@@ -262,13 +262,15 @@ public:
   std::uint64_t answered = 0; ///< By `asks`, the last batch.
   std::vector<feature_level> wanted_levels;
   std::uint64_t last_client = 0;
-  std::uint64_t memory = 0;        ///< That the process takes up, in bytes.
+  std::int64_t memory = 0;         ///< That the process takes up, in bytes.
+  std::int64_t allowed = 0;        ///< By the system. 0: there is no guard.
+  std::uint64_t more_data = 0;     ///< The stores report so many more live bytes than they have.
   int questions = 0;               ///< How often the peer was asked for its state.
   std::optional<instant> wakes_at; ///< The last alarm that was asked for.
   int looks_due = 0;               ///< How often it is still to look at those who wait.
   bool is_reminded = false;
   bool has_log_time = false; ///< Entries have the time of `now`, and not 0.
-  std::map<shard_id, std::shared_ptr<state_machine>> shards; ///< The last member: they report their end.
+  std::map<shard_id, std::shared_ptr<state_machine>> shards;
 };
 
 } // namespace troupe::resp

@@ -32,8 +32,8 @@ std::string request_of(const std::string& entry, const std::string& user = "defa
 
 /// A leader's store, and a replica's that has no Lua. Time passes by `step` at each look of the engine.
 struct replicas {
-  explicit replicas(feature_level at = 2, std::uint64_t room = kv::script_catalog::most_bytes)
-      : level{at}, cache_bytes{room} {}
+  explicit replicas(feature_level at = 2, std::uint64_t room = kv::script_catalog::most_bytes, memory_gauge gauge = {})
+      : level{at}, cache_bytes{room}, gauge{std::move(gauge)} {}
 
   [[nodiscard]] command next(std::string_view content) const {
     return {log_index{leader.last_index() + 1}, term_number{1}, log_time, 0, content, level};
@@ -78,6 +78,7 @@ struct replicas {
 
   feature_level level;
   std::uint64_t cache_bytes;
+  memory_gauge gauge;
   std::int64_t log_time = 1'700'000'000'000'000;
   instant now;
   duration step = std::chrono::microseconds{1};
@@ -86,8 +87,8 @@ struct replicas {
   int events = 0;
   words logged;
   words limited;
-  kv::store leader{
-      {[this](const auto&) { ++events; }, false, scripts::make_lua_engine(resp::all_commands(), options())}};
+  kv::store leader{{[this](const auto&) { ++events; }, false, scripts::make_lua_engine(resp::all_commands(), options()),
+                    kv::store_listeners::whole, gauge}};
   kv::store follower;
 };
 
@@ -270,6 +271,54 @@ TEST_CASE("A script cannot copy more of a collection than room and margin hold, 
   }
   CHECK(both.eval("redis.call('lset','l',5000,'x') redis.call('rename','l','m') return 1") == ":1\r\n");
   CHECK(both.eval("for i=1,5000 do redis.call('rpop','m') end return redis.call('del','m')") == ":1\r\n");
+}
+
+TEST_CASE("Under a guard, the headroom bounds a script's memory and copies, and the margin does not") {
+  std::uint64_t left = 0;
+  replicas both{4, kv::script_catalog::most_bytes, [&](shortage) { return left; }};
+  both.ask({"SETRANGE", "a", "9000000", "x"});
+  both.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 100'000, .limit = 10'000'000}));
+  for (const std::string source : {"return redis.pcall('setbit','a',0,1)", "pcall(string.rep,'x',9e6) return 0"}) {
+    const auto before = both.leader.state_hash();
+    left = 0;
+    CHECK(both.eval(source).starts_with("-OOM"));
+    CHECK(both.leader.state_hash() == before);
+    left = 1 << 30;
+    CHECK(both.eval(source) == ":0\r\n");
+  }
+}
+
+TEST_CASE("The sources of EVAL have a share of the limit, and those of SCRIPT LOAD come on top") {
+  replicas both{4};
+  both.leader.set_options({.encodings = {}, .script_cache_bytes = 10'000});
+  CHECK(both.ask({"SCRIPT", "LOAD", "--" + std::string(50'000, 'x')}).starts_with("$40"));
+  for (int each = 0; each < 50; ++each)
+    both.eval("--" + std::to_string(each) + std::string(1000, 'x'));
+  CHECK(both.follower.state().all.scripts().source_bytes() > 55'000);
+  CHECK(both.follower.state().all.scripts().source_bytes() < 62'000);
+}
+
+TEST_CASE("A session stores no refusal of a script that has changed nothing, whatever the reply says") {
+  const std::vector<std::pair<std::string, bool>> runs_again{
+      {"redis.call('get','n') return redis.call('incr','n')", true},
+      {"#!lua\nreturn redis.call('incr','n')", true},
+      {"local n = redis.pcall('incr','n') return n == 1 and n or redis.error_reply('no room')", true},
+      {"local n = redis.pcall('incr','n') redis.call('del','other') return n", false},
+      {"return redis.call('exists','free') == 1 or redis.error_reply('OOM command not allowed')", false}};
+  for (const auto& each : runs_again) {
+    replicas both{4};
+    std::string once;
+    commands::append_once(once, {"default", "0123456789abcdef", both.log_time / 1000 + 60'000, 1});
+    const auto request = request_of(once + entry_of({"EVAL", each.first, "0"}));
+    both.ask({"SET", "other", "1"});
+    both.apply(commands::memory_entry(0, {.most_growth = -1000}));
+    const auto refusal = both.evaluate(request);
+    REQUIRE(refusal.starts_with('-'));
+    both.apply(commands::memory_entry(0, {}));
+    both.ask({"SET", "free", "1"});
+    for (int retry = 0; retry < 2; ++retry)
+      CHECK_MESSAGE(both.evaluate(request) == (each.second ? ":1\r\n" : refusal), each.first);
+  }
 }
 
 TEST_CASE("A script that exceeds a limit gets its error and has no effect") {

@@ -38,12 +38,13 @@ struct scribe final : state_machine, view_holder {
     return {.content = limits.mark == request_mark::earlier ? "no" : std::string{result}, .may_split = true};
   }
   [[nodiscard]] bool has_guarded_views() const override { return true; }
-  [[nodiscard]] std::uint64_t memory_left() const override { return left_bytes; }
+  [[nodiscard]] std::uint64_t memory_before(shortage stage) const override { return stage > reached ? 1 : 0; }
+  void note_abandoned_snapshot() override {}
   [[nodiscard]] state_size measure_state() const override { return size; }
   void drop_views() override { has_dropped_views = true; }
 
   state_size size;
-  std::uint64_t left_bytes = 1;
+  shortage reached = shortage::none;
   bool has_dropped_views = false;
   bool had_dropped_views_in_command = false;
   std::string seen;
@@ -367,19 +368,27 @@ TEST_CASE_FIXTURE(evaluating_leader, "Reports end while a long result cannot be 
   CHECK(reports.back().age <= 2s);
 }
 
-TEST_CASE_FIXTURE(scribe_applier, "Views are abandoned only when commands allocate the last memory") {
-  apply(1, command_of("first"));
-  const auto spared = view().view;
-  apply(1, command_of("copy"));
-  CHECK(spared->next_chunk() == "first@1 ");
-  CHECK_FALSE(machine->has_dropped_views);
-
+TEST_CASE_FIXTURE(scribe_applier, "Commands that allocate the last memory end backups, and then the snapshot") {
+  std::function<void()> release;
+  core.set_release_sender([&](auto work) { release = std::move(work); });
   const auto abandoned = view().view;
-  machine->left_bytes = 0;
+  for (const auto stage : {shortage::clients, shortage::backups, shortage::snapshot}) {
+    machine->reached = stage;
+    apply(1, command_of("copy"));
+    CHECK(machine->had_dropped_views_in_command == (stage >= shortage::backups));
+    REQUIRE(static_cast<bool>(release) == (stage == shortage::snapshot));
+  }
   apply(1, command_of("copy"));
+  CHECK(*machine->copies == 3); // It waits for the disk worker.
+  std::exchange(release, nullptr)();
+  step(view_released{});
+  CHECK(*machine->copies == 4);
   CHECK_THROWS_AS(static_cast<void>(abandoned->next_chunk()), out_of_space);
-  CHECK(machine->had_dropped_views_in_command);
-  CHECK(read_all(*view().view) == machine->seen);
+
+  const auto retry = view().view;
+  machine->reached = shortage::writes;
+  apply(1, command_of("copy"));
+  CHECK_FALSE(static_cast<bool>(release));
 }
 
 TEST_CASE("The tip of a large state outlives an entry only while requests are dense") {

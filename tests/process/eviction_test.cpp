@@ -6,7 +6,7 @@ namespace troupe::eviction_test {
 namespace {
 
 /// The limit has room for about as many keys.
-constexpr int keys_of_limit = 3000;
+constexpr int keys_of_limit = 4000;
 
 std::int64_t info_number(real_cluster& nodes, peer_id at, const std::string& field) {
   const auto text = nodes.info(at);

@@ -1,31 +1,17 @@
 // Real nodes under a resource limit, and commands with large effects.
-#include "tests/process/growing_cluster.hpp"
-#include "tests/support/sanitized.hpp"
+#include "tests/process/limited_cluster.hpp"
 #include "troupe/dice.hpp"
 
 #include <sys/resource.h>
 
 #include <array>
+#include <fstream>
 
 namespace troupe::memory_limit_test {
 
 namespace {
 
 using words = std::vector<std::string>;
-
-/// The nodes inherit the limit.
-void start_under_limit(real_cluster& three) {
-  rlimit before{};
-  REQUIRE(::getrlimit(RLIMIT_DATA, &before) == 0);
-  const rlimit limit{std::min(rlim_t{512} << 20, before.rlim_max), before.rlim_max};
-  if (!testing::is_sanitized())
-    REQUIRE(::setrlimit(RLIMIT_DATA, &limit) == 0);
-  const auto wrong = three.cluster.start_all(fault_patience);
-  REQUIRE(::setrlimit(RLIMIT_DATA, &before) == 0);
-  REQUIRE_MESSAGE(!wrong, *wrong, three.log_tails());
-  three.await_level();
-  require_end(run_to_end({"status", "--at", to_string(three.doors().front()), "--wait", "--timeout", "60s"}), 0);
-}
 
 constexpr std::array tags{"{a}", "{b}", "{c}"};
 
@@ -64,8 +50,8 @@ void survive_large_effects(const words& flags) {
   constexpr std::uint64_t seed = 1;
   CAPTURE(seed);
   dice chance{seed};
-  real_cluster three{3, flags};
-  start_under_limit(three);
+  limited_cluster three{flags, 512};
+  three.start_all();
   three.set(peer_id{1}, "kept", "1");
   for (const auto* tag : tags)
     REQUIRE(three.call(peer_id{1}, {"SETRANGE", tag, "4000000", "x"}).number == 4'000'001);
@@ -77,7 +63,7 @@ void survive_large_effects(const words& flags) {
     CHECK(three.get(each.id, "kept") == "1");
 
   three.kill_all();
-  start_under_limit(three);
+  three.start_all();
   for (const auto& each : three.cluster.members())
     CHECK(three.get(each.id, "kept") == "1");
   CHECK(comes_true([&] { return three.call(peer_id{3}, {"FLUSHALL"}).is_ok(); }));
@@ -101,7 +87,55 @@ TEST_CASE("The log's window shrinks with the memory limit") {
     one.set(peer_id{1}, "k", std::string(200'000, 'v'));
   const auto info = one.info(peer_id{1});
   constexpr std::string_view field = "mem_not_counted_for_evict:";
-  CHECK(std::stoull(info.substr(info.find(field) + field.size())) < (10U << 20));
+  CHECK(std::stoull(info.substr(info.find(field) + field.size())) < (16U << 20));
+}
+
+TEST_CASE("CONFIG SET maxmemory outlasts restarts, until the flag changes") {
+  real_cluster one{1};
+  auto& node = one.cluster.at(peer_id{1});
+  const auto flags_with = [&](const std::string& limit) {
+    auto flags = one.cluster.flags(node);
+    flags.insert(flags.end(), {"--max-memory", limit});
+    return flags;
+  };
+  const auto limit_after_start = [&](const std::string& flag) {
+    if (node.process)
+      one.cluster.kill_hard(node.id);
+    std::string why;
+    node.process = child_process::start(troupe_program, flags_with(flag), node.log, {}, why);
+    REQUIRE_MESSAGE(node.process->read_line(fault_patience), one.log_tails());
+    one.await_level();
+    return std::stoll(one.call(node.id, {"CONFIG", "GET", "maxmemory"}).elements.at(1).text) >> 20;
+  };
+  CHECK(limit_after_start("16MiB") == 16);
+  REQUIRE(one.call(node.id, {"CONFIG", "SET", "maxmemory", "32mb"}).is_ok());
+  CHECK(limit_after_start("16MiB") == 32);
+  const auto status = one.status(node.id, "text").out;
+  CHECK_MESSAGE(has(status, "(32 MiB) overrides --max-memory (16 MiB) at node 1"), status);
+  CHECK_MESSAGE(has(status, "node 1  0 bytes  32.0 MiB"), status);
+  CHECK(limit_after_start("20MiB") == 20);
+  CHECK(limit_after_start("16MiB") == 16);
+
+  one.cluster.kill_hard(node.id);
+  std::ofstream{node.data_directory + "/maxmemory"} << "limit 1";
+  CHECK(has(run_to_end(flags_with("16MiB")).err, "maxmemory: damaged"));
+}
+
+TEST_CASE("An allocation that fails in the gateway ends the process, with its cause") {
+  if (testing::is_sanitized())
+    return static_cast<void>(std::puts("skipped: this test needs a build without sanitizers"));
+  real_cluster one{1, {"--memory-backstop", "no"}};
+  one.start_all();
+  auto& node = one.cluster.at(one.await_level());
+  const rlimit limit{rlim_t{200} << 20, rlim_t{200} << 20};
+  REQUIRE(::prlimit(node.process->pid(), RLIMIT_DATA, &limit, nullptr) == 0);
+  std::vector<resp_client> clients;
+  for (int each = 0; each < 8; ++each)
+    static_cast<void>(
+        clients.emplace_back(resp_client::connect(node.client, fault_patience))
+            .call_all({{"MULTI"}, {"SET", "k", std::string(std::size_t{30} << 20, 'x')}}, fault_patience));
+  CHECK(node.process->wait(fault_patience).value().words() == "exit code 1");
+  CHECK(has(one.log_tails(), "out of memory"));
 }
 
 TEST_CASE("Random commands with large effects end no sharded node, and the full cluster starts again") {

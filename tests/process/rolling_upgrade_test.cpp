@@ -23,11 +23,11 @@ struct old_cluster {
 class rolling_cluster {
 public:
   /// Frequent snapshots and state hashes make each release read, and agree with, what the other one wrote.
-  rolling_cluster(const old_cluster& old, const std::string& program)
+  rolling_cluster(const old_cluster& old, const std::string& program, std::vector<std::string> more_flags = {})
       : nodes{3,
               quick_elections({"--snapshot-log-entries", "500", "--snapshot-ratio", "0", "--trailing-entries", "100",
                                "--state-hash-entries", "50"})},
-        old_{old} {
+        old_{old}, more_flags_{std::move(more_flags)} {
     for (const auto& each : nodes.cluster.members())
       REQUIRE_MESSAGE(starts(each.id, program), nodes.log_tails());
     await_all(nodes.await_leader());
@@ -40,6 +40,7 @@ public:
   [[nodiscard]] bool starts(peer_id id, const std::string& program) {
     auto& node = nodes.cluster.at(id);
     auto flags = nodes.cluster.flags(node);
+    flags.insert(flags.end(), more_flags_.begin(), more_flags_.end());
     if (old_.is_sharded) {
       flags.insert(flags.end(), {"--sharded", "--tls", "require", "--tls-clients", "allow"});
       flags = testing::flags_of(authority_.write(node.data_directory + "-tls", authority_.node(id.value())), flags);
@@ -66,15 +67,19 @@ public:
     await_all(id);
   }
 
-  /// Makes a node the leader, writes a value of each type, and waits until that node has them in a snapshot.
-  /// In a sharded cluster they are in one shard, which then moves to the next group.
-  void lead_and_write(peer_id id) {
+  void lead(peer_id id) {
     REQUIRE(comes_true([&] {
       const auto leader = nodes.await_leader();
       if (leader != id)
         static_cast<void>(tool(leader, {"transfer", "--to", text_of(id)}));
       return leader == id;
     }));
+  }
+
+  /// Makes a node the leader, writes a value of each type, and waits until that node has them in a snapshot.
+  /// In a sharded cluster they are in one shard, which then moves to the next group.
+  void lead_and_write(peer_id id) {
+    lead(id);
     const auto round = std::to_string(++rounds_);
     // Each command may run twice with the same result.
     const std::vector<std::vector<std::string>> writes{
@@ -162,6 +167,7 @@ private:
   }
 
   old_cluster old_;
+  std::vector<std::string> more_flags_;
   testing::test_authority authority_;
   int rounds_ = 0;
 };
@@ -217,6 +223,39 @@ void upgrade_and_go_back(const old_cluster& old) {
 }
 
 } // namespace
+
+TEST_CASE("A full cache of release 0.4 upgrades node by node, and goes back" * doctest::skip()) {
+  const char* old_program = ::getenv("TROUPE_OLD_PROGRAM");
+  if (old_program == nullptr || !std::filesystem::exists(old_program)) {
+    std::puts("skipped: this test needs the program of its release in TROUPE_OLD_PROGRAM");
+    return;
+  }
+  rolling_cluster three{
+      {"0.4.0", 3, {}}, old_program, {"--max-memory", "32MiB", "--max-memory-policy", "volatile-lru"}};
+  INFO(three.nodes.log_tails());
+  int written = 0;
+  const auto write_pages = [&](peer_id at, int count) {
+    for (const auto last = written + count; written < last; ++written)
+      REQUIRE(comes_true([&] {
+        return three.nodes.call(at, {"SET", "page" + std::to_string(written), std::string(200'000, 'x'), "EX", "9000"})
+            .is_ok();
+      }));
+  };
+  write_pages(peer_id{1}, 200);
+  for (const std::string& program : {std::string{troupe_program}, std::string{old_program}})
+    for (const auto& each : three.nodes.cluster.members()) {
+      INFO("node ", each.id.value(), " now runs ", program);
+      three.restart_with(each.id, program);
+      write_pages(each.id, 30);
+      three.lead(each.id);
+      write_pages(each.id, 30);
+      CHECK(comes_true([&] {
+        const auto pages = three.nodes.call(each.id, {"KEYS", "page*"}).elements.size();
+        return pages > 20 && pages < 168;
+      }));
+    }
+  CHECK(three.nodes.cluster.unexpected_end().value_or("") == ""); // Different state hashes would end a node.
+}
 
 TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes back" * doctest::skip()) {
   upgrade_and_go_back({"", 1, "written by a newer program"});

@@ -92,4 +92,4 @@ endfunction()
 
 troupe_released_upgrades(0.2 c60195c cluster)
 troupe_released_upgrades(0.3 530e518f cluster "sharded cluster with TLS")
-troupe_released_upgrades(0.4 b1b3121b cluster "sharded cluster with TLS")
+troupe_released_upgrades(0.4 b1b3121b cluster "sharded cluster with TLS" "full cache")

@@ -1,13 +1,11 @@
 // A sharded cluster as a cache.
 #include "tests/sharded/sharded_nodes.hpp"
 
-#include <utility>
-
 namespace troupe::sharded_tests {
 
 namespace {
 
-constexpr int keys_of_flood = 1200;
+constexpr int keys_of_flood = 2000;
 
 /// Writes about twice what the nodes have room for.
 void flood_cache(sharded_nodes& nodes, const std::string& prefix) {
@@ -15,19 +13,8 @@ void flood_cache(sharded_nodes& nodes, const std::string& prefix) {
   writes.reserve(keys_of_flood);
   for (int i = 0; i < keys_of_flood; ++i)
     writes.push_back({"SETRANGE", prefix + std::to_string(i), "99999", "x"});
-  // Eviction pauses while a snapshot keeps too many evicted values. Writes that are under way then get OOM.
-  const auto are_all_written = [&] {
-    const auto sent = std::exchange(writes, {});
-    const auto replies = nodes.client(2).connection.call_all(sent, fault_patience);
-    for (std::size_t i = 0; i < sent.size(); ++i) {
-      if (replies.at(i).is_error("OOM"))
-        writes.push_back(sent[i]);
-      else
-        REQUIRE(shown(replies[i]) == "100000");
-    }
-    return writes.empty();
-  };
-  REQUIRE_MESSAGE(comes_true(are_all_written), nodes.log_tails());
+  for (const auto& reply : nodes.client(2).connection.call_all(writes, fault_patience))
+    REQUIRE_MESSAGE(shown(reply) == "100000", nodes.log_tails());
 }
 
 } // namespace
@@ -37,7 +24,7 @@ TEST_CASE("A sharded cache evicts in all its groups, and moves a shard while it 
   three.await_moves(1);
   const auto is_filled = [&] {
     const auto keys = three.ask(1, {"DBSIZE"}).number;
-    return keys > keys_of_flood / 8 && keys < 3 * keys_of_flood / 4;
+    return keys > keys_of_flood / 4 && keys < keys_of_flood / 2;
   };
   flood_cache(three, "a");
   CHECK_MESSAGE(comes_true(is_filled), three.log_tails());
@@ -51,7 +38,7 @@ TEST_CASE("A sharded cache evicts in all its groups, and moves a shard while it 
   CHECK_MESSAGE(comes_true(is_filled), three.log_tails());
 }
 
-TEST_CASE("A full sharded cache evicts other keys for a value beyond its group's margin") {
+TEST_CASE("A full sharded cache evicts other keys for a large value") {
   sharded_nodes three{3, {"--max-memory", "96MiB", "--max-memory-policy", "allkeys-lru"}};
   three.await_moves(1);
   flood_cache(three, "a");
@@ -64,21 +51,6 @@ TEST_CASE("A full sharded cache evicts other keys for a value beyond its group's
   // The limit has room for 556 other keys.
   CHECK_MESSAGE(comes_true([&] { return three.ask(1, {"DBSIZE"}).number < 556; }), three.log_tails());
   CHECK(three.ask(1, {"DBSIZE"}).number > 1);
-}
-
-TEST_CASE("A sharded node leaves its logs out of its used memory as soon as they grow") {
-  sharded_nodes three{3, {"--max-memory", "96MiB", "--max-memory-policy", "allkeys-lru"}};
-  three.await_moves(1);
-  constexpr int value_bytes = 500'000;
-  const words write{"SET", "k", std::string(value_bytes, 'v')};
-  REQUIRE(comes_true([&] { return three.ask(1, write).is_ok(); }));
-  std::string info;
-  REQUIRE(comes_true([&] {
-    info = three.ask(1, {"INFO"}).text;
-    return info.find("db0:keys=1") != std::string::npos;
-  }));
-  const std::string field = "mem_not_counted_for_evict:";
-  CHECK(std::stoll(info.substr(info.find(field) + field.size())) >= value_bytes);
 }
 
 } // namespace troupe::sharded_tests

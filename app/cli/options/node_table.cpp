@@ -309,8 +309,9 @@ void add_sentinel(std::vector<setting>& table) {
 /// The default is no bound, which no size could say.
 setting max_memory(const std::string& section) {
   auto made = a_size(named("max-memory", section,
-                           "What the process may take up beside --log-window; beyond it commands that may need "
-                           "more memory are refused. The fullest voter's counts. Without it, only the backstop holds."),
+                           "The most data that this node may hold. At the fullest voter's limit, writes get OOM or keys "
+                           "are evicted. Give the process over twice as much. CONFIG SET maxmemory overrides it, until "
+                           "this flag changes."),
                      1_GiB, 64_KiB, 16384_GiB,
                      [](program_options& options) -> std::uint64_t& { return node_of(options).max_memory; });
   made.fallback.clear();
@@ -326,7 +327,7 @@ void add_client_access(std::vector<setting>& table) {
                            }));
   table.push_back(max_memory(section));
   table.push_back(a_choice(named("max-memory-policy", section,
-                                 "Which keys are evicted near --max-memory, as in Redis. Set it on every node. "
+                                 "Which keys are evicted near --max-memory, as in Redis. The leader's is in force. "
                                  "CONFIG SET maxmemory-policy overrides it for the whole cluster, and for good."),
                            {"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru",
                             "volatile-lfu", "volatile-random", "volatile-ttl"},
@@ -334,8 +335,8 @@ void add_client_access(std::vector<setting>& table) {
                              node_of(options).max_memory_policy = word;
                            }));
   table.push_back(a_choice(named("memory-backstop", section,
-                                 "Whether a node without --max-memory refuses writes at nine tenths of what its cgroup, "
-                                 "its resource limits or its machine allow."),
+                                 "Whether a node sheds memory, and at last refuses writes, before it reaches what its "
+                                 "cgroup, its resource limits or its machine allow."),
                            {"yes", "no"}, "yes", [](program_options& options, std::string_view word) {
                              node_of(options).has_memory_backstop = word == "yes";
                            }));

@@ -1,6 +1,7 @@
 // The commands of hashes that take FIELDS: deadlines of fields, and HGETDEL. Their errors are those of Redis 8.
 #include "app/commands/collections/hash_fields.hpp"
 #include "app/commands/expiry.hpp"
+#include "app/commands/growth.hpp"
 #include "app/commands/options.hpp"
 #include "app/commands/table.hpp"
 
@@ -134,8 +135,10 @@ void require_room_for_deadlines(const call& c, command_words fields) {
   std::uint64_t bytes = 0;
   for (const auto name : fields)
     bytes += hash != nullptr && hash->deadline(name) == 0 ? 2 * name.size() + 32 : 0;
-  if (bytes > 0)
-    c.require_memory(bytes);
+  if (bytes == 0)
+    return;
+  c.require_memory(bytes);
+  c.require_growth(bytes + bytes / 4 + most_bytes_of_new_key + c[1].size());
 }
 
 void reply_outcomes(call& c, const std::vector<field_outcome>& outcomes) {

@@ -2,6 +2,7 @@
 #include "app/commands/call.hpp"
 #include "app/commands/collections/set_algebra.hpp"
 #include "app/commands/draws.hpp"
+#include "app/commands/growth.hpp"
 #include "app/commands/scan.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/values.hpp"
@@ -63,6 +64,9 @@ void smove(call& c) {
   const bool is_there = source->contains(c[3]);
   const bool is_new = !has(target, c[3]);
   if (is_there && c[1] != c[2]) {
+    if (is_new) // A small set of integers may turn into text.
+      c.require_growth(most_bytes_of_new_key + c[3].size() / 8
+                       + (target == nullptr ? c[2].size() : 32 * std::min<std::uint64_t>(target->size(), 512)));
     {
       auto set = c.open<set_value>(c[1]);
       set->erase(set.now(), c[3]);

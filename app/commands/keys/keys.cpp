@@ -72,10 +72,12 @@ void expire_by(call& c, time_unit unit, std::string_view name) {
       || (if_greater && (old == 0 || deadline <= old)) || (if_less && old != 0 && deadline >= old);
   if (is_refused)
     return c.reply.integer(0);
-  if (c.has_passed(deadline))
+  if (c.has_passed(deadline)) {
     c.erase(c[1]);
-  else
+  } else {
+    c.require_room_for_deadline(c[1]);
     c.set_deadline(c[1], deadline);
+  }
   c.reply.integer(1);
 }
 
@@ -133,6 +135,9 @@ void rename_to(call& c, bool if_absent) {
   if (if_absent && c.db.find(c[2]) != nullptr)
     return c.reply.integer(0);
   if (c[1] != c[2]) {
+    if (c[2].size() > c[1].size()) // Each kind of deadline holds the name once more.
+      c.require_growth((c[2].size() - c[1].size())
+                       * (1 + (found->deadline() != 0 ? 1 : 0) + (found->field_deadline() != 0 ? 1 : 0)));
     auto moved = found->renamed(c.db.now(), c[2]);
     c.db.erase(c[1]);
     c.db.put_record(std::move(moved));

@@ -183,6 +183,8 @@ void getex(call& c) {
   read_options(c, 2, {{expiry, {"ex", "px", "exat", "pxat"}, 1}, {expiry, {"persist"}}});
   const auto value = c.string(c[1]);
   const auto deadline = value ? deadline_by(c, expiry, "getex") : 0;
+  if (deadline != 0 && !c.has_passed(deadline))
+    c.require_room_for_deadline(c[1]);
   reply_string(c, value);
   if (deadline != 0 && c.has_passed(deadline))
     c.erase(c[1]);

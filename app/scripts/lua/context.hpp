@@ -51,6 +51,7 @@ struct lua_context {
   // Of the present run.
   script_host* host = nullptr;
   std::size_t bytes_to_enforce = interpreter::most_bytes; ///< Beyond these, `check` enforces the memory limit.
+  std::size_t granted_bytes = 0;                          ///< Beyond these, the allocator asks the host.
   int protected_calls = 0; ///< The script's own `pcall` and `xpcall` that have not returned.
   unsigned elements = 0;
   bool resp3 = false; ///< `redis.setresp`.

@@ -20,6 +20,8 @@ constexpr int usual_pause = 200;
 constexpr int pause_near_limit = 125;
 // A step of the collector covers 2 MB. The usual 2 KB would fall behind a script that drops large strings.
 constexpr int collector_speed = 200'000;
+// The host is asked for memory in such steps.
+constexpr std::size_t grant_bytes = std::size_t{256} << 10;
 // A state that keeps more than this is replaced.
 constexpr std::size_t most_kept_bytes = interpreter::most_bytes / 4;
 
@@ -31,6 +33,13 @@ void* allocate_for_lua(void* owner, void* block, std::size_t old_bytes, std::siz
   if (bytes > old_bytes && total > 4 * interpreter::most_bytes) {
     context.stop_for_memory();
     return nullptr;
+  }
+  if (bytes > old_bytes && total > context.granted_bytes && context.host != nullptr) {
+    if (!context.host->take_memory(bytes + grant_bytes)) { // `realloc` may need the old block and the new one.
+      context.ask_host();
+      return nullptr;
+    }
+    context.granted_bytes = total + grant_bytes;
   }
   // A call that builds a long string is not stuck, and can be ended here.
   if (bytes >= old_bytes + LUAL_BUFFERSIZE && context.host != nullptr) {
@@ -67,6 +76,7 @@ int collect_leftovers(lua_State* lua) {
 template <class Work>
 void protect(lua_context& context, script_host* host, Work work) {
   context.host = host;
+  context.granted_bytes = context.bytes + grant_bytes;
   context.bytes_to_enforce = interpreter::most_bytes;
   lua_gc(context.lua, LUA_GCSETPAUSE, usual_pause);
   const auto run = [](lua_State* lua) {
@@ -228,6 +238,10 @@ interpreter::~interpreter() {
 
 bool interpreter::is_reusable() const {
   return context_->stopped.empty() && context_->bytes < most_kept_bytes;
+}
+
+std::size_t interpreter::bytes() const {
+  return context_->bytes;
 }
 
 std::string interpreter::compile(const lua_code& script, script_host& host) {

@@ -26,6 +26,8 @@ public:
   virtual void log(int level, std::string_view text) = 0;
   /// Returns the error if the script must end now, or else an empty string. Called every few microseconds.
   [[nodiscard]] virtual std::string why_to_stop() = 0;
+  /// Returns whether Lua may allocate `bytes` more. If not, `why_to_stop` has the error.
+  [[nodiscard]] virtual bool take_memory(std::size_t /*bytes*/) { return true; }
 };
 
 /// A script, or a library of functions. Its first line is skipped if it is a shebang.
@@ -87,6 +89,8 @@ public:
 
   /// Returns false if it must be replaced: a script was stopped, or has left too much behind.
   [[nodiscard]] bool is_reusable() const;
+  /// Returns what the state has allocated, garbage included.
+  [[nodiscard]] std::size_t bytes() const;
 
 private:
   std::unique_ptr<lua_context> context_;

@@ -204,22 +204,6 @@ TEST_CASE("With full memory no piece is kept, and the client hears why") {
   CHECK(node.store.state_hash() == kv::store{}.state_hash());
 }
 
-TEST_CASE("A value that is under way does not fill the memory") {
-  uploading_node node;
-  node.leads();
-  node.asks(node.other, "CONFIG SET maxmemory 1000\r\n");
-  node.hands_in(node.writer, request({"SET", "k", value_of(600)}));
-  node.answers_next();
-  const auto has_room_at = [&](std::uint64_t used) {
-    node.memory = used;
-    node.lets_pass(100ms);
-    node.step(node_status{});
-    return !node.core.node().is_memory_full();
-  };
-  CHECK(has_room_at(900 + 2 * 600));
-  CHECK_FALSE(has_room_at(1200 + 2 * 600));
-}
-
 TEST_CASE("When input gets scarce a value goes as one entry, and nobody is dismissed") {
   auto limits = small_pieces();
   limits.together.input_bytes = 2500;
@@ -232,7 +216,7 @@ TEST_CASE("When input gets scarce a value goes as one entry, and nobody is dismi
   }
   for (const auto each : writers)
     CHECK_EQ(node.finishes(each), "+OK\r\n");
-  CHECK_EQ(node.core.node().upload_bytes, 0);
+  CHECK_EQ(node.store.state().uploads.bytes(), 0);
 }
 
 TEST_CASE("A command that was paused for long behind its last piece goes as one entry") {
@@ -251,10 +235,10 @@ TEST_CASE("A client that loses its permission during an upload is refused, and t
   CHECK_EQ(node.asks(node.writer, "AUTH w any\r\n"), "+OK\r\n");
   node.asks(node.other, "GET k\r\n");
   node.asks(node.writer, request({"SET", "k", value_of(400)}));
-  CHECK_EQ(node.core.node().upload_bytes, 400);
+  CHECK_EQ(node.store.state().uploads.bytes(), 400);
   CHECK_EQ(node.asks(node.other, "ACL SETUSER w -set\r\n"), "+OK\r\n");
   CHECK(node.finishes(node.writer).starts_with("-NOPERM "));
-  CHECK_EQ(node.core.node().upload_bytes, 0);
+  CHECK_EQ(node.store.state().uploads.bytes(), 0);
 }
 
 TEST_CASE("WATCH notices a large write when it runs, and not its pieces") {

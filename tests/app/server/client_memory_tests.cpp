@@ -126,7 +126,7 @@ TEST_CASE("The status names a limit that an empty node exceeds, also that of ano
   CHECK(status_json(status).find("0 MiB") == std::string::npos);
   status.memory[peer_id{2}] = memory_report{.limit = 1024, .needed = 900'000};
   const auto json = status_json(status);
-  CHECK(json.find("node 2 has a maxmemory of 1024 bytes, but needs 900000 bytes") != std::string::npos);
+  CHECK(json.find("node 2 has a maxmemory of 1024 bytes, but needs at least 900000 bytes") != std::string::npos);
   CHECK(json.find("delete keys") == std::string::npos);
 }
 

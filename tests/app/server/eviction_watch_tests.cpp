@@ -10,7 +10,7 @@ namespace troupe::resp::eviction_watch_tests {
 
 namespace {
 
-constexpr std::uint64_t other_bytes = 1'000'000;
+constexpr std::int64_t gib = std::int64_t{1} << 30;
 
 server_limits with_small_pieces() {
   server_limits limits;
@@ -23,12 +23,12 @@ struct evicting_leader : fake_gateway {
   explicit evicting_leader(const std::string& policy, std::int64_t margin = usual_memory_margin)
       : fake_gateway{with_small_pieces()} {
     has_log_time = true;
-    core.node().memory_margin = margin;
+    core.node().memory_margin = margin / cache_margin_factor;
     core.node().level = 3;
     core.node().home.node = 1;
     core.node().settings =
-        server_settings{server_settings::pairs{{"maxmemory", "2000000"}, {"maxmemory-policy", policy}}};
-    memory = other_bytes;
+        server_settings{server_settings::pairs{{"maxmemory", "1000000"}, {"maxmemory-policy", policy}}};
+    core.node().least_memory_limit = 10'000;
     step(event::watch_memory{});
     step(node_status{});
     leads();
@@ -47,14 +47,12 @@ struct evicting_leader : fake_gateway {
       REQUIRE(ask("SETRANGE k" + std::to_string(++written) + " 9999 x") == ":10000\r\n");
   }
   [[nodiscard]] std::uint64_t live() { return store.state().all.live_bytes(); }
-  /// `kept` bytes are held beside the keys.
-  void measure(std::uint64_t kept = 0) {
+  void measure() {
     for (int times = 0; times < 4; ++times) {
-      memory = other_bytes + live() + kept;
       passed += std::chrono::seconds{1};
       wakes();
       step(node_status{});
-      late_replies += ask("");
+      ask("");
     }
   }
 
@@ -63,7 +61,6 @@ struct evicting_leader : fake_gateway {
     auto replies = ask(commands);
     for (int times = 0; times < 20; ++times) {
       most_live = std::max(most_live, live());
-      memory = other_bytes + live() + (replies.empty() ? commands.size() : 0); // A waiting value is held once.
       passed += std::chrono::milliseconds{100};
       wakes();
       step(node_status{});
@@ -75,21 +72,20 @@ struct evicting_leader : fake_gateway {
   std::uint64_t most_live = 0; ///< That `await` has seen.
   std::uint64_t client = client_comes();
   int written = 0;
-  std::string late_replies; ///< Those that came while it measured.
 };
 
 } // namespace
 
 TEST_CASE("A leader evicts from 95 to 90 percent of the limit") {
   evicting_leader one{"allkeys-lru"};
-  one.fill(85);
+  one.fill(94);
   one.measure();
   CHECK(one.core.node().evicted_keys == 0);
   for (int i = 0; i < 30; ++i) {
     one.fill(7);
     one.measure();
-    CHECK(one.live() <= 900'000);
-    CHECK(one.live() > 750'000);
+    CHECK(one.live() <= 950'000);
+    CHECK(one.live() > 880'000);
   }
   CHECK(one.core.node().evicted_keys + one.store.size() == static_cast<std::uint64_t>(one.written));
 }
@@ -98,22 +94,35 @@ TEST_CASE("A leader without a policy chooses no keys by the one that its log sti
   evicting_leader one{"allkeys-lru"};
   one.fill(85);
   one.measure();
-  one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory", "2000000"}}};
-  one.fill(10);
-  CHECK(one.store.size() == 95);
+  one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory", "1000000"}}};
+  one.fill(12);
+  CHECK(one.store.size() == 97);
 }
 
-TEST_CASE("Memory that a view keeps evicts nothing, and other memory does") {
+TEST_CASE("Other memory costs no key, and no write until the system has none left") {
   evicting_leader one{"allkeys-random"};
-  one.fill(80);
-  one.measure();
-  auto view = one.store.save();
-  one.measure(500'000);
-  CHECK(one.store.size() == 80);
-  view.reset();
-  one.measure(500'000);
-  CHECK(one.live() <= 400'000);
-  CHECK(one.live() > 250'000);
+  one.allowed = gib;
+  one.fill(90);
+  const auto view = one.store.save();
+  for (const auto percent : {50, 89, 91, 99, 50}) {
+    CAPTURE(percent);
+    one.memory = gib / 100 * percent;
+    one.measure();
+    const auto reply = one.ask("APPEND k1 v");
+    CHECK(reply.starts_with(percent < 90 ? ":" : "-OOM"));
+    CHECK((reply.find("node 1 is short of memory") != std::string::npos) == (percent > 90));
+    CHECK(one.store.size() == 90);
+  }
+}
+
+TEST_CASE("A leader that still replays its log evicts nothing for an earlier size") {
+  evicting_leader one{"allkeys-lru"};
+  one.fill(93);
+  auto earlier = one.store.state().account;
+  earlier.growth += 60'000;
+  one.step(commands::replica_events{commands::account_changed{earlier}});
+  one.ask("");
+  CHECK(one.store.size() == 93);
 }
 
 TEST_CASE("No key is evicted for a limit that an empty node exceeds") {
@@ -123,7 +132,7 @@ TEST_CASE("No key is evicted for a limit that an empty node exceeds") {
     one.measure();
     if (is_at_follower) {
       one.core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
-      const memory_report tiny{.limit = 1024, .used = 1'800'000, .used_without_views = 1'800'000, .needed = 1'000'000};
+      const memory_report tiny{.limit = 1024, .used = 1'800'000, .needed = 1'000'000};
       one.step(event::memory_reported{{{peer_id{2}, tiny}}});
     } else {
       REQUIRE(one.ask("CONFIG SET maxmemory 1kb") == "+OK\r\n");
@@ -134,14 +143,24 @@ TEST_CASE("No key is evicted for a limit that an empty node exceeds") {
   }
 }
 
-TEST_CASE("A lower limit evicts although the memory that goes with the keys exceeds it") {
+TEST_CASE("A lower limit evicts, also while memory is short") {
   evicting_leader one{"allkeys-lru"};
   one.fill(40);
-  one.measure(400'000);
-  REQUIRE(one.store.size() == 40);
-  one.ask("CONFIG SET maxmemory 1300000");
-  one.measure(400'000);
-  CHECK(one.store.size() < 40);
+  one.allowed = one.memory = gib;
+  one.measure();
+  one.ask("CONFIG SET maxmemory 300000");
+  one.measure();
+  CHECK(one.live() <= 300'000);
+  CHECK(one.live() > 250'000);
+}
+
+TEST_CASE("Under CLIENT NO-TOUCH, only TOUCH and changes use a key") {
+  evicting_leader one{"allkeys-lru"};
+  one.core.node().level = 4;
+  one.ask("MSET a 1 b 1 c 1");
+  one.passed += std::chrono::seconds{60};
+  one.ask("CLIENT NO-TOUCH ON\r\nGET a\r\nMULTI\r\nSTRLEN a\r\nEXEC\r\nTOUCH b\r\nRESET\r\nGET c");
+  CHECK(one.ask("OBJECT IDLETIME a\r\nOBJECT IDLETIME b\r\nOBJECT IDLETIME c") == ":60\r\n:0\r\n:0\r\n");
 }
 
 TEST_CASE("A pipeline waits for its own writes while it could outrun eviction") {
@@ -161,25 +180,6 @@ TEST_CASE("A pipeline waits for its own writes while it could outrun eviction") 
   CHECK(replies.find("OOM") == std::string::npos);
 }
 
-TEST_CASE("Writers wait for a view that keeps too many evicted keys, and get OOM only after half a minute") {
-  for (const bool is_released : {true, false}) {
-    evicting_leader one{"allkeys-lru"};
-    one.fill(80);
-    one.measure();
-    auto view = one.store.save();
-    one.measure(usual_memory_margin);
-    CHECK(one.ask("SET k v").empty());
-    one.measure(usual_memory_margin);
-    CHECK(one.late_replies.empty());
-    if (is_released)
-      view.reset();
-    for (int times = 0; times < 8; ++times)
-      one.measure(is_released ? 0 : usual_memory_margin);
-    CHECK(one.late_replies.starts_with(is_released ? "+OK" : "-OOM"));
-    CHECK(one.store.size() == (is_released ? 81 : 80));
-  }
-}
-
 TEST_CASE("A value larger than the room costs the least recently used keys") {
   evicting_leader one{"allkeys-lru"};
   one.fill(80);
@@ -188,7 +188,7 @@ TEST_CASE("A value larger than the room costs the least recently used keys") {
     one.ask("STRLEN k" + std::to_string(key));
   CHECK(one.ask("SETRANGE large 499999 x") == ":500000\r\n");
   one.measure();
-  CHECK(one.live() <= 900'000);
+  CHECK(one.live() <= 950'000);
   CHECK(one.ask("EXISTS k1 k2 k3 k4 k5 k6 k7 k8 k9 k10") == ":10\r\n");
 }
 
@@ -292,7 +292,7 @@ TEST_CASE("A waiting large write gets OOM at once when it can no longer fit") {
   for (const bool is_policy_changed : {true, false}) {
     waiting_upload one;
     if (is_policy_changed)
-      one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory", "2000000"}}};
+      one.core.node().settings = server_settings{server_settings::pairs{{"maxmemory", "1000000"}}};
     one.grant({.most_growth = 0, .capacity = is_policy_changed ? 1'000'000 : 500'000, .limit = 2'000'000});
     one.repeat_request();
     CHECK(one.asks(one.writer, "").starts_with("-OOM"));
@@ -419,15 +419,14 @@ TEST_CASE("All groups evict for a waiting write, and its group gets the room onc
   const auto room_of = [](std::uint64_t group, std::int64_t used, std::int64_t later_growth = 0) {
     std::array voters{memory_report{.limit = 1000,
                                     .used = used,
-                                    .used_without_views = used,
                                     .live_bytes = used,
                                     .margin = 60,
                                     .groups = 3,
-                                    .growth = {{1, 0}, {2, 0}},
+                                    .replicas = {{1, 0}, {2, 0}},
                                     .wanted = 400,
                                     .wanting_group = 1}};
     const std::array accounts{memory_account{1, true, later_growth}, memory_account{2, true}};
-    add_later_growth(voters[0], accounts);
+    take_own_sizes(voters[0], std::array{replica_size{1, later_growth, 9}, replica_size{2, 0, 9}});
     const auto& own = accounts.at(group - 1);
     return plan_limits(own, voters, {kv::eviction_policy::allkeys_lru}).most_growth - own.growth;
   };
@@ -480,27 +479,28 @@ TEST_CASE("Eviction is refused below feature level 3, with the remedy") {
   CHECK(old.asks(client, "CONFIG SET maxmemory-policy noeviction\r\n") == "+OK\r\n");
 }
 
-TEST_CASE("Nothing is evicted for a backstop, or once a view has used half of the margin") {
-  const auto policy_for = [](const memory_report& voter) {
-    const std::array voters{voter};
-    return plan_limits({}, voters, {kv::eviction_policy::allkeys_lru}).policy;
+TEST_CASE("A cache evicts only while no voter's guard would refuse writes before that") {
+  const auto evicts = [](const std::vector<memory_report>& voters) {
+    return plan_limits({}, voters, {kv::eviction_policy::allkeys_lru}).policy != 0;
   };
-  memory_report voter{.limit = 1000, .used = 1000, .used_without_views = 900, .is_view_held = true, .margin = 100};
-  CHECK(policy_for(voter) != 0);
-  voter.used = 1051;
-  CHECK(policy_for(voter) == 0);
-  CHECK(policy_for({.limit = 1000, .is_backstop = true, .used = 990, .used_without_views = 990}) == 0);
+  const memory_report full{.limit = 1000, .used = 940, .most_room = 500};
+  CHECK(evicts({full}));
+  CHECK(evicts({full, {.limit = 9000, .used = 940, .most_room = 500}}));
+  CHECK_FALSE(evicts({full, {.limit = 9000, .used = 940, .most_room = 5}}));
+  CHECK_FALSE(evicts({full, {.limit = 945, .is_backstop = true, .used = 940}}));
+  CHECK_FALSE(evicts({{.limit = 1000, .is_backstop = true, .used = 990}}));
 }
 
 TEST_CASE("A data group without keys takes writes while other groups can evict") {
-  const auto overdraft_for = [](kv::eviction_policy policy, std::int64_t live_bytes) {
+  const auto overdraft_for = [](kv::eviction_policy policy, std::int64_t live_bytes, std::uint64_t expiring = 0) {
     const std::array voters{memory_report{
-        .limit = 1000, .used = 1010, .used_without_views = 1010, .live_bytes = live_bytes, .margin = 90, .groups = 3}};
+        .limit = 1000, .used = 1010, .live_bytes = live_bytes, .margin = 90, .groups = 3, .expiring_keys = expiring}};
     return plan_limits({.group = 1}, voters, {policy, true}).overdraft;
   };
   CHECK(overdraft_for(kv::eviction_policy::allkeys_lru, 800) == 45);
   CHECK(overdraft_for(kv::eviction_policy::allkeys_lru, 5) == 0);
   CHECK(overdraft_for(kv::eviction_policy::volatile_lru, 800) == 0);
+  CHECK(overdraft_for(kv::eviction_policy::volatile_lru, 800, 1) == 45);
 }
 
 TEST_CASE("A full cache takes a value of its group's share of the whole margin") {
@@ -508,7 +508,6 @@ TEST_CASE("A full cache takes a value of its group's share of the whole margin")
   const auto entry_room_with = [](std::int64_t groups) {
     const std::array voters{memory_report{.limit = 128 * mib,
                                           .used = 128 * mib,
-                                          .used_without_views = 128 * mib,
                                           .live_bytes = 120 * mib,
                                           .margin = usual_memory_margin,
                                           .groups = groups}};
@@ -542,7 +541,7 @@ TEST_CASE("Writers wait for a data group's first limits, but not for ever") {
     one.step(one.figures());
     CHECK(one.asks(client, "").empty());
     if (is_reported)
-      one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 2'000'000, .growth = {{1, 0}}}}}});
+      one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 2'000'000, .replicas = {{1, 0}}}}}});
     else
       one.passed += std::chrono::seconds{5};
     one.step(one.figures());
@@ -551,12 +550,10 @@ TEST_CASE("Writers wait for a data group's first limits, but not for ever") {
 }
 
 TEST_CASE("With only the backstop, writers wait for the first limits of the groups that are not down") {
-  struct backstopped : fake_gateway {
-    [[nodiscard]] std::uint64_t memory_allowed() const override { return std::uint64_t{1} << 30; }
-  };
   for (const bool is_down : {false, true}) {
     const sharded_mode mode;
-    backstopped one;
+    fake_gateway one;
+    one.allowed = gib;
     one.core.node().level = 3;
     one.core.node().home.node = 1;
     one.step(event::watch_memory{});
@@ -580,7 +577,7 @@ TEST_CASE("With only the backstop, writers wait for the first limits of the grou
       one.step(one.figures());
     }
     CHECK(one.asks(client, "SET k v\r\n").empty());
-    one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 2'000'000, .growth = {{1, 0}}}}}});
+    one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 2'000'000, .replicas = {{1, 0}}}}}});
     one.step(one.figures());
     CHECK(one.asks(client, "") == "+OK\r\n");
   }
@@ -590,7 +587,7 @@ TEST_CASE("A cache evicts nothing for an abandoned snapshot") {
   evicting_leader one{"allkeys-lru"};
   one.fill(80);
   one.measure();
-  one.store.drop_views();
+  one.store.note_abandoned_snapshot();
   one.measure();
   one.measure();
   CHECK(one.store.size() == 80);

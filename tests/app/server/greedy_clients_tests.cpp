@@ -441,6 +441,18 @@ TEST_CASE("The table of tracked keys has a limit in bytes, and shrinks in small 
   CHECK(table->keys() == count - invalidated);
 }
 
+TEST_CASE("The keys that a departed client has tracked are freed in small steps") {
+  tracking_table table;
+  for (int key = 0; key < 20'000; ++key)
+    table.remember(std::to_string(key), 1);
+  CHECK(table.receive({}, 0).empty());
+  CHECK(table.keys() == 0);
+  int steps = 0;
+  for (; table.needs_shrinking(); ++steps)
+    CHECK(table.shrink().empty());
+  CHECK(steps == 10);
+}
+
 // -- memory ----------------------------------------------------------------------------------------------------------
 
 TEST_IN_BOTH_MODES("What a connection remembers between commands counts as its input") {

@@ -17,7 +17,7 @@ struct bounded_node {
   std::uint64_t client = house.client_comes();
 
   explicit bounded_node(std::string_view role) {
-    house.memory = 2000;
+    house.more_data = 2000;
     house.step(troupe::resp::event::watch_memory{});
     tell(role);
   }
@@ -45,13 +45,13 @@ SCENARIO("a leader over its bound has all nodes refuse what takes memory, until 
   CHECK(at.asks("MULTI\r\nRPUSH a 1\r\nEXEC")
         == "+OK\r\n" + out_of_memory + "-EXECABORT Transaction discarded because of previous errors.\r\n");
   CHECK(at.asks("MULTI\r\nGET a\r\nEXEC") == "+OK\r\n+QUEUED\r\n*1\r\n$-1\r\n");
-  at.house.memory = 990; // Too little room to say so.
+  at.house.more_data = 990; // Too little room to say so.
   at.let_pass(1s);
   CHECK(at.asks("SET a 1") == out_of_memory);
-  at.house.memory = 900;
+  at.house.more_data = 900;
   at.let_pass(1s);
   CHECK(at.asks("SET a 1") == "+OK\r\n");
-  at.house.memory = 2000;
+  at.house.more_data = 2000;
   at.let_pass(1s);
   CHECK(at.asks("SET a 1") == out_of_memory);
   CHECK(at.asks("CONFIG SET maxmemory 0\r\nSET a 1") == "+OK\r\n+OK\r\n");
@@ -76,15 +76,6 @@ SCENARIO("only the leader's bound counts, and what it said ends with it") {
   CHECK(at.asks("SET a 1") == out_of_memory); // Another one leads, and has not said otherwise.
   at.let_pass(1s);
   CHECK(at.asks("SET a 1") == "+OK\r\n");
-}
-
-TEST_CASE("what the log keeps in memory does not count") {
-  auto at = bounded_node{"leader"};
-  auto status = node_status{};
-  status.peer.log_window_bytes = 1500;
-  at.house.step(status);
-  CHECK(at.asks("CONFIG SET maxmemory 1000\r\nSET a 1") == "+OK\r\n+OK\r\n");
-  CHECK(at.asks("CONFIG SET maxmemory 400\r\nSET a 1") == "+OK\r\n" + out_of_memory);
 }
 
 TEST_CASE("a lost entry is said again") {

@@ -147,20 +147,4 @@ TEST_CASE("A large string stays whole in a snapshot's view and in a reply") {
   CHECK_EQ(node.queued(), 0);
 }
 
-TEST_CASE("A string that waits to be freed does not fill the memory") {
-  releasing_node node;
-  node.leads();
-  node.does({"CONFIG", "SET", "maxmemory", "1000"});
-  const auto view = node.store.save();
-  node.does({"DEL", "k"});
-  const auto has_room_at = [&](std::uint64_t used) {
-    node.memory = used;
-    node.lets_pass(200ms);
-    node.step(node_status{});
-    return !node.core.node().is_memory_full();
-  };
-  CHECK(has_room_at(large_bytes + 500));
-  CHECK_FALSE(has_room_at(large_bytes + 1200));
-}
-
 } // namespace troupe::resp::release_queue_tests

@@ -160,7 +160,8 @@ TEST_CASE("A shard is full while a member of its group is, and a refused mark is
 
 TEST_CASE("A mark's late answer does not undo the mark that the replica has applied since") {
   kept_node node;
-  node.memory = 2000;
+  node.more_data = 2000;
+  node.step(node.figures());
   const auto client = node.client_comes();
   node.says(client, "CONFIG SET maxmemory 1000\r\n");
   node.turn_ends();

@@ -272,6 +272,17 @@ TEST_CASE("A read resets the idle time, also at a leader that only gets its samp
   CHECK(leader.read({"OBJECT", "FREQ", "read"}).starts_with("-ERR An LFU maxmemory policy is not selected"));
 }
 
+TEST_CASE("A write that changes nothing is a use of its key, at every replica") {
+  for (const auto& write :
+       {words{"SET", "k", "v", "NX"}, {"SADD", "k", "m"}, {"HSETNX", "k", "f", "v"}, {"ZADD", "k", "1", "m"}}) {
+    cache follower;
+    follower.write(write);
+    follower.now += 60'000;
+    follower.apply(follower.encode(kv::opcode::call, write), false);
+    CHECK_MESSAGE(follower.read({"OBJECT", "IDLETIME", "k"}) == ":0\r\n", write.front());
+  }
+}
+
 TEST_CASE("OBJECT FREQ begins at 5, rises with use, outlasts SET, and falls by the minute") {
   cache one{eviction_policy::allkeys_lfu};
   const words frequency{"OBJECT", "FREQ", "k"};

@@ -1,6 +1,7 @@
 // Live bytes, and the room that writes take them from: in a store, and in a data group.
 #include "actors/shards/hosted_shard.hpp"
 #include "app/commands/growth.hpp"
+#include "app/node/process_memory.hpp"
 #include "app/store/memory_entry.hpp"
 #include "app/store/shard_store.hpp"
 #include "app/store/transaction.hpp"
@@ -111,6 +112,39 @@ TEST_CASE("Live bytes follow from the content, whatever its history") {
   for (const auto type : std::string_view{"tlhszxcd"})
     one.ask({"DEL", type + std::string{"0"}, type + std::string{"1"}});
   CHECK(one.live() == 0);
+}
+
+TEST_CASE("After churn, each type takes at most one and a half times its live bytes") {
+  // K stands for a key or element, and V for a value. The second command of each pair follows for most of them.
+  const std::vector<std::pair<words, words>> churns{{{"SET", "K", "VV"}, {"SET", "K", "V"}},
+                                                    {{"SET", "K", "V", "EX", "900"}, {"DEL", "K"}},
+                                                    {{"APPEND", "K", "V"}, {"APPEND", "K", "x"}},
+                                                    {{"HSET", "h", "K", "V"}, {"HDEL", "h", "K"}},
+                                                    {{"HSET", "K", "f", "VV"}, {"HSET", "K", "f", "V"}},
+                                                    {{"SADD", "s", "KV"}, {"SREM", "s", "KV"}},
+                                                    {{"ZADD", "z", "K", "KV"}, {"ZREM", "z", "KV"}},
+                                                    {{"RPUSH", "l", "VV"}, {"LSET", "l", "K", "V"}},
+                                                    {{"XADD", "x", "K-1", "f", "V"}, {"XDEL", "x", "K-1"}}};
+  for (const auto& churn : churns)
+    for (const std::size_t value_bytes : {10, 400}) {
+      replica one;
+      const auto run = [&](words command, std::uint64_t number) {
+        for (auto& word : std::span{command}.subspan(1))
+          for (auto at = word.find_first_of("KV"); at != std::string::npos; at = word.find_first_of("KV"))
+            word.replace(at, 1, word[at] == 'K' ? std::to_string(number) : std::string(value_bytes, 'v'));
+        REQUIRE_FALSE(one.ask(command).starts_with('-'));
+      };
+      constexpr std::uint64_t count = 10'000;
+      dice chance{1};
+      const auto before = resp::read_process_memory().used;
+      for (std::uint64_t number = 0; number < count; ++number)
+        run(churn.first, number);
+      for (std::uint64_t step = 0; step < 2 * count; ++step)
+        run(churn.second, chance.below(count));
+      const auto ratio =
+          static_cast<double>(resp::read_process_memory().used - before) / static_cast<double>(one.live() + 65'536);
+      CHECK_MESSAGE(ratio <= 1.5, churn.first[0], " ", churn.first[1], " of ", value_bytes, " bytes");
+    }
 }
 
 TEST_CASE("Writes stop when the room is used, and a deletion gives it back") {

@@ -72,6 +72,18 @@ const auto get = call({"GET", "n"});
 
 } // namespace
 
+TEST_CASE("ONCE: from level 4 on, a write that did not fit runs at its retry") {
+  const words large{"SETRANGE", "k", "99999", "x"};
+  for (const auto& wrapped : {call(large), transaction({large})})
+    for (const feature_level level : {3, 4}) {
+      replica one{.level = level};
+      one.apply(commands::memory_entry(0, {.most_growth = 1000}));
+      REQUIRE(is_error(one.once(1, wrapped), "-", "OOM"));
+      one.apply(commands::memory_entry(0, {}));
+      CHECK(one.once(1, wrapped).ends_with(":100000\r\n") == (level == 4));
+    }
+}
+
 TEST_CASE("ONCE: a repeated number gets the stored reply, also an error, and a higher one runs") {
   replica one;
   CHECK(one.once(1, incr) == ":1\r\n");

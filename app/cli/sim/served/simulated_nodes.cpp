@@ -22,6 +22,7 @@ public:
                     gateway_surroundings around)
       : gateway{config, std::move(peer), std::move(options)}, around_{std::move(around)} {
     server_.node().memory_margin = simulated_memory::margin;
+    server_.node().least_memory_limit = 0;
   }
 
 private:
@@ -63,11 +64,11 @@ private:
     return around_.lines->has_unread_input(line);
   }
 
-  [[nodiscard]] std::pair<std::uint64_t, duration> memory_in_use(std::uint64_t /*bound*/) const override {
+  [[nodiscard]] resp::system_memory measure_memory() const override {
     const auto& node = server_.node();
-    return {around_.memory != nullptr ? around_.memory->measure(peer_id{node.home.node}, node.stores) : 0, {}};
+    return {.resident = static_cast<std::int64_t>(
+                around_.memory != nullptr ? around_.memory->measure(peer_id{node.home.node}, node.stores) : 0)};
   }
-  [[nodiscard]] bool measures_buffers() const override { return false; }
 
   gateway_surroundings around_;
   bool is_accepting_ = false;
