@@ -102,7 +102,7 @@ link cut_out(const node& leaf, generation now, std::size_t from, std::size_t to,
 /// then of generation `now`.
 char* splice(link& leaf, generation now, std::size_t from, std::size_t to, std::size_t size) {
   const auto used = leaf->used - (to - from) + size;
-  const bool is_much_too_large = leaf->room > used + leaf_bytes / 4 && leaf->room > 2 * used;
+  const bool is_much_too_large = leaf->room > used + leaf_bytes / 4 && leaf->room > used + used / 2;
   if (leaf->made != now || used > leaf->room || is_much_too_large) {
     auto moved = make_leaf(now, used);
     std::memcpy(bytes_of(*moved), bytes_of(*leaf), from);

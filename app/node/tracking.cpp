@@ -200,12 +200,20 @@ void tracking_table::broadcast(const changes_by_prefix& changed) {
     }
 }
 
+// glibc merges freed small blocks only at the next large allocation, all at once. So each step makes one.
+void tracking_table::free_forgotten_keys() {
+  std::vector<reader_map::node_type> freed;
+  freed.reserve(most_keys_freed_at_once);
+  auto& keys = forgotten_.back();
+  while (freed.size() < most_keys_freed_at_once && !keys.empty())
+    freed.push_back(keys.extract(keys.begin()));
+  if (keys.empty())
+    forgotten_.pop_back();
+}
+
 tracking_table::client_list tracking_table::shrink() {
-  for (std::size_t freed = 0; freed < most_keys_freed_at_once && !forgotten_.empty(); ++freed) {
-    forgotten_.back().erase(forgotten_.back().begin());
-    if (forgotten_.back().empty())
-      forgotten_.pop_back();
-  }
+  if (!forgotten_.empty())
+    free_forgotten_keys();
   for (work_ = 0; is_over_limit() && work_ < most_shrink_work; ++work_) {
     hand_ = (hand_ + 1) % readers_.bucket_count();
     if (readers_.bucket_size(hand_) > 0)

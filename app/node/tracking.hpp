@@ -100,6 +100,7 @@ private:
   void follow(const kv::key_event& event, const kv::key_user& by, changes_by_prefix& changed);
   void place(const kv::key_user& by, changes_by_prefix& changed);
   void forget_keys();
+  void free_forgotten_keys();
   void invalidate_key(const std::string& key, const kv::key_user& by);
   void invalidate_all(const kv::key_user& by);
   void gather(std::string_view key, const kv::key_user& by, changes_by_prefix& changed);

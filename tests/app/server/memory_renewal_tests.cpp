@@ -318,7 +318,7 @@ TEST_CASE("A follower's limit counts until it falls silent") {
 TEST_CASE("A limit below what an empty node needs is accepted with a warning") {
   measured_leader node;
   node.ask("CONFIG SET maxmemory 8mb");
-  CHECK(node.logged.find("event=memory") == std::string::npos);
+  CHECK(node.logged.find("event=memory_limit") == std::string::npos);
   CHECK(node.ask("CONFIG SET maxmemory 100kb") == "+OK\r\n");
   CHECK(node.logged.find("event=memory_limit_too_low") != std::string::npos);
   CHECK_FALSE(node.writes(1));

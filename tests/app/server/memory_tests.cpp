@@ -18,6 +18,7 @@ struct bounded_node {
 
   explicit bounded_node(std::string_view role) {
     house.more_data = 2000;
+    house.core.node().home.node = 1;
     house.step(troupe::resp::event::watch_memory{});
     tell(role);
   }
