@@ -148,6 +148,10 @@ constexpr std::string_view memory_help_lines[] = {
 };
 
 void memory_doctor(node_call& c) {
+  if (const auto& guard = c.node.guard; guard.has_reached(shortage::caches))
+    return c.reply.verbatim("The system allows the process " + std::to_string(guard.measured().allowed >> 20)
+                            + " MiB, and only " + std::to_string(guard.measured().left >> 20)
+                            + " MiB are left. Delete keys, or give it more.\n");
   const auto memory = read_process_memory();
   constexpr std::uint64_t little = std::uint64_t{64} << 20;
   if (memory.resident > 2 * memory.used && memory.resident - memory.used > little)

@@ -43,6 +43,8 @@ namespace {
 constexpr std::uint64_t own_descriptors = 128;
 // An I/O thread has four for its loop, and may be a turn late in closing its clients.
 constexpr std::uint64_t descriptors_per_io_thread = 4 + sockets::turn_sockets;
+// A node starts at least so many threads beside the main one and that of its log.
+constexpr std::int64_t further_threads = 11;
 // What a last word and the log's last lines may take.
 constexpr unsigned last_seconds = 3;
 // What clients and peers may take to hear of the end.
@@ -60,6 +62,15 @@ void end_soon() {
   ::alarm(last_seconds);
 }
 
+// The standard library's own words name no cause.
+std::string with_memory_advice(const std::string& words) {
+  if (words.ends_with("bad_alloc"))
+    return words + "; it is out of memory, so give it more";
+  if (words.ends_with(std::make_error_code(std::errc::resource_unavailable_try_again).message()))
+    return words + "; a thread may lack memory or a process id, so raise ulimit -d, -v or -u";
+  return words;
+}
+
 // Ends the process from whatever thread has found that the node cannot go on. Nothing is cleaned up: what was promised
 // is on the disk, and everything else is better left unsaid.
 [[noreturn]] void end_at_once(const node_end& end, log_format format) {
@@ -68,9 +79,7 @@ void end_soon() {
   // The log's thread writes through this stream, so it can add no line now. The lock is never given back, and the alarm
   // bounds the wait for it.
   ::flockfile(stderr);
-  const bool lacks_memory = end.words.find("bad_alloc") != std::string::npos;
-  write_message(format, "critical",
-                "troupe node: " + end.words + (lacks_memory ? "; it is out of memory, so give it more" : ""));
+  write_message(format, "critical", "troupe node: " + with_memory_advice(end.words));
   ::_exit(static_cast<int>(bad_data ? exit_code::bad_data : exit_code::failed));
 }
 
@@ -345,9 +354,9 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   for_clients.links = node.acceptor();
   for_clients.shards = node.shards();
   for_clients.home = {settings.id.value(), options.peer.seed};
-  const stored_limit limit{*files, options.data_directory, settings.max_memory};
+  stored_limit limit{*files, options.data_directory, settings.max_memory};
   for_clients.stored_limit = limit.load();
-  for_clients.store_limit = [limit](std::uint64_t bytes) { return limit.store(bytes); };
+  for_clients.store_limit = [limit](std::uint64_t bytes) mutable { return limit.store(bytes); };
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
   if (auto words = std::get_if<std::string>(&opened))
     throw listen_error{*words};
@@ -404,6 +413,11 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
   auto code = exit_code::failed;
   std::string words;
   try {
+    // CAF would wait for ever for an actor whose thread has not started.
+    if (const auto memory = resp::read_system_memory(); memory.stacks != 0
+        && memory.left < further_threads * resp::thread_stack_bytes())
+      throw std::runtime_error{"ulimit -d or -v allows " + std::to_string(memory.allowed >> 20)
+                               + " MiB of memory, too little for the stacks of its threads; allow 256 MiB or more"};
     if (settings.is_pod && !prepare_pod(settings, stop))
       leave(false, settings.logs_as);
     serve(settings, make_room_for_clients(settings.max_clients, other_descriptors_of(settings)), stop, changes);
@@ -420,7 +434,7 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
     words = fault.what();
   }
   spdlog::shutdown();
-  write_message(settings.logs_as, "critical", "troupe node: " + words);
+  write_message(settings.logs_as, "critical", "troupe node: " + with_memory_advice(words));
   return code;
 }
 

@@ -72,8 +72,8 @@ void visit_memory_details(auto& visit, auto& of) {
   const auto all = [&](auto&... members) { (visit(members), ...); };
   for (auto& each : of.replicas)
     all(each.applied, each.bytes);
-  all(of.resident, of.allowed, of.keys, of.expiring_keys, of.evicted_keys, of.max_memory, of.max_memory_flag,
-      of.policy_flag, of.policy, of.is_policy_set);
+  all(of.resident, of.allowed, of.cache_limit, of.keys, of.expiring_keys, of.evicted_keys, of.max_memory,
+      of.max_memory_flag, of.policy_flag, of.policy, of.is_policy_set);
 }
 
 struct report_writer {

@@ -28,7 +28,8 @@ struct memory_report {
   /// The report is of release 0.4. It counts all memory as `used`, and ends here.
   bool counts_process = false;
   std::int64_t resident = 0;
-  std::int64_t allowed = 0; ///< By the system. 0: unknown.
+  std::int64_t allowed = 0;     ///< By the system. 0: unknown.
+  std::int64_t cache_limit = 0; ///< The highest limit that a cache can have within that.
   std::uint64_t keys = 0;
   std::uint64_t expiring_keys = 0;
   std::uint64_t evicted_keys = 0;

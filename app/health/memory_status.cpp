@@ -32,11 +32,17 @@ memory_cause cause_at(peer_id id, const memory_report& of) {
     return {id,
             node + " is short of memory, with " + memory_in_words(of.live_bytes) + " of data"
                 + (of.allowed != 0 ? " in the " + memory_in_words(of.allowed) + " that its system allows" : ""),
-            "delete keys, or give " + node + " more memory; keep its maxmemory below half of that"};
+            "delete keys, or give " + node + " more memory"
+                + (of.cache_limit != 0 && of.limit > of.cache_limit
+                       ? "; a cache needs a maxmemory of at most " + memory_in_words(of.cache_limit)
+                       : "")};
   if (of.limit < of.max_memory)
-    return {id, node + " is limited to " + limit + ", two thirds of what its system allows",
+    return {id, node + " is limited to " + limit + ", at most two thirds of what its system allows",
             "delete keys, or give " + node + " more memory"};
-  return {id, node + " has the least room, with a maxmemory of " + limit,
+  if (of.policy.starts_with("volatile") && of.expiring_keys == 0)
+    return {id, node + " has a maxmemory of " + limit + ", and no key that " + of.policy + " may evict",
+            "delete keys, give them a time to live, choose an allkeys policy, or raise maxmemory"};
+  return {id, node + " has a maxmemory of " + limit,
           "delete keys, or raise maxmemory at " + node + " and at every other node that is as full"};
 }
 
@@ -81,11 +87,11 @@ void add_cache_notes(std::vector<memory_note>& notes, const memory_reports& node
     notes.push_back({"policy_without_limit",
                      "the policy " + policy + " evicts nothing for " + ids + " without a limit; set --max-memory"});
   for (const auto& [id, each] : nodes)
-    if (each.allowed != 0 && each.max_memory > cache_limit_within(each.allowed))
+    if (each.allowed != 0 && each.max_memory > each.cache_limit)
       notes.push_back({"cache_limit_lowered",
                        (level < cache_limit_level ? "from feature level 4 on, " : "") + node_names({id})
-                           + " limits its cache to " + memory_in_words(cache_limit_within(each.allowed))
-                           + ", two thirds of what its system allows; its maxmemory is "
+                           + " limits its cache to " + memory_in_words(each.cache_limit)
+                           + ", at most two thirds of what its system allows; its maxmemory is "
                            + memory_in_words(each.max_memory)});
 }
 

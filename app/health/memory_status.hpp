@@ -35,10 +35,7 @@ struct memory_note {
 /// Returns the notes as `self` sees them, at that feature level.
 [[nodiscard]] std::vector<memory_note> memory_notes(const memory_reports& nodes, peer_id self, feature_level level);
 
-/// From this feature level on, a cache's limit is at most `cache_limit_within` what the system allows.
+/// From this feature level on, a cache's limit is at most `memory_report::cache_limit`.
 inline constexpr feature_level cache_limit_level = 4;
-[[nodiscard]] constexpr std::int64_t cache_limit_within(std::int64_t allowed) {
-  return allowed / 3 * 2 >> 20 << 20;
-}
 
 } // namespace troupe::resp

@@ -120,6 +120,8 @@ void explain_full_memory(cluster_problem& full, const diagnosis& found, const no
       full.remedy = cause->remedy;
     if (const auto& policy = voters.at(cause->node).policy; status.peer.level < 3 && !policy.empty() && policy != "noeviction")
       full.remedy = "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish";
+    if (!cause->is_obvious && cause->node != status.peer.id)
+      return;
   }
   if (!status.shards || full.node == status.peer.id)
     full.text += name_holders(status);

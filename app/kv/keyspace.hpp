@@ -13,6 +13,7 @@
 #include "app/kv/sequence.hpp"
 #include "app/kv/trie.hpp"
 #include "app/kv/watch_table.hpp"
+#include "messages/memory_shortage.hpp"
 
 #include <array>
 #include <cstdint>
@@ -87,6 +88,7 @@ struct apply_context {
   bool lacks_room = false; ///< That bound has refused a command of the entry.
   /// The last command was refused for memory or for an import, and has changed nothing. Its caller resets this.
   bool is_refused = false;
+  const memory_gauge* memory_before = nullptr; ///< Bounds the replies that only this replica builds.
   /// Takes the hits and misses of reads. Null: nobody counts them.
   read_log* reads = nullptr;
   bool is_tip = false;            ///< A tip counts only the reads of scripts. The replica counts the others.

@@ -168,7 +168,9 @@ void record::set_deadline(generation now, std::int64_t deadline) {
 }
 
 void record::assign(generation now, std::string_view value) {
-  const auto fits = [&](std::size_t room) { return value.size() <= room && value.size() / 4 * 5 + 24 >= room; };
+  // A budget counts a record's room, and verdicts in logs rest on that count.
+  const auto most_room = fork_budget::active() != nullptr ? 2 * value.size() + 129 : value.size() / 4 * 5 + 24;
+  const auto fits = [&](std::size_t room) { return value.size() <= room && room <= most_room; };
   if (what() != kind::string || !is_value_writable(now) || !fits(string().value_room)) {
     *this = record{now, key(), value};
     return;

@@ -22,6 +22,7 @@ std::int64_t system_memory::before(shortage stage) const {
 // Deleted keys leave holes that the system still counts. New keys fit into them, unless the process grows on.
 void memory_guard::note(const system_memory& measured, std::int64_t data_bytes) {
   measured_ = measured;
+  most_stacks_ = std::max(most_stacks_, measured.stacks);
   const auto reserve_left = std::min(measured.left, measured.reserve());
   reserve_then_ = std::max(reserve_then_, reserve_left);
   if (data_bytes >= peak_bytes_ || reserve_left < reserve_then_ / 4 * 3) {
@@ -55,6 +56,14 @@ std::int64_t memory_guard::margin_beside(std::int64_t room, std::int64_t wanted)
   const auto fitting =
       std::max(measured_.before(shortage::critical) / 2 - std::max<std::int64_t>(room, 0), least_bytes);
   return std::min(wanted, static_cast<std::int64_t>(std::bit_floor(static_cast<std::uint64_t>(fitting))));
+}
+
+// It must not follow what the process takes at the moment, or a shortage would evict.
+std::int64_t memory_guard::cache_limit() const {
+  constexpr std::int64_t mib = std::int64_t{1} << 20;
+  const auto usable = measured_.allowed - measured_.reserve() - most_stacks_ - 16 * mib;
+  const auto limit = std::min(measured_.allowed / 3 * 2, usable / 5 * 4);
+  return measured_.allowed == 0 ? 0 : std::max(limit / mib * mib, 4 * mib);
 }
 
 std::int64_t backstop_within(std::int64_t allowed) {

@@ -15,7 +15,8 @@ struct system_memory {
   std::int64_t allowed = 0; ///< The least of all the system's bounds. 0: there is no guard.
   std::int64_t left = 0;    ///< Until the first bound is reached.
   std::int64_t resident = 0;
-  duration took = {}; ///< To measure that.
+  duration took = {};      ///< To measure that.
+  std::int64_t stacks = 0; ///< The part of `allowed` that the threads' stacks take. Only resource limits count them.
 
   /// Returns the last bytes, which are kept for reads and deletions.
   [[nodiscard]] std::int64_t reserve() const;
@@ -36,9 +37,12 @@ public:
   [[nodiscard]] std::int64_t headroom() const;
   /// Returns as much of the margin `wanted` as fits beside a grant of `room`.
   [[nodiscard]] std::int64_t margin_beside(std::int64_t room, std::int64_t wanted) const;
+  /// Returns the highest limit at which a cache evicts before the guard refuses writes; 0 without a guard.
+  [[nodiscard]] std::int64_t cache_limit() const;
 
 private:
   system_memory measured_;
+  std::int64_t most_stacks_ = 0;
   std::int64_t freed_bytes_ = 0;        ///< Of data, since `peak_bytes_`.
   std::int64_t peak_bytes_ = 0;         ///< Of data, since the process last grew into its reserve.
   std::int64_t reserve_then_ = 0;       ///< What was left of the reserve then.

@@ -50,7 +50,9 @@ voter_grant grant_of_cache(const memory_report& of, std::uint64_t group, std::in
                     of.limit - of.used + of.live_bytes};
   if (of.wanting_group == group && of.used + of.wanted <= of.limit) // All that the waiting write needs is free.
     grant.room += of.wanted;
-  if (of.most_room != 0) // Eviction must promise no room that the system would not bear.
+  if (const auto kept = of.limit - 2 * of.limit / reserve_part; grant.margin >= kept)
+    grant.capacity = std::min(grant.capacity, kept); // A larger value would cost all keys, and its own.
+  if (of.most_room != 0)                             // Eviction must promise no room that the system would not bear.
     grant.capacity = std::min(grant.capacity, std::max<std::int64_t>(of.most_room, 0) + grant.margin);
   return grant;
 }

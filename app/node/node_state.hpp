@@ -73,6 +73,10 @@ struct node_state {
     const auto limit = settings.now().max_memory;
     return limit != 0 ? limit : static_cast<std::uint64_t>(backstop_within(guard.measured().allowed));
   }
+  /// Returns the present bound of a cache that takes `most` bytes without a limit.
+  [[nodiscard]] std::uint64_t share_of_cache(std::uint64_t most) const {
+    return guard.has_reached(shortage::caches) ? least_cache_bytes : cache_share(memory_limit(), most);
+  }
   /// Returns whether large values may go in pieces. Release 0.1 cannot read those, so a cluster that could still go
   /// back to it writes none. A value waits in its client's input meanwhile, which must leave room for others.
   [[nodiscard]] bool allows_uploads() const {
@@ -106,7 +110,7 @@ struct node_state {
   [[nodiscard]] commands::replica_options replica_options() const {
     const bool wants_changes = tracked->wants_changes() && !shards; // Shards go by their `kv::shard_reports`.
     return {settings.now().encodings, wants_changes, wants_changes ? home.node : 0, kv::is_lfu(settings.now().policy),
-            cache_share(memory_limit(), kv::script_catalog::most_bytes)};
+            share_of_cache(kv::script_catalog::most_bytes)};
   }
 
   const commands::command_table& table;

@@ -2,8 +2,10 @@
 
 #include "app/node/heap_trimmer.hpp"
 
+#include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -77,6 +79,13 @@ std::optional<std::int64_t> limit_of_resource(decltype(RLIMIT_AS) resource) {
   return is_set ? std::optional{static_cast<std::int64_t>(limit.rlim_cur)} : std::nullopt;
 }
 
+/// Returns what the stacks of all threads but the first have mapped.
+std::int64_t mapped_stack_bytes() {
+  struct stat threads {};
+  const bool is_known = ::stat("/proc/self/task", &threads) == 0 && threads.st_nlink >= 3;
+  return is_known ? static_cast<std::int64_t>(threads.st_nlink - 3) * thread_stack_bytes() : 0;
+}
+
 /// Returns the free bytes that malloc keeps mapped in large blocks, as far as writes can rely on them.
 /// A value may fit into none but the largest. So the others count only beside `unmapped` bytes.
 std::int64_t reusable_bytes(std::int64_t unmapped) {
@@ -120,6 +129,16 @@ void advise_whole_pages(std::string_view within, int advice) {
 
 } // namespace
 
+std::int64_t thread_stack_bytes() {
+  pthread_attr_t defaults;
+  std::size_t bytes = 0;
+  if (::pthread_attr_init(&defaults) == 0) {
+    (void)::pthread_attr_getstacksize(&defaults, &bytes);
+    (void)::pthread_attr_destroy(&defaults);
+  }
+  return static_cast<std::int64_t>(bytes);
+}
+
 std::uint64_t read_resident_bound() {
   const auto machine =
       static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
@@ -134,7 +153,10 @@ system_memory read_system_memory(std::uint64_t resident_bound) {
   for (const auto& [resource, bytes] : {std::pair{RLIMIT_AS, mapped.all}, std::pair{RLIMIT_DATA, mapped.writable}})
     if (const auto limit = limit_of_resource(resource)) {
       const auto unmapped = *limit - static_cast<std::int64_t>(bytes);
-      memory.allowed = std::min(memory.allowed, *limit);
+      if (*limit < memory.allowed) {
+        memory.allowed = *limit;
+        memory.stacks = mapped_stack_bytes();
+      }
       // Asking malloc takes longer the more memory is used.
       memory.left = std::min(memory.left, unmapped + (unmapped < *limit / 2 ? reusable_bytes(unmapped) : 0));
     }

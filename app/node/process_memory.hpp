@@ -33,6 +33,9 @@ struct mapped_memory {
 
 [[nodiscard]] std::uint64_t resident_bytes();
 
+/// Returns what a new thread maps for its stack.
+[[nodiscard]] std::int64_t thread_stack_bytes();
+
 /// Returns the most resident bytes that the machine and the process's cgroups allow.
 [[nodiscard]] std::uint64_t read_resident_bound();
 

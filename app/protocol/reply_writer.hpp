@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/protocol/reply.hpp"
+#include "messages/memory_shortage.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -15,6 +16,8 @@ namespace troupe::commands {
 
 /// Ends a command whose reply would be larger than one may be.
 struct reply_too_large {};
+/// Ends a read whose reply the process has no memory for.
+struct reply_lacks_memory {};
 
 /// Appends replies to a string. What holds others is announced with their number, and they follow.
 class reply_writer {
@@ -29,6 +32,9 @@ public:
 
   [[nodiscard]] bool resp3() const { return resp3_; }
 
+  /// Makes `bulk` throw `reply_lacks_memory` before the reply ends the process. `gauge` must outlive the writer.
+  void guard_by(const memory_gauge* gauge) { gauge_ = gauge; }
+
   void ok() { *out_ += reply::ok; }
   /// A line without line ends.
   void status(std::string_view text) { reply::append_status(*out_, text); }
@@ -39,6 +45,8 @@ public:
   void integer(int value) { reply::append_integer(*out_, value); }
   void bulk(std::string_view bytes) {
     require_room(bytes.size());
+    if (const auto size = out_->size() + bytes.size(); size > measured_bytes_) [[unlikely]]
+      measure(size);
     reply::append_bulk(*out_, bytes);
   }
   /// A value that is not there.
@@ -77,6 +85,14 @@ public:
   }
 
 private:
+  // The string doubles as it grows, and is copied on its way to the client.
+  [[gnu::noinline]] void measure(std::size_t size) {
+    const auto own_bytes = size - std::min(size, begin_);
+    if (gauge_ != nullptr && *gauge_ && (*gauge_)(shortage::critical) < 3 * own_bytes)
+      throw reply_lacks_memory{};
+    measured_bytes_ = size + own_bytes / 2;
+  }
+
   void header(char type, std::uint64_t count) {
     reply::append_header(*out_, resp3_ ? type : '*', static_cast<std::int64_t>(count));
   }
@@ -84,6 +100,9 @@ private:
   std::string* out_;
   bool resp3_;
   std::size_t end_;
+  const memory_gauge* gauge_ = nullptr;
+  std::size_t begin_ = out_->size();
+  std::size_t measured_bytes_ = begin_ + (std::size_t{1} << 20);
 };
 
 } // namespace troupe::commands

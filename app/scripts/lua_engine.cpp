@@ -162,6 +162,10 @@ private:
   std::string load_script() {
     const auto digest = digest_of(c_[2]);
     static_cast<void>(flags_of_script(c_[2]));
+    constexpr std::uint64_t unguarded_bytes = std::uint64_t{4} << 20; // A full node still loads a script that deletes.
+    if (catalog_.loaded_bytes() + c_[2].size() > unguarded_bytes
+        && (!catalog_.source(digest) || catalog_.is_evictable(digest)) && !request_.memory.can_keep(c_[2].size()))
+      throw script_stopped{std::string{commands::script_lacks_memory}};
     compile({digest, c_[2]});
     if (!cache({digest, c_[2]}, kv::source_origin::script_load))
       commands::call::refuse("ERR the cached scripts would exceed 64 MiB; use EVAL, or make room with SCRIPT FLUSH");

@@ -143,7 +143,8 @@ void client_registry::check_shares(std::uint64_t memory_limit) {
   const auto share = within(buffer_share(memory_limit), output_bytes(), system.before(shortage::clients));
   bounds_ = limits_.together;
   if (memory_limit != 0) {
-    bounds_.output_bytes = std::min<std::uint64_t>(bounds_.output_bytes, share + buffer_margin_bytes);
+    bounds_.output_bytes = std::min<std::uint64_t>(
+        bounds_.output_bytes, share + within(buffer_margin_bytes, 0, system.before(shortage::critical)));
     // A full node still reads large deletions.
     const auto spare = std::max(system.before(shortage::clients),
                                 system.before(shortage::critical) / 2 - static_cast<std::int64_t>(input_.sum()));

@@ -20,6 +20,7 @@ namespace {
 /// A round holds up the applier for some milliseconds at most.
 constexpr std::uint64_t most_victims_of_round = 6144;
 constexpr std::uint64_t least_samples_of_round = 256;
+constexpr int most_spared_rounds = 15;
 constexpr auto patience_with_round = std::chrono::seconds{1};
 constexpr auto pause_behind_failed_round = std::chrono::milliseconds{100};
 constexpr auto pause_behind_empty_round = std::chrono::milliseconds{500};
@@ -107,6 +108,7 @@ void eviction_watch::begin_round(group_record& group) {
   // After a restart, the account has the former flags' policy until the leader renews it.
   if (reserve <= 0 || account.room() >= reserve || node_.settings.now().policy == kv::eviction_policy::noeviction) {
     group.is_exhausted = false;
+    group.spared_rounds = 0;
     return;
   }
   if (node_.now < group.next_round || !node_.has_peer)
@@ -194,8 +196,13 @@ void eviction_watch::choose(group_record& group) {
   const auto wanted = wanted_room(group);
   std::ranges::stable_sort(candidates, std::greater{}, [](const stored_candidate& each) { return each.key.score; });
   // A small shard names even its best keys. So only the worse half may go, and a further round takes the rest.
-  if (node_.shards && commands::samples_per_victim(static_cast<kv::eviction_policy>(group.account.limits.policy)) > 1)
-    candidates.resize((candidates.size() + 1) / 2);
+  // The last key is the group's best. If it is large, the other groups first get some renewals to evict instead.
+  if (node_.shards && commands::samples_per_victim(static_cast<kv::eviction_policy>(group.account.limits.policy)) > 1) {
+    const bool is_spared = candidates.size() == 1
+        && std::cmp_greater(candidates[0].key.bytes, group.account.limits.limit / reserve_part)
+        && ++group.spared_rounds <= most_spared_rounds;
+    candidates.resize(is_spared ? 0 : (candidates.size() + 1) / 2);
+  }
   std::map<store_id, std::vector<commands::eviction_candidate>> chosen;
   auto room = group.account.room();
   for (const auto& each : std::span{candidates}.first(std::min<std::size_t>(candidates.size(), group.victims))) {

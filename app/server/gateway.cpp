@@ -364,7 +364,6 @@ void gateway::note_news(const peer_news& news) {
   node.promised = news.levels.own.promised;
   node.supported = news.levels.own.supported;
   node.level = std::max(node.level, news.levels.in_force);
-  store_limit();
   note_members(news.members);
   run(news.evaluation);
   run(event::leader_changed{news.leadership.leader, news.leadership.term});
@@ -379,6 +378,7 @@ void gateway::note_members(const membership& members) {
 
 void gateway::note_health(const health_updated& update) {
   health_ = update.records;
+  store_limit(); // The disk may have been full, or the level too low.
   if (const bool is_reached = server_.size() >= most_clients(); is_reached != std::exchange(is_at_limit_, is_reached))
     send(health_actor_, client_limit{is_reached});
   server_.node().why_writes_are_busy = update.why_writes_are_busy;

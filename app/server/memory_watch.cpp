@@ -157,7 +157,7 @@ void memory_watch::log_settings(const memory_report& own, bool is_limit_new) {
     warn("event=memory_limit_too_low max_bytes=" + std::to_string(own.limit)
              + " needed_bytes=" + std::to_string(own.needed),
          "all writes get OOM, and nothing is evicted; raise maxmemory");
-  if (is_limit_new && own.allowed != 0 && own.allowed / 2 < own.max_memory)
+  if (is_limit_new && own.allowed != 0 && (own.allowed - node_.guard.measured().stacks) / 2 < own.max_memory)
     warn("event=memory_limit_too_high max_bytes=" + std::to_string(own.max_memory)
              + " allowed_bytes=" + std::to_string(own.allowed),
          "the process needs twice its maxmemory; give it more memory, or lower maxmemory");
@@ -183,6 +183,7 @@ memory_report memory_watch::make_report() const {
                     .replicas = stores.replicas,
                     .resident = system.resident,
                     .allowed = system.allowed,
+                    .cache_limit = node_.guard.cache_limit(),
                     .keys = sum_of_counts(stores.keys),
                     .expiring_keys = sum_of_counts(stores.expiring),
                     .evicted_keys = node_.evicted_keys,
@@ -197,7 +198,7 @@ memory_report memory_watch::make_report() const {
     own.needed = node_.least_memory_limit;
     own.used += own.limit + 1;
   } else if (limit_ != 0 && is_cache && own.allowed != 0 && node_.level >= cache_limit_level) {
-    own.limit = std::min(own.limit, std::max(cache_limit_within(own.allowed), node_.least_memory_limit));
+    own.limit = std::min(own.limit, own.cache_limit);
   }
   const auto margins = is_cache ? cache_margin_factor * (node_.shards ? 2 : 1) : 1;
   own.margin = node_.guard.margin_beside(own.room(), margins * node_.memory_margin);

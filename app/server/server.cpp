@@ -233,7 +233,7 @@ void server::check_memory() {
   }
   const auto limit = node_.memory_limit();
   const bool is_short = node_.guard.has_reached(shortage::caches);
-  node_.tracked->limit_bytes(is_short ? least_cache_bytes : cache_share(limit, tracking_table::most_bytes));
+  node_.tracked->limit_bytes(node_.share_of_cache(tracking_table::most_bytes));
   if (const auto due = is_short ? trims_.begin_anew(node_.now) : std::nullopt)
     timers_.set(timer_kind::trim, *due);
   clients_.check_shares(limit);

@@ -209,10 +209,16 @@ public:
     const auto reply = engine_.run(c, request_);
     if (is_budget_spent()) // No later command of a transaction may meet a value that was changed in part.
       throw script_aborted{std::string{script_lacks_room}};
+    if (!request_.memory.take(2 * reply.size()))
+      throw script_aborted{std::string{script_lacks_memory}, true};
+    if (std::exchange(request_.is_refused, false) && reply.starts_with('-'))
+      refusal = reply.substr(1, reply.size() - 3);
     request_.report.end_script(request_.effects);
     request_.effects.add_reply(reply);
     write_script_reply(c, reply);
   }
+
+  std::string refusal; ///< The error of a script that was refused, and has not made a result of that.
 
 private:
   script_engine& engine_;
@@ -368,7 +374,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   script_request request{*asked.user, fork.users,           microseconds,
                          limits,      effect_log{fork.all}, {asked.wishes, limits.bytes}};
   request.accepts_repeats = asked.wishes.accepts_repeats;
-  request.memory = script_memory{fork.memory_before};
+  request.memory = script_memory{fork.all.context().memory_before};
   request.cache_bytes = fork.cache_bytes;
   request.most_bytes = is_long_level ? std::max(limits.bytes, limits.split_bytes) : limits.bytes;
   if (is_long_level && limits.mark != request_mark::impossible)
@@ -390,13 +396,15 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   const scoped_value in_use{fork.all.context().scripts, &runner};
   try {
     std::string answer;
+    const auto changes_before = fork.all.shared().changes - fork.all.shared().expired_keys;
     fork.execute(entry, answer);
     if (fork.all.is_past_room() || is_budget_spent())
       throw script_aborted{std::string{script_lacks_room}};
     // A refusal is no result, so the session must not store it.
-    if (starts_with_code(entry, kv::opcode::once) && request.is_refused && !request.has_written
-        && answer.starts_with('-') && !TROUPE_MUTANT(N18))
-      throw script_aborted{answer.substr(1, answer.size() - 3)};
+    if (starts_with_code(entry, kv::opcode::once) && !runner.refusal.empty() && !request.has_written
+        && fork.all.shared().changes - fork.all.shared().expired_keys == changes_before && !TROUPE_MUTANT(N18))
+      throw script_aborted{(answer.starts_with('*') ? "EXECABORT Transaction discarded because of: " : "")
+                           + runner.refusal};
     if (!request.memory.take(copies_of_effects * request.effects.steps().size()))
       throw script_aborted{std::string{script_lacks_memory}, true};
     // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.

@@ -131,7 +131,7 @@ struct script_request {
   bool accepts_repeats = false;                ///< See `script_wishes`.
   script_memory memory{};
   std::uint64_t cache_bytes = kv::script_catalog::most_bytes; ///< See `replica_options::script_cache_bytes`.
-  bool is_refused = false;  ///< A script, or one of its commands, was refused for now. A retry may run.
+  bool is_refused = false;  ///< The present script, or one of its commands, was refused for now. A retry may run.
   bool has_written = false; ///< A command has run that may have changed something.
 
   /// Returns the error for more than `most_bytes`.
@@ -164,9 +164,7 @@ struct effect_target {
   kv::key_log* keys = nullptr; ///< Takes the keys that scripts have read, if the node has caching clients.
   /// Takes the milliseconds for which a long request holds up the log. No lease is to end for them.
   std::int64_t* held_up = nullptr;
-  // For `script_request`.
-  const memory_gauge* memory_before = nullptr;
-  std::uint64_t cache_bytes = kv::script_catalog::most_bytes;
+  std::uint64_t cache_bytes = kv::script_catalog::most_bytes; ///< For `script_request`.
 };
 
 /// Returns whether the content of `opcode::request` has a first call. Changes nothing.

@@ -225,6 +225,8 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
   try {
     call present{arguments, all, header.database, reply_writer{out, header.resp3, most_bytes}, header.seed.value_or(0),
                  may_wait};
+    if (row.is_pure_read() && !may_wait && (!all.context().is_reply_replicated || all.context().is_in_script))
+      present.reply.guard_by(all.context().memory_before);
     if (header.limits && all.context().level >= 2)
         [[unlikely]] // Only limits in the entry are the same at all replicas.
       present.small_hash_bytes =
@@ -243,6 +245,11 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
   } catch (const refused& why) {
     out.resize(before);
     reply::append_error(out, why.text);
+  } catch (const reply_lacks_memory&) {
+    if (all.context().is_in_script)
+      all.context().lacks_room = true; // That undoes the script.
+    out.resize(before);
+    reply::append_error(out, "OOM the node has too little memory left for this reply; ask for less");
   } catch (const reply_too_large&) {
     out.resize(before);
     reply::append_error(out,

@@ -19,6 +19,11 @@ public:
 
   [[nodiscard]] bool has_gauge() const { return gauge_ != nullptr; }
 
+  /// Returns whether `bytes` may stay beyond the request.
+  [[nodiscard]] bool can_keep(std::uint64_t bytes) const {
+    return gauge_ == nullptr || (*gauge_)(shortage::writes) > bytes;
+  }
+
   /// Returns whether `bytes` more may be allocated. It measures the more often, the less is left.
   [[nodiscard]] bool take(std::uint64_t bytes) {
     if (gauge_ == nullptr)

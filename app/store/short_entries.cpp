@@ -134,7 +134,7 @@ void execute_short_mget(kv::databases& all, const command& row, command_words ar
   const auto before = out.size();
   all.context().sharing = nullptr;
   execute(all, row, {}, arguments, is_entry, out, kv::max_answer_bytes);
-  if (out[before] != '-')
+  if (!std::string_view{out}.substr(before).starts_with("-ERR"))
     return;
   out.resize(before);
   reply::append_error(out, "ERR reply would exceed the limit of 48 MiB; ask for fewer keys");

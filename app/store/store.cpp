@@ -50,6 +50,7 @@ void store::begin_entries() {
   all_.context().feed = listeners_.notify ? &feed_ : nullptr;
   all_.context().is_shard = listeners_.role == store_listeners::shard;
   all_.context().reads = reads_.get();
+  all_.context().memory_before = &listeners_.memory_before;
   all_.context().is_tip = is_fork_;
   if (const auto& wanted = all_.shared().notes.reports(); all_.context().is_shard && listeners_.notify) {
     keys_.set_node(key_log::any_node);
@@ -257,7 +258,6 @@ commands::effect_target store::as_effect_target() {
           [this](std::string_view entry, std::string& out) { execute(entry, true, out); },
           all_.context().keys,
           &held_up_,
-          &listeners_.memory_before,
           options_.script_cache_bytes};
 }
 
@@ -410,6 +410,7 @@ void store::query(std::string_view content, answer_list& answers) {
   const auto shared_before = answers.shared.size();
   all_.context().sharing = listeners_.shares_values ? &answers : nullptr;
   all_.context().reads = reads_.get();
+  all_.context().memory_before = &listeners_.memory_before;
   execute(content, false, answers.bytes);
   all_.context().sharing = nullptr;
   if (answers.bytes[before] == '-' || answers.bytes[before] == '?') // It has taken the place of a reply that was begun.

@@ -288,6 +288,39 @@ TEST_CASE("Under a guard, the headroom bounds a script's memory and copies, and 
   }
 }
 
+TEST_CASE("Without memory, large replies and large sources are refused, and small ones are not") {
+  replicas both{4, kv::script_catalog::most_bytes, [](shortage) { return std::uint64_t{}; }};
+  both.ask({"SETRANGE", "k", "9999", "x"});
+  const auto read = [&](std::size_t times) {
+    words all(times + 1, "k");
+    all[0] = "MGET";
+    answer_list answers;
+    both.leader.query(static_cast<char>(kv::opcode::ask) + call_of(all), answers);
+    return answers.bytes.substr(0, 4);
+  };
+  CHECK(read(100) == "*100");
+  CHECK(read(900) == "-OOM");
+  for (const std::string end : {"return t", "return #cjson.encode(t)", "redis.pcall('mget',unpack(k)) return 1"})
+    CHECK(
+        both.eval("local t,k={},{} for i=1,900 do t[i],k[i]=redis.call('get','k'),'k' end " + end).starts_with("-OOM"));
+  for (int each = 1; each <= 11; ++each)
+    CHECK(both.ask({"SCRIPT", "LOAD", "--" + std::to_string(each) + std::string(400'000, 'x')})
+              .starts_with(each <= 10 ? "$40" : "-OOM"));
+}
+
+TEST_CASE("A session stores no transaction that has changed nothing, because its script was refused") {
+  replicas both{4};
+  std::string once;
+  commands::append_once(once, {"default", "0123456789abcdef", both.log_time / 1000 + 60'000, 1});
+  commands::append_transaction(
+      once += static_cast<char>(kv::opcode::exec), false, {},
+      std::array{commands::queued_command{false, call_of({"EVAL", "return redis.call('incr','n')", "0"})}});
+  both.apply(commands::memory_entry(0, {.most_growth = -1000}));
+  CHECK(both.evaluate(request_of(once)).starts_with("-EXECABORT Transaction discarded because of: OOM"));
+  both.apply(commands::memory_entry(0, {}));
+  CHECK(both.evaluate(request_of(once)) == "*1\r\n:1\r\n");
+}
+
 TEST_CASE("The sources of EVAL have a share of the limit, and those of SCRIPT LOAD come on top") {
   replicas both{4};
   both.leader.set_options({.encodings = {}, .script_cache_bytes = 10'000});

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <utility>
 
 namespace troupe {
 
@@ -20,7 +21,7 @@ std::string text_of_limit(std::uint64_t limit, std::uint64_t flag) {
 
 } // namespace
 
-std::optional<std::uint64_t> stored_limit::load() const {
+std::optional<std::uint64_t> stored_limit::load() {
   if (std::error_code failure; !std::filesystem::exists(path_, failure) && !failure)
     return std::nullopt;
   std::string text(128, '\0');
@@ -44,12 +45,13 @@ std::optional<std::uint64_t> stored_limit::load() const {
   return std::nullopt;
 }
 
-bool stored_limit::store(std::uint64_t limit) const try {
+bool stored_limit::store(std::uint64_t limit) try {
   replace_durably(files_, path_, text_of_limit(limit, flag_));
+  has_failed_ = false;
   return true;
 } catch (const std::runtime_error& failure) {
-  logs().warn("event=memory_limit_not_stored why={} remedy=\"repeat CONFIG SET maxmemory, or change --max-memory\"",
-              in_log_quotes(failure.what()));
+  if (!std::exchange(has_failed_, true))
+    logs().warn("event=memory_limit_not_stored why={}", in_log_quotes(failure.what()));
   return false;
 }
 

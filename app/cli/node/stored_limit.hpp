@@ -18,14 +18,15 @@ public:
 
   /// Returns the stored limit. One that was set under another flag is dropped for good.
   /// Throws `storage_error` if the file is damaged, since a lower limit might evict keys.
-  [[nodiscard]] std::optional<std::uint64_t> load() const;
-  /// Makes `limit` durable. If that fails, it logs why and returns false.
-  [[nodiscard]] bool store(std::uint64_t limit) const;
+  [[nodiscard]] std::optional<std::uint64_t> load();
+  /// Makes `limit` durable. If that fails, it returns false, and logs why once.
+  [[nodiscard]] bool store(std::uint64_t limit);
 
 private:
   file_system& files_;
   std::string path_;
   std::uint64_t flag_;
+  bool has_failed_ = false;
 };
 
 } // namespace troupe

@@ -40,6 +40,11 @@ void lua_context::enforce_memory_limit() {
   bytes_to_enforce = bytes + std::max(interpreter::most_bytes - counted, bytes / 8);
 }
 
+void lua_context::take_memory(std::size_t more_bytes) {
+  if (host != nullptr && !host->take_memory(more_bytes))
+    check();
+}
+
 void lua_context::ask_host() {
   if (stopped.empty() && host != nullptr)
     if (const auto error = host->why_to_stop(); !error.empty())

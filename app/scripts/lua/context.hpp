@@ -26,10 +26,14 @@ struct lua_context {
   void spend(std::size_t output_bytes = 0) {
     if (output_bytes > interpreter::most_bytes / 2)
       stop_for_memory();
+    if (output_bytes > granted_output_bytes) [[unlikely]]
+      take_memory(granted_output_bytes = 2 * output_bytes);
     if (++elements % 256 == 0 || !stopped.empty())
       check();
   }
   void stop_for_memory();
+  /// Raises an error unless the host grants so many bytes outside Lua.
+  void take_memory(std::size_t more_bytes);
   /// Stops the script if the host wants that.
   void ask_host();
   /// Collects garbage, and stops the script if too much remains.
@@ -52,6 +56,7 @@ struct lua_context {
   script_host* host = nullptr;
   std::size_t bytes_to_enforce = interpreter::most_bytes; ///< Beyond these, `check` enforces the memory limit.
   std::size_t granted_bytes = 0;                          ///< Beyond these, the allocator asks the host.
+  std::size_t granted_output_bytes = 0;                   ///< Likewise for `spend`.
   int protected_calls = 0; ///< The script's own `pcall` and `xpcall` that have not returned.
   unsigned elements = 0;
   bool resp3 = false; ///< `redis.setresp`.

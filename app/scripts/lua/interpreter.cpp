@@ -77,6 +77,7 @@ template <class Work>
 void protect(lua_context& context, script_host* host, Work work) {
   context.host = host;
   context.granted_bytes = context.bytes + grant_bytes;
+  context.granted_output_bytes = grant_bytes;
   context.bytes_to_enforce = interpreter::most_bytes;
   lua_gc(context.lua, LUA_GCSETPAUSE, usual_pause);
   const auto run = [](lua_State* lua) {

@@ -129,6 +129,7 @@ private:
     const auto needed = out_.size() + text_bytes + frame_bytes;
     if (needed <= std::max(out_.capacity(), step_bytes))
       return;
+    context_.take_memory(std::max(needed, 2 * out_.size()));
     std::string larger;
     larger.reserve(std::max(needed, 2 * out_.size()));
     append_in_steps(larger, out_);

@@ -519,6 +519,11 @@ TEST_CASE("A full cache takes a value of its group's share of the whole margin")
   CHECK(entry_room_with(3) == (std::uint64_t{32} << 20));
 }
 
+TEST_CASE("A cache takes no value that it would have to evict at once") {
+  const std::array voters{memory_report{.limit = 20'000'000, .margin = usual_memory_margin}};
+  CHECK(plan_limits({}, voters, {kv::eviction_policy::allkeys_lru}).capacity == 18'000'000);
+}
+
 TEST_CASE("Writers wait for a data group's first limits, but not for ever") {
   for (const bool is_reported : {true, false}) {
     const sharded_mode mode;

@@ -268,6 +268,10 @@ TEST_CASE("From level 4 on, a cache's limit is at most two thirds of what the sy
     CHECK(node.store.state().account.limits.limit == (level == 3 ? 800 : 600) * mib);
   }
   CHECK(node.logged.find("from feature level 4 on, node 1 limits its cache to 600 MiB") != std::string::npos);
+
+  memory_guard small;
+  small.note({.allowed = 256 * mib, .stacks = 96 * mib}, 0);
+  CHECK(small.cache_limit() == 76 * mib);
 }
 
 TEST_CASE("Every node shows the leader's policy, and logs flags that differ") {
@@ -308,7 +312,7 @@ TEST_CASE("A follower's limit counts until it falls silent") {
   node.core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
   node.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = mib, .used = 2 * mib}}}});
   node.ask("PING");
-  CHECK(node.ask("SET k v").ends_with("(node 2 has the least room, with a maxmemory of 1 MiB)\r\n"));
+  CHECK(node.ask("SET k v").ends_with("(node 2 has a maxmemory of 1 MiB)\r\n"));
   node.passed += std::chrono::seconds{5};
   node.step(event::memory_reported{});
   node.measure();

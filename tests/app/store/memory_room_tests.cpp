@@ -404,6 +404,17 @@ TEST_CASE("A tried transaction gets back the room of its own collections, but no
             .starts_with("*7"));
 }
 
+TEST_CASE("A tried transaction counts a shortened string as release 0.4 did") {
+  std::vector<words> writes;
+  for (int key = 0; key < 150; ++key) {
+    writes.push_back(string_of(std::to_string(key), 100'000));
+    writes.push_back({"SET", std::to_string(key), std::string(51'000, 'y')});
+  }
+  replica one;
+  one.grant(limits_of(8192 * kib));
+  CHECK(one.apply(transaction(writes)).starts_with("-EXECABORT"));
+}
+
 TEST_CASE("A store copies for a fork only if that outlives its next entry") {
   replica one;
   one.ask({"SET", "a", "1"});
