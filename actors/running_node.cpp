@@ -181,7 +181,7 @@ void take_ticket(data_directory& directory, const join_ticket& ticket) {
 }
 
 /// Only releases after the first give a cluster an id, or change its members.
-level_options levels_at_start(const data_directory& directory, const node_options& options) {
+level_options levels_at_start(const data_directory& directory, const node_options& options, bool is_just_restored) {
   const bool may_have_first_release =
       directory.cluster_id() == 0 && directory.changed_members().version == 0 && options.peers.size() != 1;
   // A founding that an earlier start began may have been that of an older release.
@@ -189,7 +189,7 @@ level_options levels_at_start(const data_directory& directory, const node_option
   return {{options.max_feature_level, directory.promised_level()},
           may_have_first_release ? 0u : 1u,
           std::clamp(least, options.wanted_feature_level, options.max_feature_level),
-          directory.standing().step == founding_step::fresh};
+          is_just_restored || directory.standing().step == founding_step::fresh};
 }
 
 void log_damage(peer_id self, const recovery_report& report) {
@@ -264,7 +264,8 @@ membership running_node::open_directory(file_system& files, node_options& option
   std::vector<peer_id> founders;
   for (const auto& [id, address] : options.peers)
     founders.push_back(id);
-  const auto named = founders;
+  if (noted && !options.ticket)
+    check_first_start(files, options.data_directory, noted->members, founders);
   // Others may have joined while this node was away.
   if (noted && noted->founding == founding_step::founded && std::all_of(noted->members.begin(), noted->members.end(), is_named))
     founders = noted->members;
@@ -274,7 +275,6 @@ membership running_node::open_directory(file_system& files, node_options& option
                                                 options.fresh_uuid);
   if (options.ticket)
     take_ticket(*directory_, *options.ticket);
-  check_first_start(files, *directory_, named);
   auto members = directory_->changed_members();
   if (members.version == 0) {
     members.cluster_id = directory_->cluster_id();
@@ -312,7 +312,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
                 "a node supports only levels that its release knows");
   const auto on_end = once_per_reason(handler);
   const auto members = open_directory(files, options);
-  const auto levels_now = levels_at_start(*directory_, options);
+  const auto levels_now = levels_at_start(*directory_, options, take_restored_mark(files, *directory_));
   log_options log;
   log.segment_bytes = options.segment_bytes;
   log.identity = directory_->identity();

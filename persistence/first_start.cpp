@@ -2,27 +2,36 @@
 
 #include "persistence/errors.hpp"
 
+#include <algorithm>
+
 namespace troupe {
 
 std::string restored_mark(const std::string& directory) {
   return directory + "/restored";
 }
 
-void check_first_start(file_system& files, const data_directory& directory, const std::vector<peer_id>& named) {
-  const auto mark = restored_mark(directory.path());
-  if (!files.exists(mark))
+void check_first_start(file_system& files, const std::string& directory, const std::vector<peer_id>& members,
+                       const std::vector<peer_id>& named) {
+  if (!files.exists(restored_mark(directory)))
     return;
   for (const auto id : named)
-    if (!directory.standing().disks.contains(id))
-      throw storage_error{directory.path(),
+    if (std::ranges::count(members, id) == 0)
+      throw storage_error{directory,
                           "troupe restore has made a new cluster here, and --peers names node "
                               + std::to_string(id.value())
                               + ", which is no member of it. Each restore makes a separate cluster. Either restore "
                                 "once, with one new --data DIR for each member; or name only this cluster's members "
                                 "in --peers, and add the others with troupe member add",
                           damage::none};
+}
+
+bool take_restored_mark(file_system& files, const data_directory& directory) {
+  const auto mark = restored_mark(directory.path());
+  if (!files.exists(mark))
+    return false;
   files.remove(mark);
   files.sync_directory(directory.path());
+  return directory.boot() == 2; // The restore was boot 1. Release 0.2 starts without removing the mark.
 }
 
 } // namespace troupe

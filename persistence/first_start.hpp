@@ -15,8 +15,12 @@ namespace troupe {
 /// Returns the path of the file that marks a restored directory until a node has started on it.
 [[nodiscard]] std::string restored_mark(const std::string& directory);
 
-/// Throws `storage_error` if the directory has that mark, and one of the `named` peers is no member. Otherwise removes
-/// the mark, durably.
-void check_first_start(file_system& files, const data_directory& directory, const std::vector<peer_id>& named);
+/// Throws `storage_error` if the directory has that mark, and one of the `named` peers is not among its `members`.
+/// It runs before the directory is opened, so that a refused start does not count as the first.
+void check_first_start(file_system& files, const std::string& directory, const std::vector<peer_id>& members,
+                       const std::vector<peer_id>& named);
+
+/// Removes the mark, durably. Returns whether this is the first start of a restored directory.
+[[nodiscard]] bool take_restored_mark(file_system& files, const data_directory& directory);
 
 } // namespace troupe

@@ -111,18 +111,20 @@ void check_data_directories(const stored_cluster& stored) {
     CHECK(nodes.await_status(each.id).promised_level == stored.level); // The way back is still open.
 }
 
-void restore(unpacked_cluster& into, const std::string& flag, const std::string& value) {
+std::string restore(unpacked_cluster& into, const std::string& flag, const std::string& value) {
   const auto run = run_to_end({"restore", into.file("backup.rdb"), flag, value});
   REQUIRE_MESSAGE(run.end.words() == "exit code 0", run.err);
+  return run.out;
 }
 
 void check_backup_in_new_directory(const stored_cluster& stored) {
   const peer_id id{1};
   unpacked_cluster one{stored, 1};
-  restore(one, "--data", one.cluster.at(id).data_directory);
+  CHECK(has(restore(one, "--data", one.cluster.at(id).data_directory),
+            "need feature level " + std::to_string(stored.level)));
   one.start_all();
   one.check_contents(id);
-  CHECK(one.await_status(id).promised_level == stored.level);
+  CHECK(comes_true([&] { return one.await_status(id).promised_level == highest_feature_level; }));
 }
 
 void check_backup_in_running_cluster(const stored_cluster& stored) {

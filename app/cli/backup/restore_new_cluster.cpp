@@ -84,14 +84,10 @@ exit_code restore_new_cluster(const restore_settings& settings) {
   if (loaded.library_count > 0)
     std::cout << "libraries of functions: " << loaded.library_count << '\n';
   print_next_steps(settings.cluster, members);
-  std::cout << (loaded.level() == 1
-                    ? "It starts at feature level 1. Unless it is to run release 0.2, raise that with troupe upgrade "
-                      "finish.\n"
-                    : loaded.level() == 3
-                    ? "It starts at feature level 3, which fields that expire need. Release 0.3 cannot run it. Unless "
-                      "it is to run release 0.4, raise the level with troupe upgrade finish.\n"
-                    : "It starts at feature level 2, which functions need. Release 0.2 cannot run it. Unless it is to "
-                      "run release 0.3, raise the level with troupe upgrade finish.\n");
+  std::cout << "Its data need feature level " << loaded.level()
+            << ". At its first start, the cluster rises to the highest level.\n"
+            << "To keep the way back to release 0." << loaded.level() + 1
+            << " open, start its nodes with --max-feature-level " << loaded.level() << ".\n";
   return exit_code::ok;
 }
 
