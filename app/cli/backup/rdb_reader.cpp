@@ -2,6 +2,7 @@
 
 #include "app/cli/options/shown.hpp"
 #include "app/commands/call.hpp"
+#include "app/kv/cluster_settings.hpp"
 #include "app/protocol/integer.hpp"
 
 #include <algorithm>
@@ -161,6 +162,8 @@ std::vector<std::string> rdb_reader::finish() const {
   std::vector<std::string> left_out;
   if (has_old_functions_)
     left_out.emplace_back("the file has functions of a release candidate of Redis 7.0; they are left out");
+  for (const auto& each : unknown_settings_)
+    left_out.push_back("the file has the setting " + each + ", which this release does not know; it is left out");
   if (end < file_.size())
     left_out.push_back("the file has " + std::to_string(file_.size() - end)
                        + " bytes behind its end; they are left out, as in Redis");
@@ -211,6 +214,12 @@ void rdb_reader::read_remark(reader& from) {
                      + std::string{how_to_get_whole_file}};
   if (name == "repl-stream-db")
     stream_database_ = static_cast<unsigned>(std::max<std::int64_t>(strict_integer(text).value_or(0), 0));
+  if (name.starts_with(commands::setting_remark)) {
+    if (const auto setting = name.substr(commands::setting_remark.size()); kv::cluster_settings{}.set(setting, text))
+      settings_[setting] = text;
+    else
+      unknown_settings_.push_back(in_plain(setting) + ' ' + shown(text));
+  }
   if (name != commands::users_remark)
     return;
   users_ = users::user_table::decode(text);

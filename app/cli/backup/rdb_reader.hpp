@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -37,7 +38,7 @@ struct rdb_key {
   [[nodiscard]] std::string in_words() const;
 };
 
-/// Walks the keys of an RDB file, whichever version wrote it. It keeps users and functions, and passes over the rest.
+/// Walks the keys of an RDB file, whichever version wrote it. It also keeps settings, users and functions.
 /// Every function throws `unreadable` for what is damaged, or unknown to Troupe.
 class rdb_reader {
 public:
@@ -58,6 +59,8 @@ public:
   [[nodiscard]] std::size_t read_bytes() const { return file_.size() - rest_.size(); }
   /// The users that it has met so far; null if none.
   [[nodiscard]] const users::shared_table& saved_users() const { return users_; }
+  /// The replicated settings that it has met so far, by name. `kv::cluster_settings::set` accepts each.
+  [[nodiscard]] const std::map<std::string, std::string>& saved_settings() const { return settings_; }
   /// The code of each library of functions that it has met so far.
   [[nodiscard]] const std::vector<std::string>& libraries() const { return libraries_; }
   /// The database that is selected in the stream of writes which follows a master's file.
@@ -79,6 +82,8 @@ private:
   bool is_value_unread_ = false;
   users::shared_table users_;
   std::vector<std::string> libraries_;
+  std::map<std::string, std::string> settings_;
+  std::vector<std::string> unknown_settings_;
   unsigned stream_database_ = 0;
   bool has_old_functions_ = false;
 };

@@ -9,6 +9,7 @@
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/cli/stop_signals.hpp"
+#include "app/kv/cluster_settings.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/protocol/slots.hpp"
 
@@ -149,10 +150,27 @@ private:
       progress_.clear();
       std::cerr << "troupe restore: " << each << '\n';
     }
-    users_ = settings_.keys_only ? nullptr : from.saved_users();
-    if (!settings_.keys_only)
+    if (!settings_.keys_only) {
+      users_ = from.saved_users();
       libraries_ = from.libraries();
+      for (const auto& [name, value] : from.saved_settings())
+        compare_setting(name, value);
+    }
     return bytes + buffer_bytes + part_copies * largest_part;
+  }
+
+  /// Only names a difference: the backup's policy might evict keys that the cluster has already.
+  void compare_setting(const std::string& name, const std::string& saved) {
+    const auto reply = client_.ask({"CONFIG", "GET", name});
+    const bool is_known = reply.elements.size() == 2;
+    const auto as_shown =
+        name == kv::cluster_settings::events_name ? kv::letters_of(kv::event_flags_of(saved).value_or(0)) : saved;
+    if (is_known && reply.elements[1].text == as_shown)
+      return;
+    progress_.clear();
+    std::cerr << "troupe restore: the backup has " << name << ' ' << shown(saved) << ", and the cluster "
+              << (is_known ? "has " + shown(reply.elements[1].text) : "does not show its own")
+              << "; to take it over, send CONFIG SET " << name << ' ' << shown(saved) << '\n';
   }
 
   /// Returns the memory that replaced keys give back. None counts for more than its successor needs, because the keys

@@ -83,6 +83,8 @@ exit_code restore_new_cluster(const restore_settings& settings) {
             << ", users: " << loaded.user_count << '\n';
   if (loaded.library_count > 0)
     std::cout << "libraries of functions: " << loaded.library_count << '\n';
+  for (const auto& each : loaded.settings)
+    std::cout << "setting: " << each << '\n';
   print_next_steps(settings.cluster, members);
   std::cout << "Its data need feature level " << loaded.level()
             << ". At its first start, the cluster rises to the highest level.\n"

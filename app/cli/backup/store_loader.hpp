@@ -31,10 +31,13 @@ public:
     }
     progress.clear();
     left_out = from.finish();
-    if (!keys_only)
-      for (const auto& each : from.libraries())
-        load_library(each);
-    if (const auto saved = from.saved_users(); saved && !keys_only)
+    if (keys_only)
+      return;
+    for (const auto& each : from.libraries())
+      load_library(each);
+    for (const auto& [name, value] : from.saved_settings())
+      load_setting(name, value);
+    if (const auto saved = from.saved_users())
       for (const auto& [name, row] : saved->all()) {
         auto rules = saved->find(name).value_or(users::user{}).rules();
         rules.insert(rules.begin(), "reset");
@@ -43,13 +46,15 @@ public:
       }
   }
 
-  [[nodiscard]] feature_level level() const { return has_field_deadlines_ ? 3 : library_count > 0 ? 2 : 1; }
+  /// Returns the lowest feature level that can hold what was loaded.
+  [[nodiscard]] feature_level level() const { return level_; }
 
   kv::store store{{{}, false, scripts::make_lua_engine(resp::all_commands())}};
   snapshot_mark mark{
       {term_number{1}, {}}, std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1}, 0};
   progress_line progress;
   std::vector<std::string> left_out; ///< See `rdb_reader::finish`.
+  std::vector<std::string> settings; ///< Those that differ from the defaults, each as name and value.
   std::uint64_t keys = 0;
   std::uint64_t expired = 0;
   std::uint64_t user_count = 0;
@@ -64,7 +69,8 @@ private:
     const auto made = commands.make(from, key, [&](const words& each) { call(key.database, each); });
     if (made.single)
       call(key.database, *made.single);
-    has_field_deadlines_ = has_field_deadlines_ || made.has_field_deadlines;
+    if (made.has_field_deadlines)
+      need_level(3);
     keys += made.is_empty ? 0 : 1;
   }
 
@@ -86,7 +92,22 @@ private:
     const evaluation_limits limits{std::chrono::seconds{10}, kv::script_catalog::most_bytes};
     apply(store.fork()->evaluate(entry, limits).content, "a library of functions (--keys-only leaves them out)");
     ++library_count;
+    need_level(2);
   }
+
+  /// Stores no default, since that would raise the level for nothing.
+  void load_setting(const std::string& name, const std::string& value) {
+    constexpr kv::cluster_settings defaults;
+    auto changed = defaults;
+    changed.set(name, value);
+    if (!changed.policy && changed.events == defaults.events && changed.block_entries == defaults.block_entries)
+      return;
+    store.state().all.shared().channels.read_row('o' + name, value);
+    settings.push_back(name + ' ' + value);
+    need_level(changed.policy ? kv::eviction_level : 2);
+  }
+
+  void need_level(feature_level level) { level_ = std::max(level_, level); }
 
   void apply(std::string_view content, std::string_view about, feature_level level = 1) {
     mark.at.index = mark.at.index.next();
@@ -97,7 +118,7 @@ private:
       throw unreadable{in_plain(about) + ": " + in_plain(reply.substr(1), 400)};
   }
 
-  bool has_field_deadlines_ = false;
+  feature_level level_ = 1;
 };
 
 } // namespace troupe::backup

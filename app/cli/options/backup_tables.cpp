@@ -101,7 +101,7 @@ std::vector<setting> restore_table() {
                      "others stay. So are users of the same names."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).replace; }));
   table.push_back(
-      a_toggle(named("keys-only", "Settings", "Leave out the users and functions that the backup has."),
+      a_toggle(named("keys-only", "Settings", "Leave out the users, functions and settings that the backup has."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).keys_only; }));
   table.push_back(restored_shards());
   table.front().required = false; // See `choose_target`.

@@ -271,7 +271,7 @@ usage: troupe backup --at HOST:PORT[,...] FILE
 The copy has every write that was acknowledged before it began, of all databases, and nothing that came after it was taken.
 Clients go on meanwhile. The file is an RDB file of version 10: `troupe restore` reads it, and so do Redis from 7.0 on and
 tools for its files. It is checked as it comes, durable when this ends, and readable by you alone.
-It also has the users, with the hashes of their passwords.
+It also has the replicated settings, and the users with the hashes of their passwords.
 --keep spares the files of other clusters, and the last ones from before a loss of most data. It warns of them.
 
 Exit code 3 if there is no leader, 4 if nothing answers.
@@ -309,9 +309,10 @@ usage: troupe restore FILE --at HOST:PORT[,...]
 
 FILE is one of `troupe backup`, or the dump.rdb of Redis up to 8.8 or of Valkey. All of it is read and checked before anything
 is written. An append-only file is refused: `redis-cli --rdb dump.rdb` gets a whole file from a running Redis.
-Keys keep their deadlines: those whose time is over by now are left out, and so are functions. Clients see keys as they come, so
+Keys keep their deadlines: those whose time is over by now are left out. Clients see keys as they come, so
 let yours wait. Each run with --data founds a separate cluster: run it once, and move the directories to their machines.
 The users of a backup are written last. Those that the cluster has already stay, but for a `default` without password or limit.
+--data applies the replicated settings of a backup, such as maxmemory-policy. --at only names those that differ.
 After troupe shard repair, --shards RANGES --replace fills only the shards that have lost their data.
 
 Exit code 3 if there is no leader, 4 if nothing answers.

@@ -12,6 +12,8 @@ inline constexpr std::string_view rdb_magic = "REDIS";
 
 /// Names the remark that holds the users (app/users/user_table.hpp). Redis passes over it.
 inline constexpr std::string_view users_remark = "troupe-users";
+/// Begins the name of a remark that holds one of the `kv::cluster_settings`. The setting's name follows.
+inline constexpr std::string_view setting_remark = "troupe-setting:";
 
 enum class rdb_mark : std::uint8_t {
   key_metadata = 243,  ///< Of Redis's modules. Valkey has a running slot migration here.

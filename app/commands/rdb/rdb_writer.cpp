@@ -56,6 +56,19 @@ void append_remark(std::string& out, std::string_view name, std::string_view tex
   append_string(out, text);
 }
 
+void append_settings(std::string& out, const kv::cluster_settings& settings) {
+  const auto append = [&](std::string_view name, std::string_view value) {
+    append_remark(out, std::string{setting_remark}.append(name), value);
+  };
+  auto letters = kv::letters_of(settings.events);
+  if (kv::event_flags_of(letters) != settings.events) // The letter `A` has hidden this class.
+    letters += 'n';
+  append(kv::cluster_settings::events_name, letters);
+  append(kv::cluster_settings::block_entries_name, std::to_string(settings.block_entries));
+  if (settings.policy)
+    append(kv::cluster_settings::policy_name, kv::name_of(*settings.policy));
+}
+
 std::string first_bytes(bool is_importing) {
   auto bytes = std::string{rdb_magic} + "0010";
   if (is_importing)
@@ -76,6 +89,7 @@ rdb_writer::rdb_writer(kv::databases& all, const users::user_table& users) : ind
   }
   out() = first_bytes(all.shared().notes.is_importing());
   write_head(all.clock());
+  append_settings(out(), all.shared().channels.settings());
   if (users.version() > 0)
     append_remark(out(), users_remark, users.encoded());
   for (const auto& each : all.scripts().libraries()) {

@@ -26,7 +26,7 @@ class rdb_writer {
 public:
   /// Takes a view of the databases, in constant time. They may change from then on.
   explicit rdb_writer(kv::databases& all, const users::user_table& users = *users::user_table::initial());
-  /// Writes a shard's part of a file: it has no head, and so neither users nor functions.
+  /// Writes a shard's part of a file: it has no head, and so no settings, users or functions.
   [[nodiscard]] static rdb_writer of_shard(kv::databases& all);
   /// The end mark and the checksum.
   static constexpr std::size_t end_bytes = 9;
