@@ -4,6 +4,7 @@
 #include "app/cli/progress_line.hpp"
 #include "app/commands/call.hpp"
 #include "app/protocol/integer.hpp"
+#include "messages/memory_account.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -25,12 +26,16 @@ dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at
   has_only_strings_ = info_.find("\nraft_feature_level:0\r") != info_.npos;
 }
 
-std::uint64_t dry_run::info_field(const std::string& name) const {
+std::string_view dry_run::info_text(const std::string& name) const {
   const auto at = info_.find('\n' + name + ':');
   if (at == info_.npos)
-    return 0;
+    return {};
   const auto value = std::string_view{info_}.substr(at + name.size() + 2);
-  return static_cast<std::uint64_t>(strict_integer(value.substr(0, value.find('\r'))).value_or(0));
+  return value.substr(0, value.find('\r'));
+}
+
+std::uint64_t dry_run::info_field(const std::string& name) const {
+  return static_cast<std::uint64_t>(strict_integer(info_text(name)).value_or(0));
 }
 
 void dry_run::add(const words& command) {
@@ -83,9 +88,8 @@ void dry_run::note_shape(const words& command) {
     }
 }
 
-void dry_run::finish(std::uint64_t bytes) {
+void dry_run::finish() {
   check_permissions();
-  check_memory(bytes);
   for (const auto& each : largest_)
     check_shape(each.second);
   check_merges();
@@ -104,27 +108,30 @@ void dry_run::check_permissions() {
   unchecked_bytes_ = 0;
 }
 
-bool dry_run::evicts() const {
-  return info_.find("\nmaxmemory_policy:allkeys") != std::string::npos
-      || info_.find("\nmaxmemory_policy:volatile") != std::string::npos;
+kv::eviction_policy dry_run::policy() const {
+  const auto named = kv::eviction_policy_of(info_text("maxmemory_policy"));
+  return named && target_.has_level_3 ? *named : kv::eviction_policy::noeviction;
 }
 
-/// A node that was full for a moment accepts writes again when a 64th of its limit is free.
-/// Eviction begins when a 20th is.
-std::optional<std::uint64_t> dry_run::memory_room() const {
-  const auto most = info_field("maxmemory");
+std::optional<std::uint64_t> dry_run::capacity(kv::eviction_policy policy) const {
+  return has_keys() ? room_beside(0, policy) : memory_room(policy);
+}
+
+// Nodes up to release 0.4 count more than their data. This difference is what any release counts.
+std::optional<std::uint64_t> dry_run::memory_room(kv::eviction_policy policy) const {
   const auto all = info_field("used_memory");
-  const auto used = all - std::min(all, info_field("mem_not_counted_for_evict")) + most / (evicts() ? 20 : 64);
-  return most == 0 ? std::nullopt : std::optional{most - std::min(most, used)};
+  return room_beside(all - std::min(all, info_field("mem_not_counted_for_evict")), policy);
 }
 
-void dry_run::check_memory(std::uint64_t bytes) const {
-  if (const auto shards = info_field("shards"); shards > 0) // This node gets its share.
-    bytes = bytes / shards * info_field("shards_held");
-  if (const auto room = memory_room(); room && bytes > *room)
-    throw given_up{exit_code::failed,
-                   to_string(at_) + ": the restore needs up to " + size_in_words(bytes) + ", and maxmemory leaves "
-                       + size_in_words(*room) + "; raise it on every node"};
+std::optional<std::uint64_t> dry_run::room_beside(std::uint64_t used, kv::eviction_policy policy) const {
+  const auto limit = info_field("maxmemory");
+  const auto shards = info_field("shards");
+  const auto held = info_field("shards_held");
+  if (limit == 0 || (shards > 0 && held == 0))
+    return std::nullopt;
+  const auto reserve = policy == kv::eviction_policy::noeviction ? 0 : limit / reserve_part;
+  const auto room = limit - std::min(limit, used + reserve);
+  return shards == 0 ? room : std::min(room, UINT64_MAX / shards) * shards / held;
 }
 
 /// No command is called xxx. So the node parses this one, and then refuses it.

@@ -4,6 +4,7 @@
 
 #include "app/cli/backup/key_commands.hpp"
 #include "app/cli/backup/patient_client.hpp"
+#include "app/kv/cluster_settings.hpp"
 
 #include <array>
 #include <cstddef>
@@ -18,7 +19,7 @@ namespace troupe::backup {
 
 inline constexpr std::string_view about_functions = "the backup has functions (--keys-only leaves them out)";
 
-/// Checks permissions, size limits, `maxmemory` and the feature level. Every function throws `given_up` at a refusal.
+/// Checks permissions, size limits and the feature level. Every function throws `given_up` at a refusal.
 class dry_run {
 public:
   /// Asks the node at `at` for its limits. `client` must outlive this object.
@@ -34,22 +35,28 @@ public:
   /// Likewise for the code of each library of functions.
   void add_functions(const std::vector<std::string>& libraries);
 
-  /// Returns whether the node has a policy that evicts.
-  [[nodiscard]] bool evicts() const;
-  /// Returns how many bytes `maxmemory` leaves before writes fail or keys are evicted; nothing without a limit.
-  [[nodiscard]] std::optional<std::uint64_t> memory_room() const;
+  /// Returns the eviction policy in force.
+  [[nodiscard]] kv::eviction_policy policy() const;
+  /// Returns whether the node has keys in any database.
+  [[nodiscard]] bool has_keys() const { return info_.find(":keys=") != info_.npos; }
+  /// Returns the live bytes that an empty cluster takes before `policy` refuses or evicts; nothing without a limit.
+  /// With shards, all nodes are taken to be like this one.
+  [[nodiscard]] std::optional<std::uint64_t> capacity(kv::eviction_policy policy) const;
+  /// Returns what the present data leave of that capacity.
+  [[nodiscard]] std::optional<std::uint64_t> memory_room(kv::eviction_policy policy) const;
 
-  /// Ends the checks. The restore makes a node's memory grow by `bytes` at most.
-  void finish(std::uint64_t bytes);
+  /// Ends the checks.
+  void finish();
 
 private:
   /// The lengths of a command's words.
   using shape = std::vector<std::size_t>;
 
+  [[nodiscard]] std::string_view info_text(const std::string& name) const;
+  [[nodiscard]] std::optional<std::uint64_t> room_beside(std::uint64_t used, kv::eviction_policy policy) const;
   void note_shape(const words& command);
   void check_permissions();
   void check_shape(const shape& lengths);
-  void check_memory(std::uint64_t bytes) const;
   void check_merges();
 
   patient_client& client_;

@@ -49,18 +49,23 @@ void walk_strings(const kv::record& value, F see) {
                    + " MiB; split or delete it in a spare copy of the source, save again, and restore that file"};
 }
 
+/// Each part's live bytes count the key and the roots of its rows again. Those take at most so much.
+constexpr std::uint64_t most_repeated_bytes = 512;
+
 /// Adds a part to the totals. Throws `unreadable` if one of its strings is too long.
-void count_part(const rdb_key& key, const kv::record& part, key_commands::outcome& totals, key_bound& whole) {
-  totals.has_field_deadlines = totals.has_field_deadlines || part.field_deadline() != 0;
-  totals.list_length += part.what() == kv::kind::list ? part.size() : 0;
-  totals.string_length += part.what() == kv::kind::string ? part.value().size() : 0;
+void count_part(const rdb_key& key, const kv::record& part, key_commands::outcome& totals) {
+  if (totals.bytes == 0) // A part has neither name nor deadline.
+    totals.bytes = part.live_bytes() + key.name.size() + live_bytes_of_deadline(key);
+  else
+    totals.bytes += part.live_bytes() - std::min(part.live_bytes(), most_repeated_bytes);
+  if (part.field_deadline() != 0 && !std::exchange(totals.has_field_deadlines, true))
+    totals.bytes += key.name.size(); // The database lists such a hash by its name.
+  totals.kind = part.what();
+  totals.length += part.what() == kv::kind::string ? part.value().size() : part.size();
   walk_strings(part, [&](std::string_view text) {
     if (text.size() > kv::max_answer_bytes)
       refuse_size(key, "a value", text.size(), kv::max_answer_bytes);
   });
-  whole.add(part);
-  const auto before = std::exchange(totals.bytes, whole.bytes());
-  totals.largest_part = std::max(totals.largest_part, totals.bytes - std::min(totals.bytes, before));
 }
 
 /// Returns the commands of Redis that add a part's elements to the key. Returns none for a string or a stream.
@@ -99,6 +104,11 @@ std::vector<words> adding_commands(const std::string& key, const kv::record& par
 
 } // namespace
 
+// This follows `kv::record::live_bytes`, which logs depend on, and which therefore stays as it is.
+std::uint64_t live_bytes_of_deadline(const rdb_key& key) {
+  return key.deadline != 0 ? 20 + key.name.size() : 0;
+}
+
 bool is_restorable(std::string_view payload) {
   try {
     commands::dump::reader from{commands::dump::body_of(payload)};
@@ -135,10 +145,9 @@ key_commands::outcome key_commands::make(rdb_reader& from, const rdb_key& key, c
 std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, const rdb_key& key, const sender& send,
                                                             bool needs_whole_stream) try {
   outcome totals;
-  key_bound whole{key.name.size()};
   bool has_begun = false;
   const auto count = [&](const kv::record& part) {
-    count_part(key, part, totals, whole);
+    count_part(key, part, totals);
     if (totals.has_field_deadlines && !node_.has_level_3)
       throw unreadable{key.in_words()
                        + " has fields that expire, which needs feature level 3; first run troupe upgrade finish"};

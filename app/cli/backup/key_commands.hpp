@@ -2,7 +2,6 @@
 /// The commands that make a key of a backup.
 #pragma once
 
-#include "app/cli/backup/memory_bound.hpp"
 #include "app/cli/backup/rdb_reader.hpp"
 
 #include <cstddef>
@@ -21,6 +20,9 @@ inline constexpr std::size_t part_bytes = std::size_t{256} << 10;
 
 /// Returns whether RESTORE accepts the payload.
 [[nodiscard]] bool is_restorable(std::string_view payload);
+
+/// Returns what the key's deadline adds to its live bytes.
+[[nodiscard]] std::uint64_t live_bytes_of_deadline(const rdb_key& key);
 
 /// Turns the keys of a file into commands that a node accepts. Holds one part of a value at a time.
 ///
@@ -44,10 +46,9 @@ public:
     std::optional<words> single;
     bool is_empty = false; ///< A collection without elements. It has no commands.
     bool has_field_deadlines = false;
-    std::uint64_t list_length = 0;   ///< 0 for other types.
-    std::uint64_t string_length = 0; ///< 0 for other types.
-    std::uint64_t bytes = 0;         ///< The most memory that the key takes in a node: see `key_bound`.
-    std::uint64_t largest_part = 0;  ///< The same for its largest part.
+    kv::kind kind = kv::kind::string;
+    std::uint64_t length = 0; ///< A string's bytes, or a collection's elements.
+    std::uint64_t bytes = 0;  ///< Its `kv::record::live_bytes` in a node. Slightly less for a value of several parts.
   };
 
   /// Receives the commands of a large key, in order. The first deletes the key. May throw.

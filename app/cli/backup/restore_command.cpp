@@ -16,7 +16,6 @@
 #include <algorithm>
 #include <chrono>
 #include <iostream>
-#include <map>
 #include <optional>
 #include <random>
 #include <set>
@@ -45,9 +44,23 @@ struct outcome_unknown {
   resp_reply answer;
 };
 
-/// A node's buffers for a restore: so much in any case, and so many copies of the largest part.
-constexpr std::uint64_t buffer_bytes = std::uint64_t{8} << 20;
-constexpr std::uint64_t part_copies = 4;
+/// The live bytes of a file's keys.
+struct needed_memory {
+  std::uint64_t all = 0;
+  std::uint64_t unevictable = 0; ///< Of the keys that the cluster's policy may not evict.
+};
+
+const char* length_command(kv::kind of) {
+  switch (of) {
+  case kv::kind::list: return "LLEN";
+  case kv::kind::set: return "SCARD";
+  case kv::kind::sorted_set: return "ZCARD";
+  case kv::kind::hash: return "HLEN";
+  case kv::kind::stream: return "XLEN";
+  case kv::kind::string: break;
+  }
+  return "STRLEN";
+}
 
 /// Holds back SIGINT and SIGTERM while a key is incomplete.
 struct held_signals : stop_signals {
@@ -65,21 +78,21 @@ public:
         throw given_up{exit_code::usage, in_plain(settings_.file) + ": " + file_.trouble()};
       const rdb_reader head{file_.bytes()}; // What is no RDB file needs no server.
       dry_run checks{client_, settings_.at};
+      policy_ = checks.policy();
+      evicted_before_ = checks.info_field("evicted_keys");
       look_at_clock();
       std::random_device dice;
       key_commands commands{checks.target(), std::uint64_t{dice()} << 32 | dice()};
-      auto bytes = look_at_file(commands, checks);
+      const auto needed = look_at_file(commands, checks);
       look_at_server();
       look_at_users(checks);
       look_at_functions(checks);
-      if (const auto room = checks.memory_room(); settings_.replace && room && bytes > *room)
-        bytes -= std::min(bytes, replaced_bytes(commands));
-      checks.finish(bytes);
+      look_at_memory(needed, commands, checks);
+      checks.finish();
       write_functions();
       write_all(commands);
       write_users();
-      if (checks.evicts())
-        require_no_eviction(checks.info_field("evicted_keys"));
+      look_at_evictions();
     } catch (const unreadable& wrong) {
       return refuse({exit_code::failed, in_plain(settings_.file) + ": " + wrong.what()});
     } catch (const given_up& why) {
@@ -96,6 +109,12 @@ public:
                 << " kept as the cluster had them";
     if (users_ && users_->find(users::default_user)->needs_no_password)
       std::cout << "\nthe backup has no password for default: a node without --password-file admits everybody";
+    if (left_out_ > 0)
+      std::cout << "\nleft out " << keys_in_words(left_out_) << ", for which the cache has no room";
+    if (evicted_ > 0)
+      std::cout << "\nthe cache has evicted " << keys_in_words(evicted_) << " meanwhile";
+    if (left_out_ > 0 || evicted_ > 0)
+      std::cout << "; to get all keys, raise maxmemory on every node, and run it again with --replace";
     std::cout << std::endl;
     return exit_code::ok;
   }
@@ -124,12 +143,16 @@ private:
     return settings_.shards.empty() || settings_.shards.contains(shard_of(slot_of(key.name)));
   }
 
-  /// Reads all of it, before anything is written. Returns the most memory that a node needs for it.
-  std::uint64_t look_at_file(key_commands& commands, dry_run& checks) {
+  [[nodiscard]] bool is_cache() const { return policy_ != kv::eviction_policy::noeviction; }
+
+  [[nodiscard]] bool is_evictable(const rdb_key& key) const {
+    return is_cache() && (key.deadline != 0 || !kv::is_volatile(policy_));
+  }
+
+  /// Reads all of it, before anything is written.
+  needed_memory look_at_file(key_commands& commands, dry_run& checks) {
     rdb_reader from{file_.bytes()};
-    std::uint64_t bytes = 0;
-    std::uint64_t largest_part = 0;
-    std::map<unsigned, row_bound> deadlines;
+    needed_memory needed;
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 1000 == 0)
         tell("checking", from.read_bytes());
@@ -139,13 +162,9 @@ private:
       if (made.single)
         checks.add(*made.single);
       databases_.insert(key->database);
-      bytes += made.bytes;
-      largest_part = std::max(largest_part, made.largest_part);
-      if (key->deadline != 0)
-        deadlines[key->database].add(deadline_item_bytes(key->name.size()));
+      needed.all += made.bytes;
+      needed.unevictable += is_evictable(*key) ? 0 : made.bytes;
     }
-    for (const auto& [database, row] : deadlines)
-      bytes += row.bytes();
     for (const auto& each : from.finish()) {
       progress_.clear();
       std::cerr << "troupe restore: " << each << '\n';
@@ -156,7 +175,7 @@ private:
       for (const auto& [name, value] : from.saved_settings())
         compare_setting(name, value);
     }
-    return bytes + buffer_bytes + part_copies * largest_part;
+    return needed;
   }
 
   /// Only names a difference: the backup's policy might evict keys that the cluster has already.
@@ -173,19 +192,42 @@ private:
               << "; to take it over, send CONFIG SET " << name << ' ' << shown(saved) << '\n';
   }
 
+  /// An empty cache must hold only the keys that it may not evict. Any other cluster must hold all.
+  void look_at_memory(needed_memory needed, key_commands& commands, const dry_run& checks) {
+    is_empty_cache_ = is_cache() && !has_keys_ && !checks.has_keys();
+    const auto room = checks.memory_room(policy_);
+    if (!room || needed.all <= *room)
+      return;
+    const auto require_room = [&](const std::string& keys, std::uint64_t bytes, std::uint64_t most) {
+      if (bytes > most)
+        throw given_up{exit_code::failed,
+                       to_string(settings_.at) + ": " + keys + " need " + size_in_words(bytes) + ", which is "
+                           + size_in_words(bytes - most) + " more than maxmemory leaves; raise it on every node"
+                           + (is_cache() && !is_empty_cache_ ? ". An empty cache would take what it can hold" : "")};
+    };
+    if (!is_empty_cache_)
+      return require_room("the keys", needed.all - (has_keys_ ? replaced_bytes(commands) : 0), *room);
+    require_room("the keys without a time to live", needed.unevictable,
+                 checks.memory_room(kv::eviction_policy::noeviction).value_or(0));
+    cache_room_ = *room - std::min(*room, needed.unevictable);
+  }
+
   /// Returns the memory that replaced keys give back. None counts for more than its successor needs, because the keys
   /// that grow may come first. A key counts for nothing if the user may not ask for its size.
   std::uint64_t replaced_bytes(key_commands& commands) {
-    constexpr std::int64_t averaged_bytes = 32; // MEMORY USAGE includes averages for malloc and the trie.
+    struct successor {
+      std::uint64_t bytes;
+      std::uint64_t beyond_usage; ///< MEMORY USAGE leaves out the deadline, and 4 of a string's live bytes.
+    };
     std::uint64_t sum = 0;
     std::vector<words> questions;
-    std::vector<std::uint64_t> needs;
+    std::vector<successor> needs;
     std::size_t name_bytes = 0;
     const auto ask = [&] {
       const auto answers = questions.empty() ? std::vector<resp_reply>{} : client_.ask_all(questions);
       for (std::size_t i = 0; i < answers.size(); ++i)
-        if (answers[i].what == resp_reply::kind::integer && answers[i].number > averaged_bytes)
-          sum += std::min(needs[i], static_cast<std::uint64_t>(answers[i].number - averaged_bytes));
+        if (answers[i].what == resp_reply::kind::integer)
+          sum += std::min(needs[i].bytes, static_cast<std::uint64_t>(answers[i].number) + needs[i].beyond_usage);
       questions.clear();
       needs.clear();
       name_bytes = 0;
@@ -199,7 +241,7 @@ private:
         client_.use(*(database = key->database));
         tell("checking replaced keys", from.read_bytes());
       }
-      needs.push_back(commands.make(from, *key, [](const words&) {}).bytes);
+      needs.push_back({commands.make(from, *key, [](const words&) {}).bytes, live_bytes_of_deadline(*key) + 4});
       questions.push_back({"MEMORY", "USAGE", key->name});
       name_bytes += key->name.size();
     }
@@ -222,7 +264,8 @@ private:
       if (size.what != resp_reply::kind::integer)
         throw given_up{size.is_lost() ? exit_code::unreachable : exit_code::failed,
                        to_string(settings_.at) + ": " + server_error(size.text)};
-      if (size.number > 0 && !settings_.replace)
+      has_keys_ = has_keys_ || size.number > 0;
+      if (has_keys_ && !settings_.replace)
         throw given_up{
             exit_code::failed,
             to_string(settings_.at) + ": database " + std::to_string(database) + " has "
@@ -271,12 +314,28 @@ private:
     }
   }
 
+  std::uint64_t evicted_meanwhile() {
+    return std::max(dry_run{client_, settings_.at}.info_field("evicted_keys"), evicted_before_) - evicted_before_;
+  }
+
   /// Other clients, or a node with a lower limit, may have filled the cache meanwhile.
-  void require_no_eviction(std::uint64_t evicted_before) {
-    if (const auto evicted = dry_run{client_, settings_.at}.info_field("evicted_keys"); evicted > evicted_before)
+  void look_at_evictions() {
+    evicted_ = is_cache() ? evicted_meanwhile() : 0;
+    if (evicted_ > 0 && !is_empty_cache_)
       throw given_up{exit_code::failed,
-                     to_string(settings_.at) + ": the node has evicted " + keys_in_words(evicted - evicted_before)
+                     to_string(settings_.at) + ": the node has evicted " + keys_in_words(evicted_)
                          + " meanwhile, so restored ones may be missing; raise maxmemory on every node"};
+  }
+
+  /// Returns false if the key is to be left out.
+  bool take_room(key_commands& commands, rdb_reader& from, const rdb_key& key) {
+    if (!cache_room_ || !is_evictable(key))
+      return true;
+    const auto bytes = commands.make(from, key, [](const words&) {}).bytes;
+    if (bytes > *cache_room_)
+      return false;
+    *cache_room_ -= bytes;
+    return true;
   }
 
   void write_all(key_commands& commands) {
@@ -289,6 +348,10 @@ private:
         continue;
       if (key->has_expired(std::max(begun_at_, unix_milliseconds()) - ahead_)) {
         ++expired_;
+        continue;
+      }
+      if (!take_room(commands, from, *key)) {
+        ++left_out_;
         continue;
       }
       if (key->database != database_) {
@@ -323,7 +386,7 @@ private:
     batch_bytes_ = 0;
   }
 
-  /// Pauses, and returns false once `until` has come. A snapshot or another client may fill memory only for a while.
+  /// Pauses, and returns false once `until` has come. Another client may fill memory only for a while.
   bool waits_for_memory(instant until) {
     progress_.show(std::chrono::steady_clock::now(), "waiting for room below maxmemory");
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
@@ -366,7 +429,11 @@ private:
         auto made = commands.make(from, key, [&](const words& command) { send_part(command, key, from); });
         if (made.single || made.is_empty)
           return std::move(made.single);
-        if (beginning == 1 || has_all(key, made.list_length))
+        if (is_evicted_in_part(key, made)) {
+          require_done(client_.ask({"DEL", key.name}), "key " + shown(key.name));
+          break;
+        }
+        if (beginning == 1 || made.kind != kv::kind::list || has_all(key, made.length))
           break;
         if (beginning == most_beginnings)
           throw given_up{exit_code::failed,
@@ -400,9 +467,20 @@ private:
     require_done(answer, "key " + shown(key.name));
   }
 
+  /// If a cache evicts a key between two parts, the later parts make a new, incomplete one.
+  [[nodiscard]] bool is_evicted_in_part(const rdb_key& key, const key_commands::outcome& made) {
+    if (!is_cache() || kv::is_volatile(policy_)) // A key gets its deadline last.
+      return false;
+    const auto length = client_.ask({length_command(made.kind), key.name});
+    if (length.number >= static_cast<std::int64_t>(made.length))
+      return false;
+    const bool is_certain = length.what == resp_reply::kind::integer && !made.has_field_deadlines;
+    return is_certain || evicted_meanwhile() > 0;
+  }
+
   /// A part of an earlier beginning may have come late, and a list takes it once more.
   [[nodiscard]] bool has_all(const rdb_key& key, std::uint64_t list_length) {
-    return list_length == 0 || client_.ask({"LLEN", key.name}).number == static_cast<std::int64_t>(list_length)
+    return client_.ask({"LLEN", key.name}).number == static_cast<std::int64_t>(list_length)
         || key.has_expired(unix_milliseconds());
   }
 
@@ -424,6 +502,13 @@ private:
   std::int64_t ahead_ = 0;              ///< How far this machine's clock is ahead of the node's, in milliseconds.
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
+  kv::eviction_policy policy_ = kv::eviction_policy::noeviction;
+  bool has_keys_ = false;                   ///< One of the file's databases had keys before the restore.
+  bool is_empty_cache_ = false;             ///< Likewise before the restore.
+  std::optional<std::uint64_t> cache_room_; ///< What is left for evictable keys, if not all of them fit.
+  std::uint64_t left_out_ = 0;
+  std::uint64_t evicted_before_ = 0;
+  std::uint64_t evicted_ = 0;
 };
 
 } // namespace

@@ -294,7 +294,7 @@ private:
 
   struct file_contents {
     std::uint64_t keys = 0;
-    std::uint64_t memory_bytes = 0;         ///< The most that they take in a node.
+    std::uint64_t memory_bytes = 0;         ///< Their live bytes.
     std::optional<std::string> long_string; ///< Names a string that is longer than `kv::max_value_bytes`.
     std::vector<std::string> libraries;
     unsigned stream_database = 0;
@@ -310,8 +310,8 @@ private:
     const auto needed = bytes_before + found.memory_bytes;
     if (const auto room = target_->memory_room(); room && needed > *room)
       throw given_up{exit_code::failed,
-                     to_string(settings_.at) + ": the keys need up to " + size_in_words(needed)
-                         + ", and maxmemory leaves " + size_in_words(*room) + "; raise it on every node"};
+                     to_string(settings_.at) + ": the keys need " + size_in_words(needed) + ", and maxmemory leaves "
+                         + size_in_words(*room) + "; raise it on every node"};
     return needed;
   }
 
@@ -349,7 +349,7 @@ private:
         send(std::move(*made.single));
       found.keys += made.is_empty ? 0 : 1;
       found.memory_bytes += made.bytes;
-      if (made.string_length > kv::max_value_bytes)
+      if (made.kind == kv::kind::string && made.length > kv::max_value_bytes)
         found.long_string = key->in_words();
     }
     static_cast<void>(from.finish());

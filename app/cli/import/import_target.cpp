@@ -15,16 +15,12 @@ import_target::import_target(const import_settings& settings)
     : settings_{settings}, nodes_{connection_to(settings.at, settings.access, settings.timeout)} {
   using namespace std::chrono_literals;
   backup::patient_client patient{settings.at, settings.access, settings.timeout};
-  std::uint64_t memory_limit = 0;
-  std::uint64_t shards_held = 0;
   // TROUPE IMPORT would raise the level unasked. A node that has just started reports it a moment late.
   backup::require_done(settings.at, patient.ask({"DBSIZE"}));
   for (const auto deadline = now() + 3s;; std::this_thread::sleep_for(100ms)) {
     const backup::dry_run checks{patient, settings.at};
     limits_ = {checks.target(), checks.info_field("shards") > 0};
-    shards_held = checks.info_field("shards_held");
-    memory_limit = checks.info_field("maxmemory");
-    memory_room_ = checks.memory_room();
+    memory_room_ = checks.capacity(checks.policy());
     if (limits_.is_sharded ? limits_.has_level_3 : limits_.has_merge)
       break;
     const auto info = patient.ask({"INFO", "raft"});
@@ -45,10 +41,6 @@ import_target::import_target(const import_settings& settings)
     stores_.push_back({{"TROUPE", "IMPORT", "SHARD", std::to_string(shard)}});
   const auto replies = ask_stores({"STATE"});
   read_state(replies);
-  if (memory_room_ && state_.keys > 0)
-    memory_room_ = memory_limit;
-  if (memory_room_ && limits_.is_sharded) // This node gets its share.
-    memory_room_ = shards_held == 0 ? std::nullopt : std::optional{*memory_room_ / shards_held * shard_count};
   // The clock puts this run above an earlier one whose first command is still on its way.
   const std::int64_t clock = std::chrono::system_clock::now().time_since_epoch() / 1us;
   run_ = std::max(replies.front().elements[0].number + 1, clock) + std::random_device{}() % 1000;

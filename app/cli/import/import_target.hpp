@@ -31,7 +31,7 @@ public:
   /// The state when this run began or resumed.
   [[nodiscard]] const target_state& state() const { return state_; }
   [[nodiscard]] const import_limits& limits() const { return limits_; }
-  /// Returns how many bytes `maxmemory` leaves at most, once the cluster has no keys; nothing without a limit.
+  /// Returns how many bytes `maxmemory` leaves once the cluster has no keys; nothing without a limit.
   [[nodiscard]] std::optional<std::uint64_t> memory_room() const { return memory_room_; }
 
   /// Sets the masters, which are named by their place in this list from now on.

@@ -312,6 +312,7 @@ is written. An append-only file is refused: `redis-cli --rdb dump.rdb` gets a wh
 Keys keep their deadlines: those whose time is over by now are left out. Clients see keys as they come, so
 let yours wait. Each run with --data founds a separate cluster: run it once, and move the directories to their machines.
 The users of a backup are written last. Those that the cluster has already stay, but for a `default` without password or limit.
+The keys must fit below maxmemory. An empty cache takes what it can hold, and the rest is counted as left out.
 --data applies the replicated settings of a backup, such as maxmemory-policy. --at only names those that differ.
 After troupe shard repair, --shards RANGES --replace fills only the shards that have lost their data.
 
