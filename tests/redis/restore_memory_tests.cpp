@@ -47,6 +47,7 @@ TEST_CASE("a restore expects no more live bytes than its keys had, and hardly fe
   for (std::uint64_t seed = 1; seed <= 120; ++seed) {
     CAPTURE(seed);
     state_machine source{false};
+    source.all().context().level = 3;
     fill_uniformly(source, seed);
     const auto file = backup_of(source.all());
     backup::rdb_reader from{file};
@@ -56,6 +57,7 @@ TEST_CASE("a restore expects no more live bytes than its keys had, and hardly fe
     while (const auto key = from.next())
       expected += commands.make(from, *key, [&](const backup::words&) { has_parts = true; }).bytes;
     state_machine target{false};
+    target.all().context().level = 3;
     restore_file(file, target, node);
     const auto taken = target.all().live_bytes();
     CHECK_LE(taken, source.all().live_bytes());
