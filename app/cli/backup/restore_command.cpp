@@ -50,6 +50,25 @@ struct needed_memory {
   std::uint64_t unevictable = 0; ///< Of the keys that the cluster's policy may not evict.
 };
 
+/// A file has one shard after the other, but a cache's data group has only its share of the room.
+/// So a restore pauses for the next renewal before a group would evict.
+class renewal_pace {
+public:
+  explicit renewal_pace(std::uint64_t room) : room_{room}, least_step_{room / 256} {}
+
+  void add(std::uint64_t live_bytes) { step_ += live_bytes; }
+  [[nodiscard]] bool is_pause_due() const { return step_ > std::max(room_ / 6, least_step_); }
+  void pause() {
+    room_ -= std::min(room_, std::exchange(step_, 0));
+    std::this_thread::sleep_for(std::chrono::milliseconds{200});
+  }
+
+private:
+  std::uint64_t room_;
+  std::uint64_t least_step_;
+  std::uint64_t step_ = 0;
+};
+
 const char* length_command(kv::kind of) {
   switch (of) {
   case kv::kind::list: return "LLEN";
@@ -196,6 +215,8 @@ private:
   void look_at_memory(needed_memory needed, key_commands& commands, const dry_run& checks) {
     is_empty_cache_ = is_cache() && !has_keys_ && !checks.has_keys();
     const auto room = checks.memory_room(policy_);
+    if (room && is_empty_cache_ && checks.info_field("shards") > 0)
+      pace_.emplace(*room);
     if (!room || needed.all <= *room)
       return;
     const auto require_room = [&](const std::string& keys, std::uint64_t bytes, std::uint64_t most) {
@@ -358,6 +379,10 @@ private:
         send_batch();
         client_.use(database_ = key->database);
       }
+      if (pace_ && pace_->is_pause_due()) {
+        send_batch();
+        pace_->pause();
+      }
       auto single = write_if_large(commands, from, *key);
       if (!single)
         continue;
@@ -427,6 +452,8 @@ private:
     for (int beginning = 1;; ++beginning) {
       try {
         auto made = commands.make(from, key, [&](const words& command) { send_part(command, key, from); });
+        if (pace_)
+          pace_->add(made.bytes);
         if (made.single || made.is_empty)
           return std::move(made.single);
         if (is_evicted_in_part(key, made)) {
@@ -506,6 +533,7 @@ private:
   bool has_keys_ = false;                   ///< One of the file's databases had keys before the restore.
   bool is_empty_cache_ = false;             ///< Likewise before the restore.
   std::optional<std::uint64_t> cache_room_; ///< What is left for evictable keys, if not all of them fit.
+  std::optional<renewal_pace> pace_;
   std::uint64_t left_out_ = 0;
   std::uint64_t evicted_before_ = 0;
   std::uint64_t evicted_ = 0;
