@@ -81,6 +81,15 @@ class RestoredLimit(Case):
         source("CONFIG", "SET", "maxmemory", limit * 110 // 100)
         restore(self, source, "--replace").require_end(0)
 
+    def test_a_store_that_was_filled_until_it_refused(self):
+        [node] = self.cluster(1, "--max-memory", "8MiB", level=4)
+        with self.assertRaisesRegex(Exception, "maxmemory"):
+            node.ask_all(0, [("SET", f"{number:4}", "v" * 1000) for number in range(9000)])
+        keys = node("DBSIZE")
+        back_up(self, node)
+        node("FLUSHALL")
+        restore(self, node).require_end(0, f"restored {keys} keys")
+
     def test_an_import_needs_only_the_live_bytes(self):
         source, [node] = self.source(), self.cluster(1, "--max-memory", "8MiB", level=4)
         words = ["import", "--from", source.address, "--at", node.address, "--finish"]

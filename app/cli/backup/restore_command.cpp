@@ -48,6 +48,7 @@ struct outcome_unknown {
 struct needed_memory {
   std::uint64_t all = 0;
   std::uint64_t unevictable = 0; ///< Of the keys that the cluster's policy may not evict.
+  std::uint64_t last = 0;        ///< Of the last key, if that is small.
 };
 
 /// A file has one shard after the other, but a cache's data group has only its share of the room.
@@ -182,6 +183,7 @@ private:
         checks.add(*made.single);
       databases_.insert(key->database);
       needed.all += made.bytes;
+      needed.last = made.single && made.bytes <= part_bytes ? made.bytes : 0;
       needed.unevictable += is_evictable(*key) ? 0 : made.bytes;
     }
     for (const auto& each : from.finish()) {
@@ -218,6 +220,8 @@ private:
     if (room && is_empty_cache_ && checks.info_field("shards") > 0)
       pace_.emplace(*room);
     if (!room || needed.all <= *room)
+      return;
+    if (!is_cache() && needed.all - needed.last < *room) // A store's last write may pass the limit.
       return;
     const auto require_room = [&](const std::string& keys, std::uint64_t bytes, std::uint64_t most) {
       if (bytes > most)
