@@ -128,7 +128,7 @@ TEST_CASE("An allocation that fails in the gateway ends the process, with its ca
   one.start_all();
   auto& node = one.cluster.at(one.await_level());
   const rlimit limit{rlim_t{200} << 20, rlim_t{200} << 20};
-  REQUIRE(::prlimit(node.process->pid(), RLIMIT_DATA, &limit, nullptr) == 0);
+  REQUIRE(::prlimit(node.process->id(), RLIMIT_DATA, &limit, nullptr) == 0);
   std::vector<resp_client> clients;
   for (int each = 0; each < 8; ++each)
     static_cast<void>(
