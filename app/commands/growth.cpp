@@ -55,8 +55,11 @@ bool may_grow_a_key(std::string_view name) {
 std::uint64_t most_stored_of(std::string_view name, command_words arguments) {
   const bool is_sorted = name.starts_with('z') || name.starts_with("geo");
   const bool has_deadlines = name == "hsetex" || name == "msetex";
-  const std::uint64_t beside_each = name.starts_with("mset") ? 48 : is_sorted || has_deadlines ? 32 : 16;
-  std::uint64_t sum = most_bytes_of_new_key + arguments[1].size();
+  const std::uint64_t beside_each = name.starts_with("mset") ? 48
+      : is_sorted || has_deadlines                           ? 32
+      : name == "sadd"                                       ? 20
+                                                             : 12;
+  std::uint64_t sum = (name.starts_with('x') ? 2 : 1) * most_bytes_of_new_key + arguments[1].size();
   for (const auto each : arguments)
     sum += beside_each
         + (name == "hsetex"                 ? 3
@@ -208,7 +211,8 @@ std::uint64_t room_to_begin(const command& row, command_words arguments, feature
   const bool is_small = bytes <= negligible_bytes && arguments.size() <= negligible_arguments;
   if (is_small && row.name.front() != 'x') [[likely]]
     return 0;
-  if (level >= strict_room_level && (adds_deliveries(row.name) || (!is_small && row.takes_memory())))
+  if (level >= strict_room_level
+      && (adds_deliveries(row.name) || row.name.starts_with("xgroup|create") || (!is_small && row.takes_memory())))
     return most_stored_of(row.name, arguments);
   if (bytes > negligible_bytes && (row.takes_memory() || row.name.starts_with("rename")))
     return bytes;

@@ -105,7 +105,7 @@ std::int64_t reusable_bytes(std::int64_t unmapped) {
     sum += std::max(most, number(" total=\"") - small_blocks * large_bytes);
     largest = std::max(largest, most);
   }
-  return std::min(sum, largest + 2 * std::max<std::int64_t>(unmapped, 0));
+  return std::min(sum, largest + std::max<std::int64_t>(unmapped, 0));
 }
 
 #ifdef __SANITIZE_ADDRESS__
@@ -169,8 +169,13 @@ std::uint64_t memory_before(shortage stage) {
 
 void fit_allocator_to_limits() {
 #ifdef __GLIBC__
-  if (limit_of_resource(RLIMIT_AS) || limit_of_resource(RLIMIT_DATA))
-    (void)::mallopt(M_ARENA_MAX, 1);
+  if (!limit_of_resource(RLIMIT_AS) && !limit_of_resource(RLIMIT_DATA))
+    return;
+  (void)::mallopt(M_ARENA_MAX, 1);
+  // Large values would leave holes faster than the guard measures.
+  (void)::mallopt(M_MMAP_THRESHOLD, 256 << 10);
+  (void)::mallopt(M_MMAP_MAX, 32'768); // Half of what the kernel allows by default.
+  (void)::mallopt(M_TRIM_THRESHOLD, 2 << 20);
 #endif
 }
 

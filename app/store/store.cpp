@@ -375,7 +375,8 @@ void store::report_events(bool is_new_state) {
     events.emplace_back(commands::state_replaced{});
   if (auto waiters = state_.waiting.take_changed(); !waiters.empty())
     events.emplace_back(commands::waiters_changed{std::move(waiters)});
-  if (auto strings = dropped_.take(); !strings.empty())
+  // A deletion gives its room back at once. So a node with little memory cannot free its strings later.
+  if (auto strings = dropped_.take(); !strings.empty() && (!listeners_.memory_before || memory_before(shortage::caches) > 2 * dropped_strings::most_bytes))
     events.emplace_back(commands::strings_dropped{std::move(strings)});
   const auto due = state_.next_due();
   if (due != reported_due_ && (reported_due_ <= all_.clock().now || (due != 0 && due < reported_due_)))

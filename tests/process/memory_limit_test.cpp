@@ -110,7 +110,7 @@ TEST_CASE("CONFIG SET maxmemory outlasts restarts, until the flag changes") {
   CHECK(limit_after_start("16MiB") == 16);
   REQUIRE(one.call(node.id, {"CONFIG", "SET", "maxmemory", "32mb"}).is_ok());
   CHECK(limit_after_start("16MiB") == 32);
-  const auto status = one.status(node.id, "text").out;
+  const auto status = one.status(node.id, "table").out;
   CHECK_MESSAGE(has(status, "(32 MiB) overrides --max-memory (16 MiB) at node 1"), status);
   CHECK_MESSAGE(has(status, "node 1  0 bytes  32.0 MiB"), status);
   CHECK(limit_after_start("20MiB") == 20);
